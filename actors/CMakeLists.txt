@@ -1,3 +1,4 @@
+leasehold_sources(sources leasehold)
 leasehold_add_component(actors
   HEADERS
     leasehold/alarms.hpp
@@ -28,27 +29,5 @@ leasehold_add_component(actors
     leasehold/vacuum.hpp
     leasehold/work.hpp
     leasehold/worker.hpp
-  SOURCES
-    leasehold/backend_actor.cpp
-    leasehold/codec/binary.cpp
-    leasehold/blocking.cpp
-    leasehold/blocking_host.cpp
-    leasehold/errors.cpp
-    leasehold/event_sender.cpp
-    leasehold/hold.cpp
-    leasehold/leader.cpp
-    leasehold/lease_actor.cpp
-    leasehold/lease_options.cpp
-    leasehold/lock.cpp
-    leasehold/lock_actor.cpp
-    leasehold/messages.cpp
-    leasehold/pool.cpp
-    leasehold/renewal.cpp
-    leasehold/retry.cpp
-    leasehold/router.cpp
-    leasehold/run_end.cpp
-    leasehold/runner.cpp
-    leasehold/slot.cpp
-    leasehold/vacuum.cpp
-    leasehold/work.cpp
+  SOURCES ${sources}
   PUBLIC leasehold::backends CAF::core)

@@ -1,3 +1,10 @@
+# The core needs no database client. Every other folder is part of the stores.
+leasehold_sources(core_sources leasehold)
+set(store_sources ${core_sources})
+set(core "^leasehold/([a-z_]+|backend/(memory|store)|internal/text)[.]cpp$")
+list(FILTER core_sources INCLUDE REGEX "${core}")
+list(FILTER store_sources EXCLUDE REGEX "${core}")
+
 leasehold_add_component(backends
   HEADERS
     leasehold/backend/memory.hpp
@@ -14,19 +21,7 @@ leasehold_add_component(backends
     leasehold/observer.hpp
     leasehold/random.hpp
     leasehold/token.hpp
-  SOURCES
-    leasehold/backend/memory.cpp
-    leasehold/backend/store.cpp
-    leasehold/clock.cpp
-    leasehold/duration.cpp
-    leasehold/error.cpp
-    leasehold/exit_mode.cpp
-    leasehold/identifier.cpp
-    leasehold/lease_window.cpp
-    leasehold/nearest.cpp
-    leasehold/observer.cpp
-    leasehold/random.cpp
-    leasehold/token.cpp)
+  SOURCES ${core_sources})
 
 # The JSON codec, for those who have nlohmann-json.
 if(nlohmann_json_FOUND)
@@ -48,25 +43,7 @@ configure_file(leasehold/internal/schema_text.cpp.in schema_text.cpp @ONLY)
 leasehold_add_component(sql
   HEADERS
     leasehold/backend/open.hpp
-  SOURCES
-    leasehold/backend/open.cpp
-    leasehold/internal/binary.cpp
-    leasehold/internal/lock_store.cpp
-    leasehold/internal/mysql_connection.cpp
-    leasehold/internal/mysql_locks.cpp
-    leasehold/internal/mysql_store.cpp
-    leasehold/internal/postgres_connection.cpp
-    leasehold/internal/postgres_locks.cpp
-    leasehold/internal/postgres_store.cpp
-    leasehold/internal/redis_connection.cpp
-    leasehold/internal/redis_locks.cpp
-    leasehold/internal/redis_store.cpp
-    leasehold/internal/schema.cpp
-    leasehold/internal/sqlite_locks.cpp
-    leasehold/internal/sqlite_store.cpp
-    leasehold/internal/url.cpp
-    leasehold/internal/versions.cpp
-    "${CMAKE_CURRENT_BINARY_DIR}/schema_text.cpp"
+  SOURCES ${store_sources} "${CMAKE_CURRENT_BINARY_DIR}/schema_text.cpp"
   PUBLIC leasehold::backends
   PRIVATE Hiredis::hiredis PostgreSQL::PostgreSQL SOCI::mysql SOCI::sqlite3 Threads::Threads)
 target_include_directories(leasehold_sql PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")

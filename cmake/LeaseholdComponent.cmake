@@ -1,3 +1,12 @@
+# leasehold_sources(VARIABLE FOLDER)
+#
+# All sources below FOLDER, so that a new file needs no entry in a list.
+function(leasehold_sources variable folder)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS
+    RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" "${folder}/*.cpp")
+  set(${variable} ${sources} PARENT_SCOPE)
+endfunction()
+
 # One library per top-level folder.
 #
 #   leasehold_add_component(actors

@@ -3,14 +3,14 @@
 #include "leasehold/http/client.hpp"
 #include "leasehold/http/page.hpp"
 #include "leasehold/http/server.hpp"
-#include "leasehold/log.hpp"
-#include "leasehold/log_observer.hpp"
+#include "leasehold/log/log.hpp"
+#include "leasehold/log/log_observer.hpp"
 #include "leasehold/metrics/election_board.hpp"
 #include "leasehold/metrics/metrics.hpp"
+#include "leasehold/metrics/monitor.hpp"
 #include "leasehold/metrics/pool_board.hpp"
 #include "leasehold/metrics/session_board.hpp"
 #include "leasehold/metrics/status.hpp"
-#include "leasehold/monitor.hpp"
 
 #include <boost/test/unit_test.hpp>
 

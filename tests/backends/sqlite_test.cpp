@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What can go wrong with a file.
 #include "leasehold/backend/open.hpp"
-#include "leasehold/internal/sqlite_store.hpp"
+#include "leasehold/sqlite/sqlite_store.hpp"
 
 #include "support/temporary_folder.hpp"
 #include "support/times.hpp"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/internal/lock_store.hpp"
 #include "leasehold/lock.hpp"
+#include "leasehold/locks/lock_store.hpp"
 
 #include "conformance/backend_fixture.hpp"
 #include "support/mysql.hpp"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/open.hpp"
-#include "leasehold/internal/lock_store.hpp"
 #include "leasehold/lock.hpp"
+#include "leasehold/locks/lock_store.hpp"
 
 #include "conformance/backend_fixture.hpp"
 #include "support/temporary_folder.hpp"

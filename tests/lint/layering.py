@@ -32,6 +32,9 @@ THIRD_PARTY = {
 # to include them, and they belong to a component of their own.
 EXCEPTIONS = {"backends": {"nlohmann/": ["backends/leasehold/codec/json.hpp"]}}
 
+# Folders whose headers are not installed.
+PRIVATE = r"/internal/|^backends/leasehold/(?!backend/|codec/)\w+/"
+
 # The one file that knows CAF's version.
 COMPAT = "actors/leasehold/caf.hpp"
 
@@ -116,7 +119,7 @@ def main():
                                 f"{where}: {header} belongs in "
                                 f"{', '.join(allowed)}")
                         elif path.endswith(".hpp") and not in_headers \
-                                and "/internal/" not in path:
+                                and not re.search(PRIVATE, path):
                             problems.append(
                                 f"{where}: {header} stands in a public header")
                 if path != COMPAT and re.search(

@@ -8,7 +8,7 @@
 #include "leasehold/command/given_store.hpp"
 #include "leasehold/command/rows.hpp"
 #include "leasehold/exit_code.hpp"
-#include "leasehold/log.hpp"
+#include "leasehold/log/log.hpp"
 #include "leasehold/process/at_work.hpp"
 #include "leasehold/process/checkpoint_client.hpp"
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/bench/load.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/command/common.hpp"
 #include "leasehold/command/document.hpp"
 #include "leasehold/command/given_store.hpp"
 #include "leasehold/command/rows.hpp"
 #include "leasehold/exit_code.hpp"
-#include "leasehold/holder.hpp"
-#include "leasehold/load.hpp"
+#include "leasehold/worker/holder.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
 #include "leasehold/command/common.hpp"
+#include "leasehold/command/config_text.hpp"
 #include "leasehold/command/given_store.hpp"
 #include "leasehold/config/effective.hpp"
-#include "leasehold/config_text.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/nearest.hpp"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/command/config_text.hpp"
 #include "leasehold/command/help.hpp"
 #include "leasehold/config/effective.hpp"
-#include "leasehold/config_text.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

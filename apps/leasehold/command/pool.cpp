@@ -3,7 +3,7 @@
 #include "leasehold/command/common.hpp"
 #include "leasehold/command/given_store.hpp"
 #include "leasehold/exit_code.hpp"
-#include "leasehold/pool_program.hpp"
+#include "leasehold/pool/pool_program.hpp"
 
 #include <CLI/CLI.hpp>
 #include <unistd.h>

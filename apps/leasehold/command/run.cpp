@@ -4,9 +4,9 @@
 #include "leasehold/command/given_store.hpp"
 #include "leasehold/config/load_part.hpp"
 #include "leasehold/exit_code.hpp"
-#include "leasehold/holder.hpp"
-#include "leasehold/run_program.hpp"
-#include "leasehold/wait_display.hpp"
+#include "leasehold/run/run_program.hpp"
+#include "leasehold/run/wait_display.hpp"
+#include "leasehold/worker/holder.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -271,8 +271,8 @@ store_choice open_for(const globals& flags, run_settings& settings,
     mine.timeout = format_duration(*timeout);
     return choose_store(mine);
   }
-  auto loaded = config::load_store(flags.config, from_environment,
-                                   !flags.store.empty());
+  auto loaded
+    = config::load_store(flags.config, from_environment, !flags.store.empty());
   if (!report_problems(loaded, flags.config))
     return {std::nullopt, exit_code::bad_config};
   auto& file = loaded.value;

@@ -2,13 +2,13 @@
 #include "leasehold/backend/open.hpp"
 
 #include "leasehold/backend/memory.hpp"
-#include "leasehold/internal/lock_sources.hpp"
-#include "leasehold/internal/mysql_store.hpp"
-#include "leasehold/internal/postgres_store.hpp"
-#include "leasehold/internal/redis_store.hpp"
 #include "leasehold/internal/schema.hpp"
-#include "leasehold/internal/sqlite_store.hpp"
 #include "leasehold/internal/url.hpp"
+#include "leasehold/locks/lock_sources.hpp"
+#include "leasehold/mysql/mysql_store.hpp"
+#include "leasehold/postgres/postgres_store.hpp"
+#include "leasehold/redis/redis_store.hpp"
+#include "leasehold/sqlite/sqlite_store.hpp"
 
 #include <unistd.h>
 

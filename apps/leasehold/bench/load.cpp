@@ -1,0 +1,414 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/bench/load.hpp"
+
+#include "leasehold/backend_actor.hpp"
+#include "leasehold/lease_actor.hpp"
+
+#include <sys/resource.h>
+
+#include <algorithm>
+#include <future>
+#include <memory>
+#include <random>
+#include <stdexcept>
+#include <thread>
+#include <utility>
+
+namespace leasehold::app {
+
+namespace {
+
+using namespace std::chrono_literals;
+using std::chrono::duration_cast;
+using std::chrono::steady_clock;
+
+// Longer than any measurement takes to begin.
+constexpr duration ttl = 1min;
+
+double cpu_seconds() {
+  rusage use{};
+  getrusage(RUSAGE_SELF, &use);
+  auto seconds = [](const timeval& x) {
+    return static_cast<double>(x.tv_sec) + static_cast<double>(x.tv_usec) / 1e6;
+  };
+  return seconds(use.ru_utime) + seconds(use.ru_stime);
+}
+
+void take_failure(load_report& to, const caf::error& err) {
+  if (to.code != ec::none)
+    return;
+  to.code = code_of(err);
+  to.also = also_of(err);
+  to.detail = detail_of(err);
+}
+
+/// Counts time and calls of one measurement.
+class stopwatch {
+public:
+  void start() {
+    began_ = steady_clock::now();
+    cpu_ = cpu_seconds();
+  }
+
+  steady_clock::time_point began() const {
+    return began_;
+  }
+
+  void finish(std::vector<load_figures>& all) const {
+    auto seconds
+      = std::chrono::duration<double>(steady_clock::now() - began_).count();
+    auto cpu = cpu_seconds() - cpu_;
+    for (auto& x : all) {
+      x.seconds = seconds;
+      x.cpu_seconds = cpu;
+      std::sort(x.took.begin(), x.took.end());
+    }
+  }
+
+private:
+  steady_clock::time_point began_;
+  double cpu_ = 0;
+};
+
+/// Bytes that differ from call to call.
+class state_maker {
+public:
+  explicit state_maker(std::size_t size) : bytes_(size, '\0') {
+    std::minstd_rand random{std::random_device{}()};
+    for (auto& c : bytes_)
+      c = static_cast<char>(random() >> 8);
+  }
+
+  const std::string& next() {
+    ++count_;
+    for (std::size_t i = 0; i < std::min(bytes_.size(), sizeof count_); ++i)
+      bytes_[i] = static_cast<char>(count_ >> (8 * i));
+    return bytes_;
+  }
+
+private:
+  std::string bytes_;
+  std::uint64_t count_ = 0;
+};
+
+/// All callers of one load. Begins to measure when all of them have what they
+/// need, and ends when the last one has given back what it had.
+class load_actor : public caf::event_based_actor {
+public:
+  load_actor(caf::actor_config& cfg, lease_actor lease, load_kind kind,
+             const load_options* options, const std::atomic<bool>* stop,
+             std::promise<load_report>* answer)
+    : caf::event_based_actor(cfg), lease_(std::move(lease)), kind_(kind),
+      options_(*options), stop_(*stop), done_(*answer),
+      states_(options_.state_bytes) {
+    // nop
+  }
+
+  const char* name() const override {
+    return "leasehold.load";
+  }
+
+protected:
+  caf::behavior make_behavior() override {
+    callers_.resize(options_.callers);
+    for (std::size_t i = 0; i < options_.leases; ++i)
+      callers_[i % callers_.size()].units.push_back(
+        {options_.prefix + std::to_string(i), {}});
+    switch (kind_) {
+      case load_kind::renew:
+        report_.figures = {{"renew", {}}};
+        break;
+      case load_kind::checkpoint:
+        report_.figures = {{"checkpoint", {}}};
+        break;
+      default:
+        report_.figures = {{"acquire", {}}, {"release", {}}};
+    }
+    if (kind_ == load_kind::cycle)
+      begin();
+    else
+      prepare();
+    return {[](caf::unit_t) {}};
+  }
+
+private:
+  struct unit {
+    std::string work_id;
+    token tok;
+  };
+
+  struct caller {
+    std::vector<unit> units;
+    /// Of the units that are used next.
+    std::size_t first = 0;
+    /// Calls of this round that are not answered yet.
+    std::size_t missing = 0;
+    bool releases = false;
+    /// It has made a round, which may have had to connect and prepare.
+    bool warm = false;
+  };
+
+  bool is_over() const {
+    return stop_ || report_.code != ec::none
+           || steady_clock::now() >= watch_.began() + options_.span;
+  }
+
+  /// Leases that are held all the time.
+  void prepare() {
+    missing_ = options_.leases;
+    for (auto& c : callers_)
+      for (auto& u : c.units)
+        acquire(u, [this](bool) {
+          if (--missing_ > 0)
+            return;
+          if (report_.code == ec::none)
+            begin();
+          else
+            clean_up();
+        });
+  }
+
+  void begin() {
+    watch_.start();
+    missing_ = callers_.size();
+    for (auto& c : callers_)
+      next(c);
+  }
+
+  void next(caller& c) {
+    // What was acquired is released first.
+    if ((counts_ ? is_over() : c.warm) && !c.releases) {
+      if (--missing_ == 0)
+        finish_rounds();
+      return;
+    }
+    c.warm = true;
+    auto count = std::min(options_.batch, c.units.size());
+    c.missing = count;
+    auto began = steady_clock::now();
+    auto& to = report_.figures[c.releases ? 1 : 0];
+    for (std::size_t i = 0; i < count; ++i)
+      call(c.units[(c.first + i) % c.units.size()], c.releases,
+           [this, &c, &to, began](bool good) {
+             if (!good)
+               ++to.failed;
+             else if (counts_)
+               to.took.push_back(
+                 duration_cast<duration>(steady_clock::now() - began));
+             if (--c.missing == 0)
+               next(c);
+           });
+    if (kind_ == load_kind::cycle)
+      c.releases = !c.releases;
+    if (!c.releases)
+      c.first = (c.first + count) % c.units.size();
+  }
+
+  /// The first round of all callers does not count.
+  void finish_rounds() {
+    if (!std::exchange(counts_, true) && report_.code == ec::none && !stop_) {
+      begin();
+      return;
+    }
+    watch_.finish(report_.figures);
+    clean_up();
+  }
+
+  template <class F>
+  void call(unit& u, bool releases, F then) {
+    if (kind_ == load_kind::renew)
+      ask(renew_request{u.tok}, then);
+    else if (kind_ == load_kind::checkpoint)
+      ask(checkpoint_request{u.tok, states_.next()}, then);
+    else if (releases)
+      ask(release_request{u.tok, exit_mode::finished}, then);
+    else
+      acquire(u, then);
+  }
+
+  template <class F>
+  void acquire(unit& u, F then) {
+    acquire_request request;
+    request.work_id = u.work_id;
+    post(this, std::move(request))
+      .request(lease_, caf::infinite)
+      .then(
+        [&u, then](grant& got) {
+          u.tok = std::move(got.tok);
+          then(true);
+        },
+        [this, then](const caf::error& err) {
+          take_failure(report_, err);
+          then(false);
+        });
+  }
+
+  template <class Request, class F>
+  void ask(Request request, F then) {
+    post(this, std::move(request))
+      .request(lease_, caf::infinite)
+      .then([then](const confirmation&) { then(true); },
+            [this, then](const caf::error& err) {
+              take_failure(report_, err);
+              then(false);
+            });
+  }
+
+  /// Deletes by token: what belongs to anybody else is not touched.
+  void clean_up() {
+    missing_ = 1;
+    for (auto& c : callers_)
+      for (auto& u : c.units) {
+        if (u.tok.empty())
+          continue;
+        ++missing_;
+        post(this, forget_request{u.tok})
+          .request(lease_, caf::infinite)
+          .then([this](const confirmation&) { finish(); },
+                [this](const caf::error& err) {
+                  if (code_of(err) != ec::fenced)
+                    ++report_.left_behind;
+                  finish();
+                });
+      }
+    finish();
+  }
+
+  void finish() {
+    if (--missing_ > 0)
+      return;
+    lease_ = nullptr;
+    done_.set_value(std::move(report_));
+    quit();
+  }
+
+  lease_actor lease_;
+  load_kind kind_;
+  const load_options& options_;
+  const std::atomic<bool>& stop_;
+  std::promise<load_report>& done_;
+  state_maker states_;
+  std::vector<caller> callers_;
+  std::size_t missing_ = 0;
+  bool counts_ = false;
+  stopwatch watch_;
+  load_report report_;
+};
+
+/// A LEASE with sessions of its own.
+class party {
+public:
+  party(caf::actor_system& sys, const backend::store_source& source,
+        const load_options& options, const std::string& holder_id)
+    : store_(source.single_writer()
+               ? spawn_backend(sys, source.open())
+               : spawn_backends(
+                 sys, [&source] { return source.open(); }, options.sessions)) {
+    lease_options terms;
+    terms.holder_id = holder_id;
+    terms.ttl = ttl;
+    auto made = spawn_lease(sys, store_, terms);
+    if (!made)
+      throw std::runtime_error("cannot start: " + render(made.error()));
+    lease_ = std::move(*made);
+  }
+
+  party(const party&) = delete;
+  party& operator=(const party&) = delete;
+
+  ~party() {
+    caf::anon_send_exit(lease_, caf::exit_reason::user_shutdown);
+    caf::anon_send_exit(store_, caf::exit_reason::user_shutdown);
+  }
+
+  const lease_actor& lease() const {
+    return lease_;
+  }
+
+private:
+  backend_actor store_;
+  lease_actor lease_;
+};
+
+load_report run_calls(caf::actor_system& sys,
+                      const backend::store_source& source, load_kind kind,
+                      const load_options& options,
+                      const std::atomic<bool>& stop) {
+  party us{sys, source, options, options.holder_id};
+  std::promise<load_report> done;
+  sys.spawn<load_actor>(us.lease(), kind, &options, &stop, &done);
+  return done.get_future().get();
+}
+
+load_report run_handoffs(caf::actor_system& sys,
+                         const backend::store_source& source,
+                         const load_options& options,
+                         const std::atomic<bool>& stop) {
+  party parties[] = {{sys, source, options, options.holder_id + "/a"},
+                     {sys, source, options, options.holder_id + "/b"}};
+  load_report report;
+  report.figures = {{"handoff", {}}};
+  auto& took = report.figures.front().took;
+  caf::scoped_actor self{sys};
+  auto fail = [&](const caf::error& err) { take_failure(report, err); };
+  token held;
+  auto take = [&](grant& got) { held = std::move(got.tok); };
+  acquire_request request;
+  request.work_id = options.prefix + "handoff";
+  request.wait = true;
+  request.poll = 1s;
+  post(self, request)
+    .request(parties[0].lease(), caf::infinite)
+    .receive(take, fail);
+  stopwatch watch;
+  std::size_t holder = 0;
+  // The first one does not count: with it, the other side begins to listen.
+  for (auto counts = false; report.code == ec::none && !stop; counts = true) {
+    if (took.empty())
+      watch.start();
+    else if (steady_clock::now() >= watch.began() + options.span)
+      break;
+    auto next
+      = post(self, request).request(parties[1 - holder].lease(), caf::infinite);
+    // Until it has looked, and waits.
+    std::this_thread::sleep_for(5ms);
+    auto began = steady_clock::now();
+    auto released = post(self, release_request{held, exit_mode::finished})
+                      .request(parties[holder].lease(), caf::infinite);
+    std::move(next).receive(take, fail);
+    if (counts)
+      took.push_back(duration_cast<duration>(steady_clock::now() - began));
+    std::move(released).receive([](const confirmation&) {}, fail);
+    holder = 1 - holder;
+  }
+  watch.finish(report.figures);
+  if (!held.empty())
+    post(self, forget_request{held})
+      .request(parties[holder].lease(), caf::infinite)
+      .receive([](const confirmation&) {},
+               [&](const caf::error& err) {
+                 if (code_of(err) != ec::fenced)
+                   ++report.left_behind;
+               });
+  return report;
+}
+
+} // namespace
+
+load_report run_load(const backend::store_source& source, load_kind kind,
+                     const load_options& options,
+                     const std::atomic<bool>& stop) {
+  config_base<caf::id_block::leasehold> cfg;
+  // These actors mostly wait for each other: more threads would only wake each
+  // other up, at twice the processor time.
+  if (auto err = cfg.apply(
+        {"caf.scheduler.policy=sharing", "caf.scheduler.max-threads=1"}))
+    throw std::runtime_error("cannot configure the actor system: "
+                             + render(err));
+  caf::actor_system sys{cfg};
+  return kind == load_kind::handoff
+           ? run_handoffs(sys, source, options, stop)
+           : run_calls(sys, source, kind, options, stop);
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/log/log.hpp"
+
+#include "leasehold/command/rows.hpp"
+#include "leasehold/identifier.hpp"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+#include <poll.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <chrono>
+#include <cstdlib>
+#include <ctime>
+
+namespace leasehold::app {
+
+namespace {
+
+constexpr std::array<std::string_view, 4> names{"error", "warn", "info",
+                                                "debug"};
+
+// Syslog priorities of the same levels.
+constexpr std::array<std::string_view, 4> priorities{"<3>", "<4>", "<6>",
+                                                     "<7>"};
+
+std::string_view name_of(log_level level) {
+  return names.at(static_cast<std::size_t>(level));
+}
+
+bool is_plain(std::string_view text) {
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    auto c = text[i];
+    if (static_cast<unsigned char>(c) <= 0x20 || c == '"' || c == '='
+        || c == '\\' || hidden_start(text.substr(i)).size > 0)
+      return false;
+  }
+  return !text.empty();
+}
+
+// How long a line waits for a slow reader.
+constexpr int patience_ms = 100;
+
+bool has_room(int fd, int wait_ms) {
+  pollfd ready{fd, POLLOUT, 0};
+  // Errors are for write() to find.
+  return ::poll(&ready, 1, wait_ms) != 0;
+}
+
+// A terminal that has room for a word is ready, and a whole line would wait for
+// the rest. So we write through an open file of our own, which does not wait:
+// the mode of the one that we were given belongs to others, too.
+process::descriptor reopened_stderr() {
+  if (::isatty(STDERR_FILENO) == 0)
+    return {};
+  return process::above_stdio(process::descriptor{
+    ::open("/proc/self/fd/2", O_WRONLY | O_NONBLOCK | O_CLOEXEC | O_NOCTTY)});
+}
+
+std::string wall_clock(const char* format, bool utc) {
+  auto now = std::time(nullptr);
+  std::tm parts{};
+  if (utc)
+    gmtime_r(&now, &parts);
+  else
+    localtime_r(&now, &parts);
+  std::array<char, 64> buf{};
+  auto size = std::strftime(buf.data(), buf.size(), format, &parts);
+  return {buf.data(), size};
+}
+
+// journald names the socket that it gave us: what was put in its place, or what
+// a parent process that has a journal gave us, is none.
+bool writes_to_journal() {
+  auto* named = std::getenv("JOURNAL_STREAM");
+
+  struct stat ours {};
+
+  return named != nullptr && fstat(STDERR_FILENO, &ours) == 0
+         && fmt::format("{}:{}", ours.st_dev, ours.st_ino) == named;
+}
+
+std::string text_of(std::string_view event,
+                    std::initializer_list<log_field> fields) {
+  std::string result{event};
+  for (auto& field : fields)
+    result += fmt::format(" {}={}", field.key,
+                          is_plain(field.value) ? field.value
+                                                : to_json_string(field.value));
+  return result;
+}
+
+std::string time_and_level(log_level level) {
+  return fmt::format("{} {:<5} ", wall_clock("%H:%M:%S", false),
+                     name_of(level));
+}
+
+constexpr std::size_t recent_lines = 20;
+
+} // namespace
+
+logger::logger(log_level level, log_format format)
+  : level_(level), format_(format), journald_(writes_to_journal()),
+    terminal_(reopened_stderr()) {
+  // nop
+}
+
+void logger::write(log_level level, std::string_view event,
+                   std::initializer_list<log_field> fields) {
+  if (!shows(level))
+    return;
+  auto line = format(level, event, fields);
+  std::lock_guard guard{mtx_};
+  // A status that was asked for is no event.
+  if (level != log_level::debug && event != "status") {
+    recent_.push_back(time_and_level(level) + text_of(event, fields));
+    if (recent_.size() > recent_lines)
+      recent_.pop_front();
+  }
+  auto fd = terminal_ ? terminal_.get() : STDERR_FILENO;
+  if (!has_room(fd, lost_lines_ == 0 ? patience_ms : 0)) {
+    ++lost_lines_;
+    return;
+  }
+  if (lost_lines_ > 0)
+    line.insert(0, format(log_level::warning, "log_lines_lost",
+                          {{"lines", std::to_string(lost_lines_)}}));
+  line.insert(0, rest_);
+  // A log that cannot be written must not stop the work.
+  auto n = ::write(fd, line.data(), line.size());
+  if (n < 0 && errno == EAGAIN) {
+    ++lost_lines_;
+    return;
+  }
+  lost_lines_ = 0;
+  // What has begun is written to its end before anything else.
+  rest_.clear();
+  if (n > 0)
+    rest_ = line.substr(static_cast<std::size_t>(n));
+}
+
+std::vector<std::string> logger::recent() const {
+  std::lock_guard guard{mtx_};
+  return {recent_.begin(), recent_.end()};
+}
+
+std::string logger::format(log_level level, std::string_view event,
+                           std::initializer_list<log_field> fields) const {
+  std::string line;
+  if (format_ == log_format::json) {
+    nlohmann::ordered_json entry;
+    entry["time"] = wall_clock("%Y-%m-%dT%H:%M:%SZ", true);
+    entry["level"] = name_of(level);
+    entry["event"] = event;
+    for (auto& field : fields)
+      entry[std::string{field.key}] = field.value;
+    line = visible(
+      entry.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+  } else {
+    line = (journald_ ? "" : time_and_level(level)) + text_of(event, fields);
+  }
+  if (journald_)
+    line.insert(0, priorities.at(static_cast<std::size_t>(level)));
+  return line + '\n';
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/log/log_files.hpp"
+
+#include "leasehold/log/log.hpp"
+#include "leasehold/process/descriptor.hpp"
+#include "leasehold/process/file_id.hpp"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <system_error>
+
+namespace leasehold::app {
+
+using process::file_id;
+
+log_files::log_files() {
+  for (auto fd : {STDOUT_FILENO, STDERR_FILENO}) {
+    std::error_code unknown;
+    auto path = std::filesystem::read_symlink(
+                  fmt::format("/proc/self/fd/{}", fd), unknown)
+                  .string();
+
+    struct stat info {};
+
+    if (!unknown && fstat(fd, &info) == 0 && S_ISREG(info.st_mode)
+        && file_id::of(path) == file_id::of(fd))
+      files_.push_back({fd, path});
+  }
+}
+
+void log_files::reopen(logger& log) const {
+  for (auto& each : files_) {
+    struct stat info {};
+
+    if (file_id::of(each.path) == file_id::of(each.fd)
+        || fstat(each.fd, &info) != 0)
+      continue;
+    auto fresh = process::above_stdio(process::descriptor{
+      open(each.path.c_str(),
+           O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NOCTTY | O_CLOEXEC,
+           info.st_mode & 0777)});
+    if (!fresh || dup2(fresh.get(), each.fd) < 0)
+      log.write(log_level::warning, "output_lost",
+                {{"detail", fmt::format("{} cannot be begun anew: {}; lines go "
+                                        "where it was moved to",
+                                        each.path, std::strerror(errno))}});
+  }
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/config/options.hpp"
+#include "leasehold/metrics/election_board.hpp"
+#include "leasehold/metrics/metrics.hpp"
+#include "leasehold/metrics/pool_board.hpp"
+#include "leasehold/metrics/session_board.hpp"
+#include "leasehold/metrics/status.hpp"
+#include "leasehold/observer.hpp"
+#include "leasehold/pool/notify.hpp"
+#include "leasehold/process/supervisor.hpp"
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <vector>
+
+namespace leasehold::app {
+
+class logger;
+class outage_log;
+
+/// What a pool must tell a monitor.
+struct pool_watch {
+  lease_observer_ptr leases;
+  pool_observer_ptr slots;
+  /// See run_child.
+  std::function<void(const process::child_exit&)> on_exit;
+  /// A unit is kept without running, after so many failures in a row.
+  std::function<void(const token&, std::uint32_t failures,
+                     std::string_view detail)>
+    on_quarantine;
+};
+
+/// Knows how the whole process is: for metrics, health checks, status page and
+/// service manager. Knows no actors; see `service` for what asks it.
+/// Thread-safe.
+class monitor {
+public:
+  /// @pre There is one thread. `log` and `outages` outlive the monitor.
+  monitor(std::string holder_id, std::string store_name, const logger& log,
+          outage_log& outages);
+
+  /// For a new pool, or one of the same name with other options.
+  pool_watch add_pool(const config::pool& pool);
+
+  /// Observes the LEADER and the LEASE of an election, until it is removed.
+  std::shared_ptr<election_board> add_election(const std::string& name);
+
+  void remove_election(const std::string& name);
+
+  /// The units of a pool have changed.
+  void set_work(const std::string& pool,
+                const std::vector<std::string>& work_ids);
+
+  /// The pool is gone.
+  void remove_pool(const std::string& pool);
+
+  void note_store(store_status x);
+
+  /// Counts a session of the store as long as it lives.
+  backend::store_ptr watch(backend::store_ptr session);
+
+  /// The configuration is about to be read again; `reloaded` must follow.
+  void reloading();
+
+  void reloaded(bool good);
+
+  /// All pools run.
+  void running();
+
+  void stopping();
+
+  process_status status() const;
+
+  std::string render_metrics() const;
+
+  /// One line for people.
+  std::string summary() const;
+
+  /// Never changes.
+  const std::string& holder_id() const noexcept {
+    return own_.holder_id;
+  }
+
+  const service_manager& manager() const noexcept {
+    return manager_;
+  }
+
+private:
+  struct entry {
+    std::string name;
+    std::shared_ptr<pool_board> board;
+  };
+
+  service_manager manager_;
+  const logger& log_;
+  outage_log& outages_;
+  metrics metrics_;
+  session_board sessions_;
+  std::atomic<bool> draining_{false};
+  mutable std::mutex mtx_;
+  /// Without pools, events and whatever else is elsewhere.
+  process_status own_;
+  std::vector<entry> pools_;
+  std::vector<std::shared_ptr<election_board>> elections_;
+};
+
+} // namespace leasehold::app

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/pool/notify.hpp"
+
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <charconv>
+#include <cstddef>
+#include <cstdlib>
+#include <cstring>
+#include <ctime>
+
+namespace leasehold::app {
+
+namespace {
+
+std::string take_variable(const char* name) {
+  auto* value = std::getenv(name);
+  std::string result = value == nullptr ? "" : value;
+  unsetenv(name);
+  return result;
+}
+
+std::optional<std::int64_t> to_number(const std::string& text) {
+  std::int64_t result = 0;
+  auto [end, err]
+    = std::from_chars(text.data(), text.data() + text.size(), result);
+  if (err != std::errc{} || end != text.data() + text.size() || result <= 0)
+    return std::nullopt;
+  return result;
+}
+
+} // namespace
+
+service_manager::service_manager() : address_(take_variable("NOTIFY_SOCKET")) {
+  auto every = to_number(take_variable("WATCHDOG_USEC"));
+  auto whose = take_variable("WATCHDOG_PID");
+  if (address_.empty() || address_.size() >= sizeof(sockaddr_un::sun_path)
+      || (address_.front() != '/' && address_.front() != '@'))
+    return;
+  fd_ = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  if (every && (whose.empty() || whose == std::to_string(getpid())))
+    watchdog_ = duration{*every};
+}
+
+service_manager::~service_manager() {
+  if (fd_ >= 0)
+    close(fd_);
+}
+
+void service_manager::ready() const {
+  send("READY=1");
+}
+
+void service_manager::reloading() const {
+  timespec now{};
+  clock_gettime(CLOCK_MONOTONIC, &now);
+  send("RELOADING=1\nMONOTONIC_USEC="
+       + std::to_string(now.tv_sec * 1'000'000 + now.tv_nsec / 1000));
+}
+
+void service_manager::stopping() const {
+  send("STOPPING=1");
+}
+
+void service_manager::alive() const {
+  send("WATCHDOG=1");
+}
+
+void service_manager::status(std::string_view text) const {
+  send("STATUS=" + std::string{text});
+}
+
+void service_manager::send(const std::string& text) const {
+  if (fd_ < 0)
+    return;
+  sockaddr_un to{};
+  to.sun_family = AF_UNIX;
+  std::memcpy(to.sun_path, address_.data(), address_.size());
+  // An @ stands for the NUL of a name that is in no file system.
+  if (to.sun_path[0] == '@')
+    to.sun_path[0] = '\0';
+  auto size = offsetof(sockaddr_un, sun_path) + address_.size();
+  // A manager that does not listen must not hold us up.
+  sendto(fd_, text.data(), text.size(), MSG_NOSIGNAL | MSG_DONTWAIT,
+         reinterpret_cast<const sockaddr*>(&to), static_cast<socklen_t>(size));
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,241 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/pool/service.hpp"
+
+#include "leasehold/command/rows.hpp"
+#include "leasehold/http/page.hpp"
+#include "leasehold/http/server.hpp"
+#include "leasehold/http/status_json.hpp"
+#include "leasehold/log/log.hpp"
+#include "leasehold/metrics/monitor.hpp"
+
+#include <algorithm>
+#include <condition_variable>
+#include <mutex>
+#include <optional>
+#include <stop_token>
+#include <thread>
+#include <utility>
+
+namespace leasehold::app {
+
+namespace {
+
+using namespace std::chrono_literals;
+using std::chrono::steady_clock;
+
+// Between looks at the store: while it is well, and while it is not.
+constexpr duration calm = 5s;
+constexpr duration eager = 1s;
+
+constexpr auto ping_limit = 1s;
+
+/// Counts pings and their answers.
+class pulse {
+public:
+  /// Whether `actor` answers in time; false once it is gone.
+  bool beats(const caf::actor& actor) {
+    std::unique_lock guard{mtx_};
+    auto mine = ++asked_;
+    post_anon(actor, internal::wake{});
+    return changed_.wait_for(guard, ping_limit,
+                             [&] { return answered_ >= mine; });
+  }
+
+  void answer() {
+    std::lock_guard guard{mtx_};
+    answered_ = asked_;
+    changed_.notify_all();
+  }
+
+private:
+  std::mutex mtx_;
+  std::condition_variable changed_;
+  std::uint64_t asked_ = 0;
+  std::uint64_t answered_ = 0;
+};
+
+duration wall_clock() {
+  return std::chrono::duration_cast<duration>(
+    std::chrono::system_clock::now().time_since_epoch());
+}
+
+/// Answers pings, and looks at the store: one row, in the session for lists.
+class health_actor : public caf::event_based_actor {
+public:
+  health_actor(caf::actor_config& cfg, app::monitor* watch,
+               std::shared_ptr<pulse> pings, backend_actor store,
+               duration timeout)
+    : caf::event_based_actor(cfg), watch_(watch), pings_(std::move(pings)),
+      store_(std::move(store)), timeout_(timeout) {
+    // nop
+  }
+
+  const char* name() const override {
+    return "leasehold.health";
+  }
+
+protected:
+  caf::behavior make_behavior() override {
+    look();
+    return {
+      [this](const internal::wake&) { pings_->answer(); },
+      [this](const internal::flush&) { look(); },
+    };
+  }
+
+  void on_exit() override {
+    store_ = nullptr;
+  }
+
+private:
+  void look() {
+    auto sent = steady_clock::now();
+    auto sent_wall = wall_clock();
+    list_request request;
+    // Any row will do, or none.
+    request.query.work_id = "leasehold";
+    request.query.limit = 1;
+    // The store's own limit ends the call; this is for one that is stuck.
+    post(this, std::move(request))
+      .request(store_, 2 * timeout_ + eager)
+      .then(
+        [this, sent, sent_wall](const backend::listing& got) {
+          auto took
+            = std::chrono::duration_cast<duration>(steady_clock::now() - sent);
+          store_status found;
+          found.code = got.code;
+          found.also = got.also;
+          found.detail = got.detail;
+          found.took = took;
+          found.clock_offset = duration{got.now_us} - (sent_wall + took / 2);
+          note(std::move(found));
+        },
+        [this](const caf::error& err) {
+          store_status found;
+          found.code = ec::unavailable;
+          found.detail = "it does not answer (" + render(err) + ")";
+          note(std::move(found));
+        });
+  }
+
+  void note(store_status found) {
+    found.known = true;
+    found.at = steady_clock::now();
+    auto pause = found.code == ec::none ? calm : eager;
+    watch_->note_store(std::move(found));
+    post(this, internal::flush{}).delay(pause).send(caf::actor{this});
+  }
+
+  // Qualified: actors have a member function of that name.
+  app::monitor* watch_;
+  std::shared_ptr<pulse> pings_;
+  backend_actor store_;
+  duration timeout_;
+};
+
+std::string describe(const std::vector<health_check>& checks, bool verbose) {
+  std::string result;
+  for (auto& check : checks)
+    if (verbose || !check.good)
+      result += (verbose ? (check.good ? "[+] " : "[-] ") : "")
+                + std::string{check.name} + ": " + check.detail + '\n';
+  return result.empty() ? "ready\n" : result;
+}
+
+} // namespace
+
+struct service::impl {
+  monitor& watch;
+  config::http_options options;
+  std::shared_ptr<pulse> pings = std::make_shared<pulse>();
+  caf::actor health;
+  std::optional<http::server> server;
+  std::jthread reporter;
+
+  http::response answer(const http::request& x) {
+    if (x.path == "/livez") {
+      if (pings->beats(health))
+        return {200, {}, "alive\n"};
+      return {503, {}, "the actor system does not answer\n"};
+    }
+    if (x.path == "/readyz") {
+      auto checks = check_health(watch.status());
+      return {is_ready(checks) ? 200 : 503,
+              {},
+              describe(checks, x.query.find("verbose") != std::string::npos)};
+    }
+    if (x.path == "/metrics")
+      return {200, "text/plain; version=0.0.4; charset=utf-8",
+              watch.render_metrics()};
+    if (x.path == "/status.json")
+      return {200, "application/json",
+              visible(http::to_json(watch.status())
+                        .dump(1, ' ', false,
+                              nlohmann::ordered_json::error_handler_t::replace))
+                + '\n'};
+    if (x.path == "/" && options.page)
+      return {200, "text/html; charset=utf-8", http::make_page(watch.status())};
+    return {404, {}, "there are /livez, /readyz, /metrics and /status.json\n"};
+  }
+
+  /// Tells the service manager how we are until it is stopped.
+  void report(const std::stop_token& stop) {
+    auto& manager = watch.manager();
+    auto pause = std::min<duration>(1s, manager.watchdog().value_or(2s) / 3);
+    std::string told;
+    std::mutex mtx;
+    std::condition_variable_any never;
+    std::unique_lock guard{mtx};
+    while (!stop.stop_requested()) {
+      if (auto now = watch.summary(); now != told)
+        manager.status(told = std::move(now));
+      // A watchdog must not be fed by a thread that is well alone.
+      if (manager.watchdog() && pings->beats(health))
+        manager.alive();
+      never.wait_for(guard, stop, pause, [] { return false; });
+    }
+  }
+};
+
+service::service(monitor& watch, caf::actor_system& sys, backend_actor store,
+                 const config::file& settings, logger& log)
+  : impl_(new impl{watch, settings.http, {}, {}, {}, {}}) {
+  auto serves = !settings.http.listen.empty();
+  if (!serves && !watch.manager().present())
+    return;
+  impl_->pings = std::make_shared<pulse>();
+  impl_->health = sys.spawn<health_actor>(
+    &watch, impl_->pings, std::move(store), settings.store.timeout);
+  if (serves) {
+    try {
+      http::server_options options;
+      options.listen = settings.http.listen;
+      options.hosts = settings.http.hosts;
+      options.probes = {"/livez", "/readyz"};
+      impl_->server.emplace(std::move(options), [this](auto& request) {
+        auto result = impl_->answer(request);
+        if (result.content_type.empty())
+          result.content_type = "text/plain; charset=utf-8";
+        return result;
+      });
+    } catch (...) {
+      caf::anon_send_exit(impl_->health, caf::exit_reason::user_shutdown);
+      throw;
+    }
+    log.write(log_level::info, "http_listening",
+              {{"address", impl_->server->address()}});
+  }
+  if (watch.manager().present())
+    impl_->reporter = std::jthread{
+      [this](const std::stop_token& stop) { impl_->report(stop); }};
+}
+
+service::~service() {
+  // Those who may still ask the actor come first.
+  impl_->server.reset();
+  impl_->reporter = {};
+  if (impl_->health)
+    caf::anon_send_exit(impl_->health, caf::exit_reason::user_shutdown);
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/pool/status_log.hpp"
+
+#include "leasehold/log/log.hpp"
+
+namespace leasehold::app {
+
+namespace {
+
+std::string elapsed(std::chrono::steady_clock::duration x) {
+  return approximate(std::chrono::duration_cast<duration>(x));
+}
+
+std::string number_or_dash(std::int64_t x) {
+  return x == 0 ? "-" : std::to_string(x);
+}
+
+bool is_worth_a_line(const unit_status& x) {
+  switch (x.phase) {
+    case unit_phase::running:
+    case unit_phase::backoff:
+    case unit_phase::stopping:
+    case unit_phase::dead:
+    case unit_phase::quarantined:
+      return true;
+    default:
+      return false;
+  }
+}
+
+void write_unit(const pool_status& pool, const unit_status& x, steady_time now,
+                logger& log) {
+  log.write(
+    log_level::info, "status",
+    {{"pool", pool.name},
+     {"work", x.work_id},
+     {"state", std::string{name_of(x.phase)}},
+     {"token", number_or_dash(x.number)},
+     {"left", x.number == 0 ? "-" : elapsed(x.window_end - now)},
+     {"since", elapsed(now - x.since)},
+     {"checkpoint", x.stored_at ? elapsed(now - *x.stored_at) + " ago" : "-"},
+     {"detail", x.problem.empty() ? "-" : x.problem}});
+}
+
+} // namespace
+
+void write_status(const process_status& x, logger& log) {
+  auto checks = check_health(x);
+  std::string problems;
+  // Only who serves HTTP, or has a service manager, looks at the store.
+  auto unknown = !x.store.known && !x.outage;
+  for (auto& check : checks)
+    if (!check.good && !(unknown && check.name == "store"))
+      problems += (problems.empty() ? "" : "; ") + std::string{check.name}
+                  + ": " + check.detail;
+  log.write(log_level::info, "status",
+            {{"holder", x.holder_id},
+             {"up", elapsed(x.now - x.started)},
+             {"detail", problems.empty() ? "all is well" : problems}});
+  for (auto& pool : x.pools) {
+    auto counts = count(pool);
+    auto in = [&counts](unit_phase phase) {
+      return std::to_string(counts.in(phase));
+    };
+    log.write(log_level::info, "status",
+              {{"pool", pool.name},
+               {"units", std::to_string(pool.units.size())},
+               {"held", std::to_string(counts.held)},
+               {"elsewhere", in(unit_phase::elsewhere)},
+               {"backoff", in(unit_phase::backoff)},
+               {"retired", in(unit_phase::retired)},
+               {"dead", in(unit_phase::dead)},
+               {"quarantined", in(unit_phase::quarantined)}});
+    for (auto& unit : pool.units)
+      if (is_worth_a_line(unit))
+        write_unit(pool, unit, x.now, log);
+  }
+  for (auto& each : x.elections)
+    log.write(log_level::info, "status",
+              {{"election", each.name},
+               {"state", each.number != 0     ? "leading"
+                         : each.led_elsewhere ? "standby"
+                                              : "not leading"},
+               {"token", number_or_dash(each.number)},
+               {"since", elapsed(x.now - each.since)}});
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/run/foreground.hpp"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <csignal>
+
+namespace leasehold::app {
+
+namespace {
+
+bool is_pipe(int fd) {
+  struct stat info {};
+
+  return fstat(fd, &info) == 0 && S_ISFIFO(info.st_mode);
+}
+
+bool is_gone(pid_t group) {
+  return kill(-group, 0) != 0 && errno == ESRCH;
+}
+
+} // namespace
+
+foreground::foreground()
+  : terminal_(process::above_stdio(
+    process::descriptor{open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY)})) {
+  has_modes_ = terminal_ && tcgetattr(terminal_.get(), &modes_) == 0;
+}
+
+int foreground::for_child() const {
+  // Only the controlling terminal answers tcgetpgrp.
+  auto alone = tcgetpgrp(STDIN_FILENO) == getpgrp() && !is_pipe(STDOUT_FILENO)
+               && !is_pipe(STDERR_FILENO);
+  return terminal_ && alone ? terminal_.get() : -1;
+}
+
+bool foreground::ended(bool by_itself) noexcept {
+  auto had_it = is_childs();
+  if (had_it) {
+    take_back();
+    if (!by_itself && has_modes_)
+      tcsetattr(terminal_.get(), TCSADRAIN, &modes_);
+  }
+  group_ = 0;
+  return had_it;
+}
+
+bool foreground::follow_child() {
+  auto group = group_.load();
+  auto number = stopped_by_.exchange(0);
+  if (group == 0 || number == 0 || !terminal_)
+    return false;
+  auto asks = number == SIGTTIN || number == SIGTTOU;
+  if (asks && is_ours()) {
+    tcsetpgrp(terminal_.get(), group);
+    kill(-group, SIGCONT);
+    return false;
+  }
+  // Otherwise somebody stopped the child, and not our job.
+  if (!asks && number != SIGTSTP && !is_childs())
+    return false;
+  suspend(asks ? number : SIGTSTP);
+  return true;
+}
+
+void foreground::suspend(int number) {
+  auto group = group_.load();
+  take_back();
+  sigset_t one;
+  sigemptyset(&one);
+  sigaddset(&one, number);
+  std::signal(number, SIG_DFL);
+  // To all of our group, as the terminal would have sent it. In a group that
+  // nobody could continue, the kernel ignores it.
+  kill(0, number);
+  pthread_sigmask(SIG_UNBLOCK, &one, nullptr);
+  pthread_sigmask(SIG_BLOCK, &one, nullptr);
+  if (group == 0)
+    return;
+  if (is_ours())
+    tcsetpgrp(terminal_.get(), group);
+  kill(-group, SIGCONT);
+}
+
+bool foreground::is_ours() const noexcept {
+  return terminal_ && tcgetpgrp(terminal_.get()) == getpgrp();
+}
+
+// A group that is gone leaves a terminal without a foreground.
+bool foreground::is_childs() const noexcept {
+  auto group = group_.load();
+  if (!terminal_ || group == 0)
+    return false;
+  auto front = tcgetpgrp(terminal_.get());
+  return front == group || front == 0 || (front > 0 && is_gone(front));
+}
+
+void foreground::take_back() noexcept {
+  if (is_childs())
+    tcsetpgrp(terminal_.get(), getpgrp());
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,294 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/run/run_driver.hpp"
+
+#include "leasehold/command/finding.hpp"
+#include "leasehold/exit_code.hpp"
+#include "leasehold/run_end.hpp"
+#include "leasehold/runner.hpp"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+namespace leasehold::app {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+// Also of the line that shows a wait.
+constexpr auto pace = 1s;
+
+} // namespace
+
+run_driver::run_driver(caf::actor_config& cfg, const run_settings& settings,
+                       runner_actor runner, leader_actor leader,
+                       lease_actor lease, backend_actor store,
+                       wait_display& display, driver_events events)
+  : caf::event_based_actor(cfg), settings_(settings),
+    runner_(std::move(runner)), leader_(std::move(leader)),
+    lease_(std::move(lease)), store_(std::move(store)), display_(display),
+    events_(std::move(events)) {
+  // nop
+}
+
+const char* run_driver::name() const {
+  return "leasehold.run_driver";
+}
+
+caf::behavior run_driver::make_behavior() {
+  begin_wait();
+  attempt(false);
+  return {
+    [this](const internal::wake&) {
+      if (again_at_ && clock().now() >= *again_at_) {
+        again_at_.reset();
+        if (obstacle_ == obstacle::none)
+          begin_wait();
+        attempt(false);
+      } else {
+        look();
+      }
+    },
+    [this](const slot_stop& request) { stop(request.how); },
+  };
+}
+
+void run_driver::on_exit() {
+  runner_ = nullptr;
+  leader_ = nullptr;
+  lease_ = nullptr;
+  store_ = nullptr;
+  events_ = {};
+}
+
+void run_driver::begin_wait() {
+  if (settings_.wait && *settings_.wait > duration{0})
+    until_ = clock().now()
+             + std::max(*settings_.wait - settings_.waited, duration{1});
+}
+
+// First without waiting: that tells who has it.
+void run_driver::attempt(bool wait) {
+  waits_ = wait;
+  duration limit{0};
+  if (wait && until_)
+    limit
+      = std::max(std::chrono::duration_cast<duration>(*until_ - clock().now()),
+                 duration{1});
+  auto good = [this](const run_result& got) { on_success(got); };
+  auto bad = [this](const caf::error& err) { on_failure(err); };
+  // No limit of its own: work may take days.
+  if (leader_)
+    post(this, elect{settings_.work_id, wait, pace, limit, 0})
+      .request(leader_, caf::infinite)
+      .then(good, bad);
+  else
+    post(this, run_work{settings_.work_id, wait, pace, limit, 0})
+      .request(runner_, caf::infinite)
+      .then(good, bad);
+}
+
+void run_driver::on_success(const run_result& got) {
+  term_report report;
+  report.number = got.number;
+  report.recorded = got.exit;
+  events_.on_child(report);
+  conclude(report);
+}
+
+void run_driver::on_failure(const caf::error& err) {
+  term_report report;
+  report.code = code_of(err);
+  report.also = also_of(err);
+  report.detail = detail_of(err);
+  events_.on_child(report);
+  auto is_late = until_ && clock().now() >= *until_;
+  auto may_wait
+    = !report.child && !stopping_ && !is_late && (!settings_.wait || until_);
+  if (report.code == ec::lease_held && !waits_ && may_wait) {
+    wait_for(obstacle::holder, report.detail);
+    attempt(true);
+    return;
+  }
+  if (may_wait && is_outage(report.code)) {
+    wait_for(obstacle::store, explain_outage(report.detail));
+    pause(pace);
+    return;
+  }
+  if (waits_ && report.code == ec::deadline_exceeded && is_late) {
+    report.code = ec::lease_held;
+    report.detail = standing_;
+  }
+  conclude(report);
+}
+
+void run_driver::wait_for(obstacle what, std::string text) {
+  standing_ = std::move(text);
+  // Not a line for each attempt.
+  if (std::exchange(obstacle_, what) != what)
+    display_.begin(settings_.work_id, standing_);
+  look();
+}
+
+void run_driver::pause(caf::actor_clock::duration_type time) {
+  again_at_ = clock().now() + time;
+  post(this, internal::wake{}).delay(time).send(caf::actor{this});
+}
+
+void run_driver::conclude(term_report& report) {
+  if (settings_.is_lock && report.child && !report.lost)
+    give_back(std::move(report));
+  else
+    end_term(report);
+}
+
+// A lock may have the name of work that a pool or `run` goes on with, and knows
+// nothing of how far that is.
+void run_driver::give_back(term_report report) {
+  auto tok = internal::token_access::make(settings_.work_id, settings_.holder,
+                                          report.number, 0);
+  auto is_new = report.prior == exit_mode::none;
+  auto exit
+    = is_new ? exit_mode::finished : internal::unused_exit(report.prior);
+  post(this, release_request{tok, exit})
+    .request(lease_, runner_options{}.cleanup)
+    .then(
+      [=, this](const confirmation&) mutable {
+        report.code = ec::none;
+        report.detail.clear();
+        report.recorded = exit;
+        if (is_new)
+          forget(tok, std::move(report));
+        else
+          end_term(report);
+      },
+      [=, this](const caf::error& err) mutable {
+        report.code = err == caf::sec::request_timeout ? ec::deadline_exceeded
+                                                       : code_of(err);
+        report.also = also_of(err);
+        report.detail = detail_of(err);
+        report.lost
+          = internal::is_loss(report.code) || report.code == ec::lease_expired;
+        end_term(report);
+      });
+}
+
+// A record with a state is no mere lock: perhaps `run` uses the name as well.
+void run_driver::forget(const token& tok, term_report report) {
+  auto end = [this, report]() mutable { end_term(report); };
+  auto ask = [this, end](backend::operation op, auto then) {
+    store_request request;
+    request.ops.push_back(std::move(op));
+    // Whatever comes of it: somebody else may have the lock by now.
+    post(this, std::move(request))
+      .request(store_, 2 * settings_.store_timeout)
+      .then(then, [end](const caf::error&) mutable { end(); });
+  };
+  ask(backend::operation::read(tok), [=](const store_reply& got) mutable {
+    auto& found = got.outcomes.front();
+    if (found.ok() && !found.previous.state)
+      ask(backend::operation::forget(tok),
+          [end](const store_reply&) mutable { end(); });
+    else
+      end();
+  });
+}
+
+void run_driver::end_term(term_report& report) {
+  if (!report.lost || report.code != ec::fenced) {
+    finish_term(report);
+    return;
+  }
+  list_request request;
+  request.query.work_id = settings_.work_id;
+  post(this, std::move(request))
+    .request(store_, settings_.store_timeout)
+    .then(
+      [this, report](const backend::listing& got) mutable {
+        if (got.code == ec::none)
+          report.detail = explain_fence(got);
+        finish_term(report);
+      },
+      [this, report](const caf::error&) mutable { finish_term(report); });
+}
+
+std::string run_driver::explain_fence(const backend::listing& now) const {
+  if (now.rows.empty())
+    return "somebody has deleted its record; nobody has it now";
+  auto& x = now.rows.front();
+  if (x.holder_id != settings_.holder)
+    return fmt::format("{} has taken it since (token {})",
+                       printable(x.holder_id), x.number);
+  return "somebody has taken it away (leasehold break); nobody has it now";
+}
+
+void run_driver::finish_term(term_report& report) {
+  display_.end();
+  obstacle_ = obstacle::none;
+  auto got = events_.on_term(report);
+  if (got.over || !goes_on(report)) {
+    events_.on_end(got.exit_code);
+    return;
+  }
+  exit_code_ = got.exit_code;
+  // After a loss at once: somebody else has it, or the store will tell.
+  pause(report.lost ? 0s : pace);
+}
+
+bool run_driver::goes_on(const term_report& report) const {
+  if (!settings_.is_election || stopping_)
+    return false;
+  if (!report.child)
+    // Not elected yet: only what passes by itself is worth a wait.
+    return report.number == 0 && is_outage(report.code);
+  return !settings_.once && report.recorded != exit_mode::retired
+         && (report.lost || process::may_start_later(*report.child));
+}
+
+// Once a second, and only for a terminal: the LEASE looks by itself.
+void run_driver::look() {
+  if (!display_.is_live() || looking_ || clock().now() < next_look_)
+    return;
+  looking_ = true;
+  list_request request;
+  request.query.work_id = settings_.work_id;
+  auto next = [this] {
+    looking_ = false;
+    next_look_ = clock().now() + pace;
+    post(this, internal::wake{})
+      .delay(std::chrono::duration_cast<duration>(pace))
+      .send(caf::actor{this});
+  };
+  post(this, std::move(request))
+    .request(store_, 2 * settings_.store_timeout)
+    .then(
+      [this, next](const backend::listing& got) {
+        if (got.code == ec::none && !got.rows.empty())
+          standing_ = fmt::format("{} is {}", printable(settings_.work_id),
+                                  standing(got.rows.front(), got.now_us));
+        display_.update(standing_);
+        next();
+      },
+      [next](const caf::error&) { next(); });
+}
+
+void run_driver::stop(stop_mode how) {
+  stopping_ = true;
+  if (std::exchange(again_at_, std::nullopt)) {
+    if (obstacle_ == obstacle::store) {
+      term_report report;
+      report.code = ec::cancelled;
+      conclude(report);
+      return;
+    }
+    events_.on_end(settings_.once ? exit_code_ : exit_code::ok);
+    return;
+  }
+  if (leader_)
+    post(this, resign{0, how}).send(leader_);
+  else
+    post(this, stop_runs{0, how}).send(runner_);
+}
+
+} // namespace leasehold::app

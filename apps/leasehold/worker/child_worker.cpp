@@ -1,0 +1,419 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/worker/child_worker.hpp"
+
+#include "leasehold/slot.hpp"
+#include "leasehold/worker/child_environment.hpp"
+
+#include <algorithm>
+#include <csignal>
+#include <cstdlib>
+#include <cstring>
+#include <filesystem>
+#include <system_error>
+#include <utility>
+
+namespace leasehold::app {
+
+namespace {
+
+using std::chrono::steady_clock;
+using namespace std::chrono_literals;
+
+// A LEASE answers within its store timeout; this only bounds one that died.
+constexpr auto answer_limit = 2min;
+
+bool contains(const std::vector<int>& codes, int code) {
+  return std::find(codes.begin(), codes.end(), code) != codes.end();
+}
+
+std::string replace_work(std::string text, const std::string& work_id) {
+  constexpr std::string_view mark = "{work}";
+  for (auto at = text.find(mark); at != std::string::npos;
+       at = text.find(mark, at + work_id.size()))
+    text.replace(at, mark.size(), work_id);
+  return text;
+}
+
+process::output_mode to_process(config::output_mode mode) {
+  switch (mode) {
+    case config::output_mode::inherit:
+      return process::output_mode::inherit;
+    case config::output_mode::file:
+      return process::output_mode::file;
+    case config::output_mode::discard:
+      return process::output_mode::discard;
+    default:
+      return process::output_mode::prefix;
+  }
+}
+
+process::child_spec spec_of(const config::pool& settings,
+                            const assignment& job) {
+  auto& run = settings.run;
+  auto& work_id = job.tok.work_id();
+  process::child_spec spec;
+  for (auto& word : run.argv)
+    spec.argv.push_back(replace_work(word, work_id));
+  spec.user = run.user;
+  spec.directory = run.directory;
+  for (auto& [name, value] : run.environment)
+    spec.environment.emplace_back(name, replace_work(value, work_id));
+  withhold_variables(spec, run);
+  spec.output = to_process(run.output);
+  spec.output_file = config::output_file_of(run, work_id);
+  spec.label = settings.name + "/" + work_id;
+  spec.stop_signal = settings.stop.signal;
+  for (auto& word : settings.stop.command)
+    spec.stop_command.push_back(replace_work(word, work_id));
+  set_limits(spec, settings.ttl, settings.stop.grace);
+  return spec;
+}
+
+/// The PATH of a command, with the folder of this program at its end: work
+/// calls `leasehold checkpoint`, also where it is not installed.
+std::string path_of(const process::child_spec& spec) {
+  auto* inherited = std::getenv("PATH");
+  std::string path = inherited != nullptr ? inherited : "/usr/bin:/bin";
+  for (auto& [name, value] : spec.environment)
+    if (name == "PATH")
+      path = value;
+  static const auto own = [] {
+    std::error_code unknown;
+    return std::filesystem::read_symlink("/proc/self/exe", unknown)
+      .parent_path()
+      .string();
+  }();
+  if (own.empty() || (':' + path + ':').find(':' + own + ':') != path.npos)
+    return path;
+  return path + ':' + own;
+}
+
+void add_lease(process::child_spec& spec, const assignment& job,
+               bool has_tokens) {
+  auto set = [&spec](const char* name, std::string value) {
+    spec.environment.emplace_back(name, std::move(value));
+  };
+  set("PATH", path_of(spec));
+  // Ours come last: in nested runs the inner lease wins.
+  set("LEASEHOLD_WORK_ID", job.tok.work_id());
+  set("LEASEHOLD_HOLDER_ID", job.tok.holder_id());
+  if (has_tokens)
+    set("LEASEHOLD_TOKEN", std::to_string(job.tok.number()));
+  else
+    spec.removed_environment.emplace_back("LEASEHOLD_TOKEN");
+  set("LEASEHOLD_PRIOR_EXIT", to_string(job.found.exit));
+  set("LEASEHOLD_PRIOR_HOLDER", job.found.holder_id);
+  // May hold a password, and is no business of the work.
+  spec.removed_environment.emplace_back("LEASEHOLD_STORE");
+  spec.state = job.found.state;
+  spec.window = job.window;
+}
+
+class child_worker : public caf::event_based_actor {
+public:
+  child_worker(caf::actor_config& cfg, assignment job,
+               std::shared_ptr<const child_plan> plan,
+               process::supervisor& children)
+    : caf::event_based_actor(cfg), job_(std::move(job)), plan_(std::move(plan)),
+      children_(children), watches_(this) {
+    // nop
+  }
+
+  const char* name() const override {
+    return "leasehold.child_worker";
+  }
+
+protected:
+  caf::behavior make_behavior() override {
+    watches_.add(this, job_.hold, [this](const caf::error&) {
+      lease_ended_ = true;
+      // The window is marked already; the supervisor acts on that.
+      if (ended_)
+        report();
+      else
+        children_.check_now();
+    });
+    if (auto problem = plan_->prepare ? plan_->prepare(job_) : "";
+        !problem.empty()) {
+      ended_ = true;
+      result_ = failed(std::move(problem));
+      report();
+      return {};
+    }
+    start();
+    return exit_aware(
+      this,
+      [this](caf::exit_msg& msg) {
+        asked_ = true;
+        // What was to be the last state must not come too late.
+        store_waiting();
+        if (ended_)
+          report();
+        else if (msg.reason == caf::exit_reason::user_shutdown)
+          children_.stop(child_);
+        else
+          children_.kill(child_);
+      },
+      [this](child_ended& x) {
+        ended_ = true;
+        store_waiting();
+        result_ = plan_->result(x.how);
+        was_started_ = x.how.how != process::child_exit::kind::not_started;
+        if (stuck_ && !asked_ && !lease_ended_)
+          result_ = failed("no checkpoint within "
+                           + format_duration(plan_->progress_within)
+                           + " (progress.within), so it was stopped");
+        // Ended by nobody but the end of its window: then the lease is as good
+        // as lost, and the run ends when that is said.
+        if (!asked_ && !lease_ended_ && result_.code == ec::cancelled)
+          post(this, internal::wake{})
+            .delay(std::chrono::ceil<duration>(job_.window->until_end()))
+            .send(caf::actor{this});
+        else
+          report();
+      },
+      // The loss is told by the HOLD; here only a renewal that came at the very
+      // last moment is of interest.
+      [this](const internal::wake&) {
+        if (job_.window->held())
+          report();
+      },
+      [this](child_asks& x) { answer(std::move(x)); },
+      [this](const checkpoint_due&) { store_waiting(); },
+      [this](const check_progress&) { look_for_progress(); });
+  }
+
+  void on_exit() override {
+    if (!ended_)
+      children_.kill(child_);
+    job_ = assignment{};
+  }
+
+private:
+  void start() {
+    auto me = caf::actor{this};
+    process::child_events events;
+    events.on_start = plan_->on_running;
+    events.on_stopped = plan_->on_stopped;
+    events.on_rest = plan_->on_rest;
+    events.on_exit = [me, plan = plan_](const process::child_exit& how) {
+      plan->on_exit(how);
+      post_anon(me, child_ended{how});
+    };
+    events.on_request = [me](process::child_request request,
+                             process::child_events::answer_function reply) {
+      post_anon(me, child_asks{std::move(request), std::move(reply)});
+    };
+    auto spec = plan_->spec(job_);
+    add_lease(spec, job_, plan_->has_tokens);
+    child_ = children_.start(std::move(spec), std::move(events));
+    if (plan_->on_start)
+      plan_->on_start(child_);
+    last_progress_ = steady_clock::now();
+    look_for_progress();
+  }
+
+  void report() {
+    if (plan_->on_lost && job_.window->why_lost() != ec::none)
+      plan_->on_lost(job_);
+    // What this machine cannot start another one may run.
+    if (!asked_ && !lease_ended_ && was_started_ && plan_->keeps_idle
+        && plan_->keeps_idle(job_, result_, new_state_)) {
+      // Until somebody stops us, or the lease is lost.
+      yield_place(job_);
+      return;
+    }
+    if (plan_->leaves_lease && job_.window->held())
+      result_.code = ec::work_threw;
+    finish(this, job_, std::move(result_));
+  }
+
+  void look_for_progress() {
+    auto limit = plan_->progress_within;
+    if (limit <= duration::zero() || asked_ || lease_ended_ || ended_)
+      return;
+    auto left = last_progress_ + limit - steady_clock::now();
+    if (left > left.zero()) {
+      post(this, check_progress{})
+        .delay(std::chrono::ceil<duration>(left))
+        .send(caf::actor{this});
+      return;
+    }
+    stuck_ = true;
+    if (plan_->on_stuck)
+      plan_->on_stuck(job_);
+    children_.stop(child_);
+  }
+
+  // Now, or when its turn comes: a newer state takes the place of one that
+  // waits, and both are answered.
+  void put(child_asks asked) {
+    waiting_.push_back(std::move(asked));
+    auto wait = last_put_ + plan_->min_interval - steady_clock::now();
+    if (wait <= wait.zero() || asked_ || job_.control->stop_requested())
+      store_waiting();
+    else if (waiting_.size() == 1)
+      post(this, checkpoint_due{})
+        .delay(std::chrono::ceil<duration>(wait))
+        .send(caf::actor{this});
+  }
+
+  void store_waiting() {
+    if (waiting_.empty())
+      return;
+    last_put_ = steady_clock::now();
+    auto state = std::move(waiting_.back().request.state);
+    auto replies
+      = std::make_shared<std::vector<process::child_events::answer_function>>();
+    for (auto& each : waiting_)
+      replies->push_back(std::move(each.answer));
+    waiting_.clear();
+    // Absent and empty are the same.
+    auto is_new = state.value_or("") != job_.found.state.value_or("");
+    post(this, checkpoint_request{job_.tok, std::move(state)})
+      .request(job_.lease, answer_limit)
+      .then(
+        [this, replies, is_new](const confirmation&) {
+          last_progress_ = steady_clock::now();
+          new_state_ = new_state_ || is_new;
+          process::child_reply stored;
+          stored.stop_requested = job_.control->stop_requested();
+          for (auto& reply : *replies)
+            reply(stored);
+        },
+        [this, replies](const caf::error& err) {
+          if (plan_->on_refused)
+            plan_->on_refused(job_, err);
+          for (auto& reply : *replies)
+            reply(refusal_of(err));
+        });
+  }
+
+  static process::child_reply refusal_of(const caf::error& err) {
+    process::child_reply refusal;
+    refusal.code = code_of(err);
+    refusal.also = also_of(err);
+    refusal.detail = render(err);
+    return refusal;
+  }
+
+  void answer(child_asks asked) {
+    if (asked.request.op == process::checkpoint_op::put) {
+      put(std::move(asked));
+      return;
+    }
+    post(this, read_request{job_.tok})
+      .request(job_.lease, answer_limit)
+      .then(
+        [this, reply = asked.answer](prior& found) {
+          process::child_reply got;
+          got.state = std::move(found.state);
+          got.stop_requested = job_.control->stop_requested();
+          reply(got);
+        },
+        [reply = asked.answer](const caf::error& err) {
+          reply(refusal_of(err));
+        });
+  }
+
+  assignment job_;
+  std::shared_ptr<const child_plan> plan_;
+  process::supervisor& children_;
+  watches watches_;
+  process::child_id child_{};
+  work_result result_;
+  bool asked_ = false;
+  bool lease_ended_ = false;
+  bool ended_ = false;
+  bool was_started_ = true;
+  bool stuck_ = false;
+  /// A state was stored that is not the one that the run began with.
+  bool new_state_ = false;
+  /// Checkpoints that come too soon after the last.
+  std::vector<child_asks> waiting_;
+  steady_clock::time_point last_put_{};
+  steady_clock::time_point last_progress_{};
+};
+
+/// Ends a run at once, with the exit that it found.
+caf::behavior retire_again(caf::event_based_actor* self,
+                           const assignment& job) {
+  finish(self, job, retired());
+  return {[](internal::wake) {}};
+}
+
+} // namespace
+
+work_result result_of(const process::child_exit& how,
+                      const config::command& rules) {
+  using kind = process::child_exit::kind;
+  if (how.is_uncertain)
+    return {
+      ec::work_threw, "nobody has seen the end of all that it started", {}};
+  if (how.how == kind::exited && how.code == 0)
+    return succeeded();
+  if (how.how == kind::exited && contains(rules.retired_codes, how.code))
+    return retired();
+  auto text = how.detail;
+  if (how.how == kind::exited)
+    text = "the command exited with " + std::to_string(how.code);
+  else if (how.how == kind::signalled)
+    text = std::string{"the command was ended by signal "}
+           + std::to_string(how.code) + " (" + strsignal(how.code) + ")";
+  if (how.stop_requested)
+    return {ec::cancelled, text + " after it was asked to stop", {}};
+  if (how.killed)
+    return {ec::cancelled, text + " by leasehold", {}};
+  if (how.how == kind::exited && contains(rules.permanent_codes, how.code))
+    return failed_for_good(std::move(text));
+  return failed(std::move(text));
+}
+
+void set_limits(process::child_spec& spec, duration ttl, duration grace) {
+  spec.grace = grace;
+  // While renewals fail the work may go on nearly to the end of its window;
+  // then it gets a short time to end by itself, and is killed before the
+  // window closes in any case.
+  spec.stop_before = std::min(grace, ttl / 10);
+  spec.kill_before = std::clamp<duration>(ttl / 40, 50ms, 500ms);
+  if (spec.stop_command.empty())
+    return;
+  // That comes last, and perhaps has to reach another machine.
+  auto reserve = std::min<duration>(ttl / 5, 10s);
+  spec.stop_before += reserve;
+  spec.kill_before += reserve;
+}
+
+worker_factory run_child(child_plan plan, process::supervisor& children) {
+  auto shared = std::make_shared<const child_plan>(std::move(plan));
+  return [shared, &children](caf::actor_system& sys, assignment job) {
+    // Done for good means for everybody: another process, or we before a
+    // restart, have retired this unit.
+    if (shared->keep_retired && job.found.exit == exit_mode::retired)
+      return caf::actor{sys.spawn(retire_again, std::move(job))};
+    return caf::actor{
+      sys.spawn<child_worker>(std::move(job), shared, std::ref(children))};
+  };
+}
+
+worker_factory run_child(const config::pool& settings,
+                         process::supervisor& children,
+                         child_listener listener) {
+  child_plan plan;
+  plan.spec
+    = [&settings](const assignment& job) { return spec_of(settings, job); };
+  plan.result = [&settings](const process::child_exit& how) {
+    return result_of(how, settings.run);
+  };
+  plan.on_exit = std::move(listener.on_exit);
+  plan.min_interval = settings.min_interval;
+  plan.progress_within = settings.progress_within;
+  plan.on_stuck = std::move(listener.on_stuck);
+  plan.on_lost = std::move(listener.on_lost);
+  plan.on_refused = std::move(listener.on_refused);
+  plan.has_tokens = listener.has_tokens;
+  plan.keeps_idle = std::move(listener.keeps_idle);
+  return run_child(std::move(plan), children);
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/worker/holder.hpp"
+
+#include "leasehold/random.hpp"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <array>
+
+namespace leasehold::app {
+
+std::string default_holder() {
+  std::array<char, 256> host{};
+  gethostname(host.data(), host.size() - 1);
+  return fmt::format("{}:{}:{:04x}", host.data(), getpid(),
+                     system_random()->next() & 0xFFFF);
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,266 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/locks/lock_store.hpp"
+
+#include "leasehold/internal/chunks.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <functional>
+#include <map>
+#include <tuple>
+#include <utility>
+
+namespace leasehold::internal {
+
+namespace {
+
+using backend::failure;
+using backend::list_query;
+using backend::listing;
+using backend::op_kind;
+using backend::operation;
+using backend::outcome;
+using backend::sweep_query;
+using backend::sweep_result;
+
+constexpr std::size_t max_rows = 256;
+
+/// Digits of half an owner.
+constexpr std::size_t half = 16;
+
+std::string to_hex(std::uint64_t value) {
+  std::array<char, half> digits{};
+  auto end = std::to_chars(digits.data(), digits.data() + half, value, 16).ptr;
+  std::string text{digits.data(), end};
+  return std::string(half - text.size(), '0') + text;
+}
+
+bool is_hex(std::string_view text) {
+  return text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+}
+
+/// An owner is 32 digits, so that it fits into any column: the number, and the
+/// holder, or what stands for it if that is no number itself. One of another
+/// program is a holder without a number.
+std::string to_owner(const std::string& holder_id, std::int64_t number) {
+  if (number == 0)
+    return holder_id;
+  return to_hex(static_cast<std::uint64_t>(number))
+         + (holder_id.size() == half && is_hex(holder_id)
+              ? holder_id
+              : to_hex(std::hash<std::string>{}(holder_id)));
+}
+
+std::pair<std::string, std::int64_t> from_owner(const std::string& owner) {
+  std::int64_t number = 0;
+  if (owner.size() == 2 * half && is_hex(owner))
+    std::from_chars(owner.data(), owner.data() + half, number, 16);
+  if (number <= 0)
+    return {owner, 0};
+  return {owner.substr(half), number};
+}
+
+lock_verb verb_of(op_kind kind) {
+  switch (kind) {
+    case op_kind::acquire:
+      return lock_verb::claim;
+    case op_kind::renew:
+      return lock_verb::extend;
+    default:
+      return lock_verb::remove;
+  }
+}
+
+void take_failure(outcome& out, const failure& why) {
+  out = {};
+  out.code = why.code;
+  out.also = why.also;
+  out.detail = why.detail;
+}
+
+} // namespace
+
+std::string with_names(std::string_view sql, const table_name& table,
+                       const lock_layout& names, char mark) {
+  auto quoted = [mark](const std::string& name) { return mark + name + mark; };
+  const std::pair<std::string_view, std::string> places[] = {
+    {"<table>", table.quoted(mark)},
+    {"<key>", quoted(names.key)},
+    {"<owner>", quoted(names.owner)},
+    {"<expires>", quoted(names.expires)},
+  };
+  std::string result{sql};
+  for (auto& [place, name] : places)
+    for (auto pos = result.find(place); pos != std::string::npos;
+         pos = result.find(place, pos + name.size()))
+      result.replace(pos, place.size(), name);
+  return result;
+}
+
+lock_store::lock_store(duration timeout)
+  : timeout_(timeout), random_(system_random()) {
+  // nop
+}
+
+std::vector<outcome> lock_store::execute(std::span<const operation> ops) {
+  end_ = limit_clock::now() + timeout_;
+  std::vector<outcome> results;
+  results.reserve(ops.size());
+  for (auto& op : ops) {
+    results.push_back(check(op, default_max_state_bytes));
+    if (results.back().ok() && op.kind == op_kind::checkpoint)
+      take_failure(results.back(),
+                   {ec::invalid_argument, ec::none,
+                    "a store of locks keeps no state; use one of leases"});
+  }
+  for (auto& part : backend::split_by_work_id(ops)) {
+    // What keeps locks alive goes first.
+    for (auto verb : {lock_verb::extend, lock_verb::remove, lock_verb::claim}) {
+      std::map<duration, indexes> by_ttl;
+      for (auto i : part) {
+        auto kind = ops[i].kind;
+        if (results[i].ok() && kind != op_kind::read && verb_of(kind) == verb)
+          by_ttl[ops[i].ttl].push_back(i);
+      }
+      for (auto& [ttl, chosen] : by_ttl) {
+        std::sort(chosen.begin(), chosen.end(), [&](auto x, auto y) {
+          return ops[x].work_id < ops[y].work_id;
+        });
+        for_each_chunk(
+          ops, chosen, {max_rows, 1024 * 1024, 0},
+          [&](const indexes& chunk) { run_all(verb, ops, chunk, results); });
+      }
+    }
+    for (auto i : part)
+      if (results[i].ok() && ops[i].kind == op_kind::read)
+        read(ops[i], results[i]);
+  }
+  return results;
+}
+
+void lock_store::run_all(lock_verb verb, std::span<const operation> ops,
+                         std::span<const std::size_t> chosen,
+                         std::vector<outcome>& results) {
+  std::vector<lock_call> calls;
+  for (auto i : chosen) {
+    auto& op = ops[i];
+    auto number = op.number;
+    // A repeat has the same request, and so the same owner.
+    if (op.kind == op_kind::acquire)
+      number = op.request != 0
+                 ? op.request
+                 : static_cast<std::int64_t>(random_->next() >> 1) | 1;
+    results[i].number = number;
+    calls.push_back({op.work_id, to_owner(op.holder_id, number)});
+  }
+  auto got = run(verb, ops[chosen.front()].ttl, calls, end_);
+  // A name that is too long for the column of another program, say, or a row
+  // that somebody keeps locked.
+  if (got.by_one_row && chosen.size() > 1) {
+    for (auto& i : chosen)
+      run_all(verb, ops, {&i, 1}, results);
+    return;
+  }
+  // By their owner, which is unique: a table of somebody else's may not tell
+  // apart all names that we do.
+  std::map<std::string_view, const lock_record*> mine;
+  std::map<std::string_view, const lock_record*> all;
+  for (auto& record : got.records) {
+    mine.emplace(record.owner, &record);
+    all.emplace(record.name, &record);
+  }
+  for (std::size_t k = 0; k < chosen.size(); ++k) {
+    auto& op = ops[chosen[k]];
+    auto& result = results[chosen[k]];
+    if (!got.why.ok()) {
+      take_failure(result, got.why);
+      continue;
+    }
+    result.now_us = got.now_us;
+    if (auto pos = mine.find(calls[k].owner); pos != mine.end()) {
+      result.expires_us = pos->second->expires_us;
+      if (verb == lock_verb::extend && result.expires_us <= got.now_us)
+        result.code = ec::lease_expired;
+    } else if (verb == lock_verb::claim) {
+      result.code = ec::lease_held;
+      result.number = 0;
+      // Not there if somebody had it for an instant.
+      if (auto other = all.find(calls[k].name); other != all.end()) {
+        std::tie(result.holder_id, result.number)
+          = from_owner(other->second->owner);
+        result.expires_us = other->second->expires_us;
+      }
+    } else if (op.kind != op_kind::release || !op.repeat) {
+      result.code = ec::fenced;
+    }
+  }
+}
+
+void lock_store::read(const operation& op, outcome& result) {
+  auto got = look(op.work_id, end_);
+  if (!got.why.ok()) {
+    take_failure(result, got.why);
+    return;
+  }
+  result.now_us = got.now_us;
+  result.number = op.number;
+  result.code = ec::fenced;
+  auto owner = to_owner(op.holder_id, op.number);
+  for (auto& record : got.records)
+    if (record.owner == owner) {
+      result.code = ec::none;
+      result.expires_us = record.expires_us;
+    }
+}
+
+listing lock_store::list(const list_query& query) {
+  auto got = look(query.work_id, limit_clock::now() + timeout_);
+  if (!got.why.ok())
+    return {got.why.code, got.why.also, 0, {}, got.why.detail};
+  auto& records = got.records;
+  std::sort(records.begin(), records.end(),
+            [](auto& x, auto& y) { return x.name < y.name; });
+  listing result;
+  result.now_us = got.now_us;
+  for (auto& record : records) {
+    if ((!query.after.empty() && record.name <= query.after)
+        || (query.work_id.empty() && !record.name.starts_with(query.prefix)))
+      continue;
+    if (query.limit != 0 && result.rows.size() == query.limit)
+      break;
+    auto& row = result.rows.emplace_back();
+    row.work_id = record.name;
+    std::tie(row.holder_id, row.number) = from_owner(record.owner);
+    row.expires_us = record.expires_us;
+  }
+  return result;
+}
+
+// Of locks, only what crashed leaves a record.
+sweep_result lock_store::sweep(const sweep_query& query) {
+  sweep_result result;
+  if (!query.include_expired)
+    return result;
+  auto end = limit_clock::now() + timeout_;
+  auto got = look({}, end);
+  std::vector<lock_call> old;
+  for (auto& record : got.records)
+    if (got.now_us - record.expires_us > query.retention.count())
+      old.push_back({record.name, record.owner});
+  std::sort(old.begin(), old.end(),
+            [](auto& x, auto& y) { return x.name < y.name; });
+  for (std::span rest{old}; !rest.empty() && got.why.ok();) {
+    auto part = rest.first(std::min(max_rows, rest.size()));
+    rest = rest.subspan(part.size());
+    // A claim that was repeated may have brought it back to life.
+    got = run(lock_verb::sweep, query.retention, part, end);
+    result.deleted += got.records.size();
+  }
+  result.code = got.why.code;
+  result.also = got.why.also;
+  result.detail = got.why.detail;
+  return result;
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,507 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/mysql/mysql_connection.hpp"
+
+#include "leasehold/internal/url.hpp"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <soci/mysql/soci-mysql.h>
+#include <soci/soci.h>
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <charconv>
+#include <csignal>
+#include <cstring>
+#include <iterator>
+#include <mutex>
+#include <optional>
+#include <stdexcept>
+#include <utility>
+
+namespace leasehold::internal {
+
+namespace {
+
+constexpr std::string_view too_late = "no answer within the time limit";
+
+// A reply holds up to 256 rows of work ID, holder and a small state, in hex.
+constexpr std::string_view longest_aggregate = "67108864";
+
+/// When the call that this thread is in has to end.
+thread_local limit_clock::time_point wait_end;
+
+/// libmariadb calls this before it would block. Returns whether the socket is
+/// ready.
+int wait_for_socket(my_socket fd, my_bool is_read, int) {
+  using std::chrono::milliseconds;
+  for (;;) {
+    auto left = std::chrono::ceil<milliseconds>(wait_end - limit_clock::now());
+    if (left.count() <= 0) {
+      errno = ETIMEDOUT;
+      return 0;
+    }
+    pollfd one{fd, static_cast<short>(is_read ? POLLIN : POLLOUT), 0};
+    auto n = ::poll(&one, 1, static_cast<int>(left.count()));
+    if (n > 0)
+      return 1;
+    if (n < 0 && errno != EINTR)
+      return -1;
+  }
+}
+
+/// Whether an error number is libmariadb's own, which means that the
+/// connection is of no more use.
+bool is_client_error(unsigned number) {
+  return (number >= CR_MIN_ERROR && number <= 2999)
+         || (number >= 5000 && number <= 5999);
+}
+
+std::string_view first_line(std::string_view text) {
+  return text.substr(0, text.find('\n'));
+}
+
+/// libmariadb sets SIGPIPE to be ignored, which is not a library's to decide;
+/// its sends raise none, except those of OpenSSL.
+void start_library(bool keep_ignoring) {
+  static std::once_flag once;
+  std::call_once(once, [keep_ignoring] {
+    struct sigaction before {};
+    ::sigaction(SIGPIPE, nullptr, &before);
+    mysql_server_init(0, nullptr, nullptr);
+    if (!keep_ignoring)
+      ::sigaction(SIGPIPE, &before, nullptr);
+  });
+}
+
+} // namespace
+
+bool is_refused_login(unsigned number) noexcept {
+  switch (number) {
+    case 1044: // no right to the database
+    case 1045: // wrong user or password
+    case 1130: // not from this host
+    case 1698: // another way to log in
+    case 1862: // password expired
+    case 3118: // account locked
+    case 3159: // not without encryption
+    case 4151: // account locked, MariaDB
+      return true;
+    default:
+      return false;
+  }
+}
+
+void mysql_rows::deleter::operator()(st_mysql_res* ptr) const noexcept {
+  mysql_free_result(ptr);
+}
+
+mysql_rows::mysql_rows(st_mysql_res* res) : res_(res) {
+  // nop
+}
+
+bool mysql_rows::next() {
+  if (!res_)
+    return false;
+  row_ = mysql_fetch_row(res_.get());
+  lengths_ = row_ == nullptr ? nullptr : mysql_fetch_lengths(res_.get());
+  return row_ != nullptr;
+}
+
+std::uint64_t mysql_rows::size() const noexcept {
+  return res_ ? mysql_num_rows(res_.get()) : 0;
+}
+
+bool mysql_rows::is_null(unsigned column) const noexcept {
+  return row_[column] == nullptr;
+}
+
+std::int64_t mysql_rows::integer(unsigned column) const noexcept {
+  std::int64_t result = 0;
+  auto text = bytes(column);
+  std::from_chars(text.data(), text.data() + text.size(), result);
+  return result;
+}
+
+std::string_view mysql_rows::bytes(unsigned column) const noexcept {
+  if (is_null(column))
+    return {};
+  return {row_[column], lengths_[column]};
+}
+
+/// A SOCI session whose connection is ours to use.
+class mysql_connection::session {
+public:
+  explicit session(const std::string& parameters) {
+    try {
+      soci_.emplace(soci::mysql, parameters);
+    } catch (const soci::mysql_soci_error& e) {
+      if (!is_refused_login(e.err_num_))
+        throw;
+      refused_ = e.err_num_;
+      problem_ = e.get_error_message();
+      return;
+    }
+    mysql_optionsv(conn(), MARIADB_OPT_IO_WAIT, wait_for_socket);
+    // A server must not be able to ask for our files.
+    unsigned off = 0;
+    mysql_optionsv(conn(), MYSQL_OPT_LOCAL_INFILE, &off);
+    // Else OpenSSL would block where libmariadb cannot call us.
+    auto fd = mysql_get_socket(conn());
+    ::fcntl(fd, F_SETFL, ::fcntl(fd, F_GETFL) | O_NONBLOCK);
+  }
+
+  ~session() {
+    // Says goodbye only if that does not take any time.
+    wait_end = {};
+  }
+
+  MYSQL* conn() const {
+    return static_cast<soci::mysql_session_backend*>(
+             const_cast<soci::session&>(*soci_).get_backend())
+      ->conn_;
+  }
+
+  /// Why the server let nobody in, as its error number; else 0. Then there is
+  /// no connection.
+  unsigned refused() const noexcept {
+    return refused_;
+  }
+
+  const std::string& problem() const noexcept {
+    return problem_;
+  }
+
+  /// Nothing that is sent or received after this reaches either end.
+  void shut() const noexcept {
+    if (soci_)
+      ::shutdown(mysql_get_socket(conn()), SHUT_RDWR);
+  }
+
+private:
+  std::optional<soci::session> soci_;
+  unsigned refused_ = 0;
+  std::string problem_;
+};
+
+mysql_connection::mysql_connection(mysql_connection_options options)
+  : options_(std::move(options)),
+    opener_(
+      [parameters = options_.parameters] {
+        try {
+          return std::make_unique<session>(parameters);
+        } catch (const soci::soci_error& e) {
+          throw std::runtime_error{e.get_error_message()};
+        }
+      },
+      options_.timeout) {
+  // nop
+}
+
+mysql_connection::~mysql_connection() = default;
+
+st_mysql* mysql_connection::conn() const noexcept {
+  return session_->conn();
+}
+
+void mysql_connection::drop() noexcept {
+  if (session_) {
+    session_->shut();
+    session_.reset();
+  }
+}
+
+// Two of these fit into a call, so that a lock that stays is waited for twice.
+duration mysql_connection::lock_limit() const noexcept {
+  auto seconds = std::chrono::duration_cast<std::chrono::seconds>(
+    options_.timeout * 4 / 10);
+  return std::max(seconds, std::chrono::seconds{1});
+}
+
+std::string mysql_connection::cleaned(std::string_view text) const {
+  std::string result{first_line(text)};
+  for (auto& secret : options_.secrets)
+    result = without_secret(std::move(result), secret);
+  return result;
+}
+
+mysql_reply mysql_connection::lost(bool sent, std::string_view what,
+                                   unsigned number) {
+  mysql_reply result;
+  result.sent = sent;
+  result.number = number;
+  result.message = cleaned(what);
+  drop();
+  return result;
+}
+
+mysql_reply mysql_connection::failed(std::size_t position) {
+  auto number = mysql_errno(conn());
+  std::string_view message = mysql_error(conn());
+  if (is_client_error(number)) {
+    // What could not be written to the end is no complete packet, and the
+    // server does nothing about it.
+    auto sent
+      = number != CR_SERVER_GONE_ERROR && number != CR_NET_PACKET_TOO_LARGE;
+    return lost(sent, limit_clock::now() >= wait_end ? too_late : message,
+                number);
+  }
+  mysql_reply result;
+  result.state = mysql_reply::status::refused;
+  result.sent = true;
+  result.position = position;
+  result.number = number;
+  result.message = cleaned(message);
+  // How Group Replication may say that a commit lost against that of another
+  // server: a deadlock by another name.
+  if (number == 1180 && result.message.find("149") != std::string::npos)
+    result.number = 1213;
+  return result;
+}
+
+// A server that went away while nothing was asked has left a message or an end
+// of file in the socket. Finding that before a statement is sent saves the
+// statement from an unknown outcome.
+bool mysql_connection::is_alive() const noexcept {
+  pollfd one{mysql_get_socket(conn()), POLLIN | POLLRDHUP, 0};
+  return one.fd >= 0 && ::poll(&one, 1, 0) == 0;
+}
+
+mysql_reply mysql_connection::connect(limit_clock::time_point end) {
+  conversation whole{*this};
+  if (session_) {
+    if (is_alive()) {
+      mysql_reply result;
+      result.state = mysql_reply::status::ok;
+      return result;
+    }
+    drop();
+  }
+  start_library(options_.encrypted);
+  auto problem
+    = opener_.connect(session_, end, [&] { return start_session(end); });
+  mysql_reply result;
+  if (!problem.empty() && problem == refusal_) {
+    result.state = mysql_reply::status::refused;
+    result.number = refusal_number_;
+    result.message = refusal_;
+    return result;
+  }
+  if (!problem.empty())
+    return lost(false, problem);
+  ++sessions_;
+  result.state = mysql_reply::status::ok;
+  return result;
+}
+
+mysql_reply mysql_connection::refuse(unsigned number, std::string why) {
+  refusal_number_ = number;
+  refusal_ = std::move(why);
+  mysql_reply result;
+  result.message = refusal_;
+  return result;
+}
+
+// Whatever the server's defaults are, a session has what the statements need.
+mysql_reply mysql_connection::start_session(limit_clock::time_point end) {
+  if (session_->refused() != 0)
+    return refuse(session_->refused(), cleaned(session_->problem()));
+  if (options_.encrypted && mysql_get_ssl_cipher(conn()) == nullptr)
+    return lost(false, "the server does not encrypt the connection");
+  wait_end = end;
+  if (mysql_set_server_option(conn(), MYSQL_OPTION_MULTI_STATEMENTS_ON) != 0)
+    return failed(0);
+  std::string limits;
+  if (auto looked = look_at_server(end, limits); !looked.ok())
+    return looked;
+  auto lock_seconds = std::to_string(
+    std::chrono::duration_cast<std::chrono::seconds>(lock_limit()).count());
+  auto result = exchange(
+    "set session transaction isolation level read committed, read write;"
+    "set session autocommit = 1, completion_type = 0, sql_safe_updates = 0,"
+    " sql_big_selects = 1, sql_select_limit = 18446744073709551615,"
+    " sql_mode = 'STRICT_ALL_TABLES', group_concat_max_len = "
+      + std::string{longest_aggregate} + ", innodb_lock_wait_timeout = "
+      + lock_seconds + ", lock_wait_timeout = " + lock_seconds + limits,
+    end);
+  if (!result.ok())
+    result.state = mysql_reply::status::lost;
+  return result;
+}
+
+// What a server does not have, or does not tell, does not matter. A proxy
+// greets us with a version of its own, so that only the server's variables say
+// what it is.
+mysql_reply mysql_connection::look_at_server(limit_clock::time_point end,
+                                             std::string& limits) {
+  using std::chrono::milliseconds;
+  using std::chrono::seconds;
+  // The server gives up before we do: an answer that says so is worth more
+  // than a connection that was cut and an outcome that nobody knows.
+  auto limit
+    = std::chrono::duration_cast<milliseconds>(options_.timeout * 8 / 10);
+  auto result
+    = exchange("show global variables where variable_name in"
+               " ('version', 'max_allowed_packet', 'max_statement_time',"
+               " 'idle_transaction_timeout', 'max_execution_time',"
+               " 'innodb_flush_log_at_trx_commit', 'wsrep_on')",
+               end);
+  is_galera_ = false;
+  version_.clear();
+  while (result.ok() && result.rows().next()) {
+    auto name = result.rows().bytes(0);
+    std::string value{result.rows().bytes(1)};
+    if (name == "version") {
+      version_ = value;
+    } else if (name == "max_allowed_packet") {
+      max_packet_ = static_cast<std::uint64_t>(result.rows().integer(1));
+    } else if (name == "max_statement_time") {
+      auto thousandths = std::to_string(limit.count() % 1000 + 1000).substr(1);
+      limits += ", max_statement_time = " + std::to_string(limit.count() / 1000)
+                + "." + thousandths;
+    } else if (name == "idle_transaction_timeout") {
+      // Only what is stopped between two packets can wait so long.
+      limits += ", idle_transaction_timeout = "
+                + std::to_string(
+                  std::chrono::ceil<seconds>(options_.timeout).count() + 1);
+    } else if (name == "max_execution_time") {
+      // MySQL can only limit those that read.
+      limits += ", max_execution_time = " + std::to_string(limit.count());
+    } else if (name == "wsrep_on") {
+      is_galera_ = value == "ON";
+    } else if (options_.durable && (value == "0" || value == "2")) {
+      return refuse(
+        unfit_number,
+        "the server has innodb_flush_log_at_trx_commit = " + value
+          + ": when its machine crashes it forgets who holds what, and "
+            "gives the same token twice; run `set global "
+            "innodb_flush_log_at_trx_commit = 1` on it, and write that "
+            "into its configuration, or accept it with "
+            "?durability=none in the URL");
+    }
+  }
+  if (result.state == mysql_reply::status::refused)
+    result.state = mysql_reply::status::ok;
+  return result;
+}
+
+mysql_reply mysql_connection::exchange(std::string_view sql,
+                                       limit_clock::time_point end) {
+  wait_end = end;
+  if (limit_clock::now() >= end)
+    return lost(false, too_late);
+  if (mysql_real_query(conn(), sql.data(), sql.size()) != 0)
+    return failed(0);
+  mysql_reply result;
+  result.sent = true;
+  for (std::size_t position = 0;; ++position) {
+    if (auto rows = mysql_store_result(conn()))
+      result.results.emplace_back(rows);
+    else if (mysql_errno(conn()) != 0)
+      return failed(position);
+    // -1 says that there are no more, and also that the connection was lost.
+    auto more = mysql_next_result(conn());
+    if (more > 0 || mysql_errno(conn()) != 0)
+      return failed(position + 1);
+    if (more < 0)
+      break;
+  }
+  result.state = mysql_reply::status::ok;
+  return result;
+}
+
+// Galera rolls a transaction back that lost against another node's, and tells
+// the next packet, not the next statement: what is left of a packet would be
+// run by itself, and committed. A transaction that was not committed has no
+// effect, so all is as with a single packet, save that the server waits for us
+// in between. No value holds a semicolon: what may is sent in hex.
+mysql_reply mysql_connection::exchange_each(std::string_view sql,
+                                            limit_clock::time_point end) {
+  mysql_reply result;
+  auto is_open = false;
+  auto may_count = false;
+  for (std::size_t position = 0; !sql.empty(); ++position) {
+    auto one = sql.substr(0, sql.find(';'));
+    sql.remove_prefix(std::min(one.size() + 1, sql.size()));
+    one.remove_prefix(std::min(one.find_first_not_of(" \n"), one.size()));
+    auto is_commit = one == "commit";
+    auto is_change = one.starts_with("insert") || one.starts_with("update")
+                     || one.starts_with("delete");
+    is_open = !is_commit && (is_open || one.starts_with("start transaction"));
+    may_count = may_count || is_commit || (is_change && !is_open);
+    auto next = exchange(one, end);
+    next.position = position;
+    next.sent = next.sent && may_count;
+    std::move(next.results.begin(), next.results.end(),
+              std::back_inserter(result.results));
+    next.results = std::move(result.results);
+    result = std::move(next);
+    if (!result.ok())
+      break;
+  }
+  return result;
+}
+
+mysql_reply mysql_connection::run(std::string_view sql,
+                                  limit_clock::time_point end,
+                                  const std::string* state) {
+  conversation whole{*this};
+  if (auto res = connect(end); !res.ok())
+    return res;
+  // A new session would not have it: from here on nothing connects again.
+  if (state != nullptr)
+    if (auto res = upload(*state, end); !res.ok())
+      return res;
+  return is_galera_ ? exchange_each(sql, end) : exchange(sql, end);
+}
+
+mysql_reply mysql_connection::upload(std::string_view bytes,
+                                     limit_clock::time_point end) {
+  constexpr std::string_view sql = "set @lh_state = ?";
+  constexpr std::size_t piece = 512 * 1024;
+  wait_end = end;
+
+  struct closer {
+    void operator()(MYSQL_STMT* ptr) const noexcept {
+      mysql_stmt_close(ptr);
+    }
+  };
+
+  std::unique_ptr<MYSQL_STMT, closer> stmt{mysql_stmt_init(conn())};
+  if (!stmt)
+    return lost(false, "out of memory");
+  auto problem = [&] {
+    auto number = mysql_stmt_errno(stmt.get());
+    std::string message = mysql_stmt_error(stmt.get());
+    mysql_reply result;
+    result.number = number;
+    result.message = cleaned(message);
+    if (!is_client_error(number)) {
+      result.state = mysql_reply::status::refused;
+      return result;
+    }
+    stmt.reset();
+    return lost(false, limit_clock::now() >= end ? too_late : message, number);
+  };
+  if (mysql_stmt_prepare(stmt.get(), sql.data(), sql.size()) != 0)
+    return problem();
+  MYSQL_BIND bind{};
+  bind.buffer_type = MYSQL_TYPE_LONG_BLOB;
+  if (mysql_stmt_bind_param(stmt.get(), &bind) != 0)
+    return problem();
+  // In pieces, as one packet must not be as large as a state may be.
+  for (auto rest = bytes; !rest.empty();) {
+    auto part = rest.substr(0, piece);
+    rest.remove_prefix(part.size());
+    if (mysql_stmt_send_long_data(stmt.get(), 0, part.data(), part.size()) != 0)
+      return problem();
+  }
+  if (mysql_stmt_execute(stmt.get()) != 0)
+    return problem();
+  mysql_reply result;
+  result.state = mysql_reply::status::ok;
+  return result;
+}
+
+} // namespace leasehold::internal

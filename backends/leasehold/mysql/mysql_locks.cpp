@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/locks/lock_sources.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace leasehold::internal {
+
+namespace {
+
+using backend::failure;
+
+constexpr char quote_mark = '`';
+
+constexpr int max_repeats = 5;
+
+// A call is one packet, and of its statements only one changes anything, by
+// itself: no transaction ever waits for us. The server's clock decides, read
+// once at the start. Names and owners are literals of their bytes, which take
+// the character set of their column, so that its index is used.
+constexpr std::string_view now_sql
+  = "set @lh_now = timestampdiff(microsecond, '1970-01-01',"
+    " utc_timestamp(6));\n";
+
+// The owner is assigned first; the expiry follows if that was ours.
+constexpr std::string_view claim_sql = R"(
+insert into <table> (<key>, <owner>, <expires>) values <rows>
+on duplicate key update
+  <owner> = if(<expires> <= @lh_now, values(<owner>), <owner>),
+  <expires> = if(<owner> = values(<owner>), values(<expires>), <expires>);
+select <key>, <owner>, <expires>, @lh_now from <table> where <key> in (<names>)
+)";
+
+// MariaDB takes the key for several pairs, but not for a single one: hence the
+// names.
+constexpr std::string_view extend_sql = R"(
+update <table> set <expires> = greatest(<expires>, @lh_now + <ttl>)
+where <key> in (<names>) and (<key>, <owner>) in (<rows>)
+  and <expires> > @lh_now;
+select <key>, <owner>, <expires>, @lh_now from <table> where <key> in (<names>)
+)";
+
+constexpr std::string_view remove_sql = R"(
+select <key>, <owner>, <expires>, @lh_now from <table>
+where <key> in (<names>) and (<key>, <owner>) in (<rows>);
+delete from <table> where <key> in (<names>) and (<key>, <owner>) in (<rows>)
+)";
+
+constexpr std::string_view sweep_sql = R"(
+select <key>, <owner>, <expires>, @lh_now from <table>
+where <key> in (<names>) and (<key>, <owner>) in (<rows>)
+  and <expires> < @lh_now - <ttl>;
+delete from <table> where <key> in (<names>) and (<key>, <owner>) in (<rows>)
+  and <expires> < @lh_now - <ttl>
+)";
+
+constexpr std::string_view look_sql
+  = "select <key>, <owner>, <expires>, @lh_now from <table>";
+
+void replace_all(std::string& text, std::string_view from,
+                 std::string_view to) {
+  for (auto pos = text.find(from); pos != std::string::npos;
+       pos = text.find(from, pos + to.size()))
+    text.replace(pos, from.size(), to);
+}
+
+std::string literal(std::string_view bytes) {
+  constexpr std::string_view digits = "0123456789abcdef";
+  std::string result = "_utf8mb4 x'";
+  for (auto c : bytes) {
+    auto byte = static_cast<unsigned char>(c);
+    result += digits[byte >> 4];
+    result += digits[byte & 0xF];
+  }
+  return result + "'";
+}
+
+class mysql_lock_store : public lock_store {
+public:
+  mysql_lock_store(const mysql_options& options, const lock_layout& names)
+    : lock_store(options.connection.timeout), options_(options), names_(names),
+      connection_(options.connection) {
+    // nop
+  }
+
+protected:
+  lock_answer run(lock_verb verb, duration ttl,
+                  std::span<const lock_call> calls,
+                  limit_clock::time_point end) override {
+    auto lasts = std::to_string(ttl.count());
+    std::string rows;
+    std::string names;
+    for (auto& call : calls) {
+      auto name = literal(call.name);
+      names += (names.empty() ? "" : ", ") + name;
+      rows += (rows.empty() ? "(" : ", (") + name + ", " + literal(call.owner)
+              + (verb == lock_verb::claim ? ", @lh_now + " + lasts : "") + ")";
+    }
+    auto text = with_names(verb == lock_verb::claim    ? claim_sql
+                           : verb == lock_verb::extend ? extend_sql
+                           : verb == lock_verb::remove ? remove_sql
+                                                       : sweep_sql,
+                           options_.table, names_, quote_mark);
+    replace_all(text, "<ttl>", lasts);
+    replace_all(text, "<names>", names);
+    replace_all(text, "<rows>", rows);
+    // The position of the statement that changes something.
+    auto looks_first = verb == lock_verb::remove || verb == lock_verb::sweep;
+    return ask(text, looks_first ? 2 : 1, end);
+  }
+
+  lock_answer look(const std::string& name,
+                   limit_clock::time_point end) override {
+    auto text = with_names(look_sql, options_.table, names_, quote_mark);
+    if (!name.empty())
+      text += with_names(" where <key> = ", options_.table, names_, quote_mark)
+              + literal(name);
+    return ask(text, 0, end);
+  }
+
+private:
+  /// Zero for `change` means that nothing is changed.
+  lock_answer ask(const std::string& text, std::size_t change,
+                  limit_clock::time_point end) {
+    lock_answer result;
+    for (int i = 0; i < max_repeats; ++i) {
+      auto got = connection_.run(
+        std::string{now_sql} + text + ";\nselect @lh_now", end);
+      if (got.ok()) {
+        result.why = {};
+        auto& rows = got.results.front();
+        while (rows.next())
+          result.records.push_back({std::string{rows.bytes(0)},
+                                    std::string{rows.bytes(1)},
+                                    rows.integer(2)});
+        got.rows().next();
+        result.now_us = got.rows().integer(0);
+        return result;
+      }
+      auto uncertain
+        = change != 0 && got.sent
+          && (got.state == mysql_reply::status::lost || got.position > change);
+      auto fault = explain_fault(got, options_, uncertain);
+      result.why = std::move(fault.why);
+      result.by_one_row = fault.by_one_row;
+      if (fault.reconnect)
+        connection_.drop();
+      // Not again for a row that stays locked: others may wait for their turn.
+      if (!fault.again || fault.by_one_row || uncertain
+          || limit_clock::now() >= end)
+        break;
+    }
+    return result;
+  }
+
+  const mysql_options options_;
+  const lock_layout names_;
+  mysql_connection connection_;
+};
+
+failure migrate(mysql_options options, const std::string& create) {
+  auto& timeout = options.connection.timeout;
+  timeout = std::max<duration>(timeout, std::chrono::seconds{30});
+  mysql_connection connection{options.connection};
+  auto got = connection.run(create, limit_clock::now() + timeout);
+  return got.ok() ? failure{} : explain_fault(got, options, got.sent).why;
+}
+
+} // namespace
+
+lock_source_parts mysql_locks(const mysql_options& options,
+                              const lock_layout& names) {
+  auto create = with_names("create table if not exists <table> (\n"
+                           "  <key> varbinary(512) not null primary key,\n"
+                           "  <owner> varbinary(64) not null,\n"
+                           "  <expires> bigint not null) engine = InnoDB",
+                           options.table, names, quote_mark);
+  return {[=] { return std::make_unique<mysql_lock_store>(options, names); },
+          [=] { return migrate(options, create); },
+          {create}};
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,664 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/postgres/postgres_connection.hpp"
+
+#include "leasehold/internal/url.hpp"
+#include "leasehold/postgres/binary.hpp"
+
+#include <netdb.h>
+#include <poll.h>
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <new>
+#include <sstream>
+#include <stdexcept>
+#include <utility>
+
+namespace leasehold::internal {
+
+namespace {
+
+std::string_view first_line(std::string_view text) {
+  return text.substr(0, text.find('\n'));
+}
+
+std::string field(const PGresult* res, int code) {
+  auto text = PQresultErrorField(res, code);
+  return text == nullptr ? std::string{} : std::string{text};
+}
+
+// libpq's own processors print to stderr.
+void ignore_notice(void*, const PGresult*) {
+  // nop
+}
+
+} // namespace
+
+std::int64_t result_view::integer(int row, int column) const noexcept {
+  return read_integer(PQgetvalue(res_, row, column),
+                      static_cast<std::size_t>(PQgetlength(res_, row, column)));
+}
+
+std::int64_t result_view::timestamp(int row, int column) const noexcept {
+  return is_null(row, column)
+           ? 0
+           : within_calendar(read_timestamp(PQgetvalue(res_, row, column)));
+}
+
+std::string_view result_view::bytes(int row, int column) const noexcept {
+  return {PQgetvalue(res_, row, column),
+          static_cast<std::size_t>(PQgetlength(res_, row, column))};
+}
+
+namespace {
+
+struct options_deleter {
+  void operator()(PQconninfoOption* ptr) const noexcept {
+    PQconninfoFree(ptr);
+  }
+};
+
+using options_ptr = std::unique_ptr<PQconninfoOption, options_deleter>;
+
+std::string value_of(const options_ptr& all, std::string_view key) {
+  for (auto pos = all.get(); pos != nullptr && pos->keyword != nullptr; ++pos)
+    if (key == pos->keyword && pos->val != nullptr)
+      return pos->val;
+  return {};
+}
+
+/// The servers of a URL, or of libpq's usual places, as lists that belong
+/// together. There may be one port for all. Empty if only libpq knows them.
+struct server_list {
+  std::vector<std::string> hosts;
+  std::vector<std::string> addresses;
+  std::vector<std::string> ports;
+
+  std::size_t size() const noexcept {
+    return std::max(hosts.size(), addresses.size());
+  }
+};
+
+std::vector<std::string> split(const std::string& text) {
+  std::vector<std::string> result;
+  std::istringstream items{text};
+  for (std::string item; std::getline(items, item, ',');)
+    result.push_back(item);
+  return result;
+}
+
+std::string join(const std::vector<std::string>& items) {
+  std::string result;
+  for (auto& item : items)
+    result += (&item == &items.front() ? "" : ",") + item;
+  return result;
+}
+
+server_list servers_of(const std::string& uri) {
+  options_ptr given{PQconninfoParse(uri.c_str(), nullptr)};
+  options_ptr usual{PQconndefaults()};
+  if (!value_of(given, "service").empty())
+    return {};
+  auto& where
+    = value_of(given, "host").empty() && value_of(given, "hostaddr").empty()
+        ? usual
+        : given;
+  auto ports = value_of(given, "port");
+  return {split(value_of(where, "host")), split(value_of(where, "hostaddr")),
+          split(ports.empty() ? value_of(usual, "port") : ports)};
+}
+
+/// A name may stand for several servers.
+void add_addresses(server_list& all) {
+  addrinfo wanted{};
+  wanted.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  auto name = all.hosts.front();
+  if (name.empty() || name.front() == '/' || name.front() == '@'
+      || ::getaddrinfo(name.c_str(), nullptr, &wanted, &found) != 0)
+    return;
+  for (auto pos = found; pos != nullptr; pos = pos->ai_next) {
+    std::array<char, NI_MAXHOST> text{};
+    if (::getnameinfo(pos->ai_addr, pos->ai_addrlen, text.data(), text.size(),
+                      nullptr, 0, NI_NUMERICHOST)
+        == 0)
+      all.addresses.emplace_back(text.data());
+  }
+  ::freeaddrinfo(found);
+  all.hosts.assign(all.addresses.size(), name);
+}
+
+/// Begins with another server than `others` attempts that wait for one.
+PGconn* start_at_another(const std::string& uri, int others) {
+  auto all = servers_of(uri);
+  if (all.hosts.size() == 1 && all.addresses.empty())
+    add_addresses(all);
+  if (all.size() < 2)
+    return PQconnectStart(uri.c_str());
+  auto first = static_cast<std::size_t>(others) % all.size();
+  for (auto list : {&all.hosts, &all.addresses, &all.ports})
+    if (list->size() == all.size())
+      std::rotate(list->begin(),
+                  list->begin() + static_cast<std::ptrdiff_t>(first),
+                  list->end());
+  // Of a key that is there twice the last value counts.
+  const char* keys[] = {"dbname", "host", "hostaddr", "port", nullptr};
+  const std::string values[]
+    = {uri, join(all.hosts), join(all.addresses), join(all.ports)};
+  const char* texts[] = {values[0].c_str(), values[1].c_str(),
+                         values[2].c_str(), values[3].c_str(), nullptr};
+  return PQconnectStartParams(keys, texts, 1);
+}
+
+/// Takes what a server says that refuses a user, or has no such database, out
+/// of all that libpq tells of an attempt: the code stands behind two blanks.
+/// Nothing if it was something else, which may pass.
+refusal refusal_in(std::string_view text) {
+  constexpr std::size_t code_size = 5;
+  while (!text.empty()) {
+    auto line = first_line(text);
+    text.remove_prefix(std::min(line.size() + 1, text.size()));
+    auto pos = line.find(":  ");
+    if (pos == line.npos || line.substr(pos + 3 + code_size, 2) != ": ")
+      continue;
+    auto code = line.substr(pos + 3, code_size);
+    if (code.starts_with("28") || code == "42501" || code == "3D000")
+      return {std::string{code},
+              std::string{line.substr(pos + 3 + code_size + 2)}};
+  }
+  return {};
+}
+
+} // namespace
+
+std::string oid_of(const table_name& table) {
+  // Names hold neither quotes nor backslashes.
+  return table.schema.empty()
+           ? "to_regclass('" + table.quoted() + "')::oid"
+           : "(select c.oid from pg_class c join pg_namespace n"
+             " on n.oid = c.relnamespace where n.nspname = '"
+               + table.schema + "' and c.relname = '" + table.base + "')";
+}
+
+/// A connection that is ended with the object.
+class postgres_connection::session {
+public:
+  /// Throws if there is none. A server that refuses the user counts as one: no
+  /// attempt will help.
+  session(const connection_options& options, const opening& how)
+    : conn_(how.others == 0 ? PQconnectStart(options.uri.c_str())
+                            : start_at_another(options.uri, how.others)) {
+    if (!conn_)
+      throw std::bad_alloc{};
+    PQsetNoticeReceiver(conn(), ignore_notice, nullptr);
+    // With codes.
+    PQsetErrorVerbosity(conn(), PQERRORS_VERBOSE);
+    auto end = limit_clock::now() + std::max<duration>(options.timeout, least);
+    auto state = PQstatus(conn()) == CONNECTION_BAD ? PGRES_POLLING_FAILED
+                                                    : PGRES_POLLING_WRITING;
+    while (state != PGRES_POLLING_OK && state != PGRES_POLLING_FAILED) {
+      await(state == PGRES_POLLING_READING ? POLLIN : POLLOUT, end, how.stop);
+      state = PQconnectPoll(conn());
+    }
+    if (state == PGRES_POLLING_FAILED) {
+      refusal_ = refusal_in(PQerrorMessage(conn()));
+      if (refusal_.sqlstate.empty() && PQconnectionNeedsPassword(conn()) != 0)
+        refusal_ = {"28P01", "the server asks for a password"};
+      if (refusal_.sqlstate.empty())
+        throw std::runtime_error{PQerrorMessage(conn())};
+    }
+    PQsetErrorVerbosity(conn(), PQERRORS_DEFAULT);
+    PQsetnonblocking(conn(), 1);
+  }
+
+  PGconn* conn() const {
+    return conn_.get();
+  }
+
+  /// Without a code if the server let us in.
+  const refusal& why_refused() const {
+    return refusal_;
+  }
+
+  /// Nothing that is sent or received after this reaches either end, and no
+  /// call on the connection blocks any more.
+  void shut() const noexcept {
+    ::shutdown(PQsocket(conn()), SHUT_RDWR);
+  }
+
+private:
+  static constexpr std::chrono::seconds least{2};
+
+  struct closer {
+    void operator()(PGconn* ptr) const noexcept {
+      PQfinish(ptr);
+    }
+  };
+
+  void await(short events, limit_clock::time_point end,
+             const std::stop_token& stop) const {
+    constexpr int tick = 20;
+    pollfd fd{PQsocket(conn()), events, 0};
+    do {
+      if (stop.stop_requested() || limit_clock::now() >= end)
+        throw std::runtime_error{"no connection within the time limit"};
+    } while (::poll(&fd, 1, tick) <= 0);
+  }
+
+  std::unique_ptr<PGconn, closer> conn_;
+  refusal refusal_;
+};
+
+namespace {
+
+/// Where there are several servers, each gets a turn within the limit.
+duration patience_of(const connection_options& options) {
+  auto count = static_cast<duration::rep>(servers_of(options.uri).size());
+  return count < 2
+           ? usual_patience
+           : std::min<duration>(options.timeout / (count + 1), usual_patience);
+}
+
+} // namespace
+
+postgres_connection::postgres_connection(connection_options options)
+  : options_(std::move(options)),
+    opener_(
+      [options = options_](const opening& how) {
+        return std::make_unique<session>(options, how);
+      },
+      options_.timeout, patience_of(options_)) {
+  // nop
+}
+
+postgres_connection::~postgres_connection() = default;
+
+PGconn* postgres_connection::conn() const noexcept {
+  return session_->conn();
+}
+
+void postgres_connection::drop() noexcept {
+  // What is prepared belongs to the connection.
+  prepared_.clear();
+  if (session_) {
+    session_->shut();
+    session_.reset();
+  }
+}
+
+std::string postgres_connection::cleaned(std::string_view text) const {
+  std::string result{first_line(text)};
+  for (auto& secret : options_.secrets)
+    result = without_secret(std::move(result), secret);
+  return result;
+}
+
+reply postgres_connection::lost(bool sent, std::string_view what) {
+  reply result;
+  result.sent = sent;
+  result.message = cleaned(what);
+  drop();
+  return result;
+}
+
+// A server that went away while nothing was asked has left a message or an end
+// of file in the socket. Finding that before a statement is sent saves the
+// statement from an unknown outcome.
+bool postgres_connection::is_alive() noexcept {
+  constexpr int most_messages = 64;
+  for (int i = 0; i < most_messages; ++i) {
+    if (PQstatus(conn()) != CONNECTION_OK)
+      return false;
+    pollfd fd{PQsocket(conn()), POLLIN, 0};
+    if (::poll(&fd, 1, 0) <= 0)
+      return true;
+    if (PQconsumeInput(conn()) == 0)
+      return false;
+    collect_notes();
+  }
+  return PQstatus(conn()) == CONNECTION_OK;
+}
+
+void postgres_connection::collect_notes() {
+  while (auto note = PQnotifies(conn())) {
+    notes_.emplace_back(note->extra);
+    PQfreemem(note);
+  }
+}
+
+bool postgres_connection::wait_notes(limit_clock::time_point end, int stop) {
+  using std::chrono::milliseconds;
+  while (session_ && notes_.empty()) {
+    auto left = std::chrono::ceil<milliseconds>(end - limit_clock::now());
+    if (left.count() <= 0)
+      return true;
+    pollfd fds[] = {{PQsocket(conn()), POLLIN, 0}, {stop, POLLIN, 0}};
+    auto n = ::poll(fds, 2, static_cast<int>(left.count()));
+    if (n < 0 && errno != EINTR)
+      return false;
+    if (n > 0 && fds[1].revents != 0)
+      return true;
+    if (n > 0 && !is_alive())
+      drop();
+  }
+  return session_ != nullptr;
+}
+
+std::vector<std::string> postgres_connection::take_notes() {
+  // What is announced under two names comes twice.
+  std::sort(notes_.begin(), notes_.end());
+  notes_.erase(std::unique(notes_.begin(), notes_.end()), notes_.end());
+  return std::exchange(notes_, {});
+}
+
+reply postgres_connection::connect(limit_clock::time_point end) {
+  conversation whole{*this};
+  if (session_) {
+    if (is_alive()) {
+      reply result;
+      result.state = reply::status::ok;
+      return result;
+    }
+    drop();
+  }
+  auto problem
+    = opener_.connect(session_, end, [&] { return start_session(end); });
+  reply result;
+  if (!problem.empty() && problem == refusal_.message) {
+    result.state = reply::status::refused;
+    result.sqlstate = refusal_.sqlstate;
+    result.message = refusal_.message;
+    return result;
+  }
+  if (!problem.empty())
+    return lost(false, problem);
+  ++sessions_;
+  result.state = reply::status::ok;
+  return result;
+}
+
+std::string postgres_connection::settings(duration left) {
+  // The server gives up before we do: an answer that says so is worth more
+  // than a connection that was cut and an outcome that nobody knows, and a
+  // statement that nobody waits for must not be run later.
+  auto milliseconds = [](duration x) {
+    return std::to_string(std::max<long long>(
+      1, std::chrono::duration_cast<std::chrono::milliseconds>(x).count()));
+  };
+  told_ = left;
+  std::string result;
+  auto set = [&](std::string_view name, const std::string& value) {
+    result += result.empty() ? "select " : ", ";
+    result += "set_config('";
+    result += name;
+    result += "', " + value + (is_pooled_ ? ", true)" : ", false)");
+  };
+  set("statement_timeout", "'" + milliseconds(left * 8 / 10) + "'");
+  // Two of these fit into a call: a batch goes on without the rows that stay
+  // locked.
+  set("lock_timeout", "'" + milliseconds(left * 4 / 10) + "'");
+  // A plan that was made while the table was small must still be right when it
+  // is large: always by the index.
+  set("plan_cache_mode", "'force_generic_plan'");
+  for (auto name : {"enable_seqscan", "enable_hashjoin", "enable_mergejoin",
+                    "enable_bitmapscan", "jit"})
+    set(name, "'off'");
+  // What was confirmed, and each number that was given out, survives a crash,
+  // even where roles or databases settle for less.
+  set("synchronous_commit",
+      "replace(current_setting('synchronous_commit'), 'off', 'on')");
+  return result;
+}
+
+duration postgres_connection::left_until(limit_clock::time_point end) const {
+  auto left = std::chrono::duration_cast<duration>(end - limit_clock::now());
+  return std::clamp(left, duration{0}, options_.timeout);
+}
+
+// Most calls find the server told already: only one that has spent a part of
+// its time, and the first one after it, has to.
+reply postgres_connection::fit_limits(limit_clock::time_point end) {
+  reply result;
+  result.state = reply::status::ok;
+  if (is_pooled_)
+    return result;
+  auto left = left_until(end);
+  auto tolerance = options_.timeout / 10;
+  auto is_too_long = left < told_ - told_ / 10;
+  auto is_too_short
+    = told_ < options_.timeout - tolerance && left > told_ + tolerance;
+  if (!is_too_long && !is_too_short)
+    return result;
+  if (PQsendQuery(conn(), settings(left).c_str()) == 0)
+    return lost(false, PQerrorMessage(conn()));
+  result = finish(end);
+  result.sent = false;
+  return result;
+}
+
+// A pooler may run each transaction on another session of the server. What is
+// set or prepared there would go astray, and to other clients. And a server may
+// be set up to lose what it confirmed; who runs it may accept that for all its
+// users, with a setting that older programs leave alone. Row level security
+// without a policy hides all rows and says nothing.
+reply postgres_connection::look_at_server(limit_clock::time_point end) {
+  auto sql
+    = "select pg_backend_pid(), current_setting('fsync', true),"
+      " current_setting('leasehold.durability', true),"
+      " (select quote_ident(current_user) from (select "
+      + oid_of(options_.table)
+      + " as oid) t where row_security_active(t.oid) and exists (select"
+        "  from unnest('{r,a,w,d}'::\"char\"[]) as x(command)"
+        "  where not exists (select from pg_policy p where p.polrelid = t.oid"
+        "   and p.polpermissive and p.polcmd in ('*', x.command)"
+        "   and exists (select from unnest(p.polroles) r"
+        "    where r = 0 or pg_has_role(r, 'usage')))))";
+  if (PQsendQuery(conn(), sql.c_str()) == 0)
+    return lost(false, PQerrorMessage(conn()));
+  auto result = finish(end);
+  if (!result.ok())
+    return result;
+  result_view found{result.result.get()};
+  is_pooled_ = found.bytes(0, 0) != std::to_string(PQbackendPID(conn()));
+  if (options_.durable && found.bytes(0, 1) == "off"
+      && found.bytes(0, 2) != "none") {
+    refusal_
+      = {std::string{unfit_state},
+         "the server has fsync = off: when its machine crashes it forgets who "
+         "holds what, and gives the same token twice; run `alter system set "
+         "fsync = on` and `select pg_reload_conf()` on it, or accept that with "
+         "?durability=none in the URL"};
+    result.state = reply::status::lost;
+    result.message = refusal_.message;
+  } else if (!found.is_null(0, 3)) {
+    auto table = options_.table.quoted();
+    refusal_ = {
+      std::string{hidden_state},
+      "row level security hides the rows of table " + options_.table.plain()
+        + " from this user; run `alter table " + table
+        + " disable row level security` as its owner, or `create "
+          "policy leasehold on "
+        + table + " to " + std::string{found.bytes(0, 3)} + " using (true)`"};
+    result.state = reply::status::lost;
+    result.message = refusal_.message;
+  }
+  return result;
+}
+
+reply postgres_connection::start_session(limit_clock::time_point end) {
+  if (auto& why = session_->why_refused(); !why.sqlstate.empty()) {
+    refusal_ = {why.sqlstate, cleaned(why.message)};
+    reply result;
+    result.message = refusal_.message;
+    return result;
+  }
+  if (auto found = look_at_server(end); !found.ok() || is_pooled_)
+    return found;
+  auto sql = settings(options_.timeout)
+             + "; set default_transaction_isolation = 'read committed'"
+               "; set default_transaction_deferrable = off"
+               "; set client_min_messages = warning";
+  if (PQsendQuery(conn(), sql.c_str()) == 0)
+    return lost(false, PQerrorMessage(conn()));
+  auto result = finish(end);
+  if (result.ok())
+    return result;
+  result.state = reply::status::lost;
+  return result;
+}
+
+bool postgres_connection::wait(short events, limit_clock::time_point end,
+                               short* seen) {
+  using std::chrono::milliseconds;
+  for (;;) {
+    auto left = std::chrono::ceil<milliseconds>(end - limit_clock::now());
+    if (left.count() <= 0)
+      return false;
+    pollfd fd{PQsocket(conn()), events, 0};
+    auto n = ::poll(&fd, 1, static_cast<int>(left.count()));
+    if (n > 0) {
+      if (seen)
+        *seen = fd.revents;
+      return true;
+    }
+    if (n < 0 && errno != EINTR)
+      return false;
+  }
+}
+
+// Sends what is queued and collects the results of the statement.
+reply postgres_connection::finish(limit_clock::time_point end) {
+  constexpr std::string_view too_late = "no answer within the time limit";
+  // As long as something is left to send, the server has no complete message
+  // and commits nothing; shutting the socket keeps it so.
+  for (int left = PQflush(conn()); left != 0; left = PQflush(conn())) {
+    if (left < 0)
+      return lost(false, PQerrorMessage(conn()));
+    short seen = 0;
+    if (!wait(POLLIN | POLLOUT, end, &seen))
+      return lost(false, too_late);
+    if ((seen & (POLLIN | POLLHUP | POLLERR)) != 0
+        && PQconsumeInput(conn()) == 0)
+      return lost(false, PQerrorMessage(conn()));
+  }
+  reply result;
+  result.sent = true;
+  result.state = reply::status::ok;
+  auto is_pipeline = PQpipelineStatus(conn()) != PQ_PIPELINE_OFF;
+  for (auto was_null = false;;) {
+    while (PQisBusy(conn()) != 0) {
+      if (!wait(POLLIN, end))
+        return lost(true, too_late);
+      if (PQconsumeInput(conn()) == 0)
+        return lost(true, PQerrorMessage(conn()));
+    }
+    result_ptr next{PQgetResult(conn())};
+    // One null ends the results of a statement, two those of a pipeline.
+    if (!next && (was_null || !is_pipeline))
+      break;
+    was_null = !next;
+    if (!next)
+      continue;
+    auto status = PQresultStatus(next.get());
+    if (status == PGRES_PIPELINE_SYNC)
+      continue;
+    if (status != PGRES_TUPLES_OK && status != PGRES_COMMAND_OK
+        && result.state == reply::status::ok) {
+      result.state = reply::status::refused;
+      result.sqlstate = field(next.get(), PG_DIAG_SQLSTATE);
+      result.message = cleaned(field(next.get(), PG_DIAG_MESSAGE_PRIMARY));
+    }
+    if (status == PGRES_COPY_IN || status == PGRES_COPY_OUT)
+      return lost(true, "unexpected copy");
+    result.result = std::move(next);
+  }
+  if (is_pipeline)
+    PQexitPipelineMode(conn());
+  collect_notes();
+  if (PQstatus(conn()) != CONNECTION_OK) {
+    auto what = result.message.empty()
+                  ? std::string{"the connection was closed"}
+                  : result.message;
+    return lost(true, what);
+  }
+  // A session that is about to end reports that as an error of its own, and
+  // the transaction may have been committed before it.
+  auto& state = result.sqlstate;
+  if (result.state == reply::status::refused
+      && (state.empty() || state.starts_with("57P") || state.starts_with("08")
+          || state == "40003"))
+    return lost(true, result.message);
+  return result;
+}
+
+reply postgres_connection::prepare(const prepared_statement& stmt,
+                                   limit_clock::time_point end) {
+  if (PQsendPrepare(conn(), stmt.name.c_str(), stmt.text.c_str(), 0, nullptr)
+      == 0)
+    return lost(false, PQerrorMessage(conn()));
+  auto result = finish(end);
+  result.sent = false;
+  if (result.ok())
+    prepared_.insert(stmt.name);
+  return result;
+}
+
+reply postgres_connection::run(const prepared_statement& stmt,
+                               std::span<const parameter> params,
+                               limit_clock::time_point end) {
+  conversation whole{*this};
+  if (auto state = connect(end); !state.ok())
+    return state;
+  if (auto state = fit_limits(end); !state.ok())
+    return state;
+  if (!is_pooled_ && !prepared_.contains(stmt.name)) {
+    auto state = prepare(stmt, end);
+    if (!state.ok())
+      return state;
+  }
+  std::vector<const char*> values;
+  std::vector<int> lengths;
+  std::vector<int> formats(params.size(), 1);
+  for (auto& param : params) {
+    values.push_back(param.is_null ? nullptr : param.bytes.data());
+    lengths.push_back(static_cast<int>(param.bytes.size()));
+  }
+  auto count = static_cast<int>(params.size());
+  auto is_sent = false;
+  if (is_pooled_)
+    // What comes before a sync is one transaction, so that the settings hold
+    // for the statement and for nobody else's.
+    is_sent
+      = PQenterPipelineMode(conn()) != 0
+        && PQsendQueryParams(conn(), settings(left_until(end)).c_str(), 0,
+                             nullptr, nullptr, nullptr, nullptr, 1)
+             != 0
+        && PQsendQueryParams(conn(), stmt.text.c_str(), count, nullptr,
+                             values.data(), lengths.data(), formats.data(), 1)
+             != 0
+        && PQpipelineSync(conn()) != 0;
+  else
+    is_sent
+      = PQsendQueryPrepared(conn(), stmt.name.c_str(), count, values.data(),
+                            lengths.data(), formats.data(), 1)
+        != 0;
+  if (!is_sent)
+    return lost(false, PQerrorMessage(conn()));
+  return finish(end);
+}
+
+reply postgres_connection::run_text(const std::string& sql,
+                                    limit_clock::time_point end) {
+  conversation whole{*this};
+  if (auto state = connect(end); !state.ok())
+    return state;
+  if (auto state = fit_limits(end); !state.ok())
+    return state;
+  if (PQsendQuery(conn(), sql.c_str()) == 0)
+    return lost(false, PQerrorMessage(conn()));
+  return finish(end);
+}
+
+} // namespace leasehold::internal

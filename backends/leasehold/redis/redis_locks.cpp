@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/locks/lock_sources.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <utility>
+
+namespace leasehold::internal {
+
+namespace {
+
+// See redis_connection for what scripts find. A lock is a text, its owner, that
+// expires by itself. A key of another kind is in the way of one.
+
+// KEYS: the locks. ARGV from 2: the verb, milliseconds, an owner for each.
+constexpr std::string_view run_lua = R"(
+local refused = refusal(KEYS[1])
+if refused then return refused end
+local owners = {}
+for i, key in ipairs(KEYS) do
+  local owner = redis.pcall('GET', key)
+  owners[i] = type(owner) == 'table' and 'a key that is no lock' or owner
+end
+local verb, ttl, out = ARGV[2], ARGV[3], {at}
+for i, key in ipairs(KEYS) do
+  local owner = ARGV[i + 3]
+  if verb == 'claim' and not owners[i] then
+    redis.call('SET', key, owner, 'NX', 'PX', ttl)
+    owners[i] = owner
+  end
+  local left = redis.call('PTTL', key)
+  if owners[i] == owner then
+    if verb == 'remove' then
+      redis.call('DEL', key)
+    elseif left < tonumber(ttl) then
+      redis.call('PEXPIRE', key, ttl)
+      left = tonumber(ttl)
+    end
+  end
+  out[i + 1] = {owners[i] or '', left}
+end
+return out
+)";
+
+// KEYS: one lock, or the prefix for a part of all keys. ARGV from 2: the
+// prefix, the cursor. The second element of the reply is the next cursor.
+constexpr std::string_view look_lua = R"(
+local refused = refusal(KEYS[1])
+if refused then return refused end
+local keys, cursor = KEYS, '0'
+if KEYS[1] == ARGV[2] then
+  cursor, keys = unpack(redis.call('SCAN', ARGV[3], 'COUNT', '1000'))
+end
+local out = {at, cursor}
+for _, key in ipairs(keys) do
+  if string.sub(key, 1, #ARGV[2]) == ARGV[2] then
+    local owner = redis.pcall('GET', key)
+    if type(owner) == 'string' then
+      out[#out + 1] = {owner, redis.call('PTTL', key), key}
+    end
+  end
+end
+return out
+)";
+
+enum script : std::size_t { run_script, look_script };
+
+class redis_lock_store : public lock_store {
+public:
+  redis_lock_store(const redis_connection_options& options, std::string prefix)
+    : lock_store(options.timeout), prefix_(std::move(prefix)),
+      connection_(options, {std::string{run_lua}, std::string{look_lua}}) {
+    // nop
+  }
+
+protected:
+  lock_answer run(lock_verb verb, duration ttl,
+                  std::span<const lock_call> calls,
+                  limit_clock::time_point end) override {
+    using std::chrono::milliseconds;
+    // The server does that by itself.
+    if (verb == lock_verb::sweep)
+      return {};
+    // Up, never down, to what Redis counts in, and one for the one that has
+    // begun.
+    auto lasts = std::max<std::int64_t>(
+      1, std::chrono::ceil<milliseconds>(ttl).count() + 1);
+    redis_words keys;
+    redis_words words;
+    words.add(verb == lock_verb::claim    ? "claim"
+              : verb == lock_verb::extend ? "extend"
+                                          : "remove");
+    words.add(lasts);
+    for (auto& call : calls) {
+      keys.add(prefix_ + call.name);
+      words.add(call.owner);
+    }
+    auto got = connection_.run(run_script, keys, words, end);
+    lock_answer result;
+    if (!got.ok()) {
+      result.why = explain(got, true);
+      return result;
+    }
+    auto view = got.view();
+    result.now_us = view[0].integer();
+    for (std::size_t i = 0; i < calls.size(); ++i) {
+      auto record = to_record(view[i + 1], calls[i].name, result.now_us);
+      if (!record.owner.empty()
+          && (verb != lock_verb::remove || record.owner == calls[i].owner))
+        result.records.push_back(std::move(record));
+    }
+    return result;
+  }
+
+  lock_answer look(const std::string& name,
+                   limit_clock::time_point end) override {
+    lock_answer result;
+    const redis_words keys{prefix_ + name};
+    // A key may come twice.
+    std::set<std::string, std::less<>> seen;
+    std::string cursor = "0";
+    do {
+      redis_words words{prefix_, cursor};
+      auto got = connection_.run(look_script, keys, words, end);
+      if (!got.ok()) {
+        result.why = explain(got, false);
+        return result;
+      }
+      auto view = got.view();
+      result.now_us = view[0].integer();
+      for (std::size_t i = 2; i < view.size(); ++i) {
+        std::string found{view[i][2].text().substr(prefix_.size())};
+        if (seen.insert(found).second)
+          result.records.push_back(
+            to_record(view[i], std::move(found), result.now_us));
+      }
+      cursor = view[1].text();
+    } while (cursor != "0");
+    return result;
+  }
+
+private:
+  /// Of an owner and the milliseconds left.
+  static lock_record to_record(redis_view from, std::string name,
+                               std::int64_t now_us) {
+    auto left = from[1].integer();
+    // One that does not expire was made by hand.
+    auto expires = left == -1 ? max_duration.count() : left * 1000;
+    return {std::move(name), std::string{from[0].text()}, now_us + expires};
+  }
+
+  const std::string prefix_;
+  redis_connection connection_;
+};
+
+} // namespace
+
+lock_source_parts redis_locks(const redis_options& options,
+                              const lock_layout& names) {
+  auto connection = options.connection;
+  connection.volatile_keys = true;
+  auto open = [connection, prefix = names.prefix] {
+    return std::make_unique<redis_lock_store>(connection, prefix);
+  };
+  // There is nothing to create.
+  return {open, [] { return backend::failure{}; }, {}};
+}
+
+} // namespace leasehold::internal
