@@ -8,6 +8,7 @@ option(LEASEHOLD_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(LEASEHOLD_BUILD_APPS "Build the leasehold program" ${PROJECT_IS_TOP_LEVEL})
 option(LEASEHOLD_BUILD_BENCH "Build the benchmarks" OFF)
 option(LEASEHOLD_BUILD_EXAMPLES "Build the examples" ${PROJECT_IS_TOP_LEVEL})
+option(LEASEHOLD_UNITY "Compile each folder as one translation unit" ON)
 option(LEASEHOLD_WERROR "Treat warnings as errors" OFF)
 set(LEASEHOLD_TEST_FLAGS "" CACHE STRING
   "Further flags for the code of tests; -O0 halves the time that it takes")

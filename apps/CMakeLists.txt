@@ -5,6 +5,7 @@ find_package(nlohmann_json REQUIRED)
 leasehold_sources(sources leasehold/process)
 list(FILTER sources EXCLUDE REGEX "guard_main")
 add_library(leasehold_process STATIC ${sources})
+leasehold_unity(leasehold_process)
 target_include_directories(leasehold_process PUBLIC
   "${CMAKE_CURRENT_SOURCE_DIR}")
 target_link_libraries(leasehold_process
@@ -18,6 +19,7 @@ add_executable(lease-guard
   leasehold/process/guard_loop.cpp
   leasehold/process/guard_main.cpp)
 target_include_directories(lease-guard PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
+target_compile_features(lease-guard PRIVATE cxx_std_20)
 target_compile_options(lease-guard PRIVATE
   -fno-exceptions -fno-rtti -fno-sanitize=all)
 target_link_options(lease-guard PRIVATE -static -fno-sanitize=all)
@@ -33,20 +35,15 @@ find_library(MICROHTTPD_LIBRARY microhttpd REQUIRED)
 leasehold_sources(sources leasehold)
 list(FILTER sources EXCLUDE REGEX "^leasehold/(process/|main.cpp)")
 add_library(leasehold_app STATIC ${sources})
-set_source_files_properties(leasehold/metrics/monitor.cpp PROPERTIES
-  COMPILE_DEFINITIONS LEASEHOLD_VERSION="${PROJECT_VERSION}")
+leasehold_unity(leasehold_app)
+target_compile_definitions(leasehold_app PUBLIC
+  LEASEHOLD_VERSION="${PROJECT_VERSION}" LEASEHOLD_BUILT_ON_CAF="${CAF_VERSION}")
 target_include_directories(leasehold_app SYSTEM PRIVATE
   "${MICROHTTPD_INCLUDE_DIR}")
 target_link_libraries(leasehold_app
   PUBLIC leasehold_process leasehold::actors leasehold::sql leasehold::config
   PRIVATE CLI11::CLI11 fmt::fmt nlohmann_json::nlohmann_json
           prometheus-cpp::core "${MICROHTTPD_LIBRARY}" leasehold_warnings)
-
-# Only these say so: the others need not be compiled again for a new version.
-set_source_files_properties(
-  leasehold/command/manual.cpp leasehold/command/version.cpp leasehold/main.cpp
-  PROPERTIES COMPILE_DEFINITIONS
-  "LEASEHOLD_VERSION=\"${PROJECT_VERSION}\";LEASEHOLD_BUILT_ON_CAF=\"${CAF_VERSION}\"")
 
 add_executable(leasehold leasehold/main.cpp)
 target_link_libraries(leasehold PRIVATE

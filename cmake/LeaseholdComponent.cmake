@@ -7,6 +7,22 @@ function(leasehold_sources variable folder)
   set(${variable} ${sources} PARENT_SCOPE)
 endfunction()
 
+# leasehold_unity(TARGET)
+#
+# With LEASEHOLD_UNITY the sources of each folder are one translation unit, so
+# the templates of CAF, CLI11 and nlohmann-json are instantiated once per folder.
+# File-local names must therefore be unique within their folder.
+function(leasehold_unity target)
+  get_target_property(sources ${target} SOURCES)
+  foreach(source IN LISTS sources)
+    cmake_path(GET source PARENT_PATH folder)
+    cmake_path(GET folder FILENAME group)
+    set_source_files_properties("${source}" PROPERTIES UNITY_GROUP "${group}_all")
+  endforeach()
+  set_target_properties(${target} PROPERTIES
+    UNITY_BUILD ${LEASEHOLD_UNITY} UNITY_BUILD_MODE GROUP)
+endfunction()
+
 # One library per top-level folder.
 #
 #   leasehold_add_component(actors
@@ -25,6 +41,7 @@ function(leasehold_add_component name)
   set(scope PUBLIC)
   if(arg_SOURCES)
     add_library(${target} ${arg_SOURCES})
+    leasehold_unity(${target})
     target_link_libraries(${target}
       PRIVATE ${arg_PRIVATE} $<BUILD_INTERFACE:leasehold_warnings>)
   else()

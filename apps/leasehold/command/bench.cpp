@@ -32,14 +32,14 @@ struct bench_options {
   load_options load;
 };
 
-std::atomic<bool> stopped{false};
+std::atomic<bool> interrupted{false};
 
 // The second signal finds its default action again.
 void end_early_on_signals() {
   struct sigaction how {};
 
-  how.sa_handler = [](int) { stopped = true; };
-  how.sa_flags = SA_RESETHAND | SA_RESTART;
+  how.sa_handler = [](int) { interrupted = true; };
+  how.sa_flags = static_cast<int>(SA_RESETHAND | SA_RESTART);
   for (auto number : {SIGTERM, SIGINT, SIGHUP})
     sigaction(number, &how, nullptr);
 }
@@ -95,7 +95,7 @@ double rate(const load_figures& x) {
   return x.seconds > 0 ? static_cast<double>(x.took.size()) / x.seconds : 0;
 }
 
-nlohmann::ordered_json to_json(const load_figures& x) {
+nlohmann::ordered_json figures_json(const load_figures& x) {
   auto seconds = [&](double part) -> nlohmann::ordered_json {
     if (x.took.empty())
       return nullptr;
@@ -114,7 +114,7 @@ void print_figures(const std::vector<load_figures>& all,
   if (wants_document(flags)) {
     auto list = nlohmann::ordered_json::array();
     for (auto& x : all)
-      list.push_back(to_json(x));
+      list.push_back(figures_json(x));
     print(to_document({{"store", source.display()},
                        {"callers", load.callers},
                        {"batch", load.batch},
@@ -167,9 +167,9 @@ int bench(const globals& flags, bench_options options) {
   std::vector<load_figures> all;
   auto code = exit_code::ok;
   for (auto kind : kinds_of(options.operations)) {
-    if (stopped)
+    if (interrupted)
       break;
-    auto got = run_load(source, kind, load, stopped);
+    auto got = run_load(source, kind, load, interrupted);
     std::move(got.figures.begin(), got.figures.end(), std::back_inserter(all));
     if (got.code != ec::none)
       code = report(source, got.code, got.also, got.detail);
@@ -182,7 +182,7 @@ int bench(const globals& flags, bench_options options) {
       break;
   }
   print_figures(all, source, load, flags);
-  return stopped && code == exit_code::ok ? exit_code::no : code;
+  return interrupted && code == exit_code::ok ? exit_code::no : code;
 }
 
 } // namespace

@@ -27,7 +27,7 @@ using process::checkpoint_result;
 using process::read_result;
 
 // A runner waits for its store itself; this bounds one that stands still.
-constexpr duration default_timeout = std::chrono::seconds{30};
+constexpr duration default_put_timeout = std::chrono::seconds{30};
 
 // More than any pool takes.
 constexpr std::size_t largest_state = 512u * 1024 * 1024;
@@ -142,7 +142,7 @@ using action = std::function<int(const checkpoint_client&)>;
 
 chosen with_runner(const globals& flags, action what) {
   return [&flags, what = std::move(what)]() -> int {
-    auto timeout = timeout_of(flags, default_timeout);
+    auto timeout = timeout_of(flags, default_put_timeout);
     return timeout ? what(checkpoint_client::from_environment(*timeout))
                    : exit_code::usage;
   };

@@ -32,8 +32,8 @@ using namespace std::chrono_literals;
 
 // Below, there is no time to end a process.
 constexpr duration shortest_ttl = 500ms;
-constexpr duration longest_timeout = 5s;
-constexpr duration shortest_timeout = 100ms;
+constexpr duration max_store_timeout = 5s;
+constexpr duration min_store_timeout = 100ms;
 
 /// What was written on the command line, before it is checked.
 struct run_words {
@@ -255,7 +255,7 @@ std::optional<run_settings> check(const globals& flags, const run_words& words,
 // A store that is silent must leave time for another attempt.
 duration timeout_for(const run_settings& settings) {
   return std::clamp<duration>((settings.ttl - settings.renew) / 2,
-                              shortest_timeout, longest_timeout);
+                              min_store_timeout, max_store_timeout);
 }
 
 /// The store, with its timeout in `settings`, and what is to be done about its

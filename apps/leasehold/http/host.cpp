@@ -27,7 +27,7 @@ bool is_address(const std::string& name) {
          || inet_pton(AF_INET6, name.c_str(), &ignored) == 1;
 }
 
-struct address_deleter {
+struct addrinfo_deleter {
   void operator()(addrinfo* x) const {
     freeaddrinfo(x);
   }
@@ -69,7 +69,7 @@ std::string full_machine_name() {
   addrinfo* found = nullptr;
   if (getaddrinfo(machine_name().c_str(), nullptr, &wish, &found) != 0)
     return {};
-  std::unique_ptr<addrinfo, address_deleter> owner{found};
+  std::unique_ptr<addrinfo, addrinfo_deleter> owner{found};
   return found->ai_canonname != nullptr ? in_small_letters(found->ai_canonname)
                                         : "";
 }

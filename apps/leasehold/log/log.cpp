@@ -21,15 +21,15 @@ namespace leasehold::app {
 
 namespace {
 
-constexpr std::array<std::string_view, 4> names{"error", "warn", "info",
-                                                "debug"};
+constexpr std::array<std::string_view, 4> level_names{"error", "warn", "info",
+                                                      "debug"};
 
 // Syslog priorities of the same levels.
 constexpr std::array<std::string_view, 4> priorities{"<3>", "<4>", "<6>",
                                                      "<7>"};
 
 std::string_view name_of(log_level level) {
-  return names.at(static_cast<std::size_t>(level));
+  return level_names.at(static_cast<std::size_t>(level));
 }
 
 bool is_plain(std::string_view text) {

@@ -131,9 +131,7 @@ child_listener listener_of(std::shared_ptr<const config::pool> settings,
 }
 
 std::string common_prefix(const std::string& a, const std::string& b) {
-  auto size = std::min(a.size(), b.size());
-  return {a.begin(),
-          std::mismatch(a.begin(), a.begin() + size, b.begin()).first};
+  return {a.begin(), std::ranges::mismatch(a, b).in1};
 }
 
 /// The records of those units that are done for good; fewer if the store fails.

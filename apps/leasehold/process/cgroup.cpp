@@ -18,7 +18,7 @@ namespace leasehold::process {
 
 namespace {
 
-constexpr std::string_view name_prefix = "/lease-";
+constexpr std::string_view cgroup_prefix = "/lease-";
 
 /// Where the unified hierarchy is mounted; empty if it is not.
 std::string mount_point() {
@@ -68,7 +68,7 @@ std::string next_cgroup() {
   static std::atomic<std::uint64_t> last{0};
   if (own.empty())
     return {};
-  return own + std::string{name_prefix} + std::to_string(::getpid()) + '-'
+  return own + std::string{cgroup_prefix} + std::to_string(::getpid()) + '-'
          + std::to_string(++last);
 }
 
@@ -93,7 +93,7 @@ void leave_own_cgroup() {
   auto path = own_cgroup();
   auto at = path.rfind('/');
   if (at != std::string::npos
-      && std::string_view{path}.substr(at).starts_with(name_prefix))
+      && std::string_view{path}.substr(at).starts_with(cgroup_prefix))
     std::ofstream{path.substr(0, at) + "/cgroup.procs"} << ::getpid();
 }
 

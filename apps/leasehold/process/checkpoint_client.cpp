@@ -29,11 +29,11 @@ using steady = std::chrono::steady_clock;
 // more.
 constexpr std::size_t max_reply_bytes = 1024u * 1024 * 1024;
 
-constexpr int exit_usage = 64;
+constexpr int exit_wrong_call = 64;
 
 // A runner makes its socket again if a cleaner of /tmp has removed it, within a
 // second if it is not very busy.
-constexpr auto patience = 3s;
+constexpr auto connect_patience = 3s;
 
 checkpoint_result failure(ec code, int exit_code, std::string message) {
   checkpoint_result result;
@@ -75,7 +75,7 @@ checkpoint_result no_connection(const std::string& path, int error) {
                                  "LEASEHOLD_SOCKET '{}' any more ({}); stop",
                                  path, reason));
     case ENAMETOOLONG:
-      return failure(ec::invalid_argument, exit_usage,
+      return failure(ec::invalid_argument, exit_wrong_call,
                      fmt::format("LEASEHOLD_SOCKET '{}' is no socket of "
                                  "leasehold: {}",
                                  path, reason));
@@ -151,7 +151,7 @@ descriptor connect_to(const std::string& path, steady::time_point until) {
   std::memcpy(address.sun_path, path.c_str(), path.size() + 1);
   descriptor fd{
     ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)};
-  auto gone_until = std::min(until, steady::now() + patience);
+  auto gone_until = std::min(until, steady::now() + connect_patience);
   while (fd
          && ::connect(fd.get(), reinterpret_cast<sockaddr*>(&address),
                       sizeof(address))
@@ -250,7 +250,7 @@ checkpoint_result checkpoint_client::window() const {
 
 checkpoint_result checkpoint_client::ask(const child_request& request) const {
   if (socket_path_.empty())
-    return failure(ec::invalid_argument, exit_usage,
+    return failure(ec::invalid_argument, exit_wrong_call,
                    "LEASEHOLD_SOCKET is not set; run this inside a command "
                    "that leasehold has started, or name a unit of work");
   auto until = steady::now() + timeout_;

@@ -21,7 +21,7 @@ constexpr std::size_t block_bytes = 64 * 1024;
 constexpr int last_blocks = 16;
 
 // For the end of a line; whoever writes one in pieces is done with it by then.
-constexpr auto patience = std::chrono::seconds{1};
+constexpr auto partial_line_delay = std::chrono::seconds{1};
 
 /// What a terminal shows of it in the end: a progress bar begins anew with each
 /// carriage return, and would write over the prefix.
@@ -144,7 +144,8 @@ bool output_pump::read_block() {
     if (!lines_.has_piece())
       piece_timer_.reset();
     else if (is_new)
-      loop_.arm(piece_timer_, loop_.now() + patience, [this] { show_piece(); });
+      loop_.arm(piece_timer_, loop_.now() + partial_line_delay,
+                [this] { show_piece(); });
     return true;
   }
   if (n == 0 || (errno != EAGAIN && errno != EINTR))

@@ -11,20 +11,20 @@ namespace {
 
 using backend::failure;
 
-constexpr char quote_mark = '`';
+constexpr char lock_quote = '`';
 
-constexpr int max_repeats = 5;
+constexpr int max_lock_repeats = 5;
 
 // A call is one packet, and of its statements only one changes anything, by
 // itself: no transaction ever waits for us. The server's clock decides, read
 // once at the start. Names and owners are literals of their bytes, which take
 // the character set of their column, so that its index is used.
-constexpr std::string_view now_sql
+constexpr std::string_view lock_now_sql
   = "set @lh_now = timestampdiff(microsecond, '1970-01-01',"
     " utc_timestamp(6));\n";
 
 // The owner is assigned first; the expiry follows if that was ours.
-constexpr std::string_view claim_sql = R"(
+constexpr std::string_view lock_claim_sql = R"(
 insert into <table> (<key>, <owner>, <expires>) values <rows>
 on duplicate key update
   <owner> = if(<expires> <= @lh_now, values(<owner>), <owner>),
@@ -47,7 +47,7 @@ where <key> in (<names>) and (<key>, <owner>) in (<rows>);
 delete from <table> where <key> in (<names>) and (<key>, <owner>) in (<rows>)
 )";
 
-constexpr std::string_view sweep_sql = R"(
+constexpr std::string_view lock_sweep_sql = R"(
 select <key>, <owner>, <expires>, @lh_now from <table>
 where <key> in (<names>) and (<key>, <owner>) in (<rows>)
   and <expires> < @lh_now - <ttl>;
@@ -55,11 +55,10 @@ delete from <table> where <key> in (<names>) and (<key>, <owner>) in (<rows>)
   and <expires> < @lh_now - <ttl>
 )";
 
-constexpr std::string_view look_sql
+constexpr std::string_view lock_look_sql
   = "select <key>, <owner>, <expires>, @lh_now from <table>";
 
-void replace_all(std::string& text, std::string_view from,
-                 std::string_view to) {
+void fill_in(std::string& text, std::string_view from, std::string_view to) {
   for (auto pos = text.find(from); pos != std::string::npos;
        pos = text.find(from, pos + to.size()))
     text.replace(pos, from.size(), to);
@@ -97,14 +96,14 @@ protected:
       rows += (rows.empty() ? "(" : ", (") + name + ", " + literal(call.owner)
               + (verb == lock_verb::claim ? ", @lh_now + " + lasts : "") + ")";
     }
-    auto text = with_names(verb == lock_verb::claim    ? claim_sql
+    auto text = with_names(verb == lock_verb::claim    ? lock_claim_sql
                            : verb == lock_verb::extend ? extend_sql
                            : verb == lock_verb::remove ? remove_sql
-                                                       : sweep_sql,
-                           options_.table, names_, quote_mark);
-    replace_all(text, "<ttl>", lasts);
-    replace_all(text, "<names>", names);
-    replace_all(text, "<rows>", rows);
+                                                       : lock_sweep_sql,
+                           options_.table, names_, lock_quote);
+    fill_in(text, "<ttl>", lasts);
+    fill_in(text, "<names>", names);
+    fill_in(text, "<rows>", rows);
     // The position of the statement that changes something.
     auto looks_first = verb == lock_verb::remove || verb == lock_verb::sweep;
     return ask(text, looks_first ? 2 : 1, end);
@@ -112,9 +111,9 @@ protected:
 
   lock_answer look(const std::string& name,
                    limit_clock::time_point end) override {
-    auto text = with_names(look_sql, options_.table, names_, quote_mark);
+    auto text = with_names(lock_look_sql, options_.table, names_, lock_quote);
     if (!name.empty())
-      text += with_names(" where <key> = ", options_.table, names_, quote_mark)
+      text += with_names(" where <key> = ", options_.table, names_, lock_quote)
               + literal(name);
     return ask(text, 0, end);
   }
@@ -124,9 +123,9 @@ private:
   lock_answer ask(const std::string& text, std::size_t change,
                   limit_clock::time_point end) {
     lock_answer result;
-    for (int i = 0; i < max_repeats; ++i) {
+    for (int i = 0; i < max_lock_repeats; ++i) {
       auto got = connection_.run(
-        std::string{now_sql} + text + ";\nselect @lh_now", end);
+        std::string{lock_now_sql} + text + ";\nselect @lh_now", end);
       if (got.ok()) {
         result.why = {};
         auto& rows = got.results.front();
@@ -175,7 +174,7 @@ lock_source_parts mysql_locks(const mysql_options& options,
                            "  <key> varbinary(512) not null primary key,\n"
                            "  <owner> varbinary(64) not null,\n"
                            "  <expires> bigint not null) engine = InnoDB",
-                           options.table, names, quote_mark);
+                           options.table, names, lock_quote);
   return {[=] { return std::make_unique<mysql_lock_store>(options, names); },
           [=] { return migrate(options, create); },
           {create}};

@@ -12,7 +12,7 @@ namespace {
 
 using backend::failure;
 
-constexpr int max_repeats = 5;
+constexpr int max_lock_repeats = 5;
 
 // As in the store of leases: the server's clock as of the start of the
 // statement, rows locked in byte order and looked up by "between", and who is
@@ -71,7 +71,7 @@ select null::text, null::text, <now>
 union all select x.name, x.owner, x.expires from x
 )";
 
-constexpr std::string_view sweep_sql = R"(
+constexpr std::string_view lock_sweep_sql = R"(
 with x as (
   delete from <table> l
   using unnest($1::text[], $2::text[], $3::bigint[]) as i(name, owner, ttl)
@@ -105,7 +105,7 @@ public:
     claim_ = make("lh_claim", std::string{claim_sql});
     extend_ = make("lh_extend", std::string{extend_sql});
     remove_ = make("lh_remove", std::string{remove_sql});
-    sweep_ = make("lh_sweep", std::string{sweep_sql});
+    sweep_ = make("lh_sweep", std::string{lock_sweep_sql});
     look_ = make("lh_look", std::string{look_sql});
     look_at_
       = make("lh_look_at", std::string{look_sql} + " where l.<key> = $1::text");
@@ -144,7 +144,7 @@ private:
                   std::span<const parameter> params,
                   limit_clock::time_point end, bool is_write) {
     lock_answer result;
-    for (int i = 0; i < max_repeats; ++i) {
+    for (int i = 0; i < max_lock_repeats; ++i) {
       auto got = connection_.run(stmt, params, end);
       if (got.ok()) {
         result_view view{got.result.get()};

@@ -64,7 +64,7 @@ end
 return out
 )";
 
-enum script : std::size_t { run_script, look_script };
+enum lock_script : std::size_t { run_script, look_script };
 
 class redis_lock_store : public lock_store {
 public:

@@ -43,7 +43,7 @@ lines split_lines(std::string_view text) {
   }
 }
 
-std::string joined(const lines& all) {
+std::string join_lines(const lines& all) {
   std::string result;
   for (auto& line : all)
     result += (&line == &all.front() ? "" : "\n") + line;
@@ -515,7 +515,7 @@ private:
     --tries_;
     auto reach = INT_MAX;
     try {
-      if (!YAML::Load(joined(changed)).IsMap())
+      if (!YAML::Load(join_lines(changed)).IsMap())
         return;
     } catch (const YAML::Exception& x) {
       reach = x.mark.line;
@@ -591,7 +591,7 @@ std::string without_fence(std::string text) {
       is_changed = true;
     }
   }
-  return is_changed ? joined(all) : text;
+  return is_changed ? join_lines(all) : text;
 }
 
 int straighten_quotes(std::string& text) {
@@ -615,7 +615,7 @@ int straighten_quotes(std::string& text) {
       block = indent;
   }
   if (first > 0)
-    text = joined(all);
+    text = join_lines(all);
   return first;
 }
 
