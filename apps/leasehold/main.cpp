@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
-#include "leasehold/command/common.hpp"
 #include "leasehold/command/completion.hpp"
 #include "leasehold/command/help.hpp"
 #include "leasehold/command/words.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/process/shortage.hpp"
+#include "leasehold/text/output.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fcntl.h>

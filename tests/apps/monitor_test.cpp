@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/command/common.hpp"
 #include "leasehold/http/client.hpp"
 #include "leasehold/http/page.hpp"
 #include "leasehold/http/server.hpp"
@@ -11,6 +10,7 @@
 #include "leasehold/metrics/pool_board.hpp"
 #include "leasehold/metrics/session_board.hpp"
 #include "leasehold/metrics/status.hpp"
+#include "leasehold/store/query.hpp"
 
 #include <boost/test/unit_test.hpp>
 

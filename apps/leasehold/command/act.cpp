@@ -2,18 +2,23 @@
 //
 // Commands that act on one lease, or on old ones: verify, break, forget, sweep.
 #include "leasehold/command/command.hpp"
-#include "leasehold/command/common.hpp"
-#include "leasehold/command/document.hpp"
-#include "leasehold/command/finding.hpp"
-#include "leasehold/command/given_store.hpp"
-#include "leasehold/command/rows.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/globals.hpp"
 #include "leasehold/log/log.hpp"
 #include "leasehold/process/at_work.hpp"
 #include "leasehold/process/checkpoint_client.hpp"
+#include "leasehold/store/choice.hpp"
+#include "leasehold/store/query.hpp"
+#include "leasehold/text/document.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/output.hpp"
+#include "leasehold/text/quantity.hpp"
+#include "leasehold/text/records.hpp"
+#include "leasehold/text/table.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 #include <pwd.h>
 #include <unistd.h>
 

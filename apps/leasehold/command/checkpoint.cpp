@@ -1,16 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
-#include "leasehold/command/common.hpp"
-#include "leasehold/command/document.hpp"
-#include "leasehold/command/finding.hpp"
-#include "leasehold/command/rows.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/globals.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/base64.hpp"
 #include "leasehold/process/checkpoint_client.hpp"
+#include "leasehold/store/choice.hpp"
+#include "leasehold/store/query.hpp"
+#include "leasehold/text/document.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/output.hpp"
+#include "leasehold/text/records.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 #include <unistd.h>
 
 #include <cerrno>

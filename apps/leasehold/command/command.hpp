@@ -5,6 +5,7 @@
 #pragma once
 
 #include "leasehold/duration.hpp"
+#include "leasehold/globals.hpp"
 
 #include <functional>
 #include <string>
@@ -17,25 +18,6 @@ class App;
 } // namespace CLI
 
 namespace leasehold::app {
-
-/// Flags that mean the same in every command.
-struct globals {
-  std::string store;
-  std::string config;
-  std::string output = "table";
-  /// Empty unless it was given.
-  std::string timeout;
-  std::string log_format = "text";
-  /// "auto", "always" or "never".
-  std::string color = "auto";
-  bool no_headers = false;
-  /// Destructive commands do not ask.
-  bool yes = false;
-  int verbose = 0;
-  bool quiet = false;
-  /// What stood behind "--" of `run`, `lead`, `lock` and `detach`.
-  std::vector<std::string> command;
-};
 
 /// Set by the command that was parsed; returns the exit code.
 using chosen = std::function<int()>;

@@ -2,10 +2,12 @@
 #include "leasehold/command/completion.hpp"
 
 #include "leasehold/command/command.hpp"
-#include "leasehold/command/common.hpp"
-#include "leasehold/command/rows.hpp"
 #include "leasehold/command/words.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/store/choice.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/output.hpp"
+#include "leasehold/text/records.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fcntl.h>

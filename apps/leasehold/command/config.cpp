@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
-#include "leasehold/command/common.hpp"
 #include "leasehold/command/config_text.hpp"
-#include "leasehold/command/given_store.hpp"
 #include "leasehold/config/effective.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/globals.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/nearest.hpp"
+#include "leasehold/store/choice.hpp"
+#include "leasehold/store/config_file.hpp"
+#include "leasehold/store/query.hpp"
+#include "leasehold/text/output.hpp"
+#include "leasehold/text/table.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/config_text.hpp"
 
-#include "leasehold/command/common.hpp"
 #include "leasehold/config/effective.hpp"
+#include "leasehold/text/escape.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>

@@ -2,8 +2,8 @@
 #include "leasehold/process/detach.hpp"
 
 #include "leasehold/command/command.hpp"
-#include "leasehold/command/common.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/text/output.hpp"
 
 #include <CLI/CLI.hpp>
 

@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
-#include "leasehold/command/common.hpp"
-#include "leasehold/command/document.hpp"
-#include "leasehold/command/finding.hpp"
-#include "leasehold/command/given_store.hpp"
-#include "leasehold/command/rows.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/globals.hpp"
 #include "leasehold/process/base64.hpp"
+#include "leasehold/store/choice.hpp"
+#include "leasehold/store/query.hpp"
+#include "leasehold/text/document.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/output.hpp"
+#include "leasehold/text/records.hpp"
+#include "leasehold/text/table.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <map>
@@ -223,15 +227,16 @@ int show(const globals& flags, const std::string& work_id, bool all,
 void add_list(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand("list", "Show the leases of a store");
   cmd->group("Look");
-  cmd->footer("Examples:\n  leasehold list --store sqlite:///var/lib/l.db\n"
-              "  leasehold list shard- --state held,lapsed --sort left\n"
-              "  leasehold list shard- -o json -c leasehold.yaml | jq\n"
-              "  leasehold list -0 -c leasehold.yaml | xargs -0 -n 1 echo\n\n"
-              "held: somebody works on it. lapsed: the holder crashed or was "
-              "cut off.\nfree: released. retired: done for good.\n\n"
-              "LAST EXIT is how the last holder ended; where the lease is held, "
-              "the one before it.\nOn a narrow terminal the columns of less "
-              "weight are left out.");
+  cmd->footer(
+    "Examples:\n  leasehold list --store sqlite:///var/lib/l.db\n"
+    "  leasehold list shard- --state held,lapsed --sort left\n"
+    "  leasehold list shard- -o json -c leasehold.yaml | jq\n"
+    "  leasehold list -0 -c leasehold.yaml | xargs -0 -n 1 echo\n\n"
+    "held: somebody works on it. lapsed: the holder crashed or was "
+    "cut off.\nfree: released. retired: done for good.\n\n"
+    "LAST EXIT is how the last holder ended; where the lease is held, "
+    "the one before it.\nOn a narrow terminal the columns of less "
+    "weight are left out.");
   auto options = std::make_shared<list_options>();
   cmd->add_option("prefix", options->prefix, "Only work IDs that start so");
   cmd->add_flag("-0,--print0", options->nul,

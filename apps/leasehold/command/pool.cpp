@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
-#include "leasehold/command/common.hpp"
-#include "leasehold/command/given_store.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/globals.hpp"
 #include "leasehold/pool/pool_program.hpp"
+#include "leasehold/store/choice.hpp"
+#include "leasehold/store/config_file.hpp"
+#include "leasehold/store/query.hpp"
+#include "leasehold/text/output.hpp"
 
 #include <CLI/CLI.hpp>
 #include <unistd.h>

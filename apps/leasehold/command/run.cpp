@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
-#include "leasehold/command/common.hpp"
-#include "leasehold/command/given_store.hpp"
 #include "leasehold/config/load_part.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/globals.hpp"
 #include "leasehold/run/run_program.hpp"
 #include "leasehold/run/wait_display.hpp"
+#include "leasehold/store/choice.hpp"
+#include "leasehold/store/config_file.hpp"
+#include "leasehold/store/query.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/output.hpp"
 #include "leasehold/worker/holder.hpp"
 
 #include <CLI/CLI.hpp>

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
-#include "leasehold/command/common.hpp"
-#include "leasehold/command/document.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/text/document.hpp"
+#include "leasehold/text/output.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 
 namespace leasehold::app {
 

@@ -1,12 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
-#include "leasehold/command/common.hpp"
-#include "leasehold/command/document.hpp"
-#include "leasehold/command/rows.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/store/choice.hpp"
+#include "leasehold/store/query.hpp"
+#include "leasehold/text/document.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/output.hpp"
+#include "leasehold/text/records.hpp"
+#include "leasehold/text/table.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 #include <poll.h>
 #include <unistd.h>
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/words.hpp"
 
-#include "leasehold/command/given_store.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/nearest.hpp"
+#include "leasehold/text/escape.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

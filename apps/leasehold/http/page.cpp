@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/page.hpp"
 
-#include "leasehold/command/rows.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/quantity.hpp"
 
 #include <fmt/format.h>
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/log/log.hpp"
 
-#include "leasehold/command/rows.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/text/escape.hpp"
 
 #include <fcntl.h>
 #include <fmt/format.h>

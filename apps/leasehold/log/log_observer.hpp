@@ -2,8 +2,8 @@
 #pragma once
 
 #include "leasehold/caf.hpp"
+#include "leasehold/log/held_leases.hpp"
 #include "leasehold/log/log.hpp"
-#include "leasehold/metrics/held_leases.hpp"
 #include "leasehold/observer.hpp"
 #include "leasehold/process/supervisor.hpp"
 

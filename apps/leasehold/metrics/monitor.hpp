@@ -4,11 +4,11 @@
 #include "leasehold/config/options.hpp"
 #include "leasehold/metrics/election_board.hpp"
 #include "leasehold/metrics/metrics.hpp"
+#include "leasehold/metrics/notify.hpp"
 #include "leasehold/metrics/pool_board.hpp"
 #include "leasehold/metrics/session_board.hpp"
 #include "leasehold/metrics/status.hpp"
 #include "leasehold/observer.hpp"
-#include "leasehold/pool/notify.hpp"
 #include "leasehold/process/supervisor.hpp"
 
 #include <atomic>

@@ -2,9 +2,9 @@
 #include "leasehold/pool/pool_program.hpp"
 
 #include "leasehold/exit_code.hpp"
+#include "leasehold/log/held_leases.hpp"
 #include "leasehold/log/log_files.hpp"
 #include "leasehold/log/log_observer.hpp"
-#include "leasehold/metrics/held_leases.hpp"
 #include "leasehold/metrics/monitor.hpp"
 #include "leasehold/pool/running_pools.hpp"
 #include "leasehold/pool/service.hpp"

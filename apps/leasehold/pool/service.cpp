@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/pool/service.hpp"
 
-#include "leasehold/command/rows.hpp"
 #include "leasehold/http/page.hpp"
 #include "leasehold/http/server.hpp"
 #include "leasehold/http/status_json.hpp"
 #include "leasehold/log/log.hpp"
 #include "leasehold/metrics/monitor.hpp"
+#include "leasehold/store/query.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/records.hpp"
 
 #include <algorithm>
 #include <condition_variable>

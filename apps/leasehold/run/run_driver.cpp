@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/run/run_driver.hpp"
 
-#include "leasehold/command/finding.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/run_end.hpp"
 #include "leasehold/runner.hpp"
+#include "leasehold/text/records.hpp"
 
 #include <fmt/format.h>
 

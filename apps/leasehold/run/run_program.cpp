@@ -2,9 +2,6 @@
 #include "leasehold/run/run_program.hpp"
 
 #include "leasehold/backend_actor.hpp"
-#include "leasehold/command/common.hpp"
-#include "leasehold/command/given_store.hpp"
-#include "leasehold/command/rows.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/leader.hpp"
 #include "leasehold/lease_actor.hpp"
@@ -19,6 +16,9 @@
 #include "leasehold/run/term_report.hpp"
 #include "leasehold/run/wait_display.hpp"
 #include "leasehold/runner.hpp"
+#include "leasehold/store/query.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/output.hpp"
 #include "leasehold/worker/child_environment.hpp"
 #include "leasehold/worker/child_worker.hpp"
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/run/term_report.hpp"
 
-#include "leasehold/command/rows.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/text/escape.hpp"
 
 #include <nlohmann/json.hpp>
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/run/wait_display.hpp"
 
-#include "leasehold/command/common.hpp"
 #include "leasehold/duration.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/text/output.hpp"
 
 #include <fmt/format.h>
 #include <unistd.h>

@@ -3,7 +3,7 @@
 // What standard output may show, and questions to whoever sits in front of it.
 #pragma once
 
-#include "leasehold/command/command.hpp"
+#include "leasehold/globals.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -51,9 +51,8 @@ std::string to_table(std::vector<std::vector<cell>> lines,
 /// Columns that text takes on a terminal; takes UTF-8.
 std::size_t width_of(std::string_view text);
 
-/// Whether something may be done that cannot be taken back: with `--yes`, or if
-/// a person on a terminal says so. Returns `exit_code::ok`, or the code of what
-/// it complained about.
-int confirm(const globals& flags, std::string_view what);
+/// Prints aligned columns. @pre All lines have as many cells as the first, and
+/// there is one.
+void print_table(const std::vector<std::vector<std::string>>& lines);
 
 } // namespace leasehold::app

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/command/document.hpp"
+#include "leasehold/text/document.hpp"
 
-#include "leasehold/command/rows.hpp"
+#include "leasehold/text/escape.hpp"
 
 namespace leasehold::app {
 

@@ -3,7 +3,7 @@
 // Documents for programs, in the format that was asked for.
 #pragma once
 
-#include "leasehold/command/command.hpp"
+#include "leasehold/globals.hpp"
 
 #include <nlohmann/json.hpp>
 

@@ -1,15 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A store that --store or LEASEHOLD_STORE names counts, not that of a file.
+// Chooses the store: --store, then LEASEHOLD_STORE, then the file.
 #pragma once
 
-#include "leasehold/command/command.hpp"
+#include "leasehold/backend/open.hpp"
 #include "leasehold/config/load.hpp"
+#include "leasehold/globals.hpp"
 
+#include <optional>
 #include <string>
 #include <string_view>
 
 namespace leasehold::app {
+
+/// A store, or the exit code of the message that was printed.
+struct store_choice {
+  std::optional<backend::store_source> source;
+  int exit_code = 0;
+};
+
+/// The store of `--store` or LEASEHOLD_STORE, with what else the configuration
+/// file says of it, or the store of that file.
+store_choice choose_store(const globals& flags);
+
+/// Opens the store that a configuration names.
+store_choice open_store(const config::file& settings);
+
+/// The value of `--timeout`, or `otherwise` if it was not given. Nothing if it
+/// is no good, which has been said.
+std::optional<duration> timeout_of(const globals& flags, duration otherwise);
 
 /// "--store" or "LEASEHOLD_STORE"; empty if neither names a store.
 std::string_view giver_of_store(const globals& flags);
@@ -27,8 +46,5 @@ std::string explain_given_store(const globals& flags, std::string_view store);
 /// " -c leasehold.yaml": what a command that a message proposes needs to find
 /// the same store. Empty if variables name it, or if there is a password in it.
 std::string store_flags(const globals& flags);
-
-/// A word as a shell reads it.
-std::string shell_word(const std::string& word);
 
 } // namespace leasehold::app

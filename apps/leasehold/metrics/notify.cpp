@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/pool/notify.hpp"
+#include "leasehold/metrics/notify.hpp"
 
 #include <sys/socket.h>
 #include <sys/un.h>

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/command/terminal.hpp"
+#include "leasehold/text/table.hpp"
 
-#include "leasehold/command/common.hpp"
-#include "leasehold/exit_code.hpp"
+#include "leasehold/text/output.hpp"
 
 #include <fmt/format.h>
 #include <sys/ioctl.h>
@@ -208,24 +207,21 @@ std::string to_table(std::vector<std::vector<cell>> lines,
   return text;
 }
 
-int confirm(const globals& flags, std::string_view what) {
-  if (flags.yes)
-    return exit_code::ok;
-  if (isatty(STDIN_FILENO) == 0 || isatty(STDERR_FILENO) == 0) {
-    complain(fmt::format("{}: this cannot be taken back; say --yes", what));
-    return exit_code::usage;
+void print_table(const std::vector<std::vector<std::string>>& lines) {
+  std::vector<std::size_t> widths(lines.front().size());
+  for (auto& line : lines)
+    for (std::size_t i = 0; i < line.size(); ++i)
+      widths[i] = std::max(widths[i], width_of(line[i]));
+  std::string text;
+  for (auto& line : lines) {
+    for (std::size_t i = 0; i < line.size(); ++i) {
+      text += line[i];
+      if (i + 1 < line.size())
+        text.append(widths[i] - width_of(line[i]) + 2, ' ');
+    }
+    text += '\n';
   }
-  std::fflush(stdout);
-  auto question
-    = fmt::format("{}; this cannot be taken back. Go on? [y/N] ", what);
-  std::fwrite(question.data(), 1, question.size(), stderr);
-  std::string answer;
-  for (int c = std::getchar(); c != EOF && c != '\n'; c = std::getchar())
-    answer += static_cast<char>(c);
-  if (answer == "y" || answer == "Y" || answer == "yes")
-    return exit_code::ok;
-  complain("nothing was changed");
-  return exit_code::no;
+  print(text);
 }
 
 } // namespace leasehold::app

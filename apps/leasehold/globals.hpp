@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The flags that all commands share, and the environment they may come from.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace leasehold::app {
+
+/// Flags that mean the same in every command.
+struct globals {
+  std::string store;
+  std::string config;
+  std::string output = "table";
+  /// Empty unless it was given.
+  std::string timeout;
+  std::string log_format = "text";
+  /// "auto", "always" or "never".
+  std::string color = "auto";
+  bool no_headers = false;
+  /// Destructive commands do not ask.
+  bool yes = false;
+  int verbose = 0;
+  bool quiet = false;
+  /// What stood behind "--" of `run`, `lead`, `lock` and `detach`.
+  std::vector<std::string> command;
+};
+
+/// A variable of this process.
+std::optional<std::string> from_environment(const std::string& name);
+
+/// Whether a flag has its value from a variable: that is a wish for all
+/// commands, which those that have no such thing may ignore.
+bool is_exported(const std::string& name, const std::string& value);
+
+} // namespace leasehold::app

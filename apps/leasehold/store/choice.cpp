@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/store/choice.hpp"
+
+#include "leasehold/config/load_part.hpp"
+#include "leasehold/exit_code.hpp"
+#include "leasehold/store/config_file.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/output.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+namespace leasehold::app {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr duration default_timeout = 5s;
+// What a store takes.
+constexpr duration shortest_timeout = 100ms;
+constexpr duration longest_timeout = 10min;
+constexpr std::size_t most_state_bytes = 512u * 1024 * 1024;
+
+store_choice parse_store(const std::string& url,
+                         const backend::store_options& options) {
+  auto parsed = backend::store_source::parse(url, options);
+  if (auto* bad = std::get_if<backend::failure>(&parsed)) {
+    complain(bad->detail);
+    return {std::nullopt, exit_code::bad_config};
+  }
+  return {std::get<backend::store_source>(std::move(parsed)), 0};
+}
+
+bool has_password(std::string_view url) {
+  auto begin = url.find("://");
+  auto end = url.rfind('@');
+  return url.find("password=") != url.npos
+         || (url.starts_with("redis:") && end != url.npos)
+         || (begin != url.npos && end != url.npos
+             && url.find(':', begin + 3) < end);
+}
+
+} // namespace
+
+store_choice choose_store(const globals& flags) {
+  auto timeout = timeout_of(flags, default_timeout);
+  if (!timeout)
+    return {std::nullopt, exit_code::usage};
+  if (!flags.config.empty()) {
+    auto loaded = config::load_store(flags.config, from_environment,
+                                     !flags.store.empty());
+    if (!report_problems(loaded, flags.config))
+      return {std::nullopt, exit_code::bad_config};
+    auto& settings = loaded.value;
+    auto is_overruled = use_given_store(flags, settings);
+    backend::store_options options;
+    options.table = settings.store.table;
+    options.timeout = flags.timeout.empty() ? settings.store.timeout : *timeout;
+    // What its pools allow was not read.
+    options.max_state_bytes = most_state_bytes;
+    auto choice = parse_store(settings.store.url, options);
+    if (is_overruled && choice.source && !flags.quiet)
+      complain(explain_given_store(flags, choice.source->display()));
+    return choice;
+  }
+  if (!flags.store.empty()) {
+    backend::store_options options;
+    options.timeout = *timeout;
+    return parse_store(flags.store, options);
+  }
+  if (std::getenv("LEASEHOLD_SOCKET") != nullptr)
+    complain("which store? Commands that run under a lease do not get "
+             "LEASEHOLD_STORE, which may hold a password; name the store with "
+             "--store URL or --config FILE");
+  else
+    complain("which store? Name it with --store URL, with LEASEHOLD_STORE, or "
+             "with --config FILE");
+  return {std::nullopt, exit_code::usage};
+}
+
+store_choice open_store(const config::file& settings) {
+  backend::store_options options;
+  options.table = settings.store.table;
+  options.timeout = settings.store.timeout;
+  // Each pool checks its own, smaller, limit.
+  for (auto* group : {&settings.pools, &settings.elections})
+    for (auto& each : *group)
+      options.max_state_bytes
+        = std::max(options.max_state_bytes,
+                   static_cast<std::size_t>(each.max_state_bytes));
+  return parse_store(settings.store.url, options);
+}
+
+std::optional<duration> timeout_of(const globals& flags, duration otherwise) {
+  if (flags.timeout.empty())
+    return otherwise;
+  auto result = parse_duration(flags.timeout);
+  if (result && *result >= shortest_timeout && *result <= longest_timeout)
+    return result;
+  complain(fmt::format(
+    "--timeout {}: expected {}, from {} to {}", flags.timeout, duration_hint,
+    format_duration(shortest_timeout), format_duration(longest_timeout)));
+  return std::nullopt;
+}
+
+// The variable is gone from our environment when there was a flag.
+std::string_view giver_of_store(const globals& flags) {
+  if (flags.store.empty())
+    return {};
+  return std::getenv("LEASEHOLD_STORE") == nullptr ? "--store"
+                                                   : "LEASEHOLD_STORE";
+}
+
+bool is_file_given(const globals& flags) {
+  auto* variable = std::getenv("LEASEHOLD_CONFIG");
+  return !flags.config.empty()
+         && (variable == nullptr || flags.config != variable);
+}
+
+bool use_given_store(const globals& flags, config::file& settings) {
+  if (flags.store.empty())
+    return false;
+  auto is_other
+    = !settings.store.url.empty() && flags.store != settings.store.url;
+  settings.store.url = flags.store;
+  settings.store.url_file.clear();
+  return is_other && giver_of_store(flags) == "LEASEHOLD_STORE";
+}
+
+std::string explain_given_store(const globals& flags, std::string_view store) {
+  return fmt::format("LEASEHOLD_STORE names the store {}, which is used and "
+                     "not that of {}; unset it to use the file's",
+                     store, flags.config);
+}
+
+std::string store_flags(const globals& flags) {
+  std::string result;
+  if (is_file_given(flags))
+    result = " -c " + shell_word(flags.config);
+  if (giver_of_store(flags) != "--store")
+    return result;
+  // The file alone may name another store.
+  return has_password(flags.store) ? ""
+                                   : result + " -s " + shell_word(flags.store);
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/store/query.hpp"
+
+#include "leasehold/exit_code.hpp"
+#include "leasehold/identifier.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/output.hpp"
+#include "leasehold/text/records.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+
+namespace leasehold::app {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+// Rows per call: bounds what one answer of the store takes, in time and space.
+constexpr std::uint32_t page_rows = 5000;
+
+} // namespace
+
+backend::listing list_all(backend::store& from, const std::string& prefix) {
+  backend::list_query query;
+  query.prefix = prefix;
+  query.limit = page_rows;
+  backend::listing result;
+  for (;;) {
+    auto got = from.list(query);
+    if (got.code != ec::none)
+      return got;
+    result.now_us = got.now_us;
+    result.is_replica = got.is_replica;
+    if (!got.detail.empty())
+      result.detail = got.detail;
+    auto full = got.rows.size() == page_rows;
+    std::move(got.rows.begin(), got.rows.end(),
+              std::back_inserter(result.rows));
+    if (!full)
+      return result;
+    query.after = result.rows.back().work_id;
+  }
+}
+
+backend::listing list_one(backend::store& from, const std::string& work_id,
+                          bool with_state) {
+  backend::list_query query;
+  query.work_id = work_id;
+  query.with_state = with_state;
+  return from.list(query);
+}
+
+std::string clock_warning(const backend::store_source& source) {
+  constexpr duration tolerated = 2s;
+  auto st = source.open();
+  auto found = backend::compare_clocks(*st, system_store_clock());
+  auto off = std::chrono::abs(found.ahead);
+  if (found.code != ec::none || off <= tolerated + found.tolerance)
+    return {};
+  return fmt::format(
+    "its clock is {} {} ours: leases do not mind, but one of the two is wrong",
+    format_duration(std::chrono::round<std::chrono::seconds>(off)),
+    found.ahead > 0s ? "ahead of" : "behind");
+}
+
+bool is_work_id(const std::string& text) {
+  auto problem = identifier_problem(text);
+  if (!problem.empty())
+    complain(fmt::format("work ID {} {}", printable(text), problem));
+  return problem.empty();
+}
+
+int report(const backend::store_source& source, ec code, ec also,
+           const std::string& detail) {
+  constexpr std::string_view remedy = "leasehold schema apply";
+  auto text = detail.empty() ? std::string{explain(code)} : detail;
+  if (also == ec::schema_missing && text.find(remedy) == std::string::npos) {
+    auto url = source.display();
+    // A password is not shown, so that it cannot be pasted either.
+    text
+      += fmt::format("{}create it with: {}{}",
+                     text.find('\n') == std::string::npos ? "; " : "\n", remedy,
+                     url.find("***") == std::string::npos
+                       ? " -s " + shell_word(url)
+                       : ", with the URL in LEASEHOLD_STORE");
+  }
+  complain(fmt::format("store {}: {}", source.display(), text));
+  return exit_code_of(code, also);
+}
+
+int report_missing(const backend::store_source& source,
+                   const std::string& work_id) {
+  complain(fmt::format("{} has no lease in {}; nobody ever acquired it, or its "
+                       "record was deleted",
+                       printable(work_id), source.display()));
+  return exit_code::no;
+}
+
+finding find_lease(const globals& flags, const std::string& work_id,
+                   bool with_state) {
+  finding result;
+  if (!is_work_id(work_id)) {
+    result.exit_code = exit_code::usage;
+    return result;
+  }
+  result.choice = choose_store(flags);
+  if (!result.choice.source) {
+    result.exit_code = result.choice.exit_code;
+    return result;
+  }
+  result.session = result.source().open();
+  result.got = list_one(*result.session, work_id, with_state);
+  if (result.got.code != ec::none)
+    result.exit_code = report(result.source(), result.got.code, result.got.also,
+                              result.got.detail);
+  else if (result.got.rows.empty())
+    result.exit_code = report_missing(result.source(), work_id);
+  return result;
+}
+
+int wrong_token(const globals& flags, const backend::row& x,
+                std::int64_t now_us, std::int64_t expected) {
+  complain(fmt::format("{} is {}; that is not what was expected (token {}), so "
+                       "nothing was changed\n  look with: leasehold show {}{}",
+                       printable(x.work_id), standing(x, now_us), expected,
+                       shell_word(as_name(x.work_id)), store_flags(flags)));
+  return exit_code::refused;
+}
+
+int execute(finding& on, backend::operation op) {
+  op.work_id = on.lease().work_id;
+  op.holder_id = on.lease().holder_id;
+  op.number = on.lease().number;
+  auto got = on.session->execute({&op, 1}).front();
+  if (got.ok())
+    return exit_code::ok;
+  if (got.code != ec::fenced && got.code != ec::lease_expired)
+    return report(on.source(), got.code, got.also, got.detail);
+  complain(fmt::format("{} changed hands in this moment; nothing was changed",
+                       printable(op.work_id)));
+  return exit_code::refused;
+}
+
+} // namespace leasehold::app

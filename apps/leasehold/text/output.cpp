@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/text/output.hpp"
+
+#include "leasehold/exit_code.hpp"
+#include "leasehold/text/escape.hpp"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <utility>
+
+namespace leasehold::app {
+
+namespace {
+
+// Of the first failure to write data; 0 for none.
+int output_error = 0;
+
+void flush_output() {
+  if (std::fflush(stdout) != 0 && output_error == 0)
+    output_error = errno;
+}
+
+} // namespace
+
+void print(std::string_view text) {
+  if (output_error == 0
+      && std::fwrite(text.data(), 1, text.size(), stdout) != text.size())
+    output_error = errno;
+}
+
+int finish_output(int code) {
+  flush_output();
+  if (output_error == 0)
+    return code;
+  complain(fmt::format("cannot write to standard output: {}",
+                       std::strerror(output_error)));
+  return exit_code::io_failed;
+}
+
+void do_without_closed_streams() {
+  const std::pair<int, int> wrong[]
+    = {{STDIN_FILENO, O_WRONLY}, {STDOUT_FILENO, O_RDONLY}};
+  for (auto [fd, mode] : wrong) {
+    if ((fcntl(fd, F_GETFL) & O_ACCMODE) != mode)
+      continue;
+    auto nothing = open("/dev/null", O_RDWR | O_CLOEXEC);
+    dup2(nothing, fd);
+    close(nothing);
+  }
+}
+
+void tell(std::string_view text) {
+  // In the order in which it was said, where both streams end in one place.
+  flush_output();
+  // A message may quote what others have written: a server, the file of a unit.
+  // None of it shall reach the terminal as a command.
+  auto line = visible(without_passwords(std::string{text})) + '\n';
+  std::fwrite(line.data(), 1, line.size(), stderr);
+}
+
+void complain(std::string_view text) {
+  tell(fmt::format("leasehold: {}", text));
+}
+
+int confirm(const globals& flags, std::string_view what) {
+  if (flags.yes)
+    return exit_code::ok;
+  if (isatty(STDIN_FILENO) == 0 || isatty(STDERR_FILENO) == 0) {
+    complain(fmt::format("{}: this cannot be taken back; say --yes", what));
+    return exit_code::usage;
+  }
+  std::fflush(stdout);
+  auto question
+    = fmt::format("{}; this cannot be taken back. Go on? [y/N] ", what);
+  std::fwrite(question.data(), 1, question.size(), stderr);
+  std::string answer;
+  for (int c = std::getchar(); c != EOF && c != '\n'; c = std::getchar())
+    answer += static_cast<char>(c);
+  if (answer == "y" || answer == "Y" || answer == "yes")
+    return exit_code::ok;
+  complain("nothing was changed");
+  return exit_code::no;
+}
+
+} // namespace leasehold::app

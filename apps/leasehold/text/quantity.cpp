@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/text/quantity.hpp"
+
+#include <fmt/format.h>
+
+namespace leasehold::app {
+
+std::string short_size(std::uint64_t bytes) {
+  if (bytes < 1000)
+    return fmt::format("{} B", bytes);
+  if (bytes < 1'000'000)
+    return fmt::format("{} k", bytes / 1000);
+  return fmt::format("{} M", bytes / 1'000'000);
+}
+
+std::string short_time(duration x) {
+  using namespace std::chrono_literals;
+  if (x > -10ms && x < 10ms)
+    return fmt::format("{:.1f}ms", static_cast<double>(x.count()) / 1000);
+  return x < duration::zero() ? '-' + approximate(-x) : approximate(x);
+}
+
+} // namespace leasehold::app
