@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Two processes count words together; one is killed; the totals are right.
 
-Usage: demo.py PATH-OF-THE-LEASEHOLD-PROGRAM [FOLDER-OF-TEXT-FILES]
+Usage: demo.py PATH-TO-LEASEHOLD [TEXT-DIRECTORY]
 """
 
 import base64
@@ -115,9 +115,9 @@ class Demo:
         with self.lock:
             self.events.append((now, node, kind, name, rest))
         text = {
-            "acquired": f"takes {name}",
+            "acquired": f"acquires {name}",
             "takeover": f"takes over {name}",
-            "retired": f"has finished {name}",
+            "retired": f"finishes {name}",
             "said": f"    {name}: {rest}",
         }.get(kind, f"{kind}: {name}{rest}")
         say(f"  {now - self.start:5.1f} s  {node}  {text}")
@@ -126,11 +126,11 @@ class Demo:
         end = time.monotonic() + limit
         while not condition():
             if time.monotonic() > end:
-                raise Failure(f"waited {limit:.0f} s in vain: {what}")
+                raise Failure(f"timed out after {limit:.0f} s; expected: {what}")
             for node in self.nodes:
                 code = node.process.poll()
                 if code not in (None, 0, -signal.SIGKILL):
-                    raise Failure(f"{node.name} ended with {code}:\n"
+                    raise Failure(f"{node.name} exited with {code}:\n"
                                   + "".join(node.raw[-20:]))
             time.sleep(0.05)
 
@@ -171,14 +171,14 @@ class Demo:
             with open(os.path.join(self.texts, name), "rb") as f:
                 lines += f.read().count(b"\n")
         say()
-        say(f"The work: count the words of {len(self.files)} text files "
+        say(f"The task: count the words in {len(self.files)} text files "
             f"({lines} lines) in {self.texts}.")
-        say("Two processes, node-a and node-b, share it. Each file is worked "
-            "on by one of them")
-        say("at a time: whoever has its lease. Every ten lines the worker "
-            "stores how far it is.")
+        say("Two processes, node-a and node-b, share the work. Only the "
+            "holder of a file's")
+        say("lease works on that file, and it stores a checkpoint every "
+            "ten lines.")
         say()
-        say("1. node-a starts and takes as much as it may, then node-b starts.")
+        say("1. node-a starts and takes its limit of files, then node-b starts.")
         a = Node(self, "node-a")
         self.nodes = [a]
         share = min(MAX_HELD, len(self.files))
@@ -211,12 +211,12 @@ class Demo:
                    for name in self.held_by("node-a")}
         self.wait_for(lambda: not any(alive(pid) for pid in below), 30,
                       "the processes that node-a had started are gone")
-        say(f"   The {len(below)} processes that it had started are gone "
+        say(f"   The {len(below)} processes that it started died "
             "with it.")
         for name, (done, words) in victims.items():
             say(f"   It leaves {name} at line {done}, {words} words.")
-        say(f"   Its leases end by themselves within {TTL:.0f} seconds; "
-            "then node-b may go on.")
+        say(f"   Its leases expire within {TTL:.0f} seconds; "
+            "then node-b can take over.")
         say()
 
         def taken_over():
@@ -232,29 +232,29 @@ class Demo:
             raise Failure("node-b failed:\n" + "".join(b.raw[-20:]))
         b.reader.join()
         say()
-        say(f"3. node-b went on {first - killed:.1f} s after the kill, from "
-            "the last stored line, and finished.")
+        say(f"3. node-b resumed {first - killed:.1f} s after the kill, from "
+            "the last checkpoints, and finished.")
         for name, (after, _) in victims.items():
             least = before.get(name, (0, 0))[0]
             said = [e[4] for e in self.having("node-b", "said", name)]
-            found = [re.match(r"going on after line (\d+) \(\d+ words, "
+            found = [re.match(r"resuming after line (\d+) \(\d+ words, "
                               r"left by node-a\)", x) for x in said]
             # A file that had no checkpoint yet is started by its successor. On
             # a slow machine that may have gone on before we looked.
             if least > 0 and not any(x and least <= int(x[1]) <= after
                                      for x in found):
-                raise Failure(f"{name}: expected to go on after a line from "
-                              f"{least} to {after}, heard {said}")
+                raise Failure(f"{name}: expected to resume after a line from "
+                              f"{least} to {after}, got {said}")
         # Far more than a ttl and a poll, which is what it takes: machines may be
         # busy.
         limit = 20.0
         if first - killed > limit:
-            raise Failure(f"that took longer than {limit:.1f} s")
+            raise Failure(f"the takeover took longer than {limit:.1f} s")
         return self.check_totals()
 
     def check_totals(self):
         say()
-        say("4. The totals, against wc -w:")
+        say("4. The totals, compared with wc -w:")
         say()
         say(f"   {'FILE':<16}{'COUNTED':>9}{'WC -W':>9}")
         wrong = 0

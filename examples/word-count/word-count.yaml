@@ -1,9 +1,9 @@
-# Counts the words of the files in $TEXTS, one file at a time per process.
+# Counts the words in the files in $TEXTS. Each file is one unit of work.
 version: 1
 
 store:
   url: sqlite://${STORE}
-  schema: apply          # create the table if it is not there
+  schema: apply          # create the table if it is missing
   timeout: 1s
 
 defaults:
