@@ -1,33 +1,46 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The C++ in README.md must be that of the examples that are built and run."""
+"""The C++ in the README and guides matches the examples, which are tested."""
 
+import pathlib
 import re
 import sys
+import textwrap
 
-# In the order of README.md: the example, and whether all of it is shown, from
-# the first #include on, or only a part.
-SHOWN = [("quickstart", True), ("worker", False), ("blocking", True),
-         ("lock", True)]
+
+def whole(shown, source):
+    return shown == source[source.index("#include"):]
+
+
+def excerpt(shown, source):
+    return shown in source or textwrap.indent(shown, "  ") in source
+
+
+# For each page, its ```cpp blocks in order: the example, and how much of it.
+SHOWN = {
+    "README.md": [("blocking", excerpt)],
+    "docs/guides/embed.md": [("blocking", whole), ("quickstart", whole),
+                             ("worker", excerpt)],
+    "docs/guides/locks.md": [("lock", whole)],
+}
 
 
 def main():
-    root = sys.argv[1]
-    readme = open(f"{root}/README.md", encoding="utf-8").read()
-    blocks = re.findall(r"```cpp\n(.*?)```", readme, re.S)
+    root = pathlib.Path(sys.argv[1])
     problems = []
-    if len(blocks) != len(SHOWN):
-        problems.append(f"{len(blocks)} programs, {len(SHOWN)} expected")
-    for shown, (name, whole) in zip(blocks, SHOWN):
-        source = open(f"{root}/examples/{name}/{name}.cpp",
-                      encoding="utf-8").read()
-        built = source[source.index("#include"):]
-        if shown != built if whole else shown not in built:
-            problems.append(f"one is not that of examples/{name}")
+    for page, examples in SHOWN.items():
+        blocks = re.findall(r"```cpp\n(.*?)```",
+                            (root / page).read_text("utf-8"), re.S)
+        if len(blocks) != len(examples):
+            problems.append(
+                f"{page}: {len(blocks)} C++ blocks, expected {len(examples)}")
+        for shown, (name, matches) in zip(blocks, examples):
+            source = f"examples/{name}/{name}.cpp"
+            if not matches(shown, (root / source).read_text("utf-8")):
+                problems.append(f"{page}: the code differs from {source}")
     for problem in problems:
-        print(f"README.md: {problem}")
-    if not problems:
-        print("README.md shows", ", ".join(name for name, _ in SHOWN))
+        print(problem)
+    print(f"{len(SHOWN)} pages, {len(problems)} problems")
     return 1 if problems else 0
 
 

@@ -1,16 +1,39 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The sample of README.md runs as it is printed."""
+"""The samples in README.md and docs/ run as printed."""
 
 import os
 import re
+import shlex
 import sys
 
 import worlds
 
-README = os.path.join(worlds.HERE, "..", "..", "..", "README.md")
+CHECKPOINTS = "docs/reference/checkpoints.md"
+POOL_GUIDE = "docs/guides/pool.md"
 
 
-CHECKPOINTS = os.path.join(worlds.ROOT, "docs", "reference", "checkpoints.md")
+def samples(page, language):
+    """The code blocks of a page that are in the given language."""
+    with open(os.path.join(worlds.ROOT, page), encoding="utf-8") as f:
+        return re.findall(rf"```{language}\n(.*?)```", f.read(), re.S)
+
+
+class Readme(worlds.ProgramTest):
+    def test_the_first_sample_resumes_from_its_checkpoint(self):
+        # The first line selects the store, and each test has its own.
+        export, command = samples("README.md", "sh")[0].split("\n", 1)
+        self.assertIn("LEASEHOLD_STORE=", export)
+        arguments = shlex.split(command)[1:]
+
+        def invoices():
+            got = self.world.run(*arguments)
+            self.assertEqual(got.code, 0, got.err)
+            return [int(x.split()[1]) for x in got.out.splitlines()]
+
+        self.assertEqual(invoices(), list(range(1, 21)))
+        self.world.run("run", "invoices", "--", "sh", "-c",
+                       "echo 18 | leasehold checkpoint put")
+        self.assertEqual(invoices(), [19, 20])
 
 
 class Snippets(worlds.ProgramTest):
@@ -22,33 +45,25 @@ class Snippets(worlds.ProgramTest):
         return got.out
 
     def test_each_stores_what_it_says(self):
-        with open(README, encoding="utf-8") as f:
-            sample = re.search(r"```python\n(.*?)```", f.read(), re.S)[1]
+        sample, increment = samples(CHECKPOINTS, "python")
         self.assertIn('"ok":true', self.run_it(sys.executable, "-c", sample))
         self.assertEqual(self.world.show()["state_bytes"], len("line 40"))
         self.world.run("run", "w", "--", "leasehold", "checkpoint", "put",
                        "--empty")
-        with open(CHECKPOINTS, encoding="utf-8") as f:
-            text = f.read()
-        self.run_it("sh", "-c", re.search(r"```sh\n(n=.*?)```", text, re.S)[1])
-        self.run_it(sys.executable, "-c",
-                    re.search(r"```python\n(.*?)```", text, re.S)[1])
+        self.run_it("sh", "-c", samples(CHECKPOINTS, "sh")[0])
+        self.run_it(sys.executable, "-c", increment)
         self.assertEqual(self.run_it("leasehold", "checkpoint", "get"), "2")
 
 
 class Sample(worlds.ProgramTest):
     def setUp(self):
         super().setUp()
-        with open(README, encoding="utf-8") as f:
-            text = f.read()
-        config = re.search(r"```yaml\n# leasehold.yaml\n(.*?)```", text,
-                           re.S)[1]
+        config = samples(POOL_GUIDE, "yaml")[0]
         # Only the store is ours, since all tests share /var/tmp.
         self.assertIn("sqlite:///var/tmp/leases.db", config)
         self.config = self.world.write("leasehold.yaml", config.replace(
             "sqlite:///var/tmp/leases.db", self.world.url))
-        self.script = re.search(r"```sh\n(#!/bin/sh\n# make-report.*?)```",
-                                text, re.S)[1]
+        self.script = samples(POOL_GUIDE, "sh")[0]
 
     def test_the_sample_runs_to_its_end(self):
         self.world.write("make-report", self.script, 0o755)
