@@ -15,9 +15,9 @@ target_link_libraries(leasehold_process
 # One runs for each command, so it is small: no C++ library, and static where
 # that is possible.
 add_executable(lease-guard
-  leasehold/process/descendants.cpp
-  leasehold/process/guard_loop.cpp
-  leasehold/process/guard_main.cpp)
+  leasehold/process/guard/descendants.cpp
+  leasehold/process/guard/guard_loop.cpp
+  leasehold/process/guard/guard_main.cpp)
 target_include_directories(lease-guard PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
 target_compile_features(lease-guard PRIVATE cxx_std_20)
 target_compile_options(lease-guard PRIVATE

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What the process tests start as children: one program, many behaviours.
-#include "leasehold/process/checkpoint_client.hpp"
+#include "leasehold/process/checkpoint/checkpoint_client.hpp"
 #include "leasehold/process/detach.hpp"
 #include "leasehold/process/supervisor.hpp"
 

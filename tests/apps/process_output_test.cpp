@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/process/output_pump.hpp"
+#include "leasehold/process/output/output_pump.hpp"
 
 #include "process_support.hpp"
 
@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <cerrno>
+#include <filesystem>
 
 using namespace leasehold;
 using namespace leasehold::process;
@@ -166,6 +167,36 @@ BOOST_AUTO_TEST_CASE(files_are_appended_to) {
     count += line.starts_with("line 0");
   BOOST_TEST(count == 2);
   BOOST_TEST(x.output->lines().empty());
+}
+
+BOOST_AUTO_TEST_CASE(no_line_is_lost_when_a_file_is_rotated) {
+  namespace fs = std::filesystem;
+  world x;
+  auto path = x.folder.file("log");
+  child_spec what;
+  what.argv
+    = {"sh", "-c", "until [ -e stop ]; do echo $((n += 1)); done; echo 0 >&2"};
+  what.directory = x.folder.path();
+  what.output = output_mode::file;
+  what.output_file = path;
+  auto writer = x.start(what);
+  for (auto* suffix : {".1", ".2", ".3"}) {
+    BOOST_TEST(
+      eventually([&] { return fs::exists(path) && !fs::is_empty(path); }));
+    ::rename(path.c_str(), (path + suffix).c_str());
+    x.aut->reopen_output_files();
+  }
+  write_private_file(x.folder.file("stop"), "");
+  BOOST_TEST(writer->result().code == 0);
+  std::vector<std::size_t> lines;
+  for (auto* suffix : {".1", ".2", ".3", ""}) {
+    std::ifstream in{path + suffix};
+    for (std::size_t n = 0; in >> n;)
+      lines.push_back(n);
+  }
+  BOOST_TEST(lines.size() > 3u);
+  for (std::size_t i = 0; i < lines.size(); ++i)
+    BOOST_REQUIRE(lines[i] == (i + 1) % lines.size());
 }
 
 BOOST_AUTO_TEST_CASE(discarded_output_goes_nowhere) {

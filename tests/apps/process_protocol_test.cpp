@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/internal/text.hpp"
 #include "leasehold/process/base64.hpp"
-#include "leasehold/process/checkpoint_protocol.hpp"
+#include "leasehold/process/checkpoint/checkpoint_protocol.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -58,10 +59,10 @@ BOOST_AUTO_TEST_CASE(base64_is_strict) {
 
 BOOST_AUTO_TEST_CASE(utf8_is_strict) {
   for (auto* good : {"", "abc", "\xc3\xa9", "\xe2\x82\xac", "\xf0\x9f\x98\x80"})
-    BOOST_TEST(is_utf8(good));
+    BOOST_TEST(internal::is_utf8(good));
   for (auto* bad : {"\x80", "\xc0\x80", "\xe0\x80\x80", "\xed\xa0\x80", "\xc3",
                     "\xf4\x90\x80\x80", "\xf0\x80\x80\x80", "\xff", "\xe2\x82"})
-    BOOST_TEST(!is_utf8(bad));
+    BOOST_TEST(!internal::is_utf8(bad));
 }
 
 BOOST_AUTO_TEST_CASE(requests_are_read) {

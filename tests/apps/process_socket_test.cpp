@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/process/checkpoint_client.hpp"
+#include "leasehold/process/checkpoint/checkpoint_client.hpp"
 #include "leasehold/process/task_thread.hpp"
 
 #include "process_support.hpp"

@@ -3,6 +3,8 @@
 
 #include "process_support.hpp"
 
+#include <atomic>
+
 using namespace leasehold;
 using namespace leasehold::process;
 using namespace leasehold::process::test;
@@ -143,8 +145,34 @@ BOOST_AUTO_TEST_CASE(a_lost_lease_stops_the_child_at_once) {
   auto x = start(what);
   output->wait_for("ready");
   lease->lose(ec::fenced);
-  aut->check_now();
+  aut->check_now(x->id);
   BOOST_TEST(x->result().code == 7);
+}
+
+// Otherwise an outage that costs n leases would take n * n checks.
+BOOST_AUTO_TEST_CASE(a_lost_lease_checks_no_other_window) {
+  static struct : window_clock {
+    mutable std::atomic<int> reads{0};
+
+    window_time now() const noexcept override {
+      ++reads;
+      return system_window_clock().now();
+    }
+  } clock;
+
+  auto what = spec({"polite"});
+  what.window = std::make_shared<lease_window>(clock, clock.now() + 1h);
+  auto bystander = start(what);
+  auto lease = window(1h);
+  what.window = lease;
+  auto x = start(what);
+  x->pid();
+  clock.reads = 0;
+  lease->lose(ec::fenced);
+  aut->check_now(x->id);
+  BOOST_TEST(x->result().stop_requested);
+  BOOST_TEST(clock.reads == 0);
+  end();
 }
 
 BOOST_AUTO_TEST_CASE(nothing_starts_when_the_window_is_over) {

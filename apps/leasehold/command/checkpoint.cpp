@@ -4,7 +4,7 @@
 #include "leasehold/globals.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/base64.hpp"
-#include "leasehold/process/checkpoint_client.hpp"
+#include "leasehold/process/checkpoint/checkpoint_client.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/document.hpp"
@@ -30,7 +30,7 @@ using process::checkpoint_client;
 using process::checkpoint_result;
 using process::read_result;
 
-// A runner waits for its store itself; this bounds one that stands still.
+// Bounds the retries of `put`, and the wait for a runner that hangs.
 constexpr duration default_put_timeout = std::chrono::seconds{30};
 
 // More than any pool takes.
@@ -40,19 +40,19 @@ int refused(const checkpoint_result& got) {
   auto is_outside = got.exit_code == exit_code::usage
                     && std::getenv("LEASEHOLD_SOCKET") == nullptr;
   complain(fmt::format("checkpoint: {}{}", got.message,
-                       is_outside ? "\n  if it is inside of one already, sudo "
-                                    "or whatever else cleans the environment "
-                                    "must keep the variable: sudo "
-                                    "--preserve-env=LEASEHOLD_SOCKET"
-                                  : ""));
+                       is_outside
+                         ? "\n  if it already is, something like sudo has "
+                           "cleared the environment; keep the variable with: "
+                           "sudo --preserve-env=LEASEHOLD_SOCKET"
+                         : ""));
   return got.exit_code;
 }
 
 int too_large(std::size_t limit) {
-  complain(fmt::format("checkpoint: the state on standard input is larger than "
-                       "{} bytes, which is the limit; store less, or a "
-                       "reference to it",
-                       limit));
+  complain(
+    fmt::format("checkpoint: the state on standard input is larger than {} "
+                "bytes, which is the limit; store less, or a reference to it",
+                limit));
   return exit_code::bad_data;
 }
 
@@ -60,8 +60,8 @@ int too_large(std::size_t limit) {
 int read_input(std::size_t limit, bool may_be_empty, std::string& state) {
   auto end = process::read_state(STDIN_FILENO, limit, state);
   if (end == read_result::failed) {
-    complain(fmt::format("checkpoint: standard input cannot be read: {}; what "
-                         "was stored before stays",
+    complain(fmt::format("checkpoint: standard input cannot be read: {}; the "
+                         "previous checkpoint is unchanged",
                          std::strerror(errno)));
     return exit_code::io_failed;
   }
@@ -69,8 +69,8 @@ int read_input(std::size_t limit, bool may_be_empty, std::string& state) {
     return too_large(limit);
   // More often than not whoever should have written it has failed.
   if (state.empty() && !may_be_empty) {
-    complain("checkpoint: standard input is empty; what was stored before "
-             "stays (to clear it: leasehold checkpoint put --empty)");
+    complain("checkpoint: standard input is empty; the previous checkpoint is "
+             "unchanged (to clear it: leasehold checkpoint put --empty)");
     return exit_code::bad_data;
   }
   return exit_code::ok;
@@ -118,7 +118,7 @@ int put(const checkpoint_client& runner, bool may_be_empty) {
       runner.put(std::move(state));
     return code;
   }
-  auto got = runner.put(std::move(state));
+  auto got = runner.put_with_retry(state);
   return got.ok() ? exit_code::ok : refused(got);
 }
 
@@ -183,16 +183,15 @@ int check_put(const globals& flags, const finding& found,
   if (state == "lapsed" || (state == "held" && !options.holder.empty()))
     return exit_code::ok;
   if (state == "held")
-    complain(fmt::format("{} is {}, and its next checkpoint would overwrite "
-                         "this\n  stop the holder first, or break the lease, "
-                         "or insist with --holder {}",
-                         printable(x.work_id), standing(x, now),
-                         as_name(x.holder_id)));
+    complain(fmt::format(
+      "{} is {}, and its next checkpoint would overwrite this\n  stop the "
+      "holder first, break the lease, or override with --holder {}",
+      printable(x.work_id), standing(x, now), as_name(x.holder_id)));
   else
-    complain(fmt::format("{} is {}, so nothing can be stored under that token "
-                         "any more\n  store it under a lease: from a command "
-                         "that leasehold runs",
-                         printable(x.work_id), standing(x, now)));
+    complain(
+      fmt::format("{} is {}, so nothing can be stored under that token any "
+                  "more\n  store it from a command that runs under the lease",
+                  printable(x.work_id), standing(x, now)));
   return exit_code::refused;
 }
 
@@ -219,10 +218,9 @@ void add_put(CLI::App& cmd, globals& flags, chosen& run) {
   auto* put_cmd
     = cmd.add_subcommand("put", "Store standard input and extend the lease");
   auto options = std::make_shared<put_options>();
-  auto* work = put_cmd->add_option(
-    "work", options->work_id,
-    "From outside of a run: store it in the lease of this work ID, and extend "
-    "nothing");
+  auto* work = put_cmd->add_option("work", options->work_id,
+                                   "Outside a run: store the checkpoint for "
+                                   "this work ID, without extending its lease");
   auto* number
     = put_cmd
         ->add_option("--expect-token", options->number,
@@ -230,12 +228,12 @@ void add_put(CLI::App& cmd, globals& flags, chosen& run) {
         ->needs(work);
   work->needs(number);
   put_cmd
-    ->add_option("--holder", options->holder,
-                 "With a work ID: store it although this holder is at work")
+    ->add_option(
+      "--holder", options->holder,
+      "With a work ID: store it even though this holder still holds the lease")
     ->needs(work);
   put_cmd->add_flag("--empty", options->may_be_empty,
-                    "Let an empty input clear what is stored; otherwise it is "
-                    "refused");
+                    "Accept empty input, which clears the checkpoint");
   put_cmd->callback([&flags, &run, options, work] {
     if (work->count() > 0)
       run = [&flags, options] { return put_stored(flags, *options); };
@@ -248,10 +246,10 @@ void add_put(CLI::App& cmd, globals& flags, chosen& run) {
 
 void add_get(CLI::App& cmd, globals& flags, chosen& run) {
   auto* get_cmd = cmd.add_subcommand(
-    "get", "Print the last stored state; exits 1 if there is none");
+    "get", "Print the last checkpoint; exits 1 if there is none");
   auto work_id = std::make_shared<std::string>();
   auto* work = get_cmd->add_option(
-    "work", *work_id, "From outside of a run: the state of this work ID");
+    "work", *work_id, "Outside a run: print the checkpoint of this work ID");
   get_cmd->callback([&flags, &run, work_id, work] {
     if (work->count() > 0)
       run = [&flags, work_id] { return get_stored(flags, *work_id); };
@@ -265,24 +263,25 @@ void add_get(CLI::App& cmd, globals& flags, chosen& run) {
 
 void add_checkpoint(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand(
-    "checkpoint", "Read or store progress, from inside a command that runs "
-                  "under a lease");
+    "checkpoint", "Store or read the progress of a command under a lease");
   cmd->group("Work");
   cmd->require_subcommand(1);
   cmd->footer(
-    "Examples, in a worker script and outside of it:\n"
+    "Examples, inside and outside a run:\n"
     "  echo \"$line $count\" | leasehold checkpoint put\n"
     "  leasehold checkpoint get shard-7 -c leasehold.yaml\n\n"
-    "Talks to its runner through LEASEHOLD_SOCKET. Exits 0 when stored, 79 "
-    "when the lease\nis lost or the run is over, 69 when the store or the "
-    "runner did not answer, 65 when\nthe state is too large or empty, 74 when "
-    "standard input cannot be read, 64 outside of\na run.\n\n"
-    "With a work ID it goes past any runner, to read and repair what is "
-    "stored: put needs the\ntoken of the lease, and is refused with 77 if that "
-    "is another one, if the lease was\nreleased, or if it is held (unless "
-    "--holder names who holds it).\n\n"
-    "A producer that fails in the middle looks like one that is done: write to "
-    "a file, and\nput that file once it is complete.");
+    "Inside a run, this talks to the runner through LEASEHOLD_SOCKET. While\n"
+    "the store is unavailable, put retries until --timeout (default: 30s)\n"
+    "or the end of the lease window.\n\n"
+    "Exits with 0 on success, 79 if the lease is lost or the run is over,\n"
+    "69 if the store or the runner is unavailable, 65 if the state is too\n"
+    "large or empty, 74 if standard input is unreadable, 64 outside a run.\n\n"
+    "With a work ID, it accesses the store directly, to inspect or repair a\n"
+    "checkpoint. put then needs the lease's token, and fails with 77 if the\n"
+    "token differs, the lease was released, or it is still held (unless\n"
+    "--holder names the holder).\n\n"
+    "put cannot tell whether the program piping into it failed halfway. To\n"
+    "be safe, write to a file first and put the file once it is complete.");
   add_put(*cmd, flags, run);
   add_get(*cmd, flags, run);
   cmd

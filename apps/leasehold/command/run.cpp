@@ -34,40 +34,31 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Below, there is no time to end a process.
+// Anything shorter leaves no time to stop a process.
 constexpr duration shortest_ttl = 500ms;
 constexpr duration max_store_timeout = 5s;
 constexpr duration min_store_timeout = 100ms;
 
-/// What was written on the command line, before it is checked.
+/// The command line, before it is validated.
 struct run_words {
-  /// The command of ours: run, lead or lock.
-  std::string_view verb;
-  std::string work_id;
-  /// What should stand behind "--".
+  /// run, lead or lock.
+  std::string verb;
+  /// Options that need no conversion go straight in here.
+  run_settings settings;
+  /// Arguments that belong after "--".
   std::vector<std::string> stray;
-  std::string holder;
   std::string ttl = "30s";
   std::string renew;
   std::string margin;
   std::string wait;
   CLI::Option* wait_option = nullptr;
   bool no_wait = false;
-  int held_exit = exit_code::not_acquired;
   std::string grace = "10s";
   std::string stop_signal = "TERM";
-  std::vector<int> retired_codes;
-  std::string state_in;
-  std::string state_out;
-  std::string on_lost;
-  std::string stop_command;
-  std::string report;
   bool shell = false;
-  bool once = false;
 };
 
-/// Reads durations, and remembers whether one of them was no good, which it
-/// has said.
+/// Parses durations; reports invalid ones and remembers that there were any.
 class duration_reader {
 public:
   duration read(std::string_view flag, const std::string& text, duration least,
@@ -113,7 +104,7 @@ std::string with_unit(const run_words& words) {
   return words.wait + (words.verb == "lock" && is_number ? "s" : "");
 }
 
-/// What to say of an option that took the work ID for its duration; empty if
+/// The error for an option that took the work ID for its duration; empty if
 /// none did.
 std::string explain_taken_work(const run_words& words) {
   const std::pair<std::string_view, const std::string&> all[]
@@ -132,24 +123,24 @@ std::string explain_taken_work(const run_words& words) {
   return {};
 }
 
-/// What to say to somebody who means flock's -c COMMAND, --timeout, or -s for a
-/// shared lock; empty if nobody does.
+/// The error for a user who means flock's -c COMMAND, --timeout, or -s for a
+/// shared lock; empty otherwise.
 std::string explain_flock_option(const globals& flags) {
   auto& timeout = flags.timeout;
   if (!timeout.empty()
       && timeout.find_first_not_of("0123456789.") == std::string::npos)
-    return fmt::format("--timeout {}: that is how long the store may take to "
-                       "answer, as in {}s; to wait for the lock write -w {}",
+    return fmt::format("--timeout {}: this is the store timeout and needs a "
+                       "unit, as in {}s; to wait for the lock write -w {}",
                        timeout, timeout, timeout);
   if (is_file_given(flags) && access(flags.config.c_str(), F_OK) != 0)
-    return fmt::format("-c {}: there is no such configuration file; a command "
-                       "stands behind --: leasehold lock NAME -- sh -c {}",
+    return fmt::format("-c {}: no such configuration file; put the command "
+                       "after --: leasehold lock NAME -- sh -c {}",
                        printable(flags.config), shell_word(flags.config));
   if (giver_of_store(flags) == "--store"
       && flags.store.find(':') == std::string::npos)
-    return fmt::format("-s {}: that is no URL of a store; there are no shared "
-                       "locks, as flock -s makes them",
-                       printable(flags.store));
+    return fmt::format(
+      "-s {}: not a store URL; unlike flock, leasehold has no shared locks",
+      printable(flags.store));
   return {};
 }
 
@@ -160,46 +151,50 @@ void take_more_codes(run_words& words) {
            && text.find_first_not_of("0123456789") == std::string::npos
            && std::stoi(text) <= 255;
   };
-  if (words.retired_codes.empty()
+  if (words.settings.retired_codes.empty()
       || !std::all_of(words.stray.begin(), words.stray.end(), is_code))
     return;
   for (auto& text : std::exchange(words.stray, {}))
-    words.retired_codes.push_back(std::stoi(text));
+    words.settings.retired_codes.push_back(std::stoi(text));
+}
+
+/// Empty if there is a work ID, and a command after "--".
+std::string explain_usage(const globals& flags, const run_words& words) {
+  auto& work = words.settings.work_id;
+  auto error = words.settings.is_lock ? explain_flock_option(flags) : "";
+  if (error.empty() && work.empty())
+    error = explain_taken_work(words);
+  if (!error.empty())
+    return error;
+  if (!words.stray.empty())
+    return fmt::format("put the command after --: leasehold {} {} -- {}",
+                       words.verb, work, fmt::join(words.stray, " "));
+  if (work.empty())
+    return fmt::format("missing {1}; usage: leasehold {0} {1} -- COMMAND...",
+                       words.verb, words.settings.is_lock ? "NAME" : "WORK");
+  if (flags.command.empty())
+    return fmt::format("missing command; usage: leasehold {} {} -- COMMAND...",
+                       words.verb, work);
+  return {};
 }
 
 bool check_words(const globals& flags, const run_words& words) {
-  auto verb = words.verb;
-  auto mistake = verb == "lock" ? explain_flock_option(flags) : "";
-  if (mistake.empty() && words.work_id.empty())
-    mistake = explain_taken_work(words);
-  if (!mistake.empty()) {
-    complain(mistake);
+  if (auto error = explain_usage(flags, words); !error.empty()) {
+    complain(error);
     return false;
   }
-  if (!words.stray.empty()) {
-    complain(fmt::format("the command stands behind --: leasehold {} {} -- {}",
-                         verb, words.work_id, fmt::join(words.stray, " ")));
+  if (!is_work_id(words.settings.work_id))
     return false;
-  }
-  if (words.work_id.empty() || flags.command.empty()) {
-    complain(fmt::format("{} what? Write: leasehold {} {} -- COMMAND...", verb,
-                         verb,
-                         !words.work_id.empty() ? words.work_id
-                         : verb == "lock"       ? "NAME"
-                                                : "WORK"));
-    return false;
-  }
-  if (!is_work_id(words.work_id))
-    return false;
-  if (auto problem = identifier_problem(words.holder);
-      !words.holder.empty() && !problem.empty()) {
-    complain(fmt::format("--holder {} {}", printable(words.holder), problem));
+  if (auto problem = identifier_problem(words.settings.holder);
+      !words.settings.holder.empty() && !problem.empty()) {
+    complain(
+      fmt::format("--holder {} {}", printable(words.settings.holder), problem));
     return false;
   }
   if (signal_of(words.stop_signal) == 0) {
-    complain(fmt::format("--stop-signal {}: expected a signal such as TERM, "
-                         "INT or USR1",
-                         words.stop_signal));
+    complain(fmt::format(
+      "--stop-signal {}: expected a signal such as TERM, INT or USR1",
+      words.stop_signal));
     return false;
   }
   return true;
@@ -211,17 +206,15 @@ std::vector<std::string> argv_of(const globals& flags, bool shell) {
   return {"/bin/sh", "-c", fmt::format("{}", fmt::join(flags.command, " "))};
 }
 
-/// Nothing if something is wrong, which has been said.
-std::optional<run_settings> check(const globals& flags, const run_words& words,
-                                  bool is_election) {
+/// Reports the error and returns nothing if an option is invalid.
+std::optional<run_settings> check(const globals& flags,
+                                  const run_words& words) {
   if (!check_words(flags, words))
     return std::nullopt;
-  run_settings result;
-  result.work_id = words.work_id;
+  auto result = words.settings;
   result.argv = argv_of(flags, words.shell);
-  result.holder = words.holder.empty() ? default_holder() : words.holder;
-  result.is_election = is_election;
-  result.once = words.once;
+  if (result.holder.empty())
+    result.holder = default_holder();
   duration_reader reader;
   result.ttl = reader.read("--ttl", words.ttl, shortest_ttl);
   result.renew = result.ttl / 2;
@@ -231,8 +224,7 @@ std::optional<run_settings> check(const globals& flags, const run_words& words,
   if (!words.margin.empty())
     result.margin = reader.read("--margin", words.margin, 0ms, result.ttl / 4);
   result.grace = reader.read("--grace", words.grace, 0ms);
-  result.is_lock = words.verb == "lock";
-  if (is_election || result.is_lock)
+  if (result.is_election || result.is_lock)
     result.wait.reset();
   if (words.no_wait)
     result.wait = 0ms;
@@ -243,14 +235,7 @@ std::optional<run_settings> check(const globals& flags, const run_words& words,
   }
   if (!reader.good())
     return std::nullopt;
-  result.held_exit = words.held_exit;
   result.stop_signal = signal_of(words.stop_signal);
-  result.retired_codes = words.retired_codes;
-  result.state_in = words.state_in;
-  result.state_out = words.state_out;
-  result.on_lost = words.on_lost;
-  result.stop_command = words.stop_command;
-  result.report = words.report;
   result.quiet = flags.quiet;
   result.store_flags = store_flags(flags);
   return result;
@@ -289,8 +274,8 @@ store_choice open_for(const globals& flags, run_settings& settings,
   return choice;
 }
 
-/// A file of one's own gets its table when it is first used, as flock makes its
-/// file; on a server that others share only who was asked to touches tables.
+/// A SQLite table is created on first use, like flock's file. On a shared
+/// server, tables are created only on request.
 backend::failure prepare(const backend::store_source& source,
                          std::optional<config::schema_policy> policy) {
   if (policy == config::schema_policy::off || source.kind() == "memory")
@@ -302,14 +287,13 @@ backend::failure prepare(const backend::store_source& source,
                                                        : found;
 }
 
-/// What no server that comes back will mend.
+/// Waiting does not fix an unknown host name.
 bool is_wrong_address(const std::string& detail) {
   return detail.find(gai_strerror(EAI_NONAME)) != std::string::npos
          || detail.find("Unknown server host") != std::string::npos;
 }
 
-/// As `prepare`; who was told to wait does so for a store that does not answer,
-/// too, and has less time left then.
+/// As `prepare`, but waits out an outage; that time counts against `--wait`.
 backend::failure prepare_in_time(const backend::store_source& source,
                                  std::optional<config::schema_policy> policy,
                                  run_settings& settings) {
@@ -329,10 +313,9 @@ backend::failure prepare_in_time(const backend::store_source& source,
   }
 }
 
-int run_words_of(const globals& flags, const run_words& words,
-                 bool is_election) {
+int run_words_of(const globals& flags, const run_words& words) {
   auto passed = process::take_inherited();
-  auto settings = check(flags, words, is_election);
+  auto settings = check(flags, words);
   if (!settings)
     return exit_code::usage;
   std::optional<config::schema_policy> policy;
@@ -341,8 +324,8 @@ int run_words_of(const globals& flags, const run_words& words,
     return choice.exit_code;
   auto& source = *choice.source;
   if (source.kind() == "memory" && !flags.quiet)
-    complain("memory: is seen by this process only; nobody else is kept from "
-             "the work");
+    complain("a memory: store is private to this process and does not keep "
+             "others from running the same work");
   auto is_told_to_wait = words.wait_option->count() > 0;
   if (auto ready = is_told_to_wait ? prepare_in_time(source, policy, *settings)
                                    : prepare(source, policy);
@@ -355,176 +338,160 @@ int run_words_of(const globals& flags, const run_words& words,
   return run_command(*settings, source, log, std::move(passed));
 }
 
-void add_when(CLI::App& cmd, run_words& words, bool is_election) {
-  cmd.add_option("--ttl", words.ttl, "How long a crash may go unnoticed")
-    ->group("Lease")
+/// The options that `run`, `lead` and `lock` have in common. The result lives
+/// as long as `cmd`.
+run_words& add_shared_options(CLI::App& cmd, globals& flags, chosen& run,
+                              const char* name, const char* description) {
+  auto words = std::make_shared<run_words>();
+  words->verb = cmd.get_name();
+  cmd.group("Work");
+  cmd.add_option(name, words->settings.work_id, description);
+  cmd.add_option("command", words->stray,
+                 "After --: the command and its arguments, passed unchanged");
+  cmd.add_flag("--shell", words->shell,
+               "Join the command's words with spaces and run them with sh -c");
+  cmd.add_option("--ttl", words->ttl, "How long a crash may go unnoticed")
     ->capture_default_str();
-  words.wait_option
-    = cmd
-        .add_option("--wait", words.wait,
-                    is_election
-                      ? "Give up if somebody else leads for so long"
-                      : "Wait if somebody else has it, or the store does not "
-                        "answer, for so long; without a duration, for ever "
-                        "(behind the work ID)")
-        ->group("Lease")
-        ->expected(0, 1);
-  cmd
-    .add_flag("--no-wait", words.no_wait,
-              is_election ? "Do not stand by" : "Do not wait; the default")
-    ->group("Lease")
-    ->excludes(words.wait_option);
-  cmd
-    .add_option("--held-exit", words.held_exit,
-                "Exit code if somebody else has it")
-    ->group("Lease")
-    ->check(CLI::Range(0, 255))
-    ->capture_default_str();
-  cmd
-    .add_option("--holder", words.holder,
-                "Who we are in the store (default: host:pid:random)")
-    ->group("Lease")
-    ->envname("LEASEHOLD_HOLDER");
-  cmd.add_option("--renew", words.renew, "Pause between renewals (ttl / 2)")
-    ->group("Lease");
-  cmd
-    .add_option("--margin", words.margin,
-                "Taken off the time in which it is believed to be held, for "
-                "clocks that differ (ttl / 100 + 10ms)")
-    ->group("Lease");
+  cmd.callback([&flags, &run, words] {
+    take_more_codes(*words);
+    run = [&flags, words] { return run_words_of(flags, *words); };
+  });
+  return *words;
 }
 
-void add_what(CLI::App& cmd, run_words& words) {
-  cmd.add_flag("--shell", words.shell,
-               "Give the command to sh -c, its words joined by blanks");
+void add_held_exit(CLI::App& cmd, run_words& words, const char* name) {
+  cmd
+    .add_option(name, words.settings.held_exit,
+                "Exit code if someone else holds the lease")
+    ->check(CLI::Range(0, 255))
+    ->capture_default_str();
+}
+
+void add_process_options(CLI::App& cmd, run_words& words) {
+  auto& settings = words.settings;
   cmd
     .add_option("--grace", words.grace,
-                "From the stop signal to KILL when the lease is lost, and for "
-                "what the command leaves behind when it ends; ends with the "
-                "lease in any case")
+                "Time from the stop signal to KILL when the lease is lost, and "
+                "for leftover processes to finish; never outlasts the lease")
     ->capture_default_str();
   cmd
     .add_option("--stop-signal", words.stop_signal,
-                "What the command gets first when the lease is lost")
+                "Signal sent to the command when the lease is lost")
     ->capture_default_str();
   cmd
-    .add_option("--retired-exit", words.retired_codes,
-                "The command exits with this: done for good, and not run again "
-                "under this option; may be repeated, or a list as in 10,11")
+    .add_option("--retired-exit", settings.retired_codes,
+                "Exit code that retires the work, so that later runs with this "
+                "option skip it; repeatable, or a list such as 10,11")
     ->check(CLI::Range(0, 255))
     ->delimiter(',')
     ->allow_extra_args(false);
-  cmd.add_option("--state-in", words.state_in,
-                 "Write the last checkpoint into this file first; empty if "
-                 "there is none");
-  cmd.add_option(
-    "--state-out", words.state_out,
-    "Store this file when the command has exited; what is stored stays if the "
-    "command has not written it, or it is empty");
-  cmd.add_option("--stop-command", words.stop_command,
-                 "Give this to sh -c when the command was stopped: for work "
-                 "elsewhere, as in \"docker rm -f NAME\"; exits with 0 when "
-                 "nothing of that is left");
-  cmd.add_option("--on-lost", words.on_lost,
-                 "Give this to sh -c when the lease is lost; killed after 10s");
-  cmd.add_option("--report", words.report,
-                 "Append a JSON line with the true cause of the end to this "
-                 "file");
+  cmd.add_option("--state-in", settings.state_in,
+                 "Write the last checkpoint to this file before the command "
+                 "starts; the file is empty if there is none");
+  cmd.add_option("--state-out", settings.state_out,
+                 "Store this file as the checkpoint when the command exits, "
+                 "unless it is empty or the command did not write it");
+  cmd.add_option("--stop-command", settings.stop_command,
+                 "Shell command that stops work running elsewhere after the "
+                 "command was stopped, such as \"docker rm -f NAME\"; must "
+                 "exit with 0 once that work is gone");
+  cmd.add_option("--on-lost", settings.on_lost,
+                 "Shell command to run if the lease is lost; killed after 10s");
+  cmd.add_option("--report", settings.report,
+                 "Append a JSON line to this file saying why the run ended");
 }
 
-std::shared_ptr<run_words> add_words(CLI::App& cmd, bool is_election) {
-  cmd.group("Work");
-  auto words = std::make_shared<run_words>();
-  words->verb = is_election ? "lead" : "run";
-  cmd.add_option(is_election ? "name" : "work", words->work_id,
-                 is_election ? "The name of the election" : "The work ID");
-  cmd.add_option("command", words->stray,
-                 "Behind --: the command and its arguments, as they are");
-  add_what(cmd, *words);
-  add_when(cmd, *words, is_election);
-  return words;
+void add_lease_options(CLI::App& cmd, run_words& words) {
+  auto leads = words.settings.is_election;
+  cmd.get_option("--ttl")->group("Lease");
+  cmd.option_defaults()->group("Lease");
+  words.wait_option = cmd.add_option(
+    "--wait", words.wait,
+    leads ? "Give up after standing by for this long"
+          : "Wait this long if the lease is held or the store is unavailable; "
+            "a bare --wait after the work ID waits forever");
+  words.wait_option->expected(0, 1);
+  cmd
+    .add_flag("--no-wait", words.no_wait,
+              leads ? "Do not stand by" : "Do not wait (default)")
+    ->excludes(words.wait_option);
+  add_held_exit(cmd, words, "--held-exit");
+  cmd
+    .add_option("--holder", words.settings.holder,
+                "Holder ID of this process (default: host:pid:random)")
+    ->envname("LEASEHOLD_HOLDER");
+  cmd.add_option("--renew", words.renew,
+                 "Time between renewals (default: ttl / 2)");
+  cmd.add_option("--margin", words.margin,
+                 "Safety margin for clock drift, subtracted from the lease "
+                 "window (default: ttl / 100 + 10ms)");
 }
 
 } // namespace
 
 void add_run(CLI::App& app, globals& flags, chosen& run) {
-  auto* cmd = app.add_subcommand("run", "Run one command under a lease");
-  cmd->footer(
-    "Examples:\n  leasehold run nightly -- ./export.sh --full\n  leasehold "
-    "run nightly --ttl 1m --wait 5m -- ./export.sh --full\n\nExits with the "
-    "command's own code, or 128 + signal; 75 if somebody else has the\nlease, "
-    "79 if it was lost (the message says whether the command was stopped), "
-    "126 or 127\nif the command could not be run, 69 if the store did not "
-    "answer, also if only the release\nfailed. Signals are passed on to the "
-    "command and all that it started; a second TERM or\nINT to leasehold, a "
-    "second later or more, kills them. On a terminal Ctrl-C goes to the "
-    "command alone, however\noften: if it ignores that, press Ctrl-\\, or "
-    "send TERM to leasehold twice.\n\nA SQLite file, and the table in it, is "
-    "made when it is not there; on a server run\nleasehold schema apply once. "
-    "With --config, the file's store.schema says.");
-  auto words = add_words(*cmd, false);
-  cmd->callback([&flags, &run, words] {
-    take_more_codes(*words);
-    run = [&flags, words] { return run_words_of(flags, *words, false); };
-  });
+  auto& cmd = *app.add_subcommand("run", "Run one command under a lease");
+  cmd.footer(R"(Examples:
+  leasehold run nightly -- ./export.sh --full
+  leasehold run nightly --ttl 1m --wait 5m -- ./export.sh --full
+
+Exits with the command's exit code, or 128 + signal. Otherwise: 75 if someone
+else holds the lease; 79 if it was lost (the message says whether the command
+was stopped); 126 or 127 if the command could not be started; 69 if the store
+was unavailable, even if only the release failed.
+
+Signals are forwarded to the command and its child processes. A second TERM or
+INT, at least a second after the first, kills them. On a terminal, Ctrl-C only
+reaches the command; if it ignores that, press Ctrl-\ or send TERM to leasehold
+twice.
+
+A SQLite file and its table are created on first use. On a server, run
+leasehold schema apply once. With --config, store.schema decides.)");
+  auto& words = add_shared_options(cmd, flags, run, "work", "The work ID");
+  add_process_options(cmd, words);
+  add_lease_options(cmd, words);
 }
 
 void add_lock(CLI::App& app, globals& flags, chosen& run) {
-  auto* cmd = app.add_subcommand("lock", "Run one command under a plain lock");
-  cmd->group("Work");
-  cmd->footer(
-    "Examples:\n"
-    "  leasehold lock nightly -- ./export.sh --full\n"
-    "  leasehold lock -n nightly -- ./export.sh --full\n"
-    "  leasehold lock -w 10 -E 1 nightly -- ./export.sh --full\n\n"
-    "The short form of run for scripts that know flock, with its -w, -n and "
-    "-E: waits for the\nlock, which holds on all machines that share the "
-    "store. All else is as in run, exit codes\ntoo. The lock of a name and "
-    "its lease are one thing: what is known of work with that name\nstays as "
-    "it is, and if nothing is, no record is left behind.");
-  auto words = std::make_shared<run_words>();
-  words->verb = "lock";
-  cmd->add_option("name", words->work_id, "The name of the lock");
-  cmd->add_option("command", words->stray,
-                  "Behind --: the command and its arguments, as they are");
-  words->wait_option
-    = cmd->add_option("-w,--wait", words->wait,
-                      "Wait for so long (10, 500ms, 2m) and not for ever");
-  cmd->add_flag("-n,--nonblock", words->no_wait, "Do not wait")
-    ->excludes(words->wait_option);
-  cmd
-    ->add_option("-E,--conflict-exit-code", words->held_exit,
-                 "Exit code if somebody else has it")
-    ->check(CLI::Range(0, 255))
-    ->capture_default_str();
-  cmd->add_option("--ttl", words->ttl, "How long a crash may go unnoticed")
-    ->capture_default_str();
-  cmd->add_flag("--shell", words->shell,
-                "Give the command to sh -c, its words joined by blanks");
-  cmd->callback([&flags, &run, words] {
-    run = [&flags, words] { return run_words_of(flags, *words, false); };
-  });
+  auto& cmd = *app.add_subcommand("lock", "Run one command under a plain lock");
+  cmd.footer(R"(Examples:
+  leasehold lock nightly -- ./export.sh --full
+  leasehold lock -n nightly -- ./export.sh --full
+  leasehold lock -w 10 -E 1 nightly -- ./export.sh --full
+
+Like flock, with its -w, -n and -E, but across all machines that share the
+store. Waits for the lock by default; otherwise it behaves like run, with the
+same exit codes. A lock is the lease of the same name: an existing checkpoint
+and last exit are preserved, and no new record is left behind.)");
+  auto& words
+    = add_shared_options(cmd, flags, run, "name", "The name of the lock");
+  words.settings.is_lock = true;
+  words.wait_option = cmd.add_option("-w,--wait", words.wait,
+                                     "Wait at most this long (10, 500ms, 2m)");
+  cmd.add_flag("-n,--nonblock", words.no_wait, "Do not wait")
+    ->excludes(words.wait_option);
+  add_held_exit(cmd, words, "-E,--conflict-exit-code");
 }
 
 void add_lead(CLI::App& app, globals& flags, chosen& run) {
-  auto* cmd
-    = app.add_subcommand("lead", "Stand by, and run a command while leading");
-  cmd->footer(
-    "Examples:\n"
-    "  leasehold lead scheduler -- ./scheduler\n"
-    "  leasehold lead scheduler --once --ttl 10s -- ./scheduler\n\n"
-    "Stands by again when the command has ended or the lease was lost, until "
-    "it is\nstopped (TERM, INT), which exits 0; with --once it exits as run "
-    "does.\n\n"
-    "On a terminal Ctrl-C goes to the command. If that dies of it, or exits "
-    "with 130, lead ends,\ntoo. After any other exit code lead starts it again "
-    "a second later; Ctrl-C in that second\nends lead.");
-  auto words = add_words(*cmd, true);
-  cmd->add_flag("--once", words->once, "End after the first time of leading");
-  cmd->callback([&flags, &run, words] {
-    take_more_codes(*words);
-    run = [&flags, words] { return run_words_of(flags, *words, true); };
-  });
+  auto& cmd
+    = *app.add_subcommand("lead", "Stand by, and run a command while leading");
+  cmd.footer(R"(Examples:
+  leasehold lead scheduler -- ./scheduler
+  leasehold lead scheduler --once --ttl 10s -- ./scheduler
+
+When the command exits or the lease is lost, lead stands by again. TERM or INT
+ends it with exit code 0. With --once, the exit codes are those of run.
+
+On a terminal, Ctrl-C goes to the command. If that kills the command or it exits
+with 130, lead ends as well. After any other exit code, lead starts the command
+again a second later; press Ctrl-C during that second to quit.)");
+  auto& words
+    = add_shared_options(cmd, flags, run, "name", "The name of the election");
+  words.settings.is_election = true;
+  add_process_options(cmd, words);
+  cmd.add_flag("--once", words.settings.once, "Exit after one term as leader");
+  add_lease_options(cmd, words);
 }
 
 } // namespace leasehold::app

@@ -74,27 +74,4 @@ std::optional<std::string> decode_base64(std::string_view text) {
   return result;
 }
 
-bool is_utf8(std::string_view bytes) noexcept {
-  for (std::size_t i = 0; i < bytes.size();) {
-    auto lead = byte_at(bytes, i++);
-    if (lead < 0x80)
-      continue;
-    auto more = lead >= 0xc2 && lead <= 0xdf   ? 1
-                : lead >= 0xe0 && lead <= 0xef ? 2
-                : lead >= 0xf0 && lead <= 0xf4 ? 3
-                                               : 0;
-    if (more == 0)
-      return false;
-    auto first = byte_at(bytes, i);
-    // Overlong forms, surrogates, beyond U+10FFFF: all shown by two bytes.
-    if ((lead == 0xe0 && first < 0xa0) || (lead == 0xed && first > 0x9f)
-        || (lead == 0xf0 && first < 0x90) || (lead == 0xf4 && first > 0x8f))
-      return false;
-    for (; more > 0; --more)
-      if ((byte_at(bytes, i++) & 0xc0) != 0x80)
-        return false;
-  }
-  return true;
-}
-
 } // namespace leasehold::process

@@ -14,6 +14,4 @@ std::string encode_base64(std::string_view bytes);
 /// blanks, no missing padding, no stray bits.
 std::optional<std::string> decode_base64(std::string_view text);
 
-bool is_utf8(std::string_view bytes) noexcept;
-
 } // namespace leasehold::process

@@ -1,23 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/process/child.hpp"
 
-#include "leasehold/identifier.hpp"
 #include "leasehold/process/shortage.hpp"
+#include "leasehold/process/start_failure.hpp"
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cctype>
 #include <cerrno>
 #include <csignal>
-#include <cstring>
 
 using namespace std::chrono_literals;
 
@@ -25,122 +21,28 @@ namespace leasehold::process {
 
 namespace {
 
-// While more than this is left, the window is looked at again after half of
-// it, so that the guard hears of renewals long before it would act.
-constexpr auto closest_look = 10ms;
+// The window is rechecked after half the remaining time, down to this interval,
+// so that the guard learns of renewals long before its deadline.
+constexpr auto min_check_interval = 10ms;
 
-// Who did not end by a signal for all, Ctrl-C say, gets the one that stops.
-constexpr auto first_patience = 1s;
+// How long leftover processes get before the next, stronger signal.
+constexpr auto escalation_delay = 1s;
 
-// Of processes that were left behind; there may be thousands.
-constexpr std::size_t most_names = 16;
+// How many leftover processes are named in the log; there may be thousands.
+constexpr std::size_t max_names = 16;
 
-// Between looks at what a guard that was killed has left to us.
+// Polling interval for the orphans of a guard that was killed.
 constexpr auto stray_pause = 5ms;
-
-std::string_view describe(start_step step) {
-  switch (step) {
-    case start_step::identity:
-      return "cannot become user";
-    case start_step::directory:
-      return "cannot enter directory";
-    case start_step::execute:
-      return "cannot execute";
-    default:
-      return "cannot prepare";
-  }
-}
-
-/// The first bytes of a file; empty if it cannot be read.
-std::string beginning_of(const std::string& path) {
-  descriptor fd{::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK)};
-  std::array<char, 256> bytes{};
-  auto n = fd ? ::read(fd.get(), bytes.data(), bytes.size()) : 0;
-  return {bytes.data(), static_cast<std::size_t>(std::max<ssize_t>(n, 0))};
-}
-
-/// What the system says of a program that is there, but that it did not
-/// execute, is about something else: "No such file" means its interpreter.
-std::string explain_execution(int code, const std::string& path) {
-  auto text = beginning_of(path);
-  auto is_script = text.starts_with("#!");
-  if (code == EACCES && ::access(path.c_str(), X_OK) != 0)
-    return fmt::format("{}; chmod +x makes it executable", std::strerror(code));
-  if (code == ENOEXEC && !is_script && !text.starts_with("\177ELF"))
-    return "it has no #! line; let it begin with one, such as #!/bin/sh";
-  if (code != ENOENT || text.empty())
-    return std::strerror(code);
-  if (!is_script)
-    return "the loader that it needs is not there; is it made for another "
-           "system?";
-  auto line = text.substr(2, text.find('\n') - 2);
-  auto begin = std::min(line.find_first_not_of(" \t"), line.size());
-  auto name = line.substr(begin, line.find_first_of(" \t\r", begin) - begin);
-  return fmt::format("its interpreter {}, which its first line names, is not "
-                     "there{}",
-                     printable(name),
-                     line.ends_with('\r')
-                       ? " under that name: the file has Windows line ends, "
-                         "which sed -i 's/\\r$//' removes"
-                       : "");
-}
-
-/// What else may have been meant by a name that is no program; empty if nothing
-/// is known.
-std::string explain_name(const std::string& name, const std::string& folder) {
-  constexpr std::string_view shell_words[]
-    = {".",    "alias",  "cd",    "eval",  "exec",  "exit",  "export", "for",
-       "if",   "fg",     "local", "read",  "set",   "shift", "source", "trap",
-       "type", "ulimit", "umask", "unset", "until", "wait",  "while",  "{"};
-  if (name.find(' ') != std::string::npos)
-    return "; a line for a shell needs --shell, or sh -c";
-  if (std::find(std::begin(shell_words), std::end(shell_words), name)
-      != std::end(shell_words))
-    return "; it is a word of the shell and needs --shell, or sh -c";
-  if (auto equals = name.find('=');
-      equals != std::string::npos && equals > 0 && equals < name.find('/'))
-    return "; to set a variable write env in front of it";
-  auto here = (folder.empty() ? "." : folder) + '/' + name;
-
-  struct stat info {};
-
-  if (name.find('/') == std::string::npos && ::stat(here.c_str(), &info) == 0
-      && S_ISREG(info.st_mode))
-    return fmt::format("; for the file in {} write ./{}",
-                       folder.empty() ? "the current folder" : folder, name);
-  return {};
-}
-
-std::string explain_execution(int code, const launch_plan& plan) {
-  for (auto& program : plan.programs) {
-    auto path = program.starts_with('/') || plan.directory.empty()
-                  ? program
-                  : plan.directory + '/' + program;
-
-    struct stat info {};
-
-    if (::stat(path.c_str(), &info) != 0)
-      continue;
-    if (S_ISREG(info.st_mode))
-      return explain_execution(code, path);
-    if (S_ISDIR(info.st_mode) && program == plan.arguments.front())
-      return "it is a directory; name a program in it";
-  }
-  return std::strerror(code)
-         + (plan.arguments.empty()
-              ? std::string{}
-              : explain_name(plan.arguments.front(), plan.directory));
-}
 
 std::string explain_end(const guard_message& how) {
   if (how.code == 0)
     return "took more than 30s and was killed";
   return how.code == CLD_EXITED
            ? fmt::format("exited with {}", how.number)
-           : fmt::format("was ended by signal {}", how.number);
+           : fmt::format("was killed by signal {}", how.number);
 }
 
-/// A process may call itself anything.
+/// Process names can contain arbitrary bytes.
 std::string plain(std::string name) {
   for (auto& c : name)
     if (std::isalnum(static_cast<unsigned char>(c)) == 0
@@ -163,18 +65,9 @@ int shell_exit_code(const child_exit& x) noexcept {
 }
 
 bool may_start_later(const child_exit& x) noexcept {
-  if (x.how != child_exit::kind::not_started)
-    return true;
-  switch (x.code) {
-    case EAGAIN:
-    case EMFILE:
-    case ENFILE:
-    case ENOMEM:
-    case ENOSPC:
-      return true;
-    default:
-      return false;
-  }
+  return x.how != child_exit::kind::not_started || x.code == EAGAIN
+         || x.code == EMFILE || x.code == ENFILE || x.code == ENOMEM
+         || x.code == ENOSPC;
 }
 
 child::child(child_context& context, child_id id, prepared_child prepared)
@@ -193,38 +86,34 @@ void child::start() {
   }
   auto& window = spec_.window;
   if (window && (!window->held() || window->until_end() <= spec_.kill_before)) {
-    result_.code = ECANCELED;
-    result_.detail = "not started: the lease window is over";
-    finish();
+    fail_to_start(ECANCELED, "not started: the lease window has closed");
     return;
   }
   if (window) {
-    told_guard_ = guard_time();
+    guard_deadline_ = guard_time();
     prepared_.plan.reserve = spec_.kill_before / 2;
   }
-  auto process = launch(prepared_.plan, told_guard_);
+  auto process = launch(prepared_.plan, guard_deadline_);
   if (process.error != 0) {
-    result_.code = process.error;
-    result_.detail = fmt::format("cannot start a process: {}",
-                                 explain_shortage(process.error));
-    finish();
+    fail_to_start(process.error,
+                  "cannot start a process: " + explain_shortage(process.error));
     return;
   }
   guard_ = process.guard;
   has_guard_ = true;
   line_ = std::move(process.line);
   status_ = std::move(process.status);
-  // Ours would keep the pipes open for ever.
+  // Our copies would keep the pipes open forever.
   prepared_.input.reset();
   prepared_.output.reset();
   prepared_.error_output.reset();
   spec_.passed.reset();
   line_watch_
-    = context_.loop.add(line_.get(), EPOLLIN, [this](auto) { on_line(); });
+    = context_.loop.add(line_.get(), EPOLLIN, [this](auto) { read_guard(); });
   if (!line_watch_) {
     result_.code = errno;
     result_.detail = "cannot watch the process";
-    // The guard kills the command, then.
+    // This makes the guard kill the command.
     line_.reset();
     ::waitpid(guard_, nullptr, 0);
     has_guard_ = false;
@@ -241,13 +130,19 @@ void child::start() {
   check();
 }
 
+void child::fail_to_start(int code, std::string detail) {
+  result_.code = code;
+  result_.detail = std::move(detail);
+  finish();
+}
+
 void child::tell(guard_message::kind what, int number,
                  window_time at) noexcept {
   guard_message message;
   message.what = what;
   message.number = number;
   message.time = at.count();
-  // A guard that somebody has stopped would not hear it.
+  // A stopped guard would not read the message.
   if (has_guard_ && what != guard_message::kill_at)
     ::kill(guard_, SIGCONT);
   ::send(line_.get(), &message, sizeof(message), MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -269,7 +164,7 @@ void child::kill() {
     return;
   if (phase_ < phase::leaving)
     result_.killed = true;
-  dissolve();
+  start_killing();
 }
 
 void child::signal(int number) {
@@ -283,7 +178,7 @@ void child::ask_to_stop(int number) {
   asked_to_stop_ = number;
   tell(guard_message::ask_all, number);
   if (phase_ == phase::leaving)
-    await_rest();
+    await_leftovers();
 }
 
 void child::check() {
@@ -293,10 +188,10 @@ void child::check() {
   auto next = window_time::max();
   if (grace_end_) {
     if (*grace_end_ <= now && phase_ == phase::leaving && !is_stopping_) {
-      // It was told nothing yet.
+      // The leftovers have not had the stop signal yet.
       is_stopping_ = true;
       tell(guard_message::ask_all, spec_.stop_signal);
-      grace_end_ = now + std::min<window_time>(spec_.grace, first_patience);
+      grace_end_ = now + std::min<window_time>(spec_.grace, escalation_delay);
     }
     if (*grace_end_ <= now) {
       kill();
@@ -318,11 +213,11 @@ void child::check() {
     next = std::min(next, kill_at);
     if (!is_stopping_)
       next = std::min(next, now + left - spec_.stop_before);
-    if (auto half = (kill_at - now) / 2; half > closest_look)
+    if (auto half = (kill_at - now) / 2; half > min_check_interval)
       next = std::min(next, now + half);
     auto guard_at = guard_time();
-    if (guard_at > told_guard_ + 1ms) {
-      told_guard_ = guard_at;
+    if (guard_at > guard_deadline_ + 1ms) {
+      guard_deadline_ = guard_at;
       tell(guard_message::kill_at, 0, guard_at);
     }
   }
@@ -330,7 +225,7 @@ void child::check() {
     context_.loop.arm(timer_, next, [this] { check(); });
 }
 
-// Later than we would do it, so that we come first if we can.
+// After our own deadline: the guard is only the fallback.
 window_time child::guard_time() const {
   return context_.loop.now() + spec_.window->until_end()
          - spec_.kill_before / 2;
@@ -370,50 +265,39 @@ void child::answer(child_request request, child_events::answer_function reply) {
 // `ended`: the process is gone, so nothing more can come. A copy of the pipe
 // that another thread's fork made may keep it open all the same.
 void child::on_status(bool ended) {
-  launch_message heard{};
+  launch_message message{};
   ssize_t n = 0;
   do
-    n = ::read(status_.get(), &heard, sizeof(heard));
-  while ((n < 0 && errno == EINTR) || is_birth(n, heard));
+    n = ::read(status_.get(), &message, sizeof(message));
+  while ((n < 0 && errno == EINTR) || take_pid(n, message));
   if (n < 0 && errno == EAGAIN && !ended)
     return;
   status_watch_.reset();
   status_.reset();
   if (phase_ == phase::starting)
     phase_ = phase::running;
-  if (n == sizeof(heard))
-    explain(heard);
-  else if (events_.on_start)
+  if (n == sizeof(message)) {
+    result_.code = message.error;
+    result_.step = message.step;
+    result_.detail = explain_start_failure(message, prepared_.plan);
+  } else if (events_.on_start) {
     events_.on_start(pid_);
+  }
 }
 
-bool child::is_birth(ssize_t size, const launch_message& heard) noexcept {
-  if (size != sizeof(heard) || heard.pid == 0)
+bool child::take_pid(ssize_t size, const launch_message& message) noexcept {
+  if (size != sizeof(message) || message.pid == 0)
     return false;
-  pid_ = heard.pid;
+  pid_ = message.pid;
   return true;
 }
 
-void child::explain(const launch_message& failure) {
-  auto step = describe(failure.step);
-  auto& subject = failure.step == start_step::directory  ? spec_.directory
-                  : failure.step == start_step::identity ? spec_.user
-                                                         : spec_.argv.front();
-  result_.code = failure.error;
-  result_.step = failure.step;
-  result_.detail
-    = fmt::format("{} '{}': {}", step, subject,
-                  failure.step == start_step::execute
-                    ? explain_execution(failure.error, prepared_.plan)
-                    : explain_shortage(failure.error));
-}
-
-void child::on_line() {
-  guard_message heard;
+void child::read_guard() {
+  guard_message message;
   for (;;) {
-    auto n = ::recv(line_.get(), &heard, sizeof(heard), MSG_DONTWAIT);
-    if (n == sizeof(heard)) {
-      on_message(heard);
+    auto n = ::recv(line_.get(), &message, sizeof(message), MSG_DONTWAIT);
+    if (n == sizeof(message)) {
+      on_message(message);
       continue;
     }
     if (n < 0 && errno == EINTR)
@@ -425,31 +309,31 @@ void child::on_line() {
   }
 }
 
-void child::on_message(const guard_message& heard) {
-  switch (heard.what) {
+void child::on_message(const guard_message& message) {
+  switch (message.what) {
     case guard_message::ended:
-      on_end(heard);
+      on_end(message);
       break;
     case guard_message::stopped:
-      // Whoever hears it wants to know of the start.
+      // on_start must come before on_stopped.
       if (status_)
         on_status(false);
       if (events_.on_stopped)
-        events_.on_stopped(heard.number);
+        events_.on_stopped(message.number);
       break;
     case guard_message::left_over:
-      if (left_over_.size() < most_names)
-        left_over_.emplace(heard.pid, plain(heard.name));
+      if (left_over_.size() < max_names)
+        left_over_.emplace(message.pid, plain(message.name));
       break;
     case guard_message::out_of_reach:
       if (context_.options.on_out_of_reach)
-        context_.options.on_out_of_reach(spec_.label, heard.pid,
-                                         plain(heard.name));
+        context_.options.on_out_of_reach(spec_.label, message.pid,
+                                         plain(message.name));
       break;
     case guard_message::stop_failed:
       result_.is_uncertain = true;
       if (context_.options.on_stop_failed)
-        context_.options.on_stop_failed(spec_.label, explain_end(heard));
+        context_.options.on_stop_failed(spec_.label, explain_end(message));
       break;
     case guard_message::all_gone:
       is_over_ = true;
@@ -459,44 +343,43 @@ void child::on_message(const guard_message& heard) {
   }
 }
 
-void child::on_end(const guard_message& heard) {
-  // The pipe of the start may be the last to tell.
+void child::on_end(const guard_message& message) {
+  // The status pipe may not have been read yet.
   if (status_)
     on_status(true);
   if (result_.detail.empty())
-    set_result(heard);
-  if (phase_ == phase::dissolving)
+    set_result(message);
+  if (phase_ == phase::killing)
     return;
   phase_ = phase::leaving;
-  if (heard.pid != 0 && events_.on_rest)
+  if (message.pid != 0 && events_.on_rest)
     events_.on_rest(result_);
-  // Also if there seems to be nobody: the guard is the first to know.
-  await_rest();
+  // Even if there seem to be none: only the guard knows for certain.
+  await_leftovers();
 }
 
-// A shell that waits for the real work ends at once, while the work stores how
-// far it is; what a job logs through, or sends in the background, goes on for a
-// moment after it.
-void child::await_rest() {
+// Leftovers get time to finish: a wrapper shell exits at once while the real
+// work saves its checkpoint, and a `tee` or a mailer briefly outlives its job.
+void child::await_leftovers() {
   if (is_stopping_)
     return;
   if (asked_to_stop_ != 0) {
-    context_.loop.arm(rest_timer_, context_.loop.now() + first_patience,
-                      [this] { hurry_rest(); });
+    context_.loop.arm(leftover_timer_, context_.loop.now() + escalation_delay,
+                      [this] { stop_leftovers(); });
     return;
   }
   grace_end_ = context_.loop.now() + spec_.grace;
-  if (context_.options.on_rest_waits && spec_.grace > first_patience)
-    context_.loop.arm(rest_timer_, context_.loop.now() + first_patience,
+  if (context_.options.on_rest_waits && spec_.grace > escalation_delay)
+    context_.loop.arm(leftover_timer_, context_.loop.now() + escalation_delay,
                       [this] {
                         context_.options.on_rest_waits(
-                          spec_.label, spec_.grace - first_patience);
+                          spec_.label, spec_.grace - escalation_delay);
                       });
   check();
 }
 
-void child::hurry_rest() {
-  // A second signal of the same kind would mean to hurry.
+void child::stop_leftovers() {
+  // Many programs take a repeated signal as a request to abort.
   if (asked_to_stop_ != spec_.stop_signal) {
     stop();
     return;
@@ -506,21 +389,21 @@ void child::hurry_rest() {
   check();
 }
 
-void child::dissolve() {
-  phase_ = phase::dissolving;
+void child::start_killing() {
+  phase_ = phase::killing;
   timer_.reset();
-  rest_timer_.reset();
+  leftover_timer_.reset();
   tell(guard_message::kill_now);
 }
 
-void child::set_result(const guard_message& heard) {
-  auto exited = heard.code == CLD_EXITED;
+void child::set_result(const guard_message& message) {
+  auto exited = message.code == CLD_EXITED;
   result_.how = exited ? child_exit::kind::exited : child_exit::kind::signalled;
-  result_.code = heard.number;
+  result_.code = message.number;
   if (exited) {
-    // Ours came too late, then.
+    // It exited before our SIGKILL arrived.
     result_.killed = false;
-  } else if (heard.number == SIGKILL && heard.time != 0) {
+  } else if (message.number == SIGKILL && message.time != 0) {
     // The guard does it when we cannot.
     result_.killed = true;
   }
@@ -537,13 +420,13 @@ void child::on_guard_gone() {
     finish();
     return;
   }
-  // Somebody has killed it.
+  // The guard was killed.
   if (phase_ < phase::leaving && result_.detail.empty()) {
     result_.how = child_exit::kind::signalled;
     result_.code = SIGKILL;
     result_.is_uncertain = true;
   }
-  phase_ = phase::dissolving;
+  phase_ = phase::killing;
   timer_.reset();
   if (context_.options.on_guard_lost)
     context_.options.on_guard_lost(spec_.label);
@@ -555,12 +438,13 @@ void child::await_strays() {
     finish();
     return;
   }
-  context_.loop.arm(rest_timer_, context_.loop.now() + stray_pause,
+  context_.loop.arm(leftover_timer_, context_.loop.now() + stray_pause,
                     [this] { await_strays(); });
 }
 
 void child::finish() {
   phase_ = phase::gone;
+  leftover_timer_.reset();
   server_.reset();
   for (auto& pump : pumps_) {
     pump->drain();
@@ -568,13 +452,24 @@ void child::finish() {
       context_.keep_pump(std::move(pump));
   }
   pumps_.clear();
-  prepared_ = {};
+  auto log = std::exchange(prepared_, {}).log;
+  if (!log) {
+    report_exit();
+    return;
+  }
+  // The file must be complete before the next run appends to it.
+  context_.relay->flush(std::move(log), [this, inbox = context_.loop.inbox()] {
+    inbox->post([this] { report_exit(); });
+  });
+}
+
+void child::report_exit() {
   if (!left_over_.empty() && context_.options.on_left_over) {
     std::vector<std::string> names;
     for (auto& [pid, name] : left_over_)
       names.push_back(fmt::format("{} ({})", name, pid));
-    if (left_over_.size() == most_names)
-      names.emplace_back("perhaps more");
+    if (left_over_.size() == max_names)
+      names.emplace_back("possibly more");
     context_.options.on_left_over(spec_.label, names);
   }
   if (auto tell = std::exchange(events_.on_exit, nullptr))

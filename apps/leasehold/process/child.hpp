@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/process/checkpoint_server.hpp"
-#include "leasehold/process/guard_loop.hpp"
-#include "leasehold/process/output_pump.hpp"
+#include "leasehold/process/checkpoint/checkpoint_server.hpp"
+#include "leasehold/process/guard/guard_loop.hpp"
+#include "leasehold/process/output/file_relay.hpp"
+#include "leasehold/process/output/output_pump.hpp"
 #include "leasehold/process/supervisor.hpp"
 
 #include <functional>
@@ -29,6 +30,8 @@ struct prepared_child {
   std::vector<descriptor> pipes;
   /// The child's end of the second pipe.
   descriptor error_output;
+  /// For mode file; null if the child writes to the file directly.
+  file_relay::stream_ptr log;
   /// Why it cannot be started.
   std::optional<child_exit> failure;
 };
@@ -41,6 +44,8 @@ struct child_context {
   event_loop& loop;
   output_sink& sink;
   task_thread& codec;
+  /// Started by the first child that needs it.
+  std::optional<file_relay>& relay;
   const supervisor_options& options;
   /// Takes pipes of a child that has ended and whose lines have no room yet.
   std::function<void(std::unique_ptr<output_pump>)> keep_pump;
@@ -95,12 +100,12 @@ private:
     /// The command has ended; what it has left behind may finish.
     leaving,
     /// What is left is being killed.
-    dissolving,
+    killing,
     gone,
   };
 
   bool alive() const noexcept {
-    return phase_ < phase::dissolving;
+    return phase_ < phase::killing;
   }
 
   void tell(guard_message::kind what, int number = 0,
@@ -108,19 +113,20 @@ private:
   void serve(socket_file socket);
   void answer(child_request request, child_events::answer_function reply);
   void on_status(bool ended);
-  bool is_birth(ssize_t size, const launch_message& heard) noexcept;
-  void explain(const launch_message& failure);
-  void on_line();
-  void on_message(const guard_message& heard);
-  void on_end(const guard_message& heard);
-  void set_result(const guard_message& heard);
-  void await_rest();
-  void hurry_rest();
-  void dissolve();
+  bool take_pid(ssize_t size, const launch_message& message) noexcept;
+  void read_guard();
+  void on_message(const guard_message& message);
+  void on_end(const guard_message& message);
+  void set_result(const guard_message& message);
+  void await_leftovers();
+  void stop_leftovers();
+  void start_killing();
   void on_guard_gone();
   void await_strays();
   window_time guard_time() const;
+  void fail_to_start(int code, std::string detail);
   void finish();
+  void report_exit();
 
   child_context& context_;
   child_id id_;
@@ -140,7 +146,7 @@ private:
   descriptor line_;
   descriptor status_;
   std::optional<window_time> grace_end_;
-  window_time told_guard_{0};
+  window_time guard_deadline_{0};
   /// What was killed after the command had ended by itself.
   std::map<pid_t, std::string> left_over_;
   std::vector<std::unique_ptr<output_pump>> pumps_;
@@ -149,7 +155,7 @@ private:
   event_loop::watch status_watch_;
   event_loop::timer timer_;
   /// For what comes after the command.
-  event_loop::timer rest_timer_;
+  event_loop::timer leftover_timer_;
 };
 
 } // namespace leasehold::process

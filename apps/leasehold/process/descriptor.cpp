@@ -66,6 +66,17 @@ std::optional<line_ends> make_line() noexcept {
   return result;
 }
 
+int write_all(const descriptor& fd, std::string_view bytes) noexcept {
+  while (!bytes.empty()) {
+    auto n = ::write(fd.get(), bytes.data(), bytes.size());
+    if (n >= 0)
+      bytes.remove_prefix(static_cast<std::size_t>(n));
+    else if (errno != EINTR)
+      return errno;
+  }
+  return 0;
+}
+
 bool set_nonblocking(const descriptor& fd) noexcept {
   auto flags = ::fcntl(fd.get(), F_GETFL);
   return flags >= 0 && ::fcntl(fd.get(), F_SETFL, flags | O_NONBLOCK) == 0;

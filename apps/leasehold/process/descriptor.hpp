@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -77,6 +78,9 @@ struct line_ends {
 /// A close-on-exec pair of connected sockets above the standard streams;
 /// nothing with errno set on failure.
 std::optional<line_ends> make_line() noexcept;
+
+/// Writes all of `bytes`, blocking if necessary. Returns an errno value, or 0.
+int write_all(const descriptor& fd, std::string_view bytes) noexcept;
 
 /// Sets O_NONBLOCK on the open file, which all of its descriptors share.
 bool set_nonblocking(const descriptor& fd) noexcept;

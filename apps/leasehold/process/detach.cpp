@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/process/detach.hpp"
 
-#include "leasehold/process/cgroup.hpp"
-#include "leasehold/process/descendants.hpp"
 #include "leasehold/process/descriptor.hpp"
-#include "leasehold/process/guard_loop.hpp"
+#include "leasehold/process/guard/cgroup.hpp"
+#include "leasehold/process/guard/descendants.hpp"
+#include "leasehold/process/guard/guard_loop.hpp"
 
 #include <fcntl.h>
 #include <fmt/format.h>

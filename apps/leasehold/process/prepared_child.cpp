@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/process/checkpoint/child_files.hpp"
 #include "leasehold/process/child.hpp"
-#include "leasehold/process/child_files.hpp"
-#include "leasehold/process/user_file.hpp"
+#include "leasehold/process/output/user_file.hpp"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -47,6 +47,34 @@ descriptor open_null(int flags) {
   return above_stdio(descriptor{::open("/dev/null", flags | O_CLOEXEC)});
 }
 
+std::optional<pipe_ends> make_output_pipe(const std::optional<identity>& user) {
+  auto ends = make_pipe();
+  // Otherwise the user could not open /dev/stderr, which web servers log to.
+  if (ends && user && ::fchown(ends->write.get(), user->user, user->group) != 0)
+    return std::nullopt;
+  return ends;
+}
+
+std::optional<child_exit> open_output_file(prepared_child& x) {
+  auto& path = x.spec.output_file;
+  x.output = open_to_append(path, x.plan.user);
+  if (!x.output)
+    return failed(errno, fmt::format("output file '{}'", path));
+  if (is_rotatable(x.output)) {
+    auto ends = make_output_pipe(x.plan.user);
+    if (!ends)
+      return failed(errno, "pipe");
+    x.log = std::make_shared<file_relay::stream>();
+    x.log->path = path;
+    x.log->user = x.plan.user;
+    x.log->file = std::exchange(x.output, std::move(ends->write));
+    x.log->pipe = std::move(ends->read);
+  }
+  // One descriptor for both keeps their lines in order.
+  x.plan.output = x.plan.error = x.output.get();
+  return std::nullopt;
+}
+
 std::optional<child_exit> open_streams(prepared_child& x) {
   auto& plan = x.plan;
   plan.input = STDIN_FILENO;
@@ -62,12 +90,7 @@ std::optional<child_exit> open_streams(prepared_child& x) {
     case output_mode::inherit:
       return std::nullopt;
     case output_mode::file:
-      x.output = open_to_append(x.spec.output_file, x.plan.user);
-      if (!x.output)
-        return failed(errno,
-                      fmt::format("output file '{}'", x.spec.output_file));
-      plan.output = plan.error = x.output.get();
-      return std::nullopt;
+      return open_output_file(x);
     case output_mode::discard:
       x.output = open_null(O_WRONLY);
       if (!x.output)
@@ -78,12 +101,8 @@ std::optional<child_exit> open_streams(prepared_child& x) {
       break;
   }
   for (auto* end : {&x.output, &x.error_output}) {
-    auto ends = make_pipe();
+    auto ends = make_output_pipe(plan.user);
     if (!ends)
-      return failed(errno, "pipe");
-    // Else /dev/stderr, which web servers log to, is closed to somebody else.
-    if (plan.user
-        && ::fchown(ends->write.get(), plan.user->user, plan.user->group) != 0)
       return failed(errno, "pipe");
     *end = std::move(ends->write);
     x.pipes.push_back(std::move(ends->read));
@@ -139,11 +158,13 @@ std::optional<child_exit> make_safe_files(prepared_child& x, child_id id,
   std::optional<child_exit> result;
   for (auto attempts = 3; attempts > 0; --attempts) {
     if (!folder.restore())
-      return failed(errno, fmt::format("folder '{}'", folder.path()));
+      return failed(errno,
+                    fmt::format("runtime directory '{}'", folder.path()));
     result = make_files(x, id, folder);
     if (folder.is_there())
       break;
-    result = failed(ENOENT, fmt::format("folder '{}'", folder.path()));
+    result
+      = failed(ENOENT, fmt::format("runtime directory '{}'", folder.path()));
   }
   for (auto& base : default_bases()) {
     if (!result || (result->code != ENOSPC && result->code != EDQUOT))

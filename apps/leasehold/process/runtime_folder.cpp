@@ -181,13 +181,13 @@ void remove_stale(const std::string& base) {
 runtime_folder::runtime_folder(const std::string& base) {
   if (base.size() > longest_base)
     throw std::system_error(ENAMETOOLONG, std::generic_category(),
-                            "runtime folder: a socket's path in " + base);
+                            "cannot create sockets in " + base);
   auto bases = base.empty() ? default_bases() : std::vector{base};
   if (!make_new(bases))
     throw std::system_error(
       errno, std::generic_category(),
-      fmt::format("no folder for sockets can be made in {}; let TMPDIR name "
-                  "one where that is allowed",
+      fmt::format("cannot create a runtime directory in {}; set TMPDIR to a "
+                  "writable directory",
                   fmt::join(bases, ", ")));
 }
 
@@ -274,18 +274,10 @@ int write_private_file(const std::string& path, std::string_view bytes) {
     ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600)};
   if (!fd)
     return errno;
-  while (!bytes.empty()) {
-    auto n = ::write(fd.get(), bytes.data(), bytes.size());
-    if (n < 0 && errno == EINTR)
-      continue;
-    if (n < 0) {
-      auto code = errno;
-      ::unlink(path.c_str());
-      return code;
-    }
-    bytes.remove_prefix(static_cast<std::size_t>(n));
-  }
-  return 0;
+  auto code = write_all(fd, bytes);
+  if (code != 0)
+    ::unlink(path.c_str());
+  return code;
 }
 
 } // namespace leasehold::process

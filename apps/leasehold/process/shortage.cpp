@@ -44,7 +44,7 @@ void await_last_thread() {
 std::string explain_shortage(int code) {
   std::string text = std::strerror(code);
   if (code == EAGAIN)
-    return fmt::format("{}; this user, or this container, may have no more "
+    return fmt::format("{}; this user or container has reached its limit on "
                        "processes and threads: ulimit -u is {}",
                        text, limit_of(RLIMIT_NPROC));
   if (code == EMFILE)

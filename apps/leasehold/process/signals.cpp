@@ -4,10 +4,15 @@
 #include "leasehold/process/descriptor.hpp"
 
 #include <fcntl.h>
+#include <sys/epoll.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
 
+#include <cerrno>
 #include <chrono>
 #include <csignal>
 #include <cstring>
+#include <system_error>
 #include <thread>
 
 namespace leasehold::app {
@@ -26,8 +31,7 @@ bool has_terminal() {
 std::vector<int> deadly_signals() {
   std::vector<int> result{SIGALRM, SIGVTALRM, SIGPROF, SIGIO,
                           SIGPWR,  SIGSTKFLT, SIGXCPU};
-  // The first two are for our own use.
-  for (auto number = SIGRTMIN + 2; number <= SIGRTMAX; ++number)
+  for (auto number = SIGRTMIN; number <= SIGRTMAX; ++number)
     result.push_back(number);
   return result;
 }
@@ -42,11 +46,38 @@ void ignore_failed_writes() {
   std::signal(SIGXFSZ, SIG_IGN);
 }
 
-hangup_watch::hangup_watch() {
+bool is_signal_ignored(int number) {
   struct sigaction action {};
 
-  sigaction(SIGHUP, nullptr, &action);
-  is_watched_ = action.sa_handler != SIG_IGN && has_terminal();
+  sigaction(number, nullptr, &action);
+  return action.sa_handler == SIG_IGN;
+}
+
+signal_loop::signal_loop(const std::vector<int>& signals,
+                         std::function<void(int)> on_signal) {
+  sigset_t set;
+  sigemptyset(&set);
+  for (auto number : signals)
+    sigaddset(&set, number);
+  signals_ = process::above_stdio(
+    process::descriptor{signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK)});
+  auto on_readable = [this, on_signal = std::move(on_signal)](auto) {
+    signalfd_siginfo info{};
+    if (read(signals_.get(), &info, sizeof(info)) > 0)
+      on_signal(static_cast<int>(info.ssi_signo));
+  };
+  if (signals_)
+    watch_ = loop_.add(signals_.get(), EPOLLIN, std::move(on_readable));
+  if (!watch_)
+    throw std::system_error(errno, std::generic_category(), "signalfd");
+  sigaddset(&set, SIGCHLD);
+  pthread_sigmask(SIG_BLOCK, &set, nullptr);
+  ignore_failed_writes();
+}
+
+hangup_watch::hangup_watch()
+  : is_watched_(!is_signal_ignored(SIGHUP) && has_terminal()) {
+  // nop
 }
 
 bool hangup_watch::is_gone() const {

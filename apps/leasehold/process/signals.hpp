@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What `run` and pools have in common in the way in which they take signals.
+// Signal handling shared by `run` and `pool`.
 #pragma once
 
+#include "leasehold/process/event_loop.hpp"
+
+#include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace leasehold::app {
 
-/// What would end this process at once, its work with it, while the lease
-/// stays: all such signals but those that mean a mistake in it, and those that
-/// have a meaning of their own for each command.
+/// Signals that by default would kill this process and leave its leases held.
+/// Excludes faults such as SEGV, and signals that `run` or `pool` handle.
 std::vector<int> deadly_signals();
 
 /// TERM, or RTMIN+3.
@@ -19,6 +22,39 @@ std::string signal_name(int number);
 /// Output that nobody reads, or that is too long for `ulimit -f`, is an error
 /// of write(), not a death.
 void ignore_failed_writes();
+
+/// Whether our parent left the signal ignored, as nohup does.
+bool is_signal_ignored(int number);
+
+/// The main thread's event loop: handles signals, and tasks posted by other
+/// threads, one at a time.
+class signal_loop {
+public:
+  /// Blocks `signals`, and SIGCHLD for the supervisor.
+  /// @pre No other thread exists, so that all threads inherit the mask.
+  /// @throws std::system_error when there is no descriptor left.
+  signal_loop(const std::vector<int>& signals,
+              std::function<void(int)> on_signal);
+
+  /// Any thread.
+  void post(std::function<void()> task) {
+    loop_.inbox()->post(std::move(task));
+  }
+
+  /// Returns after a handler or a task has called `stop`.
+  void run() {
+    loop_.run();
+  }
+
+  void stop() noexcept {
+    loop_.stop();
+  }
+
+private:
+  process::event_loop loop_;
+  process::descriptor signals_;
+  process::event_loop::watch watch_;
+};
 
 /// The terminal that this process was started on, if there is one.
 class hangup_watch {

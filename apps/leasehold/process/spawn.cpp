@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/process/spawn.hpp"
 
-#include "leasehold/process/cgroup.hpp"
-#include "leasehold/process/descendants.hpp"
-#include "leasehold/process/guard_loop.hpp"
+#include "leasehold/process/guard/cgroup.hpp"
+#include "leasehold/process/guard/descendants.hpp"
+#include "leasehold/process/guard/guard_loop.hpp"
 
 #include <fcntl.h>
 #include <linux/close_range.h>

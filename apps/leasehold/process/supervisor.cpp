@@ -3,7 +3,9 @@
 
 #include "leasehold/process/blocked_signals.hpp"
 #include "leasehold/process/child.hpp"
-#include "leasehold/process/descendants.hpp"
+#include "leasehold/process/guard/descendants.hpp"
+#include "leasehold/process/shortage.hpp"
+#include "leasehold/process/signals.hpp"
 
 #include <sys/epoll.h>
 #include <sys/signalfd.h>
@@ -14,26 +16,13 @@
 #include <atomic>
 #include <csignal>
 #include <map>
+#include <system_error>
 #include <thread>
 #include <unordered_map>
 
 using namespace std::chrono_literals;
 
 namespace leasehold::process {
-
-namespace {
-
-// Whoever started us may have left SIGCHLD ignored, and then the kernel throws
-// the exit statuses of our children away.
-void keep_exit_statuses() {
-  struct sigaction action {};
-
-  ::sigaction(SIGCHLD, nullptr, &action);
-  if (action.sa_handler == SIG_IGN)
-    std::signal(SIGCHLD, SIG_DFL);
-}
-
-} // namespace
 
 class supervisor::impl {
 public:
@@ -47,11 +36,14 @@ public:
       context_{loop_,
                sink_,
                codec_,
+               relay_,
                options_,
                [this](auto pump) { keep(std::move(pump)); },
                [this](child_id id) { on_gone(id); },
                [this](pid_t command) { return kill_strays(command); }} {
-    keep_exit_statuses();
+    // While SIGCHLD is ignored, the kernel discards exit statuses.
+    if (app::is_signal_ignored(SIGCHLD))
+      std::signal(SIGCHLD, SIG_DFL);
     // What a guard that was killed has cared for comes to us.
     adopt_orphans();
     if (options_.owns_all_children)
@@ -82,10 +74,10 @@ public:
     });
   }
 
-  void check_all() {
+  void reopen_output_files() {
     inbox().post([this] {
-      for (auto& [id, x] : children_)
-        x->check();
+      if (relay_)
+        relay_->reopen();
     });
   }
 
@@ -128,7 +120,23 @@ private:
     return left;
   }
 
+  void relay_output(prepared_child& x) {
+    try {
+      if (!relay_)
+        relay_.emplace(options_.on_output_file_error);
+      relay_->add(x.log);
+    } catch (const std::system_error& error) {
+      x.log.reset();
+      auto& failure = x.failure.emplace();
+      failure.code = error.code().value();
+      failure.detail = "cannot start the thread for output files: "
+                       + explain_shortage(failure.code);
+    }
+  }
+
   void add(child_id id, prepared_child prepared) {
+    if (prepared.log)
+      relay_output(prepared);
     if (ending_ && !prepared.failure) {
       prepared.failure.emplace();
       prepared.failure->code = ECANCELED;
@@ -204,6 +212,7 @@ private:
   event_loop loop_;
   output_sink sink_;
   task_thread codec_;
+  std::optional<file_relay> relay_;
   child_context context_;
   std::map<child_id, std::unique_ptr<child>> children_;
   std::unordered_map<pid_t, child*> guards_;
@@ -244,8 +253,12 @@ void supervisor::ask_to_stop(child_id id, int number) {
   impl_->post(id, [number](child& x) { x.ask_to_stop(number); });
 }
 
-void supervisor::check_now() {
-  impl_->check_all();
+void supervisor::check_now(child_id id) {
+  impl_->post(id, [](child& x) { x.check(); });
+}
+
+void supervisor::reopen_output_files() {
+  impl_->reopen_output_files();
 }
 
 } // namespace leasehold::process

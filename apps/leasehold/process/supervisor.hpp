@@ -3,7 +3,7 @@
 
 #include "leasehold/duration.hpp"
 #include "leasehold/lease_window.hpp"
-#include "leasehold/process/checkpoint_protocol.hpp"
+#include "leasehold/process/checkpoint/checkpoint_protocol.hpp"
 #include "leasehold/process/runtime_folder.hpp"
 #include "leasehold/process/spawn.hpp"
 
@@ -152,6 +152,8 @@ struct supervisor_options {
   /// Called in the supervisor's thread when prefixed lines cannot be written
   /// any more (an errno value). Children go on; their lines are dropped.
   std::function<void(int)> on_output_lost;
+  /// Called in any thread when an `output_file` cannot be written or reopened.
+  std::function<void(const std::string& detail)> on_output_file_error;
   /// Called in the supervisor's thread when somebody has killed the guard of a
   /// child, which then ends.
   std::function<void(const std::string& label)> on_guard_lost;
@@ -233,9 +235,12 @@ public:
   /// socket that it should stop. Sets no limit.
   void ask_to_stop(child_id child, int number);
 
-  /// Looks at all windows now. Call it after a window was marked lost: nothing
-  /// else would tell the supervisor before the next look.
-  void check_now();
+  /// Checks the child's window now. Call it after the window was marked lost:
+  /// otherwise the supervisor notices only at its next scheduled check.
+  void check_now(child_id child);
+
+  /// Reopens the output files of all running children, after log rotation.
+  void reopen_output_files();
 
 private:
   class impl;

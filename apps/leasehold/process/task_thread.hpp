@@ -2,7 +2,7 @@
 #pragma once
 
 #include "leasehold/process/blocked_signals.hpp"
-#include "leasehold/process/turnstile.hpp"
+#include "leasehold/process/checkpoint/turnstile.hpp"
 
 #include <condition_variable>
 #include <deque>

@@ -48,22 +48,18 @@ bool foreground::ended(bool by_itself) noexcept {
   return had_it;
 }
 
-bool foreground::follow_child() {
+void foreground::follow_child(int number) {
   auto group = group_.load();
-  auto number = stopped_by_.exchange(0);
-  if (group == 0 || number == 0 || !terminal_)
-    return false;
-  auto asks = number == SIGTTIN || number == SIGTTOU;
-  if (asks && is_ours()) {
+  if (group == 0 || !terminal_)
+    return;
+  auto needs_terminal = number == SIGTTIN || number == SIGTTOU;
+  if (needs_terminal && is_ours()) {
     tcsetpgrp(terminal_.get(), group);
     kill(-group, SIGCONT);
-    return false;
+  } else if (needs_terminal || number == SIGTSTP || is_childs()) {
+    // Any other stop is meant for the child alone, not for our job.
+    suspend(needs_terminal ? number : SIGTSTP);
   }
-  // Otherwise somebody stopped the child, and not our job.
-  if (!asks && number != SIGTSTP && !is_childs())
-    return false;
-  suspend(asks ? number : SIGTSTP);
-  return true;
 }
 
 void foreground::suspend(int number) {

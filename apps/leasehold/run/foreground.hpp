@@ -32,27 +32,17 @@ public:
     group_ = group;
   }
 
-  /// Any thread. A signal has stopped the child.
-  void stopped(int number) noexcept {
-    stopped_by_ = number;
-  }
-
-  /// Whether there is a child that has not ended.
-  bool has_child() const noexcept {
-    return group_ != 0;
-  }
-
   /// Any thread. The child is gone: takes the terminal back, with the modes
   /// that it had if the child did not end by itself. Returns whether the child
   /// had it.
   bool ended(bool by_itself) noexcept;
 
-  /// What Ctrl-Z, or reading in the background, has done to the child: passes
-  /// the terminal to it, or stops us until somebody continues us. To be called
-  /// after `stopped`. @returns whether we were stopped.
-  bool follow_child();
+  /// A signal has stopped the child (Ctrl-Z, or a read in the background):
+  /// hands it the terminal, or suspends us as well.
+  void follow_child(int number);
 
-  /// Stops ourselves as this signal would, and goes on with the child.
+  /// Suspends this process with the signal, and resumes the child afterwards.
+  /// It has to be a real signal: that is all the shell's job control sees.
   void suspend(int number);
 
 private:
@@ -64,7 +54,6 @@ private:
   termios modes_{};
   bool has_modes_ = false;
   std::atomic<pid_t> group_{0};
-  std::atomic<int> stopped_by_{0};
 };
 
 } // namespace leasehold::app

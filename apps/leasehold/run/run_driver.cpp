@@ -16,19 +16,18 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Also of the line that shows a wait.
-constexpr auto pace = 1s;
+// Between attempts, between terms, and between updates of the wait display.
+constexpr auto poll_interval = 1s;
 
 } // namespace
 
 run_driver::run_driver(caf::actor_config& cfg, const run_settings& settings,
-                       runner_actor runner, leader_actor leader,
-                       lease_actor lease, backend_actor store,
-                       wait_display& display, driver_events events)
+                       runner_actor runner, lease_actor lease,
+                       backend_actor store, wait_display& display,
+                       driver_events events)
   : caf::event_based_actor(cfg), settings_(settings),
-    runner_(std::move(runner)), leader_(std::move(leader)),
-    lease_(std::move(lease)), store_(std::move(store)), display_(display),
-    events_(std::move(events)) {
+    runner_(std::move(runner)), lease_(std::move(lease)),
+    store_(std::move(store)), display_(display), events_(std::move(events)) {
   // nop
 }
 
@@ -41,13 +40,13 @@ caf::behavior run_driver::make_behavior() {
   attempt(false);
   return {
     [this](const internal::wake&) {
-      if (again_at_ && clock().now() >= *again_at_) {
-        again_at_.reset();
+      if (retry_at_ && clock().now() >= *retry_at_) {
+        retry_at_.reset();
         if (obstacle_ == obstacle::none)
           begin_wait();
         attempt(false);
       } else {
-        look();
+        refresh_display();
       }
     },
     [this](const slot_stop& request) { stop(request.how); },
@@ -56,7 +55,6 @@ caf::behavior run_driver::make_behavior() {
 
 void run_driver::on_exit() {
   runner_ = nullptr;
-  leader_ = nullptr;
   lease_ = nullptr;
   store_ = nullptr;
   events_ = {};
@@ -64,29 +62,24 @@ void run_driver::on_exit() {
 
 void run_driver::begin_wait() {
   if (settings_.wait && *settings_.wait > duration{0})
-    until_ = clock().now()
-             + std::max(*settings_.wait - settings_.waited, duration{1});
+    wait_deadline_
+      = clock().now()
+        + std::max(*settings_.wait - settings_.waited, duration{1});
 }
 
-// First without waiting: that tells who has it.
+// The first attempt does not wait, so that we learn who holds the lease.
 void run_driver::attempt(bool wait) {
   waits_ = wait;
   duration limit{0};
-  if (wait && until_)
-    limit
-      = std::max(std::chrono::duration_cast<duration>(*until_ - clock().now()),
-                 duration{1});
-  auto good = [this](const run_result& got) { on_success(got); };
-  auto bad = [this](const caf::error& err) { on_failure(err); };
-  // No limit of its own: work may take days.
-  if (leader_)
-    post(this, elect{settings_.work_id, wait, pace, limit, 0})
-      .request(leader_, caf::infinite)
-      .then(good, bad);
-  else
-    post(this, run_work{settings_.work_id, wait, pace, limit, 0})
-      .request(runner_, caf::infinite)
-      .then(good, bad);
+  if (wait && wait_deadline_)
+    limit = std::max(
+      std::chrono::duration_cast<duration>(*wait_deadline_ - clock().now()),
+      duration{1});
+  // No timeout: work may take days.
+  post(this, run_work{settings_.work_id, wait, poll_interval, limit, 0})
+    .request(runner_, caf::infinite)
+    .then([this](const run_result& got) { on_success(got); },
+          [this](const caf::error& err) { on_failure(err); });
 }
 
 void run_driver::on_success(const run_result& got) {
@@ -103,9 +96,9 @@ void run_driver::on_failure(const caf::error& err) {
   report.also = also_of(err);
   report.detail = detail_of(err);
   events_.on_child(report);
-  auto is_late = until_ && clock().now() >= *until_;
-  auto may_wait
-    = !report.child && !stopping_ && !is_late && (!settings_.wait || until_);
+  auto is_late = wait_deadline_ && clock().now() >= *wait_deadline_;
+  auto may_wait = !report.child && !stopping_ && !is_late
+                  && (!settings_.wait || wait_deadline_);
   if (report.code == ec::lease_held && !waits_ && may_wait) {
     wait_for(obstacle::holder, report.detail);
     attempt(true);
@@ -113,39 +106,38 @@ void run_driver::on_failure(const caf::error& err) {
   }
   if (may_wait && is_outage(report.code)) {
     wait_for(obstacle::store, explain_outage(report.detail));
-    pause(pace);
+    pause(poll_interval);
     return;
   }
   if (waits_ && report.code == ec::deadline_exceeded && is_late) {
     report.code = ec::lease_held;
-    report.detail = standing_;
+    report.detail = wait_reason_;
   }
   conclude(report);
 }
 
 void run_driver::wait_for(obstacle what, std::string text) {
-  standing_ = std::move(text);
+  wait_reason_ = std::move(text);
   // Not a line for each attempt.
   if (std::exchange(obstacle_, what) != what)
-    display_.begin(settings_.work_id, standing_);
-  look();
+    display_.begin(settings_.work_id, wait_reason_);
+  refresh_display();
 }
 
 void run_driver::pause(caf::actor_clock::duration_type time) {
-  again_at_ = clock().now() + time;
+  retry_at_ = clock().now() + time;
   post(this, internal::wake{}).delay(time).send(caf::actor{this});
 }
 
 void run_driver::conclude(term_report& report) {
   if (settings_.is_lock && report.child && !report.lost)
-    give_back(std::move(report));
+    release_lock(std::move(report));
   else
     end_term(report);
 }
 
-// A lock may have the name of work that a pool or `run` goes on with, and knows
-// nothing of how far that is.
-void run_driver::give_back(term_report report) {
+// A lock may share its name with a unit of work, whose last exit must survive.
+void run_driver::release_lock(term_report report) {
   auto tok = internal::token_access::make(settings_.work_id, settings_.holder,
                                           report.number, 0);
   auto is_new = report.prior == exit_mode::none;
@@ -180,7 +172,7 @@ void run_driver::forget(const token& tok, term_report report) {
   auto ask = [this, end](backend::operation op, auto then) {
     store_request request;
     request.ops.push_back(std::move(op));
-    // Whatever comes of it: somebody else may have the lock by now.
+    // Errors do not matter: someone else may hold the lock by now.
     post(this, std::move(request))
       .request(store_, 2 * settings_.store_timeout)
       .then(then, [end](const caf::error&) mutable { end(); });
@@ -215,49 +207,47 @@ void run_driver::end_term(term_report& report) {
 
 std::string run_driver::explain_fence(const backend::listing& now) const {
   if (now.rows.empty())
-    return "somebody has deleted its record; nobody has it now";
+    return "its record was deleted; nobody holds it now";
   auto& x = now.rows.front();
   if (x.holder_id != settings_.holder)
-    return fmt::format("{} has taken it since (token {})",
+    return fmt::format("{} has taken it over (token {})",
                        printable(x.holder_id), x.number);
-  return "somebody has taken it away (leasehold break); nobody has it now";
+  return "it was revoked (leasehold break); nobody holds it now";
 }
 
 void run_driver::finish_term(term_report& report) {
   display_.end();
   obstacle_ = obstacle::none;
-  auto got = events_.on_term(report);
-  if (got.over || !goes_on(report)) {
-    events_.on_end(got.exit_code);
-    return;
-  }
-  exit_code_ = got.exit_code;
-  // After a loss at once: somebody else has it, or the store will tell.
-  pause(report.lost ? 0s : pace);
+  exit_code_ = events_.on_term(report);
+  if (!should_repeat(report))
+    events_.on_end(exit_code_);
+  else
+    // Only another process can fence us, so this cannot become a busy loop.
+    pause(report.code == ec::fenced ? 0s : poll_interval);
 }
 
-bool run_driver::goes_on(const term_report& report) const {
-  if (!settings_.is_election || stopping_)
+bool run_driver::should_repeat(const term_report& report) const {
+  if (!settings_.is_election || stopping_ || report.stopped)
     return false;
   if (!report.child)
-    // Not elected yet: only what passes by itself is worth a wait.
+    // Not elected yet: only an outage is worth waiting out.
     return report.number == 0 && is_outage(report.code);
   return !settings_.once && report.recorded != exit_mode::retired
          && (report.lost || process::may_start_later(*report.child));
 }
 
-// Once a second, and only for a terminal: the LEASE looks by itself.
-void run_driver::look() {
-  if (!display_.is_live() || looking_ || clock().now() < next_look_)
+// Once a second, and only for a terminal: the LEASE polls by itself.
+void run_driver::refresh_display() {
+  if (!display_.is_live() || refreshing_ || clock().now() < next_refresh_)
     return;
-  looking_ = true;
+  refreshing_ = true;
   list_request request;
   request.query.work_id = settings_.work_id;
   auto next = [this] {
-    looking_ = false;
-    next_look_ = clock().now() + pace;
+    refreshing_ = false;
+    next_refresh_ = clock().now() + poll_interval;
     post(this, internal::wake{})
-      .delay(std::chrono::duration_cast<duration>(pace))
+      .delay(std::chrono::duration_cast<duration>(poll_interval))
       .send(caf::actor{this});
   };
   post(this, std::move(request))
@@ -265,9 +255,9 @@ void run_driver::look() {
     .then(
       [this, next](const backend::listing& got) {
         if (got.code == ec::none && !got.rows.empty())
-          standing_ = fmt::format("{} is {}", printable(settings_.work_id),
-                                  standing(got.rows.front(), got.now_us));
-        display_.update(standing_);
+          wait_reason_ = fmt::format("{} is {}", printable(settings_.work_id),
+                                     standing(got.rows.front(), got.now_us));
+        display_.update(wait_reason_);
         next();
       },
       [next](const caf::error&) { next(); });
@@ -275,7 +265,7 @@ void run_driver::look() {
 
 void run_driver::stop(stop_mode how) {
   stopping_ = true;
-  if (std::exchange(again_at_, std::nullopt)) {
+  if (std::exchange(retry_at_, std::nullopt)) {
     if (obstacle_ == obstacle::store) {
       term_report report;
       report.code = ec::cancelled;
@@ -285,10 +275,7 @@ void run_driver::stop(stop_mode how) {
     events_.on_end(settings_.once ? exit_code_ : exit_code::ok);
     return;
   }
-  if (leader_)
-    post(this, resign{0, how}).send(leader_);
-  else
-    post(this, stop_runs{0, how}).send(runner_);
+  post(this, stop_runs{0, how}).send(runner_);
 }
 
 } // namespace leasehold::app

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "leasehold/messages.hpp"
-#include "leasehold/run/run_program.hpp"
+#include "leasehold/run/run_settings.hpp"
 #include "leasehold/run/term_report.hpp"
 #include "leasehold/run/wait_display.hpp"
 
@@ -13,29 +13,24 @@
 
 namespace leasehold::app {
 
-struct verdict {
-  /// What the program exits with, should this be the last term.
-  int exit_code = 0;
-  /// There is to be no other one.
-  bool over = false;
-};
-
 /// What a driver tells its program. Called in the driver's thread.
 struct driver_events {
   /// Completes what is known of the child.
   std::function<void(term_report&)> on_child;
-  std::function<verdict(term_report&)> on_term;
+  /// Returns the exit code of the program, should this be the last term.
+  std::function<int(term_report&)> on_term;
   std::function<void(int exit_code)> on_end;
 };
 
-/// Tries to get the lease and runs the command, once or again and again, by
-/// way of a RUNNER or a LEADER; says on standard error what it waits for.
+/// Tries to get the lease and runs the command, once or repeatedly, through a
+/// RUNNER. `lead` needs no LEADER: the driver does its own pausing, after it
+/// has reported a term.
 class run_driver : public caf::event_based_actor {
 public:
   /// @param settings, display Outlive the driver.
   run_driver(caf::actor_config& cfg, const run_settings& settings,
-             runner_actor runner, leader_actor leader, lease_actor lease,
-             backend_actor store, wait_display& display, driver_events events);
+             runner_actor runner, lease_actor lease, backend_actor store,
+             wait_display& display, driver_events events);
 
   const char* name() const override;
 
@@ -57,7 +52,7 @@ private:
 
   enum class obstacle : std::uint8_t { none, holder, store };
 
-  /// Says what is in our way.
+  /// Tells the user what we are waiting for.
   void wait_for(obstacle what, std::string text);
 
   /// Before another attempt.
@@ -66,7 +61,7 @@ private:
   void conclude(term_report& report);
 
   /// Releases a lock with the exit that it found.
-  void give_back(term_report report);
+  void release_lock(term_report report);
 
   /// Deletes a record unless it has a state, then ends.
   void forget(const token& tok, term_report report);
@@ -78,29 +73,28 @@ private:
 
   void finish_term(term_report& report);
 
-  bool goes_on(const term_report& report) const;
+  bool should_repeat(const term_report& report) const;
 
-  void look();
+  void refresh_display();
 
   void stop(stop_mode how);
 
   const run_settings& settings_;
   runner_actor runner_;
-  leader_actor leader_;
   lease_actor lease_;
   backend_actor store_;
   wait_display& display_;
   driver_events events_;
   /// When waiting ends.
-  std::optional<time_point> until_;
+  std::optional<time_point> wait_deadline_;
   bool waits_ = false;
-  bool looking_ = false;
-  time_point next_look_;
+  bool refreshing_ = false;
+  time_point next_refresh_;
   /// Who has the lease, as far as is known.
-  std::string standing_;
+  std::string wait_reason_;
   /// When the pause between two terms ends, and what the program exits with if
   /// it is stopped before.
-  std::optional<time_point> again_at_;
+  std::optional<time_point> retry_at_;
   int exit_code_ = 0;
   /// What we wait for.
   obstacle obstacle_ = obstacle::none;

@@ -2,8 +2,12 @@
 #include "leasehold/run/term_report.hpp"
 
 #include "leasehold/exit_code.hpp"
+#include "leasehold/identifier.hpp"
+#include "leasehold/store/query.hpp"
 #include "leasehold/text/escape.hpp"
+#include "leasehold/text/output.hpp"
 
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 namespace leasehold::app {
@@ -12,8 +16,7 @@ namespace {
 
 using kind = process::child_exit::kind;
 
-} // namespace
-
+/// The `cause` in the report.
 std::string cause_of(const term_report& x) {
   if (x.lost)
     return "lost";
@@ -35,6 +38,49 @@ std::string cause_of(const term_report& x) {
   return x.number == 0 && x.code == ec::lease_held ? "held" : "store";
 }
 
+std::string loss_message(const term_report& x, const process::child_exit& end,
+                         const std::string& work) {
+  // A loss that came after the work must not look as if it had cut it short.
+  auto effect = end.stop_requested || end.killed || end.how == kind::not_started
+                  ? "the command was stopped"
+                  : fmt::format("the command had already exited with {}",
+                                process::shell_exit_code(end));
+  auto why = x.detail.empty() ? std::string{explain(x.code)} : x.detail;
+  if (x.recorded != exit_mode::none)
+    return fmt::format("the lease on {} (token {}) was about to expire: {}; "
+                       "{}, and the lease was released",
+                       work, x.number, why, effect);
+  return fmt::format("the lease on {} (token {}) is lost: {}; {}", work,
+                     x.number, why, effect);
+}
+
+/// For outcomes that are not errors; `--quiet` suppresses these.
+void print_notice(const term_report& x, const run_settings& settings) {
+  auto cause = cause_of(x);
+  auto work = printable(settings.work_id);
+  auto argument = shell_word(as_name(settings.work_id));
+  auto wait = settings.wait.value_or(duration{0});
+  auto has_waited = wait > duration{0};
+  if (cause == "held")
+    complain(fmt::format(
+      "{}\n  wait {} with --wait {}, or inspect it with: leasehold show {}{}",
+      x.detail, has_waited ? "longer" : "for it",
+      format_duration(has_waited ? wait * 2 : std::chrono::minutes{1}),
+      argument, settings.store_flags));
+  else if (cause == "already_retired")
+    complain(fmt::format(
+      "{} is retired; to run it again: leasehold forget {} --expect-token {}{}",
+      work, argument, x.number, settings.store_flags));
+  else if (settings.repeats() && !x.stopped && x.child)
+    complain(fmt::format("{} (token {}): {}; standing by again{}", work,
+                         x.number,
+                         x.detail.empty() ? "the command finished" : x.detail,
+                         // We cannot see a Ctrl-C that the command handled.
+                         x.had_terminal ? " (press Ctrl-C now to quit)" : ""));
+}
+
+} // namespace
+
 int exit_code_of(const term_report& x, int held_exit) {
   if (x.lost)
     return exit_code::lost;
@@ -50,10 +96,36 @@ int exit_code_of(const term_report& x, int held_exit) {
   return exit_code_of(x.code, x.also);
 }
 
-std::string to_json_line(const term_report& x, int exit_code) {
+void print_outcome(const term_report& x, const run_settings& settings,
+                   const backend::store_source& source) {
+  auto cause = cause_of(x);
+  auto work = printable(settings.work_id);
+  if (cause == "lost" && x.child) {
+    complain(loss_message(x, *x.child, work));
+  } else if (cause == "not_started" && x.child) {
+    complain(x.child->detail);
+  } else if (cause == "state_file") {
+    complain(x.detail);
+  } else if (cause == "store") {
+    if (x.child)
+      complain(
+        fmt::format("the command has ended with 0; only the release of {} "
+                    "(token {}) failed{}",
+                    work, x.number,
+                    settings.state_out.empty()
+                      ? ""
+                      : ", so the --state-out file may not have been stored"));
+    report(source, x.code, x.also, x.detail);
+  } else if (!settings.quiet) {
+    print_notice(x, settings);
+  }
+}
+
+std::string to_json_line(const term_report& x, const run_settings& settings,
+                         int exit_code) {
   nlohmann::ordered_json line;
-  line["work_id"] = x.work_id;
-  line["holder_id"] = x.holder_id;
+  line["work_id"] = settings.work_id;
+  line["holder_id"] = settings.holder;
   line["token"] = nullptr;
   if (x.number != 0)
     line["token"] = x.number;
@@ -70,7 +142,7 @@ std::string to_json_line(const term_report& x, int exit_code) {
   line["recorded_exit"] = to_string(x.recorded);
   line["error"] = to_string(x.code);
   line["detail"] = x.detail;
-  // Whatever bytes a message carries, the line is one.
+  // Valid JSON on one line, whatever bytes a message contains.
   return visible(
            line.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace))
          + '\n';

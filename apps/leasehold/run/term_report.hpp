@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/backend/open.hpp"
 #include "leasehold/error.hpp"
 #include "leasehold/exit_mode.hpp"
 #include "leasehold/process/supervisor.hpp"
+#include "leasehold/run/run_settings.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -11,20 +13,17 @@
 
 namespace leasehold::app {
 
-/// How one try to run a command under a lease ended.
+/// The outcome of one term: one attempt to get the lease and run the command.
 struct term_report {
-  std::string work_id;
-  std::string holder_id;
-
   /// 0 if the lease was not granted.
   std::int64_t number = 0;
   exit_mode prior = exit_mode::none;
   std::string prior_holder;
 
-  /// Absent if no command was started, or tried to.
+  /// Absent if there was no attempt to start the command.
   std::optional<process::child_exit> child;
 
-  /// What the run came to; none = success.
+  /// The result of the run; none = success.
   ec code = ec::none;
   ec also = ec::none;
   std::string detail;
@@ -38,19 +37,26 @@ struct term_report {
   /// A signal that made us give up before there was a command; 0 if none did.
   int gave_up = 0;
 
-  /// Standard input or output of the state could not be read or written.
+  /// The file of `--state-in` or `--state-out` could not be used.
   bool io_failed = false;
+
+  /// The command was in the terminal's foreground, so only it saw Ctrl-C.
+  bool had_terminal = false;
+
+  /// The user ended the program, by a signal to us or a key for the command.
+  bool stopped = false;
 };
 
-/// In a word, for programs: exited, signalled, not_started, lost, held,
-/// already_retired, gave_up, state_file or store.
-std::string cause_of(const term_report& x);
-
 /// What `run` exits with: 79 for a lost lease, else the command's own code,
-/// else why there was none. `held_exit` stands for "somebody else has it".
+/// else why there was none. `held_exit` is for a lease held by someone else.
 int exit_code_of(const term_report& x, int held_exit);
 
-/// One JSON object on a line.
-std::string to_json_line(const term_report& x, int exit_code);
+/// Explains the outcome on standard error, if it needs explaining.
+void print_outcome(const term_report& x, const run_settings& settings,
+                   const backend::store_source& source);
+
+/// The line for `--report`.
+std::string to_json_line(const term_report& x, const run_settings& settings,
+                         int exit_code);
 
 } // namespace leasehold::app

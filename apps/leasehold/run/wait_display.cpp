@@ -23,7 +23,7 @@ void put(const std::string& text) {
 } // namespace
 
 std::string explain_outage(const std::string& detail) {
-  return "the store does not answer and is tried again: " + detail;
+  return "the store is unavailable, retrying: " + detail;
 }
 
 wait_display::wait_display(bool quiet)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/worker/child_worker.hpp"
 
+#include "leasehold/internal/text.hpp"
 #include "leasehold/slot.hpp"
 #include "leasehold/worker/child_environment.hpp"
 
@@ -26,14 +27,6 @@ bool contains(const std::vector<int>& codes, int code) {
   return std::find(codes.begin(), codes.end(), code) != codes.end();
 }
 
-std::string replace_work(std::string text, const std::string& work_id) {
-  constexpr std::string_view mark = "{work}";
-  for (auto at = text.find(mark); at != std::string::npos;
-       at = text.find(mark, at + work_id.size()))
-    text.replace(at, mark.size(), work_id);
-  return text;
-}
-
 process::output_mode to_process(config::output_mode mode) {
   switch (mode) {
     case config::output_mode::inherit:
@@ -51,20 +44,23 @@ process::child_spec spec_of(const config::pool& settings,
                             const assignment& job) {
   auto& run = settings.run;
   auto& work_id = job.tok.work_id();
+  auto expand = [&work_id](const std::string& text) {
+    return internal::replace_all(text, "{work}", work_id);
+  };
   process::child_spec spec;
   for (auto& word : run.argv)
-    spec.argv.push_back(replace_work(word, work_id));
+    spec.argv.push_back(expand(word));
   spec.user = run.user;
   spec.directory = run.directory;
   for (auto& [name, value] : run.environment)
-    spec.environment.emplace_back(name, replace_work(value, work_id));
+    spec.environment.emplace_back(name, expand(value));
   withhold_variables(spec, run);
   spec.output = to_process(run.output);
   spec.output_file = config::output_file_of(run, work_id);
   spec.label = settings.name + "/" + work_id;
   spec.stop_signal = settings.stop.signal;
   for (auto& word : settings.stop.command)
-    spec.stop_command.push_back(replace_work(word, work_id));
+    spec.stop_command.push_back(expand(word));
   set_limits(spec, settings.ttl, settings.stop.grace);
   return spec;
 }
@@ -131,7 +127,7 @@ protected:
       if (ended_)
         report();
       else
-        children_.check_now();
+        children_.check_now(child_);
     });
     if (auto problem = plan_->prepare ? plan_->prepare(job_) : "";
         !problem.empty()) {
@@ -348,8 +344,7 @@ work_result result_of(const process::child_exit& how,
                       const config::command& rules) {
   using kind = process::child_exit::kind;
   if (how.is_uncertain)
-    return {
-      ec::work_threw, "nobody has seen the end of all that it started", {}};
+    return {ec::work_threw, "some of its processes may still be running", {}};
   if (how.how == kind::exited && how.code == 0)
     return succeeded();
   if (how.how == kind::exited && contains(rules.retired_codes, how.code))
@@ -400,19 +395,14 @@ worker_factory run_child(const config::pool& settings,
                          process::supervisor& children,
                          child_listener listener) {
   child_plan plan;
+  static_cast<child_listener&>(plan) = std::move(listener);
   plan.spec
     = [&settings](const assignment& job) { return spec_of(settings, job); };
   plan.result = [&settings](const process::child_exit& how) {
     return result_of(how, settings.run);
   };
-  plan.on_exit = std::move(listener.on_exit);
   plan.min_interval = settings.min_interval;
   plan.progress_within = settings.progress_within;
-  plan.on_stuck = std::move(listener.on_stuck);
-  plan.on_lost = std::move(listener.on_lost);
-  plan.on_refused = std::move(listener.on_refused);
-  plan.has_tokens = listener.has_tokens;
-  plan.keeps_idle = std::move(listener.keeps_idle);
   return run_child(std::move(plan), children);
 }
 

@@ -31,8 +31,29 @@ struct checkpoint_due {};
 work_result result_of(const process::child_exit& how,
                       const config::command& rules);
 
+/// What the program wants to know about its children. All callbacks but
+/// `on_exit` may be null.
+struct child_listener {
+  /// In the supervisor's thread: a child has ended.
+  std::function<void(const process::child_exit&)> on_exit;
+  /// The work is stopped because it is stuck.
+  std::function<void(const assignment&)> on_stuck;
+  /// The run ends, and its lease was lost.
+  std::function<void(const assignment&)> on_lost;
+  /// A checkpoint was not stored.
+  std::function<void(const assignment&, const caf::error&)> on_refused;
+  /// A run has ended by itself; `new_state` if it has stored a state other than
+  /// the one it found. Returns whether the lease shall be kept, with nothing
+  /// running, until somebody asks for its end.
+  std::function<bool(const assignment&, const work_result&, bool new_state)>
+    keeps_idle;
+  /// Whether the store gives out fencing tokens; those of plain locks are drawn
+  /// at random.
+  bool has_tokens = true;
+};
+
 /// How a unit of work becomes a child process.
-struct child_plan {
+struct child_plan : child_listener {
   /// What must be done before; may be null. Returns why it cannot be done.
   std::function<std::string(const assignment&)> prepare;
   /// What to start; the worker adds what every child gets.
@@ -41,15 +62,11 @@ struct child_plan {
   std::function<work_result(const process::child_exit&)> result;
   /// The child is about to start, or has even ended already; may be null.
   std::function<void(process::child_id)> on_start;
-  /// In the supervisor's thread: the program runs, or the child has ended.
+  /// In the supervisor's thread: the program runs.
   std::function<void(pid_t)> on_running;
   /// In the supervisor's thread; see process::child_events. May be null.
   std::function<void(int)> on_stopped;
   std::function<void(const process::child_exit&)> on_rest;
-  std::function<void(const process::child_exit&)> on_exit;
-  /// Whether the store gives out fencing tokens; those of plain locks are drawn
-  /// at random.
-  bool has_tokens = true;
   /// Whether a unit that was retired before is retired again without starting
   /// anything.
   bool keep_retired = true;
@@ -60,31 +77,6 @@ struct child_plan {
   duration min_interval{0};
   /// Without a checkpoint for so long the work is stuck; 0: never.
   duration progress_within{0};
-  /// The work is stopped because it is stuck; may be null.
-  std::function<void(const assignment&)> on_stuck;
-  /// The run ends, and its lease was lost; may be null.
-  std::function<void(const assignment&)> on_lost;
-  /// A checkpoint was not stored; may be null.
-  std::function<void(const assignment&, const caf::error&)> on_refused;
-  /// A run has ended by itself; `new_state` if it has stored a state other than
-  /// the one it found. Returns whether the lease shall be kept, with nothing
-  /// running, until somebody asks for its end; may be null.
-  std::function<bool(const assignment&, const work_result&, bool new_state)>
-    keeps_idle;
-};
-
-/// What the program wants to hear of the children of a pool. Members may be
-/// null.
-struct child_listener {
-  /// In the supervisor's thread: a child has ended.
-  std::function<void(const process::child_exit&)> on_exit;
-  std::function<void(const assignment&)> on_stuck;
-  std::function<void(const assignment&)> on_lost;
-  std::function<void(const assignment&, const caf::error&)> on_refused;
-  bool has_tokens = true;
-  /// See child_plan::keeps_idle.
-  std::function<bool(const assignment&, const work_result&, bool new_state)>
-    keeps_idle;
 };
 
 /// As below, for children that are made otherwise. `children` outlives all

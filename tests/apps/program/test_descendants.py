@@ -8,6 +8,7 @@ import os
 import shutil
 import signal
 import subprocess
+import threading
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -42,6 +43,12 @@ def steps():
     return 7 if os.geteuid() == 0 else 6
 
 
+def insist(process):
+    while process.poll() is None:
+        time.sleep(0.3)
+        process.terminate()
+
+
 class Descendants(RunTest):
     stores = ("sqlite",)
 
@@ -63,9 +70,9 @@ class Descendants(RunTest):
         run, name = self.begin(f"w{i}")
         run.send_signal(how)
         if how == signal.SIGTERM:
-            # The steps do not mind it; the second one kills them.
-            time.sleep(1.1)
-            run.send_signal(how)
+            # The steps ignore it. Another one kills them, but only a second
+            # after leasehold saw the first, which a busy machine may delay.
+            threading.Thread(target=insist, args=[run], daemon=True).start()
         # The first thing that it does is to look for its predecessor.
         heir = self.world.run("run", "--wait", "1m", f"w{i}", "--",
                               "pgrep", "-fa", f"^{name} 1000$", limit=90)

@@ -8,6 +8,7 @@ import json
 import os
 import pwd
 import re
+import signal
 import socket
 import threading
 import unittest
@@ -214,6 +215,29 @@ class OutputFile(worlds.ProgramTest):
         self.world.write("logs/w.log", "before\n", 0o640)
         self.run_it()
         self.assertEqual(self.world.read("logs/w.log"), b"before\nsaid\n")
+
+    def test_a_running_command_follows_a_rotated_log(self):
+        os.chown(self.logs, 65534, 65534)
+        path = self.logs + "/w.log"
+        pool = self.world.pool(self.world.config(
+            command=[self.world.script(
+                "while echo $((n += 1)) >/dev/stderr; do sleep 0.01; done")],
+            ttl="60s", run={"user": "nobody", "output": {"file": path}}))
+        wait_for(lambda: self.world.read("logs/w.log"), 10, pool.told)
+        os.rename(path, path + ".1")
+        # The new file is opened with the user's permissions, too.
+        os.symlink(self.world.write("root-only", "", 0o600), path)
+        pool.send(signal.SIGHUP)
+        self.assertIn("old file", pool.await_event("output_lost")["detail"])
+        os.remove(path)
+        pool.send(signal.SIGHUP)
+        wait_for(lambda: self.world.read("logs/w.log"), 10, pool.told)
+        lines = (self.world.lines("logs/w.log.1")
+                 + self.world.lines("logs/w.log"))
+        self.assertEqual(lines, [str(n + 1) for n in range(len(lines))])
+        self.assertEqual(os.stat(path).st_uid, 65534)
+        self.assertEqual(self.world.read("root-only"), b"")
+        self.assertEqual(pool.stop(), 0)
 
     def test_standard_error_can_be_opened(self):
         pool = self.run_it("echo written >/dev/stderr", output="prefix")

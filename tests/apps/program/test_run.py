@@ -119,7 +119,7 @@ class Run(RunTest):
         for args, text in (
                 (["w"], "leasehold run w -- COMMAND"),
                 ([], "leasehold run WORK -- COMMAND"),
-                (["w", "true"], "stands behind --: leasehold run w -- true"),
+                (["w", "true"], "command after --: leasehold run w -- true"),
                 (["w", "--tll", "3s", "--", "true"], 'mean "--ttl"'),
                 (["w", "--ttl", "3", "--", "true"], "--ttl 3: expected a dur"),
                 (["w", "--ttl", "3s", "--renew", "3s", "--", "true"],
@@ -450,6 +450,26 @@ class RunOutage(RunTest):
         self.assertEqual((got.code, got.err), (0, ""))
         self.assertEqual(self.world.show()["exit"], "finished")
 
+    def test_put_retries_until_its_timeout(self):
+        process = self.start("w", "--ttl", "10m", "--timeout", "2s", "--",
+                             self.world.script("""
+            cd "$OUT"; echo >started
+            until [ -e down ]; do sleep 0.02; done
+            echo kept | leasehold checkpoint put --timeout 4m & patient=$!
+            echo kept | leasehold checkpoint put --timeout 6s; echo $? >hasty
+            wait $patient"""))
+        self.await_file("started")
+        refuses = worlds.STORE == "postgres"
+        server("stop") if refuses else self.silence()
+        try:
+            self.world.write("down", "")
+            self.assertEqual(self.await_file("hasty"), b"69\n")
+        finally:
+            server("start") if refuses else self.end_silence()
+        got = self.end_of(process)
+        self.assertEqual(got.code, 0, got.err)
+        self.assertEqual(self.world.run("checkpoint", "get", "w").out, "kept\n")
+
     def test_a_failed_release_does_not_hide_success(self):
         for verb in "run", "lock":
             process = self.start(
@@ -520,6 +540,18 @@ class Lead(RunTest):
         got = self.world.run("lead", "s", "--once", "--", "sh", "-c", "exit 3")
         self.assertEqual(got.code, 3)
         self.assertEqual(self.world.run("lead", "s", "--", "./none").code, 127)
+
+    def test_the_pause_between_terms_is_one_second(self):
+        self.start("s", "-q", "--", "sh", "-c",
+                   'cat /proc/uptime >>"$OUT/terms"', verb="lead")
+
+        def gaps():
+            times = [float(x.split()[0]) for x in self.world.lines("terms")]
+            return [b - a for a, b in zip(times, times[1:])]
+
+        # A busy machine may stretch some of them.
+        wait_for(lambda: any(gap < 1.95 for gap in gaps()), 10, gaps)
+        self.assertGreater(min(gaps()), 0.95)
 
 
 class Terminal(RunTest):
@@ -599,7 +631,7 @@ class Terminal(RunTest):
                  "echo at-work-$((1)); while :; do sleep 0.02; done'\n")
         self.heard("at-work-1")
         self.say("\x03")
-        self.heard("standing by again (Ctrl-C now ends that)")
+        self.heard("standing by again (press Ctrl-C now to quit)")
         self.say("\x03")
         self.heard("READY> ")
         self.say("echo code-$?\n")

@@ -68,7 +68,7 @@ class Signals(RunTest):
 
     def test_what_kills_a_command_does_not_keep_its_lease(self):
         for number in (signal.SIGALRM, signal.SIGUSR1, signal.SIGPROF,
-                       signal.SIGIO, signal.SIGRTMAX):
+                       signal.SIGIO, signal.SIGRTMIN, signal.SIGRTMAX):
             name = f"up-{int(number)}"
             process = self.start("w", "--", "sh", "-c",
                                  f'echo >"$OUT/{name}"; exec sleep 60')
@@ -408,7 +408,7 @@ class Restart(RunTest):
                                       'echo >>"$OUT/turns"'))
             for process in waiting:
                 line = process.stderr.readline()
-                while b"does not answer and is tried again" not in line:
+                while b"the store is unavailable, retrying" not in line:
                     self.assertTrue(line)
                     line = process.stderr.readline()
             got = self.world.run("run", "w", "--", "true")

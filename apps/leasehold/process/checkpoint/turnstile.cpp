@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/process/turnstile.hpp"
+#include "leasehold/process/checkpoint/turnstile.hpp"
 
 #include <algorithm>
 

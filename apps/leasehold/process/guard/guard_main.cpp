@@ -6,7 +6,7 @@
 // with the line on descriptor 0. A program of its own only because there may be
 // thousands: it takes a small part of what a fork of leasehold would keep.
 // CGROUP and USER (numbers: user:group:more groups) are "-" if there are none.
-#include "leasehold/process/guard_loop.hpp"
+#include "leasehold/process/guard/guard_loop.hpp"
 
 #include <cstdlib>
 #include <cstring>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/process/user_file.hpp"
+#include "leasehold/process/output/user_file.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/process/checkpoint_protocol.hpp"
+#include "leasehold/process/checkpoint/checkpoint_protocol.hpp"
 #include "leasehold/process/event_loop.hpp"
 #include "leasehold/process/file_id.hpp"
 #include "leasehold/process/task_thread.hpp"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/process/output_sink.hpp"
+#include "leasehold/process/output/output_sink.hpp"
 
 #include <cstddef>
 #include <functional>

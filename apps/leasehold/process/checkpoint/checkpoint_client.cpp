@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/process/checkpoint_client.hpp"
+#include "leasehold/process/checkpoint/checkpoint_client.hpp"
 
 #include "leasehold/process/descriptor.hpp"
 
@@ -16,6 +16,7 @@
 #include <cstring>
 #include <fstream>
 #include <sstream>
+#include <thread>
 
 using namespace std::chrono_literals;
 
@@ -60,25 +61,25 @@ bool is_uprooted(const std::string& socket) {
 checkpoint_result no_connection(const std::string& path, int error) {
   auto reason = std::strerror(error);
   if (error == ENOENT && is_uprooted(path))
-    return failure(ec::unavailable,
-                   fmt::format("LEASEHOLD_SOCKET '{}' is gone with the folder "
-                               "that it was in; let TMPDIR name one that stays "
-                               "as long as the work",
-                               path));
+    return failure(
+      ec::unavailable,
+      fmt::format("LEASEHOLD_SOCKET '{}' was removed along with its directory; "
+                  "set TMPDIR to a directory that outlives the command",
+                  path));
   switch (error) {
     // The socket lives as long as its run, or its owner was killed.
     case ENOENT:
     case ENOTDIR:
     case ECONNREFUSED:
       return failure(ec::lease_expired,
-                     fmt::format("this run is over: nobody listens on "
-                                 "LEASEHOLD_SOCKET '{}' any more ({}); stop",
+                     fmt::format("this run is over: nothing is listening on "
+                                 "LEASEHOLD_SOCKET '{}' ({}); stop working",
                                  path, reason));
     case ENAMETOOLONG:
-      return failure(ec::invalid_argument, exit_wrong_call,
-                     fmt::format("LEASEHOLD_SOCKET '{}' is no socket of "
-                                 "leasehold: {}",
-                                 path, reason));
+      return failure(
+        ec::invalid_argument, exit_wrong_call,
+        fmt::format("LEASEHOLD_SOCKET '{}' is not a leasehold socket: {}", path,
+                    reason));
     case EACCES:
     case EPERM:
       return failure(ec::store_failed,
@@ -87,7 +88,7 @@ checkpoint_result no_connection(const std::string& path, int error) {
                                  path, reason));
     default:
       return failure(ec::unavailable,
-                     fmt::format("nobody answers on LEASEHOLD_SOCKET '{}': {}",
+                     fmt::format("cannot connect to LEASEHOLD_SOCKET '{}': {}",
                                  path, reason));
   }
 }
@@ -206,6 +207,15 @@ bool receive_line(int fd, std::string& line, steady::time_point until) {
   return false;
 }
 
+/// A store that is out of space counts as unavailable too, but waiting does not
+/// help there. Only the database's own message tells the two apart.
+bool is_transient(const checkpoint_result& got) {
+  for (auto* text : {" is full", "No space left", "OOM "})
+    if (got.message.find(text) != std::string::npos)
+      return false;
+  return got.exit_code == checkpoint_exit_code(ec::unavailable);
+}
+
 } // namespace
 
 read_result read_state(int fd, std::size_t limit, std::string& into) {
@@ -240,6 +250,26 @@ checkpoint_result checkpoint_client::put(std::string state) const {
   return ask({checkpoint_op::put, std::move(state)});
 }
 
+checkpoint_result
+checkpoint_client::put_with_retry(const std::string& state) const {
+  auto until = steady::now() + timeout_;
+  auto left
+    = [until] { return std::chrono::ceil<duration>(until - steady::now()); };
+  auto got = put(state);
+  for (duration pause = 100ms; is_transient(got) && left() > pause;
+       pause = std::min<duration>(2 * pause, 1s)) {
+    if (checkpoint_client{socket_path_, left()}.window().window_left <= pause)
+      break;
+    std::this_thread::sleep_for(pause);
+    auto next = checkpoint_client{socket_path_, left()}.put(state);
+    // The store's last error says more than our own timeout.
+    if (is_transient(next) && left() <= 0s)
+      next.message = got.message;
+    got = std::move(next);
+  }
+  return got;
+}
+
 checkpoint_result checkpoint_client::get() const {
   return ask({checkpoint_op::get, std::nullopt});
 }
@@ -252,14 +282,14 @@ checkpoint_result checkpoint_client::ask(const child_request& request) const {
   if (socket_path_.empty())
     return failure(ec::invalid_argument, exit_wrong_call,
                    "LEASEHOLD_SOCKET is not set; run this inside a command "
-                   "that leasehold has started, or name a unit of work");
+                   "started by leasehold, or name a unit of work");
   auto until = steady::now() + timeout_;
   auto fd = connect_to(socket_path_, until);
   if (!fd)
     return no_connection(socket_path_, errno);
   if (is_stranger(fd.get()))
     return failure(ec::store_failed,
-                   fmt::format("LEASEHOLD_SOCKET '{}' is now that of another "
+                   fmt::format("LEASEHOLD_SOCKET '{}' now belongs to another "
                                "user; nothing was sent to it",
                                socket_path_));
   std::string line;
@@ -270,16 +300,18 @@ checkpoint_result checkpoint_client::ask(const child_request& request) const {
       && receive_line(fd.get(), line, until)) {
     if (auto result = parse_reply(line))
       return std::move(*result);
-    return failure(ec::unknown_outcome, "the answer is not understood");
+    return failure(ec::unknown_outcome, "invalid reply from the runner");
   }
   if (sent)
     code = errno;
   auto outcome
     = request.op == checkpoint_op::put ? ec::unknown_outcome : ec::unavailable;
   if (code == ETIMEDOUT)
-    return failure(outcome, fmt::format("the runner has not answered within "
-                                        "{}; --timeout waits longer",
-                                        format_duration(timeout_)));
+    return failure(
+      outcome,
+      fmt::format(
+        "the runner has not answered within {}; use --timeout to wait longer",
+        format_duration(timeout_)));
   return failure(outcome, code == 0
                             ? "the runner closed the connection"
                             : fmt::format("no answer from the runner: {}",

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/process/checkpoint_server.hpp"
+#include "leasehold/process/checkpoint/checkpoint_server.hpp"
 #include "leasehold/process/identity.hpp"
 #include "leasehold/process/runtime_folder.hpp"
 

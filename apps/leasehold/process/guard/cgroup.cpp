@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/process/cgroup.hpp"
+#include "leasehold/process/guard/cgroup.hpp"
 
 #include <fcntl.h>
 #include <linux/sched.h>

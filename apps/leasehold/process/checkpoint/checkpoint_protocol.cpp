@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/process/checkpoint_protocol.hpp"
+#include "leasehold/process/checkpoint/checkpoint_protocol.hpp"
 
+#include "leasehold/internal/text.hpp"
 #include "leasehold/process/base64.hpp"
 
 #include <fmt/format.h>
@@ -57,9 +58,9 @@ public:
 
   bool string(string_t& value) override {
     if (!member_)
-      return refuse("a request is a JSON object");
+      return refuse("a request must be a JSON object");
     if (member_->has_value())
-      return refuse("a member appears twice");
+      return refuse("duplicate member");
     *member_ = std::move(value);
     return true;
   }
@@ -70,7 +71,8 @@ public:
               : name == "state_base64" ? &state_base64
                                        : nullptr;
     return member_
-           || refuse("unknown member; known are op, state and state_base64");
+           || refuse("unknown member; the valid members are op, state and "
+                     "state_base64");
   }
 
   bool start_object(std::size_t) override {
@@ -105,8 +107,8 @@ private:
   }
 
   bool not_a_string() {
-    return refuse(inside_ ? "every member is a string"
-                          : "a request is a JSON object");
+    return refuse(inside_ ? "every member must be a string"
+                          : "a request must be a JSON object");
   }
 
   std::optional<std::string>* member_ = nullptr;
@@ -128,7 +130,7 @@ parsed_request parse_put(request_reader& members, std::size_t max_state_bytes) {
     return refused(exit_data, "state_base64 is not standard, padded base64");
   if (state->size() > max_state_bytes)
     return refused(exit_data,
-                   fmt::format("the state has {} bytes, the limit is {}",
+                   fmt::format("the state is {} bytes; the limit is {}",
                                state->size(), max_state_bytes),
                    ec::state_too_large);
   return {child_request{checkpoint_op::put, std::move(state)}, {}};
@@ -197,7 +199,8 @@ parsed_request parse_request(std::string_view line,
   if (*members.op == "put")
     return parse_put(members, max_state_bytes);
   if (*members.op != "get" && *members.op != "window")
-    return refused(exit_usage, "unknown op; known are put, get and window");
+    return refused(exit_usage,
+                   "unknown op; the valid ops are put, get and window");
   if (members.state || members.state_base64)
     return refused(exit_usage, "only put takes a state");
   auto op = *members.op == "get" ? checkpoint_op::get : checkpoint_op::window;
@@ -228,7 +231,7 @@ std::string format_reply(checkpoint_op op, const child_reply& reply) {
       result["state_base64"] = nullptr;
       if (reply.state) {
         // NULs would be six times as long, and nobody's text.
-        if (is_utf8(*reply.state)
+        if (internal::is_utf8(*reply.state)
             && reply.state->find('\0') == std::string::npos)
           result["state"] = *reply.state;
         result["state_base64"] = encode_base64(*reply.state);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/process/child_files.hpp"
+#include "leasehold/process/checkpoint/child_files.hpp"
 
 #include "leasehold/process/file_id.hpp"
 

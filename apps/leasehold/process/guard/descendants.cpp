@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/process/descendants.hpp"
+#include "leasehold/process/guard/descendants.hpp"
 
 #include <dirent.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/process/checkpoint_server.hpp"
+#include "leasehold/process/checkpoint/checkpoint_server.hpp"
 
 #include <fmt/format.h>
 #include <sys/epoll.h>
@@ -48,22 +48,21 @@ std::size_t budget(std::size_t longest_line) {
 }
 
 std::string too_long(std::size_t max_state_bytes) {
-  return format_error(
-    to_string(ec::state_too_large), 65,
-    fmt::format("the state is larger than {} bytes, which is the limit; store "
-                "less, or a reference to it",
-                max_state_bytes));
+  return format_error(to_string(ec::state_too_large), 65,
+                      fmt::format("the state is larger than {} bytes, which is "
+                                  "the limit; store less, or a reference to it",
+                                  max_state_bytes));
 }
 
 std::string too_much() {
   return format_error("unavailable", 69,
-                      "too much data of this child is waiting; try again");
+                      "this command has too much data pending; try again");
 }
 
 std::string too_slow() {
   return format_error("unavailable", 69,
-                      "the state came too slowly while others waited; try "
-                      "again");
+                      "the state was sent too slowly while other commands were "
+                      "waiting; try again");
 }
 
 } // namespace

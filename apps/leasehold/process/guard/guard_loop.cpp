@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/process/guard_loop.hpp"
+#include "leasehold/process/guard/guard_loop.hpp"
 
-#include "leasehold/process/descendants.hpp"
+#include "leasehold/process/guard/descendants.hpp"
 
 #include <fcntl.h>
 #include <poll.h>

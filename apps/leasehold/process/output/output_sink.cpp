@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/process/output_sink.hpp"
+#include "leasehold/process/output/output_sink.hpp"
 
 #include <fcntl.h>
 #include <fmt/format.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/process/output_pump.hpp"
+#include "leasehold/process/output/output_pump.hpp"
 
 #include "leasehold/identifier.hpp"
 

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/process/spawn.hpp"
+
+#include <string>
+
+namespace leasehold::process {
+
+/// Why a command could not be started, with a fix for the common causes.
+std::string explain_start_failure(const launch_message& failure,
+                                  const launch_plan& plan);
+
+} // namespace leasehold::process

@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/run/leased_command.hpp"
+
+#include "leasehold/identifier.hpp"
+#include "leasehold/text/output.hpp"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <cstring>
+#include <utility>
+
+namespace leasehold::app {
+
+using process::child_exit;
+
+leased_command::leased_command(const run_settings& settings,
+                               process::supervisor& children,
+                               foreground& terminal, wait_display& display,
+                               std::vector<process::descriptor> passed,
+                               std::vector<int> ignored_signals)
+  : settings_(settings), children_(children), terminal_(terminal),
+    display_(display),
+    passed_(std::make_shared<decltype(passed)>(std::move(passed))),
+    ignored_signals_(std::move(ignored_signals)) {
+  // nop
+}
+
+child_plan leased_command::plan() {
+  child_plan result;
+  result.prepare = [this](auto& job) { return prepare_files(job); };
+  result.spec = [this](auto& job) { return begin_term(job); };
+  result.on_start = [this](auto child) { on_start(child); };
+  result.on_running = [this](pid_t pid) { terminal_.started(pid); };
+  // Ctrl-C must reach us while leftover processes finish.
+  result.on_rest = [this](auto& how) { reclaim_terminal(how); };
+  result.on_exit = [this](auto& how) { on_exit(how); };
+  result.result = [this](auto& how) { return collect_result(how); };
+  result.keep_retired = !settings_.retired_codes.empty();
+  result.leaves_lease = settings_.is_lock;
+  return result;
+}
+
+// -- start --------------------------------------------------------------------
+
+std::string leased_command::prepare_files(const assignment& job) {
+  display_.end();
+  // Written even without a checkpoint, so that no stale file is taken for one.
+  if (auto& path = settings_.state_in; !path.empty())
+    if (auto code = write_state_in(path, job.found.state.value_or("")))
+      return file_error("--state-in", path, code);
+  if (!settings_.state_out.empty())
+    state_out_.emplace(settings_.state_out);
+  return {};
+}
+
+process::child_spec leased_command::begin_term(const assignment& job) {
+  {
+    std::lock_guard guard{mtx_};
+    term_ = {};
+    term_.report.number = job.tok.number();
+    term_.report.prior = job.found.exit;
+    term_.report.prior_holder = job.found.holder_id;
+    term_.window = job.window;
+  }
+  process::child_spec spec;
+  spec.argv = settings_.argv;
+  spec.label = settings_.work_id;
+  spec.input = process::input_mode::inherit;
+  spec.output = process::output_mode::inherit;
+  spec.terminal = terminal_.for_child();
+  spec.ignored_signals = ignored_signals_;
+  spec.passed = settings_.repeats() ? passed_ : std::move(passed_);
+  spec.stop_signal = settings_.stop_signal;
+  if (!settings_.stop_command.empty())
+    spec.stop_command = {"/bin/sh", "-c", settings_.stop_command};
+  set_limits(spec, settings_.ttl, settings_.grace);
+  if (settings_.is_election && !settings_.quiet && isatty(STDERR_FILENO) != 0)
+    complain(fmt::format("leading {} (token {})", printable(settings_.work_id),
+                         job.tok.number()));
+  return spec;
+}
+
+void leased_command::on_start(process::child_id child) {
+  std::lock_guard guard{mtx_};
+  // It may have ended already.
+  if (term_.report.child)
+    return;
+  term_.child = child;
+  for (auto signal : term_.deferred_signals)
+    children_.signal(child, signal);
+  if (stop_signal_ != 0)
+    children_.ask_to_stop(child, stop_signal_);
+}
+
+// -- signals ------------------------------------------------------------------
+
+bool leased_command::forward(int signal, bool may_defer) {
+  std::lock_guard guard{mtx_};
+  if (term_.child)
+    children_.signal(*term_.child, signal);
+  else if (may_defer && term_.window)
+    term_.deferred_signals.push_back(signal);
+  return term_.child.has_value();
+}
+
+void leased_command::ask_to_stop(int signal) {
+  std::lock_guard guard{mtx_};
+  stop_signal_ = signal;
+  if (term_.child)
+    children_.ask_to_stop(*term_.child, signal);
+}
+
+// -- end ----------------------------------------------------------------------
+
+void leased_command::reclaim_terminal(const child_exit& how) {
+  if (!terminal_.ended(how.how == child_exit::kind::exited && !how.killed))
+    return;
+  // A shell reports the signal that ended its own child as an exit code.
+  auto code = process::shell_exit_code(how);
+  std::lock_guard guard{mtx_};
+  term_.report.had_terminal = true;
+  term_.report.stopped = code == 128 + SIGINT || code == 128 + SIGQUIT;
+}
+
+void leased_command::on_exit(const child_exit& how) {
+  reclaim_terminal(how);
+  std::lock_guard guard{mtx_};
+  term_.child.reset();
+  term_.report.child = how;
+  term_.report.lost = term_.window && !term_.window->held();
+}
+
+work_result leased_command::collect_result(const child_exit& how) {
+  config::command rules;
+  rules.retired_codes = settings_.retired_codes;
+  auto result = result_of(how, rules);
+  if (!state_out_ || how.how != child_exit::kind::exited)
+    return result;
+  if (auto code = state_out_->read(result.state)) {
+    auto reason = file_error("--state-out", settings_.state_out, code);
+    if (result.code == ec::none || result.code == ec::retire)
+      return failed(reason);
+    complain(reason);
+  }
+  return result;
+}
+
+std::string leased_command::file_error(const char* option,
+                                       const std::string& path, int code) {
+  std::lock_guard guard{mtx_};
+  term_.report.io_failed = true;
+  return fmt::format("{} {}: {}", option, path, std::strerror(code));
+}
+
+void leased_command::on_lease_lost(std::string reason) {
+  std::lock_guard guard{mtx_};
+  term_.why_lost = std::move(reason);
+}
+
+void leased_command::on_lease_released(exit_mode exit) {
+  std::lock_guard guard{mtx_};
+  term_.report.recorded = exit;
+}
+
+void leased_command::complete(term_report& report, bool killed_by_user) {
+  std::lock_guard guard{mtx_};
+  auto& seen = term_.report;
+  if (!seen.child) {
+    report.io_failed = std::exchange(seen.io_failed, false);
+    return;
+  }
+  // The supervisor stops a command shortly before its window closes.
+  auto was_cut_off
+    = (seen.child->stop_requested || seen.child->killed) && !killed_by_user;
+  auto code = report.code;
+  seen.lost
+    = code != ec::none
+      && (seen.lost || was_cut_off || code == ec::fenced
+          || code == ec::lease_expired || code == ec::lease_window_exhausted);
+  seen.code = code;
+  seen.also = report.also;
+  seen.detail
+    = seen.lost && !term_.why_lost.empty() ? term_.why_lost : report.detail;
+  report = std::exchange(term_, {}).report;
+}
+
+} // namespace leasehold::app

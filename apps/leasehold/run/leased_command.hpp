@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/run/foreground.hpp"
+#include "leasehold/run/run_settings.hpp"
+#include "leasehold/run/state_files.hpp"
+#include "leasehold/run/term_report.hpp"
+#include "leasehold/run/wait_display.hpp"
+#include "leasehold/worker/child_worker.hpp"
+
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace leasehold::app {
+
+/// The command of `run`, `lead` or `lock`: how it is started, how signals reach
+/// it, and what happened to it in the current term. Thread-safe; the worker,
+/// the supervisor and the main thread all call it.
+class leased_command {
+public:
+  /// @param passed, ignored_signals What the command inherits from our parent.
+  leased_command(const run_settings& settings, process::supervisor& children,
+                 foreground& terminal, wait_display& display,
+                 std::vector<process::descriptor> passed,
+                 std::vector<int> ignored_signals);
+
+  /// For the worker that runs the command. Refers to this object.
+  child_plan plan();
+
+  /// Passes a signal on; false if no command is running. With `may_defer`, a
+  /// command that is just starting gets the signal once it has started.
+  bool forward(int signal, bool may_defer);
+
+  /// Sends the signal to all of the command's processes, now or at its start.
+  void ask_to_stop(int signal);
+
+  void on_lease_lost(std::string reason);
+
+  void on_lease_released(exit_mode exit);
+
+  /// Adds what happened to the command to `report`, and forgets the term.
+  void complete(term_report& report, bool killed_by_user);
+
+private:
+  struct term {
+    term_report report;
+    lease_window_ptr window;
+    /// Set while the command runs.
+    std::optional<process::child_id> child;
+    std::vector<int> deferred_signals;
+    std::string why_lost;
+  };
+
+  std::string prepare_files(const assignment& job);
+  process::child_spec begin_term(const assignment& job);
+  void on_start(process::child_id child);
+  void reclaim_terminal(const process::child_exit& how);
+  void on_exit(const process::child_exit& how);
+  work_result collect_result(const process::child_exit& how);
+  std::string file_error(const char* option, const std::string& path, int code);
+
+  const run_settings& settings_;
+  process::supervisor& children_;
+  foreground& terminal_;
+  wait_display& display_;
+
+  // Used by the worker only.
+  std::shared_ptr<const std::vector<process::descriptor>> passed_;
+  std::vector<int> ignored_signals_;
+  std::optional<state_out_file> state_out_;
+
+  // Never held during I/O: the supervisor's thread must not wait.
+  std::mutex mtx_;
+  term term_;
+  int stop_signal_ = 0;
+};
+
+} // namespace leasehold::app

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/duration.hpp"
+
+#include <csignal>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace leasehold::app {
+
+/// The validated options of `run`, `lead` or `lock`.
+struct run_settings {
+  std::string work_id;
+  std::vector<std::string> argv;
+  std::string holder;
+
+  /// Stand by and run the command whenever we are the leader.
+  bool is_election = false;
+  bool once = false;
+
+  /// Leave the record of the lease as it was found; delete a new one unless it
+  /// has a checkpoint.
+  bool is_lock = false;
+
+  duration ttl = std::chrono::seconds{30};
+  duration renew{0};
+  std::optional<duration> margin;
+  duration store_timeout = std::chrono::seconds{5};
+
+  /// How long to wait for the lease: zero = not at all,
+  /// absent = forever.
+  std::optional<duration> wait = duration{0};
+  /// How much of that has already passed.
+  duration waited{0};
+  int held_exit = 75;
+
+  int stop_signal = SIGTERM;
+  duration grace = std::chrono::seconds{10};
+  std::vector<int> retired_codes;
+
+  /// Files; empty: none.
+  std::string state_in;
+  std::string state_out;
+  std::string report;
+
+  /// For `sh -c`; empty: none.
+  std::string on_lost;
+  std::string stop_command;
+
+  /// Print errors only.
+  bool quiet = false;
+
+  /// The options that select this store, for commands suggested in messages.
+  std::string store_flags;
+
+  /// Whether the command may run more than once.
+  bool repeats() const {
+    return is_election && !once;
+  }
+};
+
+} // namespace leasehold::app
