@@ -11,8 +11,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot use its store"
           description: >-
-            Work that is held ends when its window does, and none is taken.
-            Look at /readyz?verbose of the instance.
+            Running work stops when its lease window closes, and no new leases
+            are acquired. Check /readyz?verbose on the instance.
       - alert: LeaseholdRenewalsCuttingItClose
         expr: >-
           histogram_quantile(0.05,
@@ -22,11 +22,11 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "renewals of pool {{ $labels.pool }} on {{ $labels.instance }} come late"
+          summary: "renewals of pool {{ $labels.pool }} on {{ $labels.instance }} are close to their deadline"
           description: >-
-            Under a fifth of the ttl was left when the store confirmed them.
-            The store is slow, or the machine is; a little more and leases
-            are lost.
+            Less than a fifth of the ttl was left when the store confirmed them.
+            The store or the machine is slow, and leases will be lost if it gets
+            worse.
       - alert: LeaseholdWorkUncovered
         expr: >-
           max by (job, pool) (leasehold_leases_wanted
@@ -36,15 +36,15 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "work of pool {{ $labels.pool }} is done by nobody"
+          summary: "pool {{ $labels.pool }} has work that no process is running"
           description: >-
-            Units fail again and again, or max-held of all processes together
-            is less than the units there are.
+            Units keep failing, or the sum of max-held over all processes is
+            less than the number of units.
       - alert: LeaseholdDead
         expr: leasehold_slots{state="dead"} > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} units of pool {{ $labels.pool }} were given up on {{ $labels.instance }}"
+          summary: "{{ $value }} units of pool {{ $labels.pool }} failed permanently on {{ $labels.instance }}"
           description: "Their commands ended with a permanent exit code; see the log."
       - alert: LeaseholdQuarantined
         expr: leasehold_slots{state="quarantined"} > 0
@@ -52,34 +52,35 @@ groups:
         annotations:
           summary: "{{ $value }} units of pool {{ $labels.pool }} are quarantined on {{ $labels.instance }}"
           description: >-
-            Their commands failed too often in a row without new state. See the
-            log, repair the cause, then let them run with leasehold break.
+            Their commands failed too many times in a row without a new
+            checkpoint. Check the log, fix the cause, then resume them with
+            leasehold break.
       - alert: LeaseholdNoLeader
         expr: sum by (job, election) (leasehold_leader) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "nobody leads election {{ $labels.election }}"
-          description: "No process that takes part has the lease; see their logs."
+          summary: "election {{ $labels.election }} has no leader"
+          description: "No candidate holds the lease; see their logs."
       - alert: LeaseholdFlapping
         expr: sum by (job, pool) (increase(leasehold_takeovers_total{handoff="crash"}[15m])) > 5
         labels: {severity: warning}
         annotations:
-          summary: "pool {{ $labels.pool }} changes hands by crashes"
-          description: "Holders die or lose their leases; see leasehold_losses_total by reason."
+          summary: "pool {{ $labels.pool }} has frequent takeovers after crashes"
+          description: "Holders are crashing or losing their leases; see leasehold_losses_total by reason."
       - alert: LeaseholdReloadFailed
         expr: leasehold_config_last_reload_successful == 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} runs with an old configuration"
-          description: "leasehold config check names what is wrong with the file."
+          summary: "{{ $labels.instance }} failed to reload its configuration"
+          description: "It still uses the previous one. Run leasehold config check to see the errors."
       - alert: LeaseholdClockOff
         expr: abs(leasehold_clock_offset_seconds) > 5
         for: 5m
         labels: {severity: info}
         annotations:
-          summary: "the clock of {{ $labels.instance }} and that of its store differ"
+          summary: "the clock of {{ $labels.instance }} differs from its store's clock"
           description: >-
-            Leases do not depend on it, only on clocks that run equally fast;
-            times in logs do.
+            Leases are safe as long as both clocks run at the same rate, but
+            timestamps in logs will not line up.

@@ -16,8 +16,8 @@ tests:
             exp_annotations:
               summary: a cannot use its store
               description: >-
-                Work that is held ends when its window does, and none is taken.
-                Look at /readyz?verbose of the instance.
+                Running work stops when its lease window closes, and no new
+                leases are acquired. Check /readyz?verbose on the instance.
 
   - name: late renewals
     interval: 1m
@@ -44,11 +44,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: l, instance: a, pool: late}
             exp_annotations:
-              summary: renewals of pool late on a come late
+              summary: renewals of pool late on a are close to their deadline
               description: >-
-                Under a fifth of the ttl was left when the store confirmed them.
-                The store is slow, or the machine is; a little more and leases
-                are lost.
+                Less than a fifth of the ttl was left when the store confirmed
+                them. The store or the machine is slow, and leases will be lost
+                if it gets worse.
 
   - name: work that nobody does
     interval: 1m
@@ -85,10 +85,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: l, pool: p}
             exp_annotations:
-              summary: work of pool p is done by nobody
+              summary: pool p has work that no process is running
               description: >-
-                Units fail again and again, or max-held of all processes together
-                is less than the units there are.
+                Units keep failing, or the sum of max-held over all processes is
+                less than the number of units.
 
   - name: units that were given up
     interval: 1m
@@ -102,7 +102,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: l, instance: a, pool: p, state: dead}
             exp_annotations:
-              summary: 2 units of pool p were given up on a
+              summary: 2 units of pool p failed permanently on a
               description: "Their commands ended with a permanent exit code; see the log."
 
   - name: units in quarantine
@@ -119,8 +119,9 @@ tests:
             exp_annotations:
               summary: 1 units of pool p are quarantined on a
               description: >-
-                Their commands failed too often in a row without new state. See the
-                log, repair the cause, then let them run with leasehold break.
+                Their commands failed too many times in a row without a new
+                checkpoint. Check the log, fix the cause, then resume them with
+                leasehold break.
 
   - name: an election without a leader
     interval: 1m
@@ -136,8 +137,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: l, election: e}
             exp_annotations:
-              summary: nobody leads election e
-              description: "No process that takes part has the lease; see their logs."
+              summary: election e has no leader
+              description: "No candidate holds the lease; see their logs."
 
   - name: crashes
     interval: 1m
@@ -152,8 +153,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: l, pool: p}
             exp_annotations:
-              summary: pool p changes hands by crashes
-              description: "Holders die or lose their leases; see leasehold_losses_total by reason."
+              summary: pool p has frequent takeovers after crashes
+              description: "Holders are crashing or losing their leases; see leasehold_losses_total by reason."
 
   - name: a bad file
     interval: 30s
@@ -166,8 +167,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: l, instance: a}
             exp_annotations:
-              summary: a runs with an old configuration
-              description: "leasehold config check names what is wrong with the file."
+              summary: a failed to reload its configuration
+              description: "It still uses the previous one. Run leasehold config check to see the errors."
 
   - name: clocks
     interval: 1m
@@ -182,7 +183,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: info, job: l, instance: a}
             exp_annotations:
-              summary: the clock of a and that of its store differ
+              summary: the clock of a differs from its store's clock
               description: >-
-                Leases do not depend on it, only on clocks that run equally fast;
-                times in logs do.
+                Leases are safe as long as both clocks run at the same rate, but
+                timestamps in logs will not line up.
