@@ -1,10 +1,11 @@
-# leasehold.yaml: every option; those that are no comments stand here with their
-# default, unless it is named, or need a value. Check it with:
+# leasehold.yaml with every option. An option that is not commented out is
+# either required or set to its default, unless noted. Check the file with:
 #   leasehold config check -c leasehold.yaml
 
-# Version of this format.
+# Version of the file format.
 version: 1
-# Who we are in the store; host, process and chance if left out.
+# This process's holder ID in the store. The default is built from the host
+# name, the process ID and a random suffix.
 # node: {holder: node-a}
 
 store:
@@ -12,178 +13,184 @@ store:
   # memory:. SQLite is for one machine and a local disk; several machines need
   # one of the first three.
   url: sqlite:///var/lib/leasehold/leases.db
-  # A file that holds the URL, for URLs with a password.
+  # A file that contains the URL. Use it if the URL has a password.
   # url-file: /run/secrets/store-url
-  # The table; on PostgreSQL it may have a schema in front, on MySQL a
-  # database.
+  # The table name, optionally qualified by a schema (PostgreSQL) or a database
+  # (MySQL).
   table: leasehold_leases
-  # Whether to look at the table at start, create it, or neither. The default
-  # is check.
+  # What to do with the table at startup: check it, create it if needed
+  # (apply), or nothing (off). The default is check.
   schema: apply
-  # Sessions for ordinary work; renewals have one of their own.
+  # Number of sessions for ordinary requests. Renewals have their own.
   sessions: 2
-  # Longest wait for one answer of the store; less by itself where a ttl is too
-  # short for it.
+  # Timeout for one request to the store. The default is lowered automatically
+  # to fit a short ttl.
   timeout: 3s
 
 # For all pools and elections; each may override them.
 defaults:
-  # How long a crash may go unnoticed. Below 250ms it needs a renew of its own.
+  # How long a lease lasts without renewal, and so how long a crash can go
+  # unnoticed. Below 250ms, set renew as well.
   ttl: 30s
-  # Interval between renewals; ttl / 2 if left out.
+  # Interval between renewals. The default is ttl / 2.
   # renew: 5s
-  # Taken off the lease window for clocks that run at different rates; the
-  # smaller of 500ms and ttl / 20 if left out.
+  # Subtracted from the lease window to allow for clock drift. The default is
+  # the smaller of 500ms and ttl / 20.
   # margin: 100ms
   retry:
-    # First wait after a renewal that got no answer; it doubles.
+    # Delay before retrying an unanswered renewal; it doubles each time.
     first: 100ms
-    # Longest wait between such renewals.
+    # Longest delay between renewal retries.
     max: 5s
-    # By how much, at most, such a wait is lengthened at random.
+    # Largest fraction added at random to a retry delay.
     jitter: 0.2
-  # Pause after finding work held by somebody else.
+  # Delay before trying again when another holder has the lease.
   idle: 1s
-  # Pause after success before the work runs again.
+  # Delay before the work runs again after a success.
   rerun: 1s
-  # Pause after a failure.
+  # Delay before the work runs again after a failure.
   backoff: 1s
-  # Time for the final checkpoint and the release, with repeats.
+  # Time allowed for the final checkpoint and the release, including retries.
   cleanup: 5s
   stop:
-    # What a command gets first when it must stop.
+    # The signal that asks a command to stop.
     signal: TERM
-    # Time a command has to stop before it is killed; never beyond its lease.
+    # How long a command has to stop before it is killed. The grace period
+    # never outlasts the lease.
     grace: 10s
-    # Runs when the command was stopped, for work that is no descendant of it:
-    # a container, a job on another host. Exits with 0 when nothing of that is
-    # left; {work} is the unit of work.
+    # Runs when the command is stopped, to end work outside its process tree,
+    # such as a container or a job on another host. It must exit with 0 once
+    # that work is gone. {work} is replaced by the work ID.
     # command: [docker, stop, "job-{work}"]
 
 pools:
-    # Names the pool in logs.
+    # The name of the pool in logs and metrics.
   - name: shards
     work:
-      # The units of work.
+      # The units of work, as a list of work IDs.
       list: [eu, us]
-      # The units of work as a pattern with one range; leading zeros are kept.
+      # The units of work, as a pattern with one numeric range. Leading zeros
+      # are kept.
       # range: shard-{0..15}
-      # A file with one unit of work a line, read at start and on HUP. Blanks
-      # around a name do not count, names may be quoted as in CSV, and lines
+      # A file with one work ID per line, read at startup and on HUP.
+      # Surrounding spaces are ignored, IDs may be quoted as in CSV, and lines
       # that start with # are comments.
       # file: /etc/leasehold/tenants
-      # A program that prints one unit of work a line, as a file has them; run
-      # at start, on HUP and as work.every says. If it fails, what is known
-      # stays. If it prints nothing, not even a comment, it is asked again 10s
-      # later before all units stop.
+      # A command that prints work IDs in the format of work.file. It runs at
+      # startup, on HUP and at the interval work.every. If it fails, the pool
+      # keeps its current units. If it prints nothing, not even a comment, it
+      # is run again 10s later before all units are stopped.
       # command: [psql, -Atc, select id from tenants]
-      # Pause before work.command is run again; left out: only on HUP.
+      # Delay between runs of work.command. By default it runs again only on
+      # HUP.
       # every: 1m
-    # How many units this process works on at once; 0 = all it gets.
+    # How many units this process works on at once; 0 means no limit.
     max-held: 0
     run:
-      # The program and its arguments; {work} is the unit of work. No shell is
-      # involved.
+      # The program and its arguments. {work} is replaced by the work ID. No
+      # shell is involved.
       command: [/bin/echo, "{work}"]
-      # Whom the command runs as, by name or number, with that user's groups,
-      # HOME and few of the inherited variables; only root may name somebody
-      # else. The systemd units need a drop-in for it: see
-      # docs/reference/http.md.
+      # The user to run the command as, by name or number. The command gets
+      # that user's groups and HOME, and inherits only a few variables. Only
+      # root may name another user. The systemd units need a drop-in for this:
+      # see docs/guides/operations.md.
       # user: nobody
       # Working directory of the command.
       # directory: /var/lib/shards
-      # Variables for the command, beside the inherited ones; those that start
-      # with LEASEHOLD_ are set by leasehold alone.
+      # Variables to set for the command, in addition to the inherited ones.
+      # Names that start with LEASEHOLD_ are reserved.
       # environment: {MODE: batch}
-      # Inherited variables that the command gets although they are used in the
-      # settings of the store, or although it has a run.user; a * stands for
-      # any letters. See docs/reference/security.md.
+      # Variables that the command inherits even if the store's settings use
+      # them or run.user is set. A * matches any characters. See
+      # docs/reference/security.md.
       # pass-environment: [PGPASSWORD, "AWS_*"]
       # Where the command's output goes: prefix, inherit, discard, or {file:
-      # PATH}; {work} in PATH is the unit of work, and must be there if there
-      # are several.
+      # PATH}. {work} in PATH is replaced by the work ID, and is required if
+      # there are several units of work.
       output: prefix
-      # Exit codes that mean: done for good.
+      # Exit codes that mean the work is done for good.
       # exit-codes: {retired: [10]}
-      # Exit codes that mean: no further attempt will help.
+      # Exit codes that mean the work failed and retrying will not help.
       # exit-codes: {permanent: [11, 12]}
     checkpoint:
-      # Larger checkpoints are refused.
+      # Size limit for a checkpoint; larger ones are refused.
       max-size: 16MiB
-      # Checkpoints of one run that come sooner wait for their turn; of several
-      # that wait only the last is stored.
+      # Minimum time between the checkpoints of a run. An earlier one waits; if
+      # several are waiting, only the latest is stored.
       min-interval: 0
-    # Work that stores no checkpoint for so long is stuck: it is stopped, and
-    # its lease given back as after a failure; off if left out.
+    # If a run stores no checkpoint for this long, it is stopped and its lease
+    # is released as after a failure. Off by default.
     # progress: {within: 10m}
     quarantine:
-      # A unit that fails so often in a row without a new checkpoint is not run
-      # again by this pool. The pool keeps its lease, so no other process runs
-      # it either, until `leasehold break` or a restart of the pool; 0 = never.
-      # It does not count for max-held.
+      # If a unit fails this many times in a row without storing a new
+      # checkpoint, the pool stops running it. It keeps the lease, so no other
+      # process runs the unit either. `leasehold break` or a restart of the
+      # pool lets it run again. Quarantined units do not count toward max-held.
+      # 0 means never.
       after: 0
 
 elections:
-    # Names the election; its lease has this work ID.
+    # The name of the election, and the work ID of its lease.
   - name: scheduler
     run:
-      # The program and its arguments; {work} is the unit of work. No shell is
-      # involved.
+      # The program and its arguments. {work} is replaced by the work ID. No
+      # shell is involved.
       command: [/bin/echo, "leading as {work}"]
-      # Whom the command runs as, by name or number, with that user's groups,
-      # HOME and few of the inherited variables; only root may name somebody
-      # else. The systemd units need a drop-in for it: see
-      # docs/reference/http.md.
+      # The user to run the command as, by name or number. The command gets
+      # that user's groups and HOME, and inherits only a few variables. Only
+      # root may name another user. The systemd units need a drop-in for this:
+      # see docs/guides/operations.md.
       # user: nobody
       # Working directory of the command.
       # directory: /var/lib/shards
-      # Variables for the command, beside the inherited ones; those that start
-      # with LEASEHOLD_ are set by leasehold alone.
+      # Variables to set for the command, in addition to the inherited ones.
+      # Names that start with LEASEHOLD_ are reserved.
       # environment: {MODE: batch}
-      # Inherited variables that the command gets although they are used in the
-      # settings of the store, or although it has a run.user; a * stands for
-      # any letters. See docs/reference/security.md.
+      # Variables that the command inherits even if the store's settings use
+      # them or run.user is set. A * matches any characters. See
+      # docs/reference/security.md.
       # pass-environment: [PGPASSWORD, "AWS_*"]
       # Where the command's output goes: prefix, inherit, discard, or {file:
-      # PATH}; {work} in PATH is the unit of work, and must be there if there
-      # are several.
+      # PATH}. {work} in PATH is replaced by the work ID, and is required if
+      # there are several units of work.
       output: prefix
-      # Exit codes that mean: done for good.
+      # Exit codes that mean the work is done for good.
       # exit-codes: {retired: [10]}
-      # Exit codes that mean: no further attempt will help.
+      # Exit codes that mean the work failed and retrying will not help.
       # exit-codes: {permanent: [11, 12]}
     checkpoint:
-      # Larger checkpoints are refused.
+      # Size limit for a checkpoint; larger ones are refused.
       max-size: 16MiB
-      # Checkpoints of one run that come sooner wait for their turn; of several
-      # that wait only the last is stored.
+      # Minimum time between the checkpoints of a run. An earlier one waits; if
+      # several are waiting, only the latest is stored.
       min-interval: 0
-    # Work that stores no checkpoint for so long is stuck: it is stopped, and
-    # its lease given back as after a failure; off if left out.
+    # If a run stores no checkpoint for this long, it is stopped and its lease
+    # is released as after a failure. Off by default.
     # progress: {within: 10m}
 
 sweep:
-  # Records of retired work that did not change for so long are deleted; none
-  # if left out. A unit that comes up again later looks new.
+  # Delete records of retired work that have not changed for this long. A
+  # deleted unit that comes back starts from scratch. Off by default.
   # older: 30d
-  # Pause between two looks for such records.
+  # Delay between sweeps.
   every: 1h
-  # Whether to delete, too, what lapsed and nobody took, with its checkpoint.
+  # Whether to also delete expired leases that nobody took over, along with
+  # their checkpoints.
   include-expired: false
 
 http:
-  # Where metrics, health checks and the status page are served: ADDRESS:PORT;
-  # port 0 takes any; off if left out. Whoever reaches it may read it.
+  # The ADDRESS:PORT for metrics, health checks and the status page; port 0
+  # picks a free port. There is no authentication. Off by default.
   # listen: 127.0.0.1:9470
-  # Names by which it may be asked, beside addresses, names without a dot and
-  # that of the machine; all others are refused, as they may come from a page
-  # in somebody's browser.
+  # Extra names to accept in the Host header. IP addresses, names without a dot
+  # and this machine's name are always accepted. Other names are refused to
+  # prevent DNS rebinding.
   # hosts: [leases.example.com]
-  # Whether there is a status page beside metrics and health checks.
+  # Whether to serve the status page as well as metrics and health checks.
   page: true
 
 log:
-  # How much is logged.
+  # How much to log.
   level: info
-  # Lines for people or for programs; auto is text on a terminal.
+  # The log format; auto is text on a terminal and json otherwise.
   format: auto

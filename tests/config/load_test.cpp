@@ -118,13 +118,13 @@ BOOST_AUTO_TEST_CASE(reports_all_problems_at_once_in_order) {
      "f:8:5: error: unknown key \"tll\" in pools[]; did you mean \"ttl\"?",
      "f:9:15: error: pools[].max-held \"010\": expected a whole number in "
      "plain decimal digits without leading zeros; write 10",
-     "f:10:5: error: unknown key \"elections\" in pools[]; it belongs in "
-     "the file, without blanks in front",
+     "f:10:5: error: unknown key \"elections\" in pools[]; it belongs at the "
+     "top level, not indented",
      "f:11:22: error: an element of pools[].work.list must be a single value, "
-     "not nothing",
+     "not empty",
      "f:12:20: error: pools[].run.command must be a list such as [one, two], "
      "not a map",
-     "f:13:1: error: unknown key \"colour\" in the file; it may have: "
+     "f:13:1: error: unknown key \"colour\" in the file; valid keys: "
      "defaults, elections, http, log, node, pools, store, sweep, version"});
   BOOST_TEST(summary(got.problems) == "9 errors");
   BOOST_TEST(!got.ok());
@@ -182,19 +182,19 @@ BOOST_AUTO_TEST_CASE(an_election_shares_its_lease_with_nothing) {
                        "  - {name: b, run: {command: [true]}}\n"
                        "  - {name: b, run: {command: [true]}}\n"
                        "  - {ttl: 0s}\n");
-  check_problems(got,
-                 {"f:8:12: error: work \"a\" stands in pool \"p\" already",
-                  "f:10:12: error: work \"b\" stands twice in election \"b\"",
-                  "f:11:5: error: an election needs a name",
-                  "f:11:5: error: election \"?\" has no run.command",
-                  "f:11:11: error: elections[].ttl \"0s\": must be from 1ms to "
-                  "36500d"});
+  check_problems(
+    got, {"f:8:12: error: work \"a\" is already in pool \"p\"",
+          "f:10:12: error: work \"b\" is listed twice in election \"b\"",
+          "f:11:5: error: this election needs a name",
+          "f:11:5: error: election \"?\" has no run.command",
+          "f:11:11: error: elections[].ttl \"0s\": must be from 1ms to "
+          "36500d"});
 }
 
 BOOST_AUTO_TEST_CASE(a_key_that_stands_twice_is_an_error) {
   auto got = load_pool("    ttl: 10s\n    ttl: 20s\n");
-  check_problems(got, {"f:8:5: error: key \"ttl\" stands twice in pools[], "
-                       "first in line 7; keep one"});
+  check_problems(got, {"f:8:5: error: duplicate key \"ttl\" in pools[], first "
+                       "set on line 7; keep one"});
 }
 
 BOOST_AUTO_TEST_CASE(durations_are_strict) {
@@ -230,13 +230,13 @@ BOOST_AUTO_TEST_CASE(work_ids_stay_the_text_that_they_are) {
 
 BOOST_AUTO_TEST_CASE(bad_work_is_named_with_its_place) {
   check_problems(load_pool("", "{list: [a, b, a]}"),
-                 {"f:5:25: error: work \"a\" stands twice in pool \"p\""});
+                 {"f:5:25: error: work \"a\" is listed twice in pool \"p\""});
   check_problems(load_pool("", "{list: [\"a\\0b\"]}"),
                  {"f:5:19: error: work \"a\\x00b\" contains a NUL byte"});
   check_problems(load_pool("", "{list: []}"),
                  {"f:5:18: error: pool \"p\" has no units of work"});
   check_problems(load_pool("", "{list: [a], range: \"x{1..2}\"}"),
-                 {"f:5:18: error: pool \"p\" has more than one kind of work; "
+                 {"f:5:18: error: pool \"p\" has more than one source of work; "
                   "keep one"});
 }
 
@@ -271,7 +271,7 @@ BOOST_AUTO_TEST_CASE(mistakes_in_a_file_of_work_are_named_with_their_line) {
   write("units", "# comment\na\n\na\nb\xff\n");
   auto place = "f:5:18: error: \"" + folder + "/units\" line ";
   check_problems(load_pool("", "{file: units}"),
-                 {place + "4: work \"a\" stands twice in pool \"p\"",
+                 {place + "4: work \"a\" is listed twice in pool \"p\"",
                   place + "5: work \"b\\xff\" is not valid UTF-8"});
 }
 
@@ -286,7 +286,7 @@ BOOST_AUTO_TEST_CASE(a_command_may_list_the_work) {
     load_pool("", "{command: [./nothing]}"),
     {"f:5:21: error: work.command: \"" + folder + "/nothing\" does not exist"});
   check_problems(load_pool("", "{list: [a], every: 1m}"),
-                 {"f:5:30: error: work.every is for work.command, which pool "
+                 {"f:5:30: error: work.every requires work.command, which pool "
                   "\"p\" does not have"});
 }
 
@@ -319,7 +319,7 @@ BOOST_AUTO_TEST_CASE(units_are_read_as_commands_print_them) {
   BOOST_TEST(read("a\n\n# comment\nb c").units == want,
              boost::test_tools::per_element());
   BOOST_TEST(read("").problem == "");
-  BOOST_TEST(read("a\na\n").problem == "line 2: work \"a\" stands there twice");
+  BOOST_TEST(read("a\na\n").problem == "line 2: work \"a\" is listed twice");
   BOOST_TEST(read("b\xff\n").problem
              == "line 1: work \"b\\xff\" is not valid UTF-8");
   BOOST_TEST(read_units(folder + "/none").problem
@@ -360,7 +360,7 @@ BOOST_AUTO_TEST_CASE(the_same_work_in_two_pools_is_an_error) {
                   "  - {name: p, work: {list: [a]}, run: {command: [true]}}\n"
                   "  - {name: p, work: {list: [a]}, run: {command: [true]}}\n");
   check_problems(got, {"f:5:12: error: two pools are named \"p\"",
-                       "f:5:29: error: work \"a\" stands twice in pool "
+                       "f:5:29: error: work \"a\" is listed twice in pool "
                        "\"p\""});
 }
 
@@ -410,34 +410,34 @@ BOOST_AUTO_TEST_CASE(secrets_never_reach_a_problem) {
 BOOST_AUTO_TEST_CASE(what_cannot_work_together_is_refused) {
   check_problems(load_pool("    ttl: 10s\n    renew: 10s\n"),
                  {"f:8:12: error: renew (10s) must be shorter than the ttl "
-                  "(10s) of pool \"p\"; take renew: 5s"});
+                  "(10s) of pool \"p\"; use renew: 5s"});
   check_problems(load_pool("    ttl: 10s\n    renew: 8s\n"),
                  {"f:8:12: warning: renew (8s) is more than half of the ttl "
                   "(10s) of pool \"p\"; one failed renewal may lose a lease; "
-                  "take renew: 5s"});
+                  "use renew: 5s"});
   check_problems(load_pool("    ttl: 100ms\n"),
                  {"f:7:10: error: store.timeout (100ms, default) must be "
-                  "shorter than ttl - renew (50ms of pool \"p\"); take ttl: "
+                  "shorter than ttl - renew (50ms in pool \"p\"); use ttl: "
                   "250ms"});
   check_problems(load("version: 1\n"
                       "store: {url: \"sqlite:///x.db\", timeout: 40s}\n"
                       "pools: [{name: p, work: {list: [a]}, run: {command: "
                       "[true]}}]\n"),
                  {"f:2:41: error: store.timeout (40s) must be shorter than ttl "
-                  "- renew (15s of pool \"p\"); take store.timeout: 7s500ms"});
+                  "- renew (15s in pool \"p\"); use store.timeout: 7s500ms"});
   check_problems(load_pool("    renew: 40s\n"),
                  {"f:7:12: error: renew (40s) must be shorter than the ttl "
-                  "(30s, default) of pool \"p\"; take renew: 15s"});
+                  "(30s, default) of pool \"p\"; use renew: 15s"});
   check_problems(load_pool("    margin: 8s\n"),
                  {"f:7:13: error: margin (8s) must be shorter than a quarter "
-                  "of the ttl (30s, default) of pool \"p\"; take margin: "
+                  "of the ttl (30s, default) of pool \"p\"; use margin: "
                   "500ms"});
   check_problems(load_pool("    retry: {first: 5s, max: 1s}\n"),
                  {"f:7:20: error: retry.first (5s) must not be longer than "
-                  "retry.max (1s) of pool \"p\"; take retry.max: 5s"});
-  check_problems(load_pool("    max-held: 4\n"),
-                 {"f:7:15: warning: max-held 4 but only 1 units of work in "
-                  "pool \"p\""});
+                  "retry.max (1s) of pool \"p\"; use retry.max: 5s"});
+  check_problems(
+    load_pool("    max-held: 4\n"),
+    {"f:7:15: warning: max-held is 4, but pool \"p\" has only 1 unit of work"});
 }
 
 BOOST_AUTO_TEST_CASE(what_is_wrong_is_not_missing_as_well) {
@@ -508,8 +508,8 @@ BOOST_AUTO_TEST_CASE(a_store_that_cannot_be_opened_is_an_error_in_its_place) {
   check_store("{url: \"sqlite:x.db\", table: \"a b\"}",
               "f:2:36: error: store.table \"a b\" is not a table name");
   check_store("{url: \"sqlite:x.db?table=aa\", table: bb}",
-              "f:2:45: error: store.table \"bb\" and ?table=aa in the URL name "
-              "two tables; keep one");
+              "f:2:45: error: store.table \"bb\" conflicts with ?table=aa in "
+              "the URL; keep one");
   check_problems(with("{url: \"sqlite:x.db?table=aa\", table: aa}"), {other});
 }
 
@@ -530,10 +530,10 @@ BOOST_AUTO_TEST_CASE(each_unit_of_work_has_an_output_file_of_its_own) {
   check_problems(with("[a, b]", "/dev/null"), {});
   BOOST_TEST(with("[a, b]", "one.log").problems.at(0).text
              == "run.output: work \"a\" and \"b\" would share the file \""
-                  + folder + "/one.log\"; put {work} into its name");
+                  + folder + "/one.log\"; put {work} in its name");
   auto where = to_string(with("[a]", folder).problems.at(0), "f");
   BOOST_TEST(where.starts_with(column("[a]") + "run.output: \"" + folder
-                               + "\" is a folder"),
+                               + "\" is a directory"),
              where);
   BOOST_TEST(with("[a]", "no/such/{work}.log")
                .problems.at(0)
@@ -560,7 +560,7 @@ BOOST_AUTO_TEST_CASE(variables_of_leasehold_cannot_be_set) {
                   "environment: {A: b, LEASEHOLD_TOKEN: 1}}}]\n");
   check_problems(got,
                  {"f:3:81: error: variable \"LEASEHOLD_TOKEN\": names that "
-                  "start with LEASEHOLD_ are set by leasehold alone; "
+                  "start with LEASEHOLD_ are reserved; "
                   "choose another"});
 }
 
@@ -611,10 +611,10 @@ BOOST_AUTO_TEST_CASE(what_is_no_configuration_is_said_clearly) {
   check_problems(load("\xff\xfe v "), {"f:1:1: error: the file is UTF-16; "
                                        "save it as UTF-8"});
   check_problems(load("version: 1\nstore:\n\turl: x\n"),
-                 {"f:3:1: error: a tab; indent with blanks (expand -i -t 2 "
-                  "FILE does it)"});
+                 {"f:3:1: error: found a tab; indent with spaces (convert with "
+                  "expand -i -t 2 FILE)"});
   check_problems(load(std::string("a: b\0c", 6)),
-                 {"f:1:5: error: a NUL byte; is this a text file?"});
+                 {"f:1:5: error: found a NUL byte; is this a text file?"});
   check_problems(load(std::string(100'000, '[')),
                  {"f:1:101: error: brackets are nested too deeply"});
   std::string deep = "version: 1\nx:\n";
@@ -629,7 +629,7 @@ BOOST_AUTO_TEST_CASE(what_is_no_configuration_is_said_clearly) {
     BOOST_TEST(got.problems.at(0).text == "values are nested too deeply");
   }
   check_problems(load("version: 1\nx: \xff\n"),
-                 {"f:2:1: error: bytes that are not UTF-8; is this a text "
+                 {"f:2:1: error: this line is not UTF-8; is this a text "
                   "file?"});
   for (auto text : {"just a word", "- a\n- b\n", "a: [1, 2", "a: b: c",
                     "version: 1\n--- \nversion: 1\n", "<<: {a: b}\n", "&a [*a]",
@@ -662,8 +662,8 @@ BOOST_AUTO_TEST_CASE(files_that_cannot_be_read_say_why) {
   check_problems(load_file(folder + "/nowhere.yaml", none),
                  {"f: error: cannot be read: \"" + folder
                   + "/nowhere.yaml\": No such file or directory"});
-  check_problems(load_file(folder, none),
-                 {"f: error: cannot be read: \"" + folder + "\" is a folder"});
+  check_problems(load_file(folder, none), {"f: error: cannot be read: \""
+                                           + folder + "\" is a directory"});
 }
 
 BOOST_AUTO_TEST_CASE(defaults_follow_what_they_depend_on) {
@@ -740,9 +740,10 @@ BOOST_AUTO_TEST_CASE(keys_may_be_written_as_the_manual_calls_them) {
   BOOST_TEST_REQUIRE(got.value.pools.size() == 1u);
   BOOST_TEST((got.value.pools[0].ttl == 20s));
   BOOST_TEST(got.value.pools[0].run.argv.size() == 1u);
-  check_problems(load(text + "store: {url: \"sqlite:///y.db\"}\n"),
-                 {"f:8:14: error: store.url stands twice, first in line 2; "
-                  "keep one"});
+  check_problems(
+    load(text + "store: {url: \"sqlite:///y.db\"}\n"),
+    {"f:8:14: error: duplicate key store.url, first set on line 2; "
+     "keep one"});
 }
 
 BOOST_AUTO_TEST_CASE(switches_are_taken_in_any_spelling) {
@@ -805,8 +806,8 @@ BOOST_AUTO_TEST_CASE(curly_quotes_are_straight_ones_around_values) {
              "        - |\n"
              "          echo, “{work}”\n"
              "    backoff: “5s”\n");
-  check_problems(got, {"f:2:1: warning: curly quotes are taken for straight "
-                       "ones"});
+  check_problems(got,
+                 {"f:2:1: warning: curly quotes are read as straight quotes"});
   auto& pool = got.value.pools.at(0);
   std::vector<std::string> want{"eu", "us", "it’s"};
   BOOST_TEST(pool.work == want, boost::test_tools::per_element());
@@ -830,7 +831,7 @@ BOOST_AUTO_TEST_CASE(
                      "    work: {list: [a]}\n"
                      "    run: {command: [/bin/true]}\n";
   check_line("version: 1\nstore:\n  url: \"sqlite:x.db\n" + tail,
-             "f:3:3: error: an end quote is missing; write: url: "
+             "f:3:3: error: a closing quote is missing; write: url: "
              "\"sqlite:x.db\"");
   check_line(head + "defaults\n  ttl: 5s\n" + tail,
              "f:3:1: error: a colon is missing; write: defaults:");
@@ -840,55 +841,60 @@ BOOST_AUTO_TEST_CASE(
              "f:8:5: error: unknown key \"ttl 20s\" in pools[]; write: ttl: "
              "20s");
   check_line(head + "pools:\n  -name: p\n    work: [a]\n    run: [true]\n",
-             "f:4:5: error: a blank is missing behind the dash; write: - name: "
+             "f:4:5: error: a space is missing after the dash; write: - name: "
              "p");
   check_line(head + tail + "    ttl:20s\n",
              "f:7:5: error: unknown key \"ttl:20s\" in pools[]; write: ttl: "
              "20s");
-  check_line(head + tail + "     ttl: 20s\n",
-             "f:7:5: error: it begins in column 6 instead of 5; write: ttl: "
-             "20s");
-  check_line(head + "pools:\n  - name: p\n  work: [a]\n  run: [/bin/true]\n",
-             "f:5:5: error: it begins in column 3 instead of 5; write: work: "
-             "[a]");
+  check_line(
+    head + tail + "     ttl: 20s\n",
+    "f:7:5: error: the line starts in column 6 instead of 5; write: ttl: "
+    "20s");
+  check_line(
+    head + "pools:\n  - name: p\n  work: [a]\n  run: [/bin/true]\n",
+    "f:5:5: error: the line starts in column 3 instead of 5; write: work: "
+    "[a]");
   std::string long_tail = tail;
   for (auto i = 0; i < 100; ++i)
     long_tail += "  - name: p" + std::to_string(i)
                  + "\n    work: {list: [a], range: b}\n    ttl: 20s\n";
-  check_line(head + long_tail + "     idle: 5s\n",
-             "f:307:5: error: it begins in column 6 instead of 5; write: idle: "
-             "5s");
+  check_line(
+    head + long_tail + "     idle: 5s\n",
+    "f:307:5: error: the line starts in column 6 instead of 5; write: idle: "
+    "5s");
   check_line(head + tail + "    stop: {command: [/bin/echo, --unit={work}]}\n",
              "f:7:5: error: braces need quotes; write: stop: {command: "
              "[/bin/echo, \"--unit={work}\"]}");
   check_line(head + tail + "    stop: {command: [/bin/ls, *.txt]}\n",
-             "f:7:5: error: such a value needs quotes; write: stop: {command: "
+             "f:7:5: error: this value needs quotes; write: stop: {command: "
              "[/bin/ls, \"*.txt\"]}");
   check_line(head + tail + "    stop: {command: [/bin/ls, a}\n",
              "f:7:5: error: a bracket is missing; write: stop: {command: "
              "[/bin/ls, a]}");
   check_line("version: 1\nstore:\n  url: \"postgresql://u:hunter2@h/d\n" + tail,
-             "f:3:3: error: an end quote is missing; write: url: ...");
+             "f:3:3: error: a closing quote is missing; write: url: ...");
   check_line("version: 1\nstore:\n  url: \"hunter2@h\n" + tail,
-             "f:3:3: error: an end quote is missing; write: url: ...");
+             "f:3:3: error: a closing quote is missing; write: url: ...");
   auto check_stop = [&](const std::string& typed, const std::string& why,
                         const std::string& better) {
     check_line(head + tail + "    stop: " + typed + "\n",
                "f:7:5: error: " + why + "; write: stop: " + better);
   };
-  check_stop("{command: ./x {work}, signal: INT}", "such a value needs quotes",
+  check_stop("{command: ./x {work}, signal: INT}", "this value needs quotes",
              "{command: \"./x {work}\", signal: INT}");
-  check_stop("{command: [echo, @x, *.txt, a@b.c]}", "such a value needs quotes",
+  check_stop("{command: [echo, @x, *.txt, a@b.c]}", "this value needs quotes",
              "{command: [echo, \"@x\", \"*.txt\", a@b.c]}");
   check_stop("{command: [echo, 'it's done', 'x']}",
-             "in single quotes an apostrophe stands twice",
+             "an apostrophe in single quotes must be doubled",
              "{command: [echo, 'it''s done', 'x']}");
   check_stop(R"({command: [grep, "a\n", "\"\d+\b"]})",
-             "in double quotes a backslash stands twice",
+             "a backslash in double quotes must be doubled",
              R"({command: [grep, "a\n", "\"\\d+\\b"]})");
   check_stop("{command: [\"echo\" \"a\" \"b\"]}", "a comma is missing",
              "{command: [\"echo\", \"a\", \"b\"]}");
-  check_stop("{command: [echo, hi]},", "the line must end without \",\"",
+  check_stop(R"({command: ["tr" " " "b"]})", "a comma is missing",
+             R"({command: ["tr", " ", "b"]})");
+  check_stop("{command: [echo, hi]},", "the line must not end with \",\"",
              "{command: [echo, hi]}");
   check_stop("{command: [echo, hi]} // note", "a comment begins with #",
              "{command: [echo, hi]} # note");
@@ -903,11 +909,11 @@ BOOST_AUTO_TEST_CASE(a_value_that_is_wrong_is_followed_by_the_right_one) {
   check_last("    ttl: 5m // note\n",
              "pools[].ttl \"5m // note\": a comment begins with #; write: ttl: "
              "5m # note");
-  check_last("sweep: 30d\n", "sweep must be a map of keys, not a single value; "
+  check_last("sweep: 30d\n", "sweep must be a map, not a single value; "
                              "write: sweep: {older: 30d}");
   check_last("    checkpoint: big\n",
-             "pools[].checkpoint must be a map of keys, not a single value; it "
-             "may have: max-size, min-interval");
+             "pools[].checkpoint must be a map, not a single value; valid "
+             "keys: max-size, min-interval");
   check_last("    quarantine: off\n",
              "pools[].quarantine.after \"off\": expected a whole number in "
              "plain decimal digits without leading zeros; write 0");
@@ -915,10 +921,11 @@ BOOST_AUTO_TEST_CASE(a_value_that_is_wrong_is_followed_by_the_right_one) {
 
 BOOST_AUTO_TEST_CASE(blanks_around_a_name_in_a_list_are_told) {
   auto got = load_pool("", "{list: [\"eu \", eu, \"us\u200b\"]}");
-  check_problems(got, {"f:5:19: warning: work \"eu \" has blanks around its "
-                       "name, and they count here; remove them",
-                       "f:5:30: warning: work \"us\\u200b\" has blanks around "
-                       "its name, and they count here; remove them"});
+  check_problems(got,
+                 {"f:5:19: warning: work \"eu \" has surrounding spaces, which "
+                  "become part of the work ID; remove them",
+                  "f:5:30: warning: work \"us\\u200b\" has surrounding spaces, "
+                  "which become part of the work ID; remove them"});
   BOOST_TEST(got.value.pools.at(0).work.size() == 3u);
 }
 
@@ -932,14 +939,12 @@ BOOST_AUTO_TEST_CASE(keys_of_other_places_are_sent_there) {
              "unknown key \"user\" in pools[]; it belongs in pools[].run");
   check_last("ttl: 5s\n",
              "unknown key \"ttl\" in the file; it belongs in defaults");
-  check_last("work: [b]\n",
-             "unknown key \"work\" in the file; it belongs in an element of "
-             "pools: let it begin in the column of name");
+  check_last("work: [b]\n", "unknown key \"work\" in the file; it belongs in a "
+                            "pool: indent it to line up with name");
   check_last("    environment: {A: b}\n", "unknown key \"environment\" in "
                                           "pools[]; it belongs in pools[].run");
-  check_last("apiVersion: v1\n",
-             "this is an object of Kubernetes; the configuration is the text "
-             "in it, below `data:`");
+  check_last("apiVersion: v1\n", "this is a Kubernetes manifest; the "
+                                 "configuration is the text under `data:`");
 }
 
 BOOST_AUTO_TEST_CASE(variables_of_the_command_are_left_to_its_shell) {
@@ -1013,9 +1018,10 @@ BOOST_AUTO_TEST_CASE(a_time_limit_for_runs_is_looked_for_at_the_right_place) {
 BOOST_AUTO_TEST_CASE(who_took_a_name_with_its_blanks_is_told) {
   write("units", "eu\nus \n");
   auto got = load_pool("", "{file: units}");
-  check_problems(got, {"f:5:18: warning: \"" + folder
-                       + "/units\" line 2: work \"us \" is taken for \"us\", "
-                         "as blanks around a name do not count; remove them"});
+  check_problems(got,
+                 {"f:5:18: warning: \"" + folder
+                  + "/units\" line 2: work \"us \" is read as \"us\" because "
+                    "surrounding spaces are ignored; remove them"});
   BOOST_TEST(got.value.pools.at(0).work.at(1) == "us");
   write("units", "eu,1\nus,2\n");
   got = load_pool("", "{file: units}");

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/config/effective.hpp"
 #include "leasehold/config/load.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -76,6 +77,21 @@ BOOST_AUTO_TEST_CASE(every_example_and_every_default_is_valid) {
           BOOST_TEST(x.text.find("unknown key") == std::string::npos);
       }
     }
+  }
+}
+
+BOOST_AUTO_TEST_CASE(every_option_reaches_a_field) {
+  for (auto& decl : all_options()) {
+    if (decl.path == "version" || decl.path.starts_with("defaults."))
+      continue;
+    auto got
+      = load_text(file_with(decl, decl.example), ".", no_variables).value;
+    auto& list = got.pools.empty() ? got.elections : got.pools;
+    auto key = key_of(decl.path);
+    if (list.empty())
+      BOOST_TEST(value_of(got, key) != value_of(file{}, key), decl.path);
+    else
+      BOOST_TEST(value_of(list[0], key) != value_of(pool{}, key), decl.path);
   }
 }
 

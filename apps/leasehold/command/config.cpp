@@ -2,6 +2,7 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/command/config_text.hpp"
 #include "leasehold/config/effective.hpp"
+#include "leasehold/config/internal/strings.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/globals.hpp"
 #include "leasehold/identifier.hpp"
@@ -58,18 +59,13 @@ int show(const globals& flags) {
   return exit_code::ok;
 }
 
-std::string counted(std::size_t n, std::string_view what,
-                    std::string_view rest = "") {
-  return fmt::format("{} {}{}{}", n, what, n == 1 ? "" : "s", rest);
-}
-
-/// Looks at the store as a start would, and changes nothing.
+/// Checks the store as a pool does at startup, but changes nothing.
 int check_store(const backend::store_source& source,
                 config::schema_policy policy) {
   auto found = source.prepare_schema(backend::schema_policy::check);
-  auto is_made = found.also == ec::schema_missing
-                 && policy == config::schema_policy::apply;
-  return found.ok() || is_made
+  auto will_be_created = found.also == ec::schema_missing
+                         && policy == config::schema_policy::apply;
+  return found.ok() || will_be_created
            ? exit_code::ok
            : report(source, found.code, found.also, found.detail);
 }
@@ -87,17 +83,21 @@ std::string origin_of_store(const globals& flags,
   return giver.empty() ? in_file : fmt::format("{}, not {}", giver, in_file);
 }
 
-/// Whether a command that prints text was asked for something else.
-bool wants_other_output(const globals& flags, std::string_view command,
+/// Complains unless there is a file, and `--output` is a format of `command`.
+bool check_config_flags(const globals& flags, std::string_view command,
                         std::string_view also = "table") {
-  auto& wish = flags.output;
-  if (wish == "table" || wish == "wide" || wish == also
-      || is_exported("LEASEHOLD_OUTPUT", wish))
+  if (flags.config.empty()) {
+    complain("no configuration file; name one with --config FILE");
     return false;
-  complain(fmt::format("--output {}: config {} has no such output; leave the "
-                       "option out",
-                       wish, command));
-  return true;
+  }
+  auto& format = flags.output;
+  if (format == "table" || format == "wide" || format == also
+      || is_exported("LEASEHOLD_OUTPUT", format))
+    return true;
+  complain(fmt::format(
+    "--output {}: config {} does not support this format; omit the option",
+    format, command));
+  return false;
 }
 
 int check(const globals& flags, bool connect) {
@@ -115,22 +115,23 @@ int check(const globals& flags, bool connect) {
       return code;
   if (flags.quiet)
     return exit_code::ok;
+  using config::internal::counted;
   std::size_t units = 0;
   std::size_t commands = 0;
   for (auto& pool : settings->pools) {
     units += pool.work.size();
     commands += pool.source.command.empty() ? 0 : 1;
   }
-  auto text = fmt::format("{}: good; {}, {}", flags.config,
+  auto text = fmt::format("{}: good; {}, {} of work", flags.config,
                           counted(settings->pools.size(), "pool"),
-                          counted(units, "unit", " of work"));
+                          counted(units, "unit"));
   if (commands > 0)
-    text += " and what " + counted(commands, "command") + " will list";
+    text += " plus those listed by " + counted(commands, "command");
   if (!settings->elections.empty())
     text += ", " + counted(settings->elections.size(), "election");
   print(fmt::format("{}, store {} ({}){}\n", text, choice.source->display(),
                     origin_of_store(flags, loaded),
-                    connect ? ", which answers" : ""));
+                    connect ? ", which is reachable" : ""));
   return exit_code::ok;
 }
 
@@ -151,7 +152,7 @@ int explain_option(const std::string& name) {
   if (found == nullptr) {
     auto near = nearest(known, name);
     complain(fmt::format("there is no option {}{}; `leasehold config explain` "
-                         "lists all",
+                         "lists them all",
                          printable(name),
                          near.empty() ? "" : ". Did you mean " + near + "?"));
     return exit_code::usage;
@@ -162,23 +163,18 @@ int explain_option(const std::string& name) {
 
 void add_config_show(CLI::App& cmd, globals& flags, chosen& run) {
   auto* show_cmd = cmd.add_subcommand(
-    "show", "Print what a file comes to, and where each value is from");
+    "show", "Print the effective configuration and the origin of each value");
   show_cmd->footer("Example:\n  leasehold config show --config leasehold.yaml");
   show_cmd->callback([&flags, &run] {
     run = [&flags] {
-      if (flags.config.empty()) {
-        complain("which file? Name it with --config FILE");
-        return exit_code::usage;
-      }
-      if (wants_other_output(flags, "show", "yaml"))
-        return exit_code::usage;
-      return show(flags);
+      return check_config_flags(flags, "show", "yaml") ? show(flags)
+                                                       : exit_code::usage;
     };
   });
 }
 
 void add_config_explain(CLI::App& cmd, chosen& run) {
-  struct wish {
+  struct request {
     std::string option;
     bool schema = false;
     bool reference = false;
@@ -186,23 +182,25 @@ void add_config_explain(CLI::App& cmd, chosen& run) {
   };
 
   auto* explain_cmd
-    = cmd.add_subcommand("explain", "Say what the options of a file mean");
+    = cmd.add_subcommand("explain", "Describe the configuration options");
   explain_cmd->footer("Example:\n  leasehold config explain store.timeout");
-  auto what = std::make_shared<wish>();
-  explain_cmd->add_option("option", what->option,
-                          "Such as store.timeout, or store for all of them");
+  auto what = std::make_shared<request>();
+  explain_cmd->add_option(
+    "option", what->option,
+    "An option such as store.timeout, or a group such as store");
   explain_cmd->add_flag("--json-schema", what->schema,
                         "Print a JSON Schema, for editors");
   explain_cmd->add_flag("--reference", what->reference,
-                        "Print all of it as one page of Markdown");
+                        "Print the full reference as Markdown");
   explain_cmd->add_flag("--sample", what->sample,
-                        "Print a file with every option and what it means");
+                        "Print a sample file that explains every option");
   explain_cmd->callback([&run, what] {
     run = [what] {
       if (what->schema + what->reference + what->sample
             + (what->option.empty() ? 0 : 1)
           > 1) {
-        complain("config explain prints one thing at a time");
+        complain("config explain takes only one of OPTION, --json-schema, "
+                 "--reference and --sample");
         return exit_code::usage;
       }
       if (!what->option.empty())
@@ -227,7 +225,7 @@ void add_config(CLI::App& app, globals& flags, chosen& run) {
   cmd->group("Set up");
   cmd->require_subcommand(1);
   auto* check_cmd = cmd->add_subcommand(
-    "check", "Report every problem of a file; connects to nothing");
+    "check", "Report every problem in a file, without connecting");
   check_cmd->footer(
     "Examples:\n  leasehold config check --config leasehold.yaml\n"
     "  leasehold config check --connect --config leasehold.yaml\n\n"
@@ -235,16 +233,11 @@ void add_config(CLI::App& app, globals& flags, chosen& run) {
     "the store does\nnot answer and 65 if its table is missing or differs.");
   auto connect = std::make_shared<bool>(false);
   check_cmd->add_flag("--connect", *connect,
-                      "Also look at the store and its table");
+                      "Also connect to the store and check its table");
   check_cmd->callback([&flags, &run, connect] {
     run = [&flags, connect] {
-      if (flags.config.empty()) {
-        complain("which file? Name it with --config FILE");
-        return exit_code::usage;
-      }
-      if (wants_other_output(flags, "check"))
-        return exit_code::usage;
-      return check(flags, *connect);
+      return check_config_flags(flags, "check") ? check(flags, *connect)
+                                                : exit_code::usage;
     };
   });
   add_config_show(*cmd, flags, run);

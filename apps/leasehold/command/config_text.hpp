@@ -1,24 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the declarations of all options say, in the forms that people and
-// editors read.
+// Text that is generated from the option declarations, for people and editors.
 #pragma once
 
 #include "leasehold/config/load.hpp"
 
 #include <functional>
 #include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
 
 namespace leasehold::app {
 
-/// The effective configuration as YAML, each value with its origin behind it.
-/// `name` is that of the file. `override` has a value and an origin for options
-/// outside of lists that do not come from the file; both empty if there is
-/// none.
+/// The effective configuration of the file `name` as YAML, with the origin of
+/// each value in a comment. `override` returns the value and origin of a
+/// top-level option that is set outside the file, otherwise empty strings.
 std::string
 effective_yaml(const config::load_result& loaded, const std::string& name,
                const std::function<std::pair<std::string, std::string>(
                  std::string_view path)>& override);
+
+/// Whether this option of a pool or election also exists under `defaults`.
+bool overrides_default(std::string_view path);
 
 /// "pools.work.list" for "pools[].work.list": how people write it.
 std::string plain_path(std::string_view path);
@@ -27,19 +31,19 @@ std::string plain_path(std::string_view path);
 /// for all.
 std::vector<std::vector<std::string>> option_table(std::string_view group = {});
 
-/// All about one.
+/// The full description of one option.
 std::string explain(const config::option& decl);
 
-/// Its kind, bounds, default and an example, in one line.
+/// Its type, bounds, default and an example, in one line.
 std::string facts_of(const config::option& decl);
 
-/// For editors. Knows keys and kinds of values, not how they go together.
+/// For editors. Covers keys and types, but not the rules between options.
 std::string configuration_schema();
 
 /// docs/reference/configuration.md.
 std::string configuration_reference();
 
-/// packaging/leasehold.yaml: a file that is good, with every option.
+/// packaging/leasehold.yaml: a valid file with every option.
 std::string sample_file();
 
 } // namespace leasehold::app

@@ -1,20 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/config/effective.hpp"
 
+#include "leasehold/config/internal/document.hpp"
+#include "leasehold/config/internal/fields.hpp"
+#include "leasehold/config/internal/strings.hpp"
+#include "leasehold/internal/text.hpp"
+
 #include <algorithm>
-#include <array>
 #include <cstring>
-#include <functional>
+#include <locale>
 #include <sstream>
+#include <type_traits>
 
 namespace leasehold::config {
 
 namespace {
 
+using internal::is_one_of;
+
 bool is_plain(std::string_view text) {
-  constexpr std::array<std::string_view, 5> nothing{"null", "Null", "NULL", "~",
-                                                    ""};
-  if (std::find(nothing.begin(), nothing.end(), text) != nothing.end())
+  if (is_one_of(text, {"null", "Null", "NULL", "~", ""}))
     return false;
   auto simple = [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
@@ -25,33 +30,36 @@ bool is_plain(std::string_view text) {
          && std::all_of(text.begin(), text.end(), simple);
 }
 
-std::string list_of(const std::vector<std::string>& words) {
-  std::string result = "[";
-  for (auto& word : words)
-    result += (result.size() > 1 ? ", " : "") + yaml_text(word);
-  return result + "]";
+std::string to_yaml(const std::string& text) {
+  return yaml_text(text);
 }
 
-std::string list_of(const std::vector<int>& codes) {
-  if (codes.empty())
-    return {};
-  std::string result = "[";
-  for (auto code : codes)
-    result += (result.size() > 1 ? ", " : "") + std::to_string(code);
-  return result + "]";
+std::string to_yaml(duration x) {
+  return format_duration(x);
 }
 
-std::string text_or_nothing(const std::string& text) {
-  return text.empty() ? text : yaml_text(text);
-}
-
-std::string in_words(double ratio) {
+template <class T>
+std::string to_yaml(T number_or_bool) {
   std::ostringstream out;
-  out << ratio;
+  out.imbue(std::locale::classic());
+  out << std::boolalpha << number_or_bool;
   return out.str();
 }
 
-std::string in_words(const command& run) {
+std::string to_yaml(const std::pair<std::string, std::string>& variable) {
+  return yaml_text(variable.first) + ": " + yaml_text(variable.second);
+}
+
+template <class T>
+std::string to_yaml(const std::vector<T>& elements) {
+  std::string text;
+  for (auto& each : elements)
+    text += (text.empty() ? "" : ", ") + to_yaml(each);
+  auto is_map = std::is_same_v<std::vector<T>, internal::variable_list>;
+  return is_map ? "{" + text + "}" : "[" + text + "]";
+}
+
+std::string output_yaml(const command& run) {
   switch (run.output) {
     case output_mode::inherit:
       return "inherit";
@@ -64,31 +72,34 @@ std::string in_words(const command& run) {
   }
 }
 
-std::string
-in_words(const std::vector<std::pair<std::string, std::string>>& variables) {
-  if (variables.empty())
-    return {};
-  std::string result = "{";
-  for (auto& [name, value] : variables)
-    result += (result.size() > 1 ? ", " : "") + yaml_text(name) + ": "
-              + yaml_text(value);
-  return result + "}";
+/// Whether an optional setting has the empty or zero value that means "off".
+template <class T>
+bool is_unset(std::string_view key, const T& member) {
+  if constexpr (requires { member.empty(); })
+    return member.empty()
+           && !is_one_of(key,
+                         {"store.table", "name", "work.list", "run.command"});
+  else
+    return member <= T{}
+           && is_one_of(key, {"sweep.older", "work.every", "progress.within"});
 }
 
-template <class T, std::size_t N>
-std::string find(const std::array<std::pair<std::string_view, T>, N>& table,
-                 std::string_view key) {
-  auto pos = std::find_if(table.begin(), table.end(),
-                          [&](auto& x) { return x.first == key; });
-  return pos == table.end() ? std::string{} : pos->second();
+/// A field visitor that formats the member of one option.
+auto format_into(std::string& result, std::string_view wanted) {
+  return [&result, wanted]<class T>(std::string_view key, const T& member) {
+    if (key != wanted || is_unset(key, member))
+      return;
+    if constexpr (std::is_enum_v<T>)
+      result = internal::split(find_option(key)->bounds, ' ')
+                 .at(static_cast<std::size_t>(member));
+    else
+      result = to_yaml(member);
+  };
 }
-
-using reading = std::pair<std::string_view, std::function<std::string()>>;
 
 } // namespace
 
 std::string yaml_text(std::string_view text) {
-  constexpr std::string_view hex = "0123456789abcdef";
   if (is_plain(text))
     return std::string{text};
   std::string result = "\"";
@@ -100,7 +111,7 @@ std::string yaml_text(std::string_view text) {
       result += "$$";
     } else if (byte < 0x20 || byte == 0x7F) {
       result += "\\x";
-      result += {hex[byte >> 4], hex[byte & 0xF]};
+      leasehold::internal::append_hex(result, {&c, 1});
     } else {
       result += c;
     }
@@ -115,102 +126,27 @@ std::string_view key_of(std::string_view path) {
 }
 
 std::string value_of(const file& x, std::string_view path) {
-  constexpr std::array<std::string_view, 3> policies{"check", "apply", "off"};
-  constexpr std::array<std::string_view, 4> levels{"error", "warning", "info",
-                                                   "debug"};
-  constexpr std::array<std::string_view, 3> formats{"auto", "text", "json"};
-  auto word = [](auto& words, auto value) {
-    return std::string{words.at(static_cast<std::size_t>(value))};
-  };
-  std::array readings{
-    reading{"version", [] { return "1"; }},
-    reading{"node.holder", [&] { return text_or_nothing(x.node_holder); }},
-    reading{"store.url",
-            [&] {
-              return x.store.url_file.empty() ? text_or_nothing(x.store.url)
-                                              : std::string{};
-            }},
-    reading{"store.url-file",
-            [&] { return text_or_nothing(x.store.url_file); }},
-    reading{"store.table", [&] { return yaml_text(x.store.table); }},
-    reading{"store.schema", [&] { return word(policies, x.store.schema); }},
-    reading{"store.sessions", [&] { return std::to_string(x.store.sessions); }},
-    reading{"store.timeout", [&] { return format_duration(x.store.timeout); }},
-    reading{"sweep.older",
-            [&] {
-              return x.sweep.older > duration::zero()
-                       ? format_duration(x.sweep.older)
-                       : std::string{};
-            }},
-    reading{"sweep.every", [&] { return format_duration(x.sweep.every); }},
-    reading{"sweep.include-expired",
-            [&] { return x.sweep.include_expired ? "true" : "false"; }},
-    reading{"http.listen", [&] { return text_or_nothing(x.http.listen); }},
-    reading{"http.hosts",
-            [&] { return x.http.hosts.empty() ? "" : list_of(x.http.hosts); }},
-    reading{"http.page", [&] { return x.http.page ? "true" : "false"; }},
-    reading{"log.level", [&] { return word(levels, x.log.level); }},
-    reading{"log.format", [&] { return word(formats, x.log.format); }}};
-  return find(readings, path);
+  if (path == "version")
+    return "1";
+  if (path == "store.url" && !x.store.url_file.empty())
+    return {};
+  std::string result;
+  internal::for_each_file_field(x, format_into(result, path));
+  return result;
 }
 
 std::string value_of(const pool& x, std::string_view key) {
-  auto time = [](duration y) { return format_duration(y); };
-  auto is_list = x.source.range.empty() && x.source.file.empty()
-                 && x.source.command.empty();
-  auto time_or_nothing = [](duration y) {
-    return y > duration::zero() ? format_duration(y) : std::string{};
-  };
-  std::array readings{
-    reading{"name", [&] { return yaml_text(x.name); }},
-    reading{"work.list", [&] { return is_list ? list_of(x.work) : ""; }},
-    reading{"work.range", [&] { return text_or_nothing(x.source.range); }},
-    reading{"work.file", [&] { return text_or_nothing(x.source.file); }},
-    reading{"work.command",
-            [&] {
-              return x.source.command.empty() ? "" : list_of(x.source.command);
-            }},
-    reading{"work.every", [&] { return time_or_nothing(x.source.every); }},
-    reading{"max-held", [&] { return std::to_string(x.max_held); }},
-    reading{"ttl", [&] { return time(x.ttl); }},
-    reading{"renew", [&] { return time(x.renew); }},
-    reading{"margin", [&] { return time(x.margin); }},
-    reading{"retry.first", [&] { return time(x.retry.first); }},
-    reading{"retry.max", [&] { return time(x.retry.max); }},
-    reading{"retry.jitter", [&] { return in_words(x.retry.jitter); }},
-    reading{"idle", [&] { return time(x.idle); }},
-    reading{"rerun", [&] { return time(x.rerun); }},
-    reading{"backoff", [&] { return time(x.backoff); }},
-    reading{"cleanup", [&] { return time(x.cleanup); }},
-    reading{"stop.signal",
-            [&] { return std::string{sigabbrev_np(x.stop.signal)}; }},
-    reading{"stop.grace", [&] { return time(x.stop.grace); }},
-    reading{
-      "stop.command",
-      [&] { return x.stop.command.empty() ? "" : list_of(x.stop.command); }},
-    reading{"run.command", [&] { return list_of(x.run.argv); }},
-    reading{"run.user", [&] { return text_or_nothing(x.run.user); }},
-    reading{"run.directory", [&] { return text_or_nothing(x.run.directory); }},
-    reading{"run.environment", [&] { return in_words(x.run.environment); }},
-    reading{"run.pass-environment",
-            [&] {
-              return x.run.passed_variables.empty()
-                       ? ""
-                       : list_of(x.run.passed_variables);
-            }},
-    reading{"run.output", [&] { return in_words(x.run); }},
-    reading{"run.exit-codes.retired",
-            [&] { return list_of(x.run.retired_codes); }},
-    reading{"run.exit-codes.permanent",
-            [&] { return list_of(x.run.permanent_codes); }},
-    reading{"checkpoint.max-size",
-            [&] { return std::to_string(x.max_state_bytes); }},
-    reading{"checkpoint.min-interval", [&] { return time(x.min_interval); }},
-    reading{"progress.within",
-            [&] { return time_or_nothing(x.progress_within); }},
-    reading{"quarantine.after",
-            [&] { return std::to_string(x.quarantine_after); }}};
-  return find(readings, key);
+  if (key == "stop.signal")
+    return sigabbrev_np(x.stop.signal);
+  if (key == "run.output")
+    return output_yaml(x.run);
+  auto is_listed = x.source.range.empty() && x.source.file.empty()
+                   && x.source.command.empty();
+  if (key == "work.list" && !is_listed)
+    return {};
+  std::string result;
+  internal::for_each_pool_field(x, format_into(result, key));
+  return result;
 }
 
 } // namespace leasehold::config

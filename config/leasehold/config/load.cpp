@@ -7,34 +7,27 @@
 #include "leasehold/config/load_part.hpp"
 #include "leasehold/identifier.hpp"
 
-#include <sys/stat.h>
-
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
 #include <exception>
-#include <fstream>
 #include <set>
-#include <sstream>
+#include <utility>
 
 namespace leasehold::config {
 
 namespace {
 
-std::string counted(std::size_t n, const char* word) {
-  return std::to_string(n) + " " + word + (n == 1 ? "" : "s");
-}
+using internal::counted;
 
 std::map<std::string, int> lines_of(const internal::document& doc) {
   std::map<std::string, int> result;
-  auto add = [&](const std::string& prefix, const internal::entries& values) {
-    for (auto& [key, entry] : values)
+  auto add = [&](const std::string& prefix, const internal::section& from) {
+    for (auto& [key, entry] : from.values)
       result.emplace(prefix + key, entry.where.line);
   };
   add("", doc.root);
   auto add_items = [&](const std::string& name, auto& items) {
     for (std::size_t i = 0; i < items.size(); ++i)
-      add(name + "[" + std::to_string(i) + "].", items[i].values);
+      add(name + "[" + std::to_string(i) + "].", items[i]);
   };
   add_items("pools", doc.pools);
   add_items("elections", doc.elections);
@@ -45,12 +38,13 @@ load_result parse(std::string_view text, const std::string& folder,
                   const environment& env, std::vector<std::string_view> keys) {
   load_result result;
   try {
-    internal::reader reader{env, result.problems, std::move(keys)};
-    auto document = reader.read(text);
-    // A file that is no YAML at all has no values that could be checked.
-    if (!document.root.empty() || !document.pools.empty()
+    internal::diagnostics report{result.problems};
+    internal::key_filter wanted{std::move(keys)};
+    auto document = internal::read_document(text, env, wanted, report);
+    // A file that is not YAML has no values to check.
+    if (!document.root.values.empty() || !document.pools.empty()
         || !document.elections.empty())
-      result.value = internal::check(document, folder, env, reader);
+      result.value = internal::check({document, folder, env, wanted, report});
     result.lines = lines_of(document);
   } catch (const std::exception& x) {
     result.problems.push_back(
@@ -119,16 +113,16 @@ unit_list read_units(const std::string& path) {
     if (!result.problem.empty())
       return result;
     result.is_blank = internal::trimmed(text).empty();
-    auto found = internal::units_in(text, internal::max_units);
+    auto found = internal::units_in(text);
     if (!found) {
       result.problem = "more than a million units of work";
       return result;
     }
     std::set<std::string_view> known;
-    for (auto& [number, work_id, with_blanks] : *found) {
+    for (auto& [number, work_id, untrimmed] : *found) {
       auto why = known.insert(work_id).second
                    ? std::string{identifier_problem(work_id)}
-                   : "stands there twice";
+                   : "is listed twice";
       if (!why.empty()) {
         result.problem = "line " + std::to_string(number) + ": work "
                          + printable(work_id) + " " + why;

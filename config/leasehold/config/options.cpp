@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/config/options.hpp"
 
+#include "leasehold/internal/text.hpp"
+
 #include <algorithm>
 #include <array>
 
@@ -11,268 +13,218 @@ namespace {
 using enum option_kind;
 
 constexpr std::string_view any_duration = "0 36500d";
-constexpr std::string_view pause = "1ms 36500d";
+constexpr std::string_view positive_duration = "1ms 36500d";
 
-// Options that stand under `defaults` and under each pool.
+/// For `option::restart`: a new value takes effect on HUP.
+constexpr bool reloadable = false;
+
+// Each option is: path, kind, default, bounds; description; example.
+// clang-format off
+
+// The options under `defaults`, which each pool and election may override.
 #define LEASEHOLD_SHARED(prefix)                                               \
-  option{prefix "ttl",                                                         \
-         duration,                                                             \
-         "30s",                                                                \
-         "1ms 36500d",                                                         \
-         "How long a crash may go unnoticed. Below 250ms it needs a renew of " \
-         "its own.",                                                           \
-         "20s"},                                                               \
-    option{prefix "renew",                                                     \
-           duration,                                                           \
-           "",                                                                 \
-           pause,                                                              \
-           "Interval between renewals; ttl / 2 if left out.",                  \
-           "5s"},                                                              \
-    option{prefix "margin",                                                    \
-           duration,                                                           \
-           "",                                                                 \
-           any_duration,                                                       \
-           "Taken off the lease window for clocks that run at different "      \
-           "rates; the smaller of 500ms and ttl / 20 if left out.",            \
-           "100ms"},                                                           \
-    option{prefix "retry.first",                                               \
-           duration,                                                           \
-           "100ms",                                                            \
-           pause,                                                              \
-           "First wait after a renewal that got no answer; it doubles.",       \
-           "50ms"},                                                            \
-    option{prefix "retry.max",                                                 \
-           duration,                                                           \
-           "5s",                                                               \
-           pause,                                                              \
-           "Longest wait between such renewals.",                              \
-           "2s"},                                                              \
-    option{prefix "retry.jitter",                                              \
-           ratio,                                                              \
-           "0.2",                                                              \
-           "",                                                                 \
-           "By how much, at most, such a wait is lengthened at random.",       \
-           "0.1"},                                                             \
-    option{prefix "idle",                                                      \
-           duration,                                                           \
-           "1s",                                                               \
-           pause,                                                              \
-           "Pause after finding work held by somebody else.",                  \
-           "500ms"},                                                           \
-    option{prefix "rerun",                                                     \
-           duration,                                                           \
-           "1s",                                                               \
-           pause,                                                              \
-           "Pause after success before the work runs again.",                  \
-           "1h"},                                                              \
-    option{prefix "backoff",         duration, "1s", pause,                    \
-           "Pause after a failure.", "30s"},                                   \
-    option{prefix "cleanup",                                                   \
-           duration,                                                           \
-           "5s",                                                               \
-           pause,                                                              \
-           "Time for the final checkpoint and the release, with repeats.",     \
-           "3s"},                                                              \
-    option{prefix "stop.signal",                                               \
-           signal,                                                             \
-           "TERM",                                                             \
-           "TERM INT HUP QUIT USR1 USR2",                                      \
-           "What a command gets first when it must stop.",                     \
-           "INT",                                                              \
-           false},                                                             \
-    option{prefix "stop.grace",                                                \
-           duration,                                                           \
-           "10s",                                                              \
-           any_duration,                                                       \
-           "Time a command has to stop before it is killed; never beyond its " \
-           "lease.",                                                           \
-           "2s"},                                                              \
-    option {                                                                   \
-    prefix "stop.command", words, "", "",                                      \
-      "Runs when the command was stopped, for work that is no descendant of "  \
-      "it: a container, a job on another host. Exits with 0 when nothing of "  \
-      "that is left; {work} is the unit of work.",                             \
-      "[docker, stop, \"job-{work}\"]", false                                  \
-  }
+  option{prefix "ttl", duration, "30s", "1ms 36500d",                          \
+    "How long a lease lasts without renewal, and so how long a crash can go "  \
+    "unnoticed. Below 250ms, set renew as well.",                              \
+    "20s"},                                                                    \
+  option{prefix "renew", duration, "", positive_duration,                      \
+    "Interval between renewals. The default is ttl / 2.",                      \
+    "5s"},                                                                     \
+  option{prefix "margin", duration, "", any_duration,                          \
+    "Subtracted from the lease window to allow for clock drift. The default "  \
+    "is the smaller of 500ms and ttl / 20.",                                   \
+    "100ms"},                                                                  \
+  option{prefix "retry.first", duration, "100ms", positive_duration,           \
+    "Delay before retrying an unanswered renewal; it doubles each time.",      \
+    "50ms"},                                                                   \
+  option{prefix "retry.max", duration, "5s", positive_duration,                \
+    "Longest delay between renewal retries.",                                  \
+    "2s"},                                                                     \
+  option{prefix "retry.jitter", ratio, "0.2", "",                              \
+    "Largest fraction added at random to a retry delay.",                      \
+    "0.1"},                                                                    \
+  option{prefix "idle", duration, "1s", positive_duration,                     \
+    "Delay before trying again when another holder has the lease.",            \
+    "500ms"},                                                                  \
+  option{prefix "rerun", duration, "1s", positive_duration,                    \
+    "Delay before the work runs again after a success.",                       \
+    "1h"},                                                                     \
+  option{prefix "backoff", duration, "1s", positive_duration,                  \
+    "Delay before the work runs again after a failure.",                       \
+    "30s"},                                                                    \
+  option{prefix "cleanup", duration, "5s", positive_duration,                  \
+    "Time allowed for the final checkpoint and the release, including "        \
+    "retries.",                                                                \
+    "3s"},                                                                     \
+  option{prefix "stop.signal", signal, "TERM", "TERM INT HUP QUIT USR1 USR2",  \
+    "The signal that asks a command to stop.",                                 \
+    "INT", reloadable},                                                        \
+  option{prefix "stop.grace", duration, "10s", any_duration,                   \
+    "How long a command has to stop before it is killed. The grace period "    \
+    "never outlasts the lease.",                                               \
+    "2s"},                                                                     \
+  option{prefix "stop.command", words, "", "",                                 \
+    "Runs when the command is stopped, to end work outside its process tree, " \
+    "such as a container or a job on another host. It must exit with 0 once "  \
+    "that work is gone. {work} is replaced by the work ID.",                   \
+    "[docker, stop, \"job-{work}\"]", reloadable}
 
-// What runs, and may run, under a lease.
+// The command of a pool or an election.
 #define LEASEHOLD_RUN(prefix)                                                  \
-  option{                                                                      \
-    prefix "run.command",                                                      \
-    words,                                                                     \
-    "",                                                                        \
-    "",                                                                        \
-    "The program and its arguments; {work} is the unit of work. No shell "     \
-    "is involved.",                                                            \
-    "[/bin/echo, \"{work}\"]",                                                 \
-    false},                                                                    \
-    option{prefix "run.user",                                                  \
-           text,                                                               \
-           "",                                                                 \
-           "",                                                                 \
-           "Whom the command runs as, by name or number, with that user's "    \
-           "groups, HOME and few of the inherited variables; only root may "   \
-           "name somebody else. The systemd units need a drop-in for it: see " \
-           "docs/reference/http.md.",                                          \
-           "nobody",                                                           \
-           false},                                                             \
-    option{prefix "run.directory",                                             \
-           text,                                                               \
-           "",                                                                 \
-           "",                                                                 \
-           "Working directory of the command.",                                \
-           "/var/lib/shards",                                                  \
-           false},                                                             \
-    option{prefix "run.environment",                                           \
-           variables,                                                          \
-           "",                                                                 \
-           "",                                                                 \
-           "Variables for the command, beside the inherited ones; those that " \
-           "start with LEASEHOLD_ are set by leasehold alone.",                \
-           "{MODE: batch}",                                                    \
-           false},                                                             \
-    option{prefix "run.pass-environment",                                      \
-           words,                                                              \
-           "",                                                                 \
-           "",                                                                 \
-           "Inherited variables that the command gets although they are used " \
-           "in the settings of the store, or although it has a run.user; a * " \
-           "stands for any letters. See docs/reference/security.md.",          \
-           "[PGPASSWORD, \"AWS_*\"]",                                          \
-           false},                                                             \
-    option{                                                                    \
-      prefix "run.output",                                                     \
-      output,                                                                  \
-      "prefix",                                                                \
-      "prefix inherit discard",                                                \
-      "Where the command's output goes: prefix, inherit, discard, or {file: "  \
-      "PATH}; {work} in PATH is the unit of work, and must be there if there " \
-      "are several.",                                                          \
-      "discard",                                                               \
-      false},                                                                  \
-    option{prefix "run.exit-codes.retired",        codes,  "",   "",           \
-           "Exit codes that mean: done for good.", "[10]", false},             \
-    option{prefix "run.exit-codes.permanent",                                  \
-           codes,                                                              \
-           "",                                                                 \
-           "",                                                                 \
-           "Exit codes that mean: no further attempt will help.",              \
-           "[11, 12]",                                                         \
-           false},                                                             \
-    option{prefix "checkpoint.max-size",      size,  "16MiB", "1 512MiB",      \
-           "Larger checkpoints are refused.", "1MiB"},                         \
-    option{prefix "checkpoint.min-interval",                                   \
-           duration,                                                           \
-           "0",                                                                \
-           "0 15s",                                                            \
-           "Checkpoints of one run that come sooner wait for their turn; of "  \
-           "several that wait only the last is stored.",                       \
-           "1s",                                                               \
-           false},                                                             \
-    option {                                                                   \
-    prefix "progress.within", duration, "", pause,                             \
-      "Work that stores no checkpoint for so long is stuck: it is stopped, "   \
-      "and its lease given back as after a failure; off if left out.",         \
-      "10m", false                                                             \
-  }
+  option{prefix "run.command", words, "", "",                                  \
+    "The program and its arguments. {work} is replaced by the work ID. No "    \
+    "shell is involved.",                                                      \
+    "[/bin/echo, \"{work}\"]", reloadable},                                    \
+  option{prefix "run.user", text, "", "",                                      \
+    "The user to run the command as, by name or number. The command gets "     \
+    "that user's groups and HOME, and inherits only a few variables. Only "    \
+    "root may name another user. The systemd units need a drop-in for this: "  \
+    "see docs/guides/operations.md.",                                          \
+    "nobody", reloadable},                                                     \
+  option{prefix "run.directory", text, "", "",                                 \
+    "Working directory of the command.",                                       \
+    "/var/lib/shards", reloadable},                                            \
+  option{prefix "run.environment", variables, "", "",                          \
+    "Variables to set for the command, in addition to the inherited ones. "    \
+    "Names that start with LEASEHOLD_ are reserved.",                          \
+    "{MODE: batch}", reloadable},                                              \
+  option{prefix "run.pass-environment", words, "", "",                         \
+    "Variables that the command inherits even if the store's settings use "    \
+    "them or run.user is set. A * matches any characters. See "                \
+    "docs/reference/security.md.",                                             \
+    "[PGPASSWORD, \"AWS_*\"]", reloadable},                                    \
+  option{prefix "run.output", output, "prefix", "prefix inherit discard",      \
+    "Where the command's output goes: prefix, inherit, discard, or {file: "    \
+    "PATH}. {work} in PATH is replaced by the work ID, and is required if "    \
+    "there are several units of work.",                                        \
+    "discard", reloadable},                                                    \
+  option{prefix "run.exit-codes.retired", codes, "", "",                       \
+    "Exit codes that mean the work is done for good.",                         \
+    "[10]", reloadable},                                                       \
+  option{prefix "run.exit-codes.permanent", codes, "", "",                     \
+    "Exit codes that mean the work failed and retrying will not help.",        \
+    "[11, 12]", reloadable},                                                   \
+  option{prefix "checkpoint.max-size", size, "16MiB", "1 512MiB",              \
+    "Size limit for a checkpoint; larger ones are refused.",                   \
+    "1MiB"},                                                                   \
+  option{prefix "checkpoint.min-interval", duration, "0", "0 15s",             \
+    "Minimum time between the checkpoints of a run. An earlier one waits; if " \
+    "several are waiting, only the latest is stored.",                         \
+    "1s", reloadable},                                                         \
+  option{prefix "progress.within", duration, "", positive_duration,            \
+    "If a run stores no checkpoint for this long, it is stopped and its "      \
+    "lease is released as after a failure. Off by default.",                   \
+    "10m", reloadable}
 
 constexpr std::array options{
-  option{"version", count, "", "1 1", "Version of this format.", "1"},
+  option{"version", count, "", "1 1",
+    "Version of the file format.",
+    "1"},
   option{"node.holder", text, "", "",
-         "Who we are in the store; host, process and chance if left out.",
-         "node-a"},
+    "This process's holder ID in the store. The default is built from the host "
+    "name, the process ID and a random suffix.",
+    "node-a"},
   option{"store.url", secret, "", "",
-         "Where leases are kept: postgresql://, mysql://, redis://, sqlite:/// "
-         "or memory:. SQLite is for one machine and a local disk; several "
-         "machines need one of the first three.",
-         "sqlite:///var/lib/leasehold/leases.db"},
+    "Where leases are kept: postgresql://, mysql://, redis://, sqlite:/// or "
+    "memory:. SQLite is for one machine and a local disk; several machines "
+    "need one of the first three.",
+    "sqlite:///var/lib/leasehold/leases.db"},
   option{"store.url-file", text, "", "",
-         "A file that holds the URL, for URLs with a password.",
-         "/run/secrets/store-url"},
+    "A file that contains the URL. Use it if the URL has a password.",
+    "/run/secrets/store-url"},
   option{"store.table", text, "leasehold_leases", "",
-         "The table; on PostgreSQL it may have a schema in front, on MySQL a "
-         "database.",
-         "ops.leases"},
+    "The table name, optionally qualified by a schema (PostgreSQL) or a "
+    "database (MySQL).",
+    "ops.leases"},
   option{"store.schema", choice, "check", "check apply off",
-         "Whether to look at the table at start, create it, or neither.",
-         "apply"},
+    "What to do with the table at startup: check it, create it if needed "
+    "(apply), or nothing (off).",
+    "apply"},
   option{"store.sessions", count, "2", "1 64",
-         "Sessions for ordinary work; renewals have one of their own.", "4"},
+    "Number of sessions for ordinary requests. Renewals have their own.",
+    "4"},
   option{"store.timeout", duration, "3s", "100ms 10m",
-         "Longest wait for one answer of the store; less by itself where a ttl "
-         "is too short for it.",
-         "2s"},
+    "Timeout for one request to the store. The default is lowered "
+    "automatically to fit a short ttl.",
+    "2s"},
   LEASEHOLD_SHARED("defaults."),
-  option{"pools[].name", text, "", "", "Names the pool in logs.", "shards",
-         false},
-  option{"pools[].work.list", words, "", "", "The units of work.", "[eu, us]",
-         false},
+  option{"pools[].name", text, "", "",
+    "The name of the pool in logs and metrics.",
+    "shards", reloadable},
+  option{"pools[].work.list", words, "", "",
+    "The units of work, as a list of work IDs.",
+    "[eu, us]", reloadable},
   option{"pools[].work.range", text, "", "",
-         "The units of work as a pattern with one range; leading zeros are "
-         "kept.",
-         "shard-{0..15}", false},
+    "The units of work, as a pattern with one numeric range. Leading zeros are "
+    "kept.",
+    "shard-{0..15}", reloadable},
   option{"pools[].work.file", text, "", "",
-         "A file with one unit of work a line, read at start and on HUP. Blanks "
-         "around a name do not count, names may be quoted as in CSV, and lines "
-         "that start with # are comments.",
-         "/etc/leasehold/tenants", false},
+    "A file with one work ID per line, read at startup and on HUP. Surrounding "
+    "spaces are ignored, IDs may be quoted as in CSV, and lines that start "
+    "with # are comments.",
+    "/etc/leasehold/tenants", reloadable},
   option{"pools[].work.command", words, "", "",
-         "A program that prints one unit of work a line, as a file has them; "
-         "run at start, on HUP and as work.every says. If it fails, what is "
-         "known stays. If it prints nothing, not even a comment, it is asked "
-         "again 10s later before all units stop.",
-         "[psql, -Atc, select id from tenants]", false},
+    "A command that prints work IDs in the format of work.file. It runs at "
+    "startup, on HUP and at the interval work.every. If it fails, the pool "
+    "keeps its current units. If it prints nothing, not even a comment, it is "
+    "run again 10s later before all units are stopped.",
+    "[psql, -Atc, select id from tenants]", reloadable},
   option{"pools[].work.every", duration, "", "1s 36500d",
-         "Pause before work.command is run again; left out: only on HUP.", "1m",
-         false},
+    "Delay between runs of work.command. By default it runs again only on HUP.",
+    "1m", reloadable},
   option{"pools[].max-held", count, "0", "0 1000000",
-         "How many units this process works on at once; 0 = all it gets.", "4"},
+    "How many units this process works on at once; 0 means no limit.",
+    "4"},
   LEASEHOLD_SHARED("pools[]."),
   LEASEHOLD_RUN("pools[]."),
   option{"pools[].quarantine.after", count, "0", "0 1000",
-         "A unit that fails so often in a row without a new checkpoint is not "
-         "run again by this pool. The pool keeps its lease, so no other process "
-         "runs it either, until `leasehold break` or a restart of the pool; "
-         "0 = never. It does not count for max-held.",
-         "5", false},
+    "If a unit fails this many times in a row without storing a new "
+    "checkpoint, the pool stops running it. It keeps the lease, so no other "
+    "process runs the unit either. `leasehold break` or a restart of the pool "
+    "lets it run again. Quarantined units do not count toward max-held. 0 "
+    "means never.",
+    "5", reloadable},
   option{"elections[].name", text, "", "",
-         "Names the election; its lease has this work ID.", "scheduler", false},
+    "The name of the election, and the work ID of its lease.",
+    "scheduler", reloadable},
   LEASEHOLD_SHARED("elections[]."),
   LEASEHOLD_RUN("elections[]."),
   option{"sweep.older", duration, "", "1s 36500d",
-         "Records of retired work that did not change for so long are deleted; "
-         "none if left out. A unit that comes up again later looks new.",
-         "30d"},
+    "Delete records of retired work that have not changed for this long. A "
+    "deleted unit that comes back starts from scratch. Off by default.",
+    "30d"},
   option{"sweep.every", duration, "1h", "1s 36500d",
-         "Pause between two looks for such records.", "10m"},
+    "Delay between sweeps.",
+    "10m"},
   option{"sweep.include-expired", choice, "false", "true false",
-         "Whether to delete, too, what lapsed and nobody took, with its "
-         "checkpoint.",
-         "true"},
+    "Whether to also delete expired leases that nobody took over, along with "
+    "their checkpoints.",
+    "true"},
   option{"http.listen", text, "", "",
-         "Where metrics, health checks and the status page are served: "
-         "ADDRESS:PORT; port 0 takes any; off if left out. Whoever reaches it "
-         "may read it.",
-         "127.0.0.1:9470"},
+    "The ADDRESS:PORT for metrics, health checks and the status page; port 0 "
+    "picks a free port. There is no authentication. Off by default.",
+    "127.0.0.1:9470"},
   option{"http.hosts", words, "", "",
-         "Names by which it may be asked, beside addresses, names without a "
-         "dot and that of the machine; all others are refused, as they may "
-         "come from a page in somebody's browser.",
-         "[leases.example.com]"},
+    "Extra names to accept in the Host header. IP addresses, names without a "
+    "dot and this machine's name are always accepted. Other names are refused "
+    "to prevent DNS rebinding.",
+    "[leases.example.com]"},
   option{"http.page", choice, "true", "true false",
-         "Whether there is a status page beside metrics and health checks.",
-         "false"},
+    "Whether to serve the status page as well as metrics and health checks.",
+    "false"},
   option{"log.level", choice, "info", "error warning info debug",
-         "How much is logged.", "debug"},
+    "How much to log.",
+    "debug"},
   option{"log.format", choice, "auto", "auto text json",
-         "Lines for people or for programs; auto is text on a terminal.",
-         "json"},
+    "The log format; auto is text on a terminal and json otherwise.",
+    "json"},
 };
+// clang-format on
 
 #undef LEASEHOLD_SHARED
 #undef LEASEHOLD_RUN
 
-constexpr std::array<std::string_view, 11> later{
+constexpr std::array<std::string_view, 11> unavailable_keys{
   "network",           "http.show-state", "http.work-labels",
   "node.labels",       "log.events",      "pools[].spread",
   "pools[].prefer",    "pools[].require", "pools[].work.query",
@@ -281,26 +233,16 @@ constexpr std::array<std::string_view, 11> later{
 } // namespace
 
 std::string output_file_of(const command& run, std::string_view work_id) {
-  constexpr std::string_view mark = "{work}";
-  constexpr std::string_view hex = "0123456789ABCDEF";
-  // These are names of folders.
-  auto whole = work_id == "." || work_id == "..";
+  auto is_directory = work_id == "." || work_id == "..";
   std::string name;
   for (auto c : work_id) {
     auto byte = static_cast<unsigned char>(c);
-    if (whole || c == '/' || c == '%' || byte < 0x20 || byte == 0x7F) {
-      name += '%';
-      name += hex[byte >> 4];
-      name += hex[byte & 0xF];
-    } else {
+    if (is_directory || c == '/' || c == '%' || byte < 0x20 || byte == 0x7F)
+      name += leasehold::internal::percent_escape(c);
+    else
       name += c;
-    }
   }
-  auto result = run.output_file;
-  for (auto at = result.find(mark); at != std::string::npos;
-       at = result.find(mark, at + name.size()))
-    result.replace(at, mark.size(), name);
-  return result;
+  return leasehold::internal::replace_all(run.output_file, "{work}", name);
 }
 
 std::span<const option> all_options() {
@@ -314,7 +256,7 @@ const option* find_option(std::string_view path) {
 }
 
 std::span<const std::string_view> keys_of_other_versions() {
-  return later;
+  return unavailable_keys;
 }
 
 } // namespace leasehold::config

@@ -1,9 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/config/internal/plain_text.hpp"
 
+#include "leasehold/identifier.hpp"
+#include "leasehold/internal/text.hpp"
+
 #include <algorithm>
 #include <array>
-#include <cstdint>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <fstream>
 #include <unordered_map>
 #include <utility>
 
@@ -11,60 +17,19 @@ namespace leasehold::config::internal {
 
 namespace {
 
-constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
+constexpr std::string_view byte_order_mark = "\ufeff";
 
-constexpr std::array<std::string_view, 27> blanks{
-  " ",
-  "\n",
-  "\t",
-  "\r",
-  "\v",
-  "\f",
-  "\xc2\xa0",     // no-break space
-  "\xe2\x80\x80", // from here to U+200A: of many widths
-  "\xe2\x80\x81",
-  "\xe2\x80\x82",
-  "\xe2\x80\x83",
-  "\xe2\x80\x84",
-  "\xe2\x80\x85",
-  "\xe2\x80\x86",
-  "\xe2\x80\x87",
-  "\xe2\x80\x88",
-  "\xe2\x80\x89",
-  "\xe2\x80\x8a",
-  "\xe2\x80\x8b", // zero width space
-  "\xe2\x80\x8e", // direction marks
-  "\xe2\x80\x8f",
-  "\xe2\x80\xa8", // line separator
-  "\xe2\x80\xaf", // narrow no-break space
-  "\xe2\x81\x9f",
-  "\xe2\x81\xa0", // word joiner
-  "\xe3\x80\x80", // of Chinese, Japanese and Korean text
-  byte_order_mark,
-};
+constexpr std::array<std::string_view, 27> whitespace{
+  " ", "\n", "\t", "\r", "\v", "\f",
+  // Spaces of various widths.
+  "\u2000", "\u2001", "\u2002", "\u2003", "\u2004", "\u2005", "\u2006",
+  "\u2007", "\u2008", "\u2009", "\u200a", "\u205f", "\u3000",
+  // No-break spaces and the line separator.
+  "\u00a0", "\u202f", "\u2028",
+  // Zero-width characters and direction marks.
+  "\u200b", "\u2060", byte_order_mark, "\xe2\x80\x8e", "\xe2\x80\x8f"};
 
-void append_utf8(std::string& to, std::uint32_t x) {
-  auto rest = [&](unsigned shift) {
-    to += static_cast<char>(0x80 | (x >> shift & 0x3F));
-  };
-  if (x < 0x80) {
-    to += static_cast<char>(x);
-  } else if (x < 0x800) {
-    to += static_cast<char>(0xC0 | x >> 6);
-    rest(0);
-  } else if (x < 0x10000) {
-    to += static_cast<char>(0xE0 | x >> 12);
-    rest(6);
-    rest(0);
-  } else {
-    to += static_cast<char>(0xF0 | x >> 18);
-    rest(12);
-    rest(6);
-    rest(0);
-  }
-}
-
-// Nothing if it is none after all.
+/// Nothing if the text is not valid UTF-16.
 std::optional<std::string> from_utf16(std::string_view text, bool big) {
   if (text.size() % 2 != 0)
     return std::nullopt;
@@ -85,12 +50,12 @@ std::optional<std::string> from_utf16(std::string_view text, bool big) {
       x = 0x10000 + ((x - 0xD800) << 10) + (low - 0xDC00);
       i += 2;
     }
-    append_utf8(result, x);
+    leasehold::internal::append_utf8(result, x);
   }
   return result;
 }
 
-/// What stands in quotes; nothing if this is not all that is there.
+/// Nothing unless all of `text` is one quoted CSV field.
 std::optional<std::string> unquoted(std::string_view text) {
   if (text.size() < 2 || text.front() != '"' || text.back() != '"')
     return std::nullopt;
@@ -104,33 +69,60 @@ std::optional<std::string> unquoted(std::string_view text) {
   return result;
 }
 
-/// "eu", as spreadsheets write it, and a comma or semicolon behind it: an empty
-/// column, or a list that was written with them. Each line by itself: what is in
-/// the others must not change a name.
-std::string without_marks(std::string_view name) {
+/// Strips CSV quotes and a trailing comma or semicolon. Looks at one line only:
+/// editing another line must not change this work ID.
+std::string work_id_in(std::string_view name) {
   if (name.size() > 1 && (name.back() == ',' || name.back() == ';'))
     name = trimmed(name.substr(0, name.size() - 1));
   return unquoted(name).value_or(std::string{name});
 }
 
-void merge_those_with_blanks(std::vector<unit_line>& all) {
-  auto has_blanks = [](auto& x) { return !x.with_blanks.empty(); };
-  if (std::none_of(all.begin(), all.end(), has_blanks))
+void merge_whitespace_duplicates(std::vector<unit_line>& all) {
+  auto was_trimmed = [](auto& x) { return !x.untrimmed.empty(); };
+  if (std::ranges::none_of(all, was_trimmed))
     return;
-  // Whether each that was seen had any.
   std::unordered_map<std::string, bool> seen;
   std::erase_if(all, [&](auto& x) {
-    auto [pos, fresh] = seen.emplace(x.work_id, has_blanks(x));
-    return !fresh && (pos->second || has_blanks(x));
+    auto [first, is_new] = seen.emplace(x.work_id, was_trimmed(x));
+    return !is_new && (first->second || was_trimmed(x));
   });
 }
 
 } // namespace
 
+bool is_directory(const std::string& path) {
+  std::error_code ignored;
+  return std::filesystem::is_directory(path, ignored);
+}
+
+std::string read_text(const std::string& path, std::size_t limit,
+                      std::string& into) {
+  if (is_directory(path))
+    return printable(path) + " is a directory";
+  std::ifstream in{path, std::ios::binary};
+  if (!in)
+    return printable(path) + ": " + std::strerror(errno);
+  // A device may have no end.
+  std::string text;
+  std::array<char, 64 * 1024> block;
+  while (in && text.size() <= limit) {
+    auto most = std::min(block.size(), limit + 1 - text.size());
+    in.read(block.data(), static_cast<std::streamsize>(most));
+    text.append(block.data(), static_cast<std::size_t>(in.gcount()));
+  }
+  if (in.bad())
+    return printable(path) + ": " + std::strerror(errno);
+  if (text.size() > limit)
+    return printable(path) + " is larger than "
+           + std::to_string(limit / (1024 * 1024)) + " MiB";
+  into = std::move(text);
+  return {};
+}
+
 std::string to_utf8(std::string text) {
   auto is_little = text.starts_with("\xff\xfe");
   auto is_big = text.starts_with("\xfe\xff");
-  // Without a mark, if its first character has a byte of zeros.
+  // UTF-16 without a mark: one byte of the first character is zero.
   auto is_bare = text.size() >= 2 && (text[0] == '\0') != (text[1] == '\0');
   if (is_little || is_big || is_bare) {
     auto rest = std::string_view{text}.substr(is_bare ? 0 : 2);
@@ -139,7 +131,7 @@ std::string to_utf8(std::string text) {
   } else if (text.starts_with(byte_order_mark)) {
     text.erase(0, byte_order_mark.size());
   }
-  // As old spreadsheets end their lines.
+  // Old spreadsheets end lines with CR alone.
   if (text.find('\n') == std::string::npos)
     std::replace(text.begin(), text.end(), '\r', '\n');
   return text;
@@ -149,9 +141,9 @@ std::string_view trimmed(std::string_view text) noexcept {
   auto cut = [&](auto is_at_end, auto remove) {
     for (auto found = true; found;) {
       found = false;
-      for (auto blank : blanks)
-        if (is_at_end(blank)) {
-          remove(blank.size());
+      for (auto space : whitespace)
+        if (is_at_end(space)) {
+          remove(space.size());
           found = true;
         }
     }
@@ -163,8 +155,7 @@ std::string_view trimmed(std::string_view text) noexcept {
   return text;
 }
 
-std::optional<std::vector<unit_line>> units_in(const std::string& text,
-                                               std::size_t limit) {
+std::optional<std::vector<unit_line>> units_in(const std::string& text) {
   auto clean = to_utf8(text);
   std::vector<unit_line> result;
   std::string_view rest{clean};
@@ -176,13 +167,13 @@ std::optional<std::vector<unit_line>> units_in(const std::string& text,
     auto name = trimmed(line);
     if (name.empty() || name.front() == '#' || name.starts_with("```"))
       continue;
-    if (result.size() == limit)
+    if (result.size() == max_units)
       return std::nullopt;
     result.push_back(
-      {number, without_marks(name),
+      {number, work_id_in(name),
        name.size() == line.size() ? std::string{} : std::string{line}});
   }
-  merge_those_with_blanks(result);
+  merge_whitespace_duplicates(result);
   return result;
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,27 +12,36 @@
 
 namespace leasehold::config::internal {
 
-/// The same text in UTF-8, without a byte order mark, and with line ends that
-/// are known here.
+bool is_directory(const std::string& path);
+
+/// Reads a whole file of at most `limit` bytes; returns the reason if it
+/// cannot. Waits for the writer of a FIFO.
+std::string read_text(const std::string& path, std::size_t limit,
+                      std::string& into);
+
+/// Converts UTF-16 and CR-only newlines, and removes a byte order mark.
 std::string to_utf8(std::string text);
 
-/// Without blanks at both ends, whatever their width, and marks that nobody
-/// sees.
+/// Removes whitespace and invisible characters from both ends.
 std::string_view trimmed(std::string_view text) noexcept;
 
-/// A unit of work and the line that it stands in.
+/// A pool with more units of work has an error in its range or file.
+inline constexpr std::uint64_t max_units = 1'000'000;
+
+/// Enough for `max_units` work IDs of ordinary length.
+inline constexpr std::size_t max_work_file_bytes
+  = std::size_t{64} * 1024 * 1024;
+
 struct unit_line {
   std::size_t number = 0;
   std::string work_id;
-  /// What stands there, if there are blanks around it; else empty.
-  std::string with_blanks;
+  /// The original line if whitespace was trimmed from it, otherwise empty.
+  std::string untrimmed;
 };
 
-/// What a file of work, or the output of a command, lists; nothing if that is
-/// more than `limit`. A name may stand in quotes, as spreadsheets write it, with
-/// each quote in it doubled. A unit that is there twice only because of blanks
-/// is one.
-std::optional<std::vector<unit_line>> units_in(const std::string& text,
-                                               std::size_t limit);
+/// The units in a work file or in the output of `work.command`; nothing if
+/// there are more than `max_units`. A work ID may be quoted as in CSV. Lines
+/// that differ only in surrounding whitespace count once.
+std::optional<std::vector<unit_line>> units_in(const std::string& text);
 
 } // namespace leasehold::config::internal

@@ -1,37 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Mistakes that leave a file no YAML. Included by sources only.
+// From the bytes of a file to YAML nodes.
 #pragma once
 
-#include "leasehold/config/load.hpp"
+#include "leasehold/config/internal/document.hpp"
 
 #include <yaml-cpp/yaml.h>
 
+#include <optional>
 #include <string>
 #include <string_view>
 
 namespace leasehold::config::internal {
 
-/// Text with blank lines in place of the fence that Markdown has around it, and
-/// without tabs where they mean nothing.
-std::string without_fence(std::string text);
+inline position position_of(const YAML::Mark& mark) {
+  return {mark.line + 1, mark.column + 1};
+}
 
-/// Puts straight quotes where curly ones stand around a value. Returns the
-/// first line that had some, from 1; 0 if none had.
-int straighten_quotes(std::string& text);
+inline position position_of(const YAML::Node& node) {
+  return position_of(node.Mark());
+}
 
-/// A key as it is declared, "max-held" for "max_held", "maxHeld" and
-/// "Max-Held": equal keys become the same text.
-std::string folded(std::string_view key);
+/// Undoes what copying from a web page or a chat does to a file: Markdown
+/// fences, no-break spaces, curly quotes. Line numbers do not change.
+std::string clean_pasted_text(std::string_view text, diagnostics& report);
 
-/// Whether some option, or what it is in, has this name.
-bool is_key(std::string_view word);
-
-/// A line of a file for a message: without its value if that may be a secret.
-std::string shown_line(std::string_view line);
-
-/// YAML finds many a mistake lines below its place. This looks for a line that,
-/// written the right way, lets the file be read, and says both.
-problem explain_syntax(const std::string& text, const YAML::Exception& found);
+/// Nothing if the text is empty or not YAML. The error then shows the corrected
+/// line, if one can be found.
+std::optional<YAML::Node> parse_yaml(const std::string& text,
+                                     diagnostics& report);
 
 } // namespace leasehold::config::internal

@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/config/internal/check.hpp"
+#include "leasehold/config/internal/plain_text.hpp"
+#include "leasehold/identifier.hpp"
+
+#include <pwd.h>
+#include <unistd.h>
+
+#include <cstddef>
+#include <filesystem>
+#include <set>
+#include <sstream>
+
+namespace leasehold::config::internal {
+
+namespace {
+
+/// The limit of all common file systems.
+constexpr std::size_t max_file_name_bytes = 255;
+
+std::string_view file_name(std::string_view path) {
+  return path.substr(path.rfind('/') + 1);
+}
+
+/// An argument that only a shell would understand, in a command that runs none;
+/// otherwise empty.
+std::string stray_shell_syntax(const std::vector<std::string>& argv) {
+  for (auto& word : argv)
+    if (is_one_of(file_name(word),
+                  {"sh", "bash", "dash", "zsh", "ksh", "ash", "fish"}))
+      return {};
+  for (auto word = argv.begin() + 1; word != argv.end(); ++word) {
+    if (word->starts_with("$LEASEHOLD_"))
+      return "$LEASEHOLD_..."; // The rest may be an expanded secret.
+    if (is_one_of(*word, {"|", "||", "&&", ">", ">>", "2>&1"}))
+      return *word;
+  }
+  return {};
+}
+
+/// Why the program cannot be started; empty if no reason is known yet.
+std::string program_problem(const std::string& program,
+                            const std::string& directory,
+                            const environment& env) {
+  if (contains(program, "{work}"))
+    return {};
+  if (!contains(program, '/')) {
+    std::istringstream path{env("PATH").value_or("/usr/bin:/bin")};
+    for (std::string each; std::getline(path, each, ':');)
+      if (access((std::filesystem::path{each} / program).c_str(), X_OK) == 0)
+        return {};
+    return printable(program) + " is not in the PATH";
+  }
+  auto path = (std::filesystem::path{directory} / program).string();
+  if (access(path.c_str(), F_OK) != 0)
+    return printable(path) + " does not exist";
+  if (is_directory(path))
+    return printable(path) + " is a directory";
+  if (access(path.c_str(), X_OK) != 0)
+    return printable(path) + " is not executable; chmod +x fixes that";
+  return {};
+}
+
+void check_user(const scope& options, const std::string& name) {
+  constexpr auto no_user = static_cast<uid_t>(-1);
+  // In containers, a numeric user often has no passwd entry.
+  auto* account = getpwnam(name.c_str());
+  auto user = account != nullptr ? account->pw_uid
+                                 : parse_number<uid_t>(name).value_or(no_user);
+  if (user == no_user)
+    options.error(
+      "run.user", "run.user: there is no user ", printable(name),
+      contains(name, ':') ? "; omit the group, the user's own is used" : "");
+  else if (geteuid() != 0 && user != geteuid())
+    options.error("run.user", "run.user ", printable(name),
+                  ": only root may run commands as another user");
+}
+
+/// Every unit of work needs its own file. Stops at the first that has none.
+void check_output_files(const scope& options, const pool& x) {
+  auto reject = [&](const auto&... parts) {
+    options.error("run.output", "run.output: ", parts...);
+  };
+  auto reject_shared = [&](const std::string& who, const std::string& path) {
+    reject(who, " would share the file ", printable(path),
+           "; put {work} in its name");
+  };
+  if (!x.source.command.empty() && !contains(x.run.output_file, "{work}"))
+    return reject_shared("all units of work", x.run.output_file);
+  for (auto& id : x.work) {
+    auto path = output_file_of(x.run, id);
+    auto name_size = file_name(path).size();
+    auto directory = path.substr(0, path.size() - name_size);
+    if (name_size > max_file_name_bytes)
+      return reject("the file name for work ", printable(id), " is ",
+                    counted(name_size, "byte"),
+                    " long; file systems allow at most ",
+                    std::to_string(max_file_name_bytes));
+    if (!is_directory(directory))
+      return reject("directory ", printable(directory),
+                    " does not exist; create it first");
+    if (is_directory(path))
+      return reject(printable(path), " is a directory; name a file, such as ",
+                    printable(path + "/{work}.log"));
+    if (std::error_code ignored; std::filesystem::is_other(path, ignored))
+      continue; // A device or a FIFO may be shared.
+    auto [owner, is_new] = options.context.output_owners.emplace(path, id);
+    if (!is_new)
+      return reject_shared(
+        concat("work ", printable(owner->second), " and ", printable(id)),
+        path);
+  }
+}
+
+void check_output(const scope& options, pool& x) {
+  constexpr std::string_view file_tag = "file:";
+  auto output = options.get<std::string>("run.output", "prefix");
+  if (output == "inherit") {
+    x.run.output = output_mode::inherit;
+  } else if (output == "discard") {
+    x.run.output = output_mode::discard;
+  } else if (output.starts_with(file_tag)) {
+    x.run.output = output_mode::file;
+    x.run.output_file = options.context.resolve(output.substr(file_tag.size()));
+    check_output_files(options, x);
+  }
+}
+
+} // namespace
+
+void check_command(const scope& options, std::string_view key,
+                   std::vector<std::string>& argv,
+                   const std::string& directory) {
+  if (argv.empty() || argv.front().empty())
+    return options.error(key, key, " is empty");
+  auto& program = argv.front();
+  if (contains(program, '/') && directory.empty())
+    program = options.context.resolve(program);
+  auto why = program_problem(program, directory, options.context.env);
+  if (!why.empty())
+    options.error(key, key, ": ", why,
+                  contains(program, ' ')
+                    ? "; write a shell command as [sh, -c, \"...\"]"
+                    : "");
+  else if (auto word = stray_shell_syntax(argv); !word.empty())
+    options.warning(
+      key, key, ": ", printable(word),
+      " is passed literally because no shell is involved; write {work} for the "
+      "work ID, or [sh, -c, \"...\"] to use a shell");
+}
+
+void check_run(const scope& options, pool& x) {
+  auto& run = x.run;
+  auto& variables = options.context.doc.store_variables;
+  run.store_variables.assign(variables.begin(), variables.end());
+  if (options.has("run.user"))
+    check_user(options, run.user);
+  if (options.has("run.directory")) {
+    run.directory = options.context.resolve(run.directory);
+    if (!is_directory(run.directory))
+      options.error("run.directory", "run.directory ", printable(run.directory),
+                    " is not a directory");
+  }
+  check_output(options, x);
+  for (auto code : std::set(run.retired_codes.begin(), run.retired_codes.end()))
+    if (is_one_of(code, run.permanent_codes))
+      options.error("run.exit-codes.permanent", "exit code ",
+                    std::to_string(code),
+                    " cannot be both retired and permanent");
+  if (options.has("run.command"))
+    check_command(options, "run.command", run.argv, run.directory);
+  else if (options.is_missing("run.command"))
+    options.error("run.command", options.title, " has no run.command");
+  // An empty list cancels the stop command under `defaults`.
+  if (!x.stop.command.empty())
+    check_command(options, "stop.command", x.stop.command, run.directory);
+}
+
+} // namespace leasehold::config::internal

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Which struct member holds which option. Loading a file and printing the
+// effective configuration both use these lists.
+//
+// The enumerators of a choice are in the order of its declared words.
+#pragma once
+
+#include "leasehold/config/options.hpp"
+
+namespace leasehold::config::internal {
+
+/// Calls `visit(path, member)` for the options outside pools and elections.
+template <class File, class Visitor>
+void for_each_file_field(File& x, Visitor visit) {
+  visit("node.holder", x.node_holder);
+  visit("store.url", x.store.url);
+  visit("store.url-file", x.store.url_file);
+  visit("store.table", x.store.table);
+  visit("store.schema", x.store.schema);
+  visit("store.sessions", x.store.sessions);
+  visit("store.timeout", x.store.timeout);
+  visit("sweep.older", x.sweep.older);
+  visit("sweep.every", x.sweep.every);
+  visit("sweep.include-expired", x.sweep.include_expired);
+  visit("http.listen", x.http.listen);
+  visit("http.hosts", x.http.hosts);
+  visit("http.page", x.http.page);
+  visit("log.level", x.log.level);
+  visit("log.format", x.log.format);
+}
+
+/// Calls `visit(key, member)` for the options of a pool or an election, except
+/// `run.output`, which spans two members.
+template <class Pool, class Visitor>
+void for_each_pool_field(Pool& x, Visitor visit) {
+  visit("name", x.name);
+  visit("work.list", x.work);
+  visit("work.range", x.source.range);
+  visit("work.file", x.source.file);
+  visit("work.command", x.source.command);
+  visit("work.every", x.source.every);
+  visit("max-held", x.max_held);
+  visit("ttl", x.ttl);
+  visit("renew", x.renew);
+  visit("margin", x.margin);
+  visit("retry.first", x.retry.first);
+  visit("retry.max", x.retry.max);
+  visit("retry.jitter", x.retry.jitter);
+  visit("idle", x.idle);
+  visit("rerun", x.rerun);
+  visit("backoff", x.backoff);
+  visit("cleanup", x.cleanup);
+  visit("stop.signal", x.stop.signal);
+  visit("stop.grace", x.stop.grace);
+  visit("stop.command", x.stop.command);
+  visit("run.command", x.run.argv);
+  visit("run.user", x.run.user);
+  visit("run.directory", x.run.directory);
+  visit("run.environment", x.run.environment);
+  visit("run.pass-environment", x.run.passed_variables);
+  visit("run.exit-codes.retired", x.run.retired_codes);
+  visit("run.exit-codes.permanent", x.run.permanent_codes);
+  visit("checkpoint.max-size", x.max_state_bytes);
+  visit("checkpoint.min-interval", x.min_interval);
+  visit("progress.within", x.progress_within);
+  visit("quarantine.after", x.quarantine_after);
+}
+
+} // namespace leasehold::config::internal

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The tree of keys that the option declarations form. A group is the path of
+// a map in the file: "" for the top level, "store", "pools[].run".
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace leasehold::config::internal {
+
+/// "store.url" for "store" and "url".
+std::string path_of(std::string_view group, std::string_view key);
+
+/// "ttl" for "defaults.ttl".
+std::string_view last_key(std::string_view path);
+
+/// Ignores case and separators: "max_held" and "maxHeld" fold like "max-held".
+std::string folded(std::string_view key);
+
+/// Whether any option or group has this name.
+bool is_key(std::string_view word);
+
+/// The keys of a group, sorted.
+const std::vector<std::string>& keys_in(const std::string& group);
+
+/// The key of `group` that folds like `typed`; empty if there is none.
+std::string declared_key(const std::string& group, std::string_view typed);
+
+/// The key that `typed` is a synonym or misspelling of; empty if there is none.
+std::string similar_key(const std::string& group, std::string_view typed);
+
+struct key_advice {
+  std::string text;
+  /// The path that was probably meant; empty if unknown.
+  std::string intended;
+};
+
+/// What to tell the author of an unknown key.
+key_advice advise_on_key(const std::string& group, const std::string& typed);
+
+/// The parts of a file that the caller needs; see `load_part`.
+struct key_filter {
+  /// Empty: everything.
+  std::vector<std::string_view> paths;
+
+  /// Whether `path` is one of `paths`, is inside one or contains one.
+  bool includes(std::string_view path) const;
+};
+
+} // namespace leasehold::config::internal

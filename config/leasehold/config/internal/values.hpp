@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// From a YAML node to the typed value of one option.
+#pragma once
+
+#include "leasehold/config/internal/document.hpp"
+
+#include <yaml-cpp/yaml.h>
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+namespace leasehold::config::internal {
+
+/// For messages: "a whole number".
+std::string_view describe(option_kind kind);
+
+/// For messages: "a list".
+std::string_view describe(const YAML::Node& node);
+
+/// Plain decimal digits only: YAML would read a leading zero as octal.
+std::optional<std::uint64_t> parse_decimal(std::string_view text);
+
+/// The value of an option that is neither a list nor a map, or `invalid` with
+/// the reason. A signal becomes its number, an output file "file:PATH".
+value parse_scalar(const option& decl, std::string text);
+
+/// Reads any option and reports its errors. Expands `${NAME}`, and adds the
+/// names that the store's settings use to `store_variables`.
+entry read_value(const YAML::Node& node, const option& decl,
+                 const environment& env, diagnostics& report,
+                 std::set<std::string>& store_variables);
+
+} // namespace leasehold::config::internal
