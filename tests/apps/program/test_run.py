@@ -456,7 +456,9 @@ class RunOutage(RunTest):
             cd "$OUT"; echo >started
             until [ -e down ]; do sleep 0.02; done
             echo kept | leasehold checkpoint put --timeout 4m & patient=$!
-            echo kept | leasehold checkpoint put --timeout 6s; echo $? >hasty
+            # Twice, so that the other put has failed by then.
+            echo kept | leasehold checkpoint put --timeout 3s
+            echo kept | leasehold checkpoint put --timeout 3s; echo $? >hasty
             wait $patient"""))
         self.await_file("started")
         refuses = worlds.STORE == "postgres"
