@@ -32,18 +32,19 @@ if(nlohmann_json_FOUND)
 endif()
 
 # The schema files are compiled in, so that a program carries its schema.
-foreach(dialect mysql postgres sqlite)
-  set(file "${CMAKE_CURRENT_SOURCE_DIR}/schema/${dialect}.sql")
+file(GLOB schema_files CONFIGURE_DEPENDS schema/*.sql)
+foreach(file IN LISTS schema_files)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${file}")
-  string(TOUPPER "${dialect}" upper)
-  file(READ "${file}" LEASEHOLD_${upper}_SCHEMA)
+  cmake_path(GET file STEM dialect)
+  file(READ "${file}" schema)
+  configure_file(leasehold/internal/schema_text.cpp.in ${dialect}_text.cpp @ONLY)
+  list(APPEND store_sources "${CMAKE_CURRENT_BINARY_DIR}/${dialect}_text.cpp")
 endforeach()
-configure_file(leasehold/internal/schema_text.cpp.in schema_text.cpp @ONLY)
 
 leasehold_add_component(sql
   HEADERS
     leasehold/backend/open.hpp
-  SOURCES ${store_sources} "${CMAKE_CURRENT_BINARY_DIR}/schema_text.cpp"
+  SOURCES ${store_sources}
   PUBLIC leasehold::backends
   PRIVATE Hiredis::hiredis PostgreSQL::PostgreSQL SOCI::mysql SOCI::sqlite3 Threads::Threads)
 target_include_directories(leasehold_sql PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")

@@ -18,27 +18,26 @@ constexpr std::array entries{
   entry{"none", "no error"},
   entry{"fenced", "another holder has the lease now, or its record is gone; "
                   "this holder must stop"},
-  entry{"lease_held", "somebody else holds the lease; wait for it to be "
+  entry{"lease_held", "someone else holds the lease; wait for it to be "
                       "released or to expire"},
-  entry{"lease_expired", "the lease ran out or was released before; acquire it "
-                         "again to go on"},
+  entry{"lease_expired", "the lease has expired or was already released; "
+                         "acquire it again to continue"},
   entry{"lease_window_exhausted", "no renewal was confirmed in time; the lease "
-                                  "may belong to somebody else now"},
+                                  "may belong to someone else now"},
   entry{"invalid_exit_mode", "a release must say finished, abandoned or "
                              "retired"},
   entry{"retire", "the work is done for good"},
-  entry{"unavailable", "the store could not be asked; retry later"},
+  entry{"unavailable", "the store is unavailable; retry later"},
   entry{"unknown_outcome", "the store's answer was lost; repeat the same call"},
   entry{"store_failed", "the store refused; a retry will not help"},
   entry{"schema_missing", "the table is missing; run `leasehold schema apply`"},
-  entry{"not_a_store",
-        "what is there is damaged, or is no store of leasehold; a person has "
-        "to look"},
+  entry{"not_a_store", "the store is damaged or belongs to another program; it "
+                       "needs manual repair"},
   entry{"invalid_argument", "an argument cannot be stored"},
   entry{"state_too_large", "the state is larger than the limit"},
   entry{"state_unreadable", "the stored state is damaged, or another program "
                             "wrote it"},
-  entry{"deadline_exceeded", "the time for this call was up"},
+  entry{"deadline_exceeded", "the call timed out"},
   entry{"cancelled", "the call was cancelled"},
   entry{"config_invalid", "an option is invalid"},
   entry{"nil_backend", "a store is required"},
@@ -53,16 +52,16 @@ constexpr std::array entries{
   entry{"pool_lease_required", "a pool needs a lease"},
   entry{"pool_empty_work_ids", "a pool needs at least one work ID"},
   entry{"pool_empty_work_id", "a work ID of the pool is empty or invalid"},
-  entry{"pool_duplicate_work_id", "a work ID stands in the pool twice"},
+  entry{"pool_duplicate_work_id", "the pool has a duplicate work ID"},
   entry{"pool_wait_prohibited", "a pool's slots must not wait in acquire"},
   entry{"pool_work_fn_required", "a pool needs work"},
-  entry{"pool_all_slots_dead", "every slot ended by a permanent error"},
-  entry{"pool_running", "the pool is running already"},
+  entry{"pool_all_slots_dead", "every slot ended with a permanent error"},
+  entry{"pool_running", "the pool is already running"},
   entry{"work_failed", "the work failed"},
-  entry{"work_permanent", "the work failed for good"},
-  entry{"work_threw", "the work ended by an exception"},
-  entry{"locked", "somebody else holds the lock"},
-  entry{"already_locked", "this lock is held already, by this very object"},
+  entry{"work_permanent", "the work failed permanently"},
+  entry{"work_threw", "the work threw an exception"},
+  entry{"locked", "someone else holds the lock"},
+  entry{"already_locked", "this object already holds the lock"},
   entry{"busy", "another call is locking or releasing the same lock"},
   entry{"released", "the lock was released while it was waiting"},
   entry{"closed", "the lock manager is closed"},

@@ -8,6 +8,7 @@ leasehold_add_test(backends
     lease_window_test.cpp
     nearest_test.cpp
     observer_test.cpp
+    text_test.cpp
     token_test.cpp
   LINK leasehold::backends leasehold::json
   LABELS unit)
@@ -17,6 +18,7 @@ leasehold_add_test(sql
     allocation_test.cpp
     open_test.cpp
     sqlite_test.cpp
+    threads_test.cpp
   LINK leasehold::sql SOCI::sqlite3
   LABELS sql realtime)
 
@@ -105,3 +107,15 @@ leasehold_add_test(redis
   LINK leasehold::sql Hiredis::hiredis Threads::Threads
   LABELS sql realtime
   WRAPPER "${PROJECT_SOURCE_DIR}/tests/support/redis_server" run)
+
+leasehold_add_test(restore
+  SOURCES restore_test.cpp
+  LINK leasehold::sql Threads::Threads
+  LABELS sql realtime)
+foreach(server postgres mariadb mysql redis)
+  add_test(NAME restore.restore_suite.${server}
+    COMMAND "${PROJECT_SOURCE_DIR}/tests/support/${server}_server" run
+            $<TARGET_FILE:restore_test> --report_level=short)
+  set_tests_properties(restore.restore_suite.${server} PROPERTIES
+    LABELS "sql;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
+endforeach()

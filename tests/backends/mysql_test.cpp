@@ -28,6 +28,12 @@ namespace {
 
 using std::chrono::steady_clock;
 
+/// How `schema check` ends for a URL with a password.
+std::string advice(const std::string& table = "faulty") {
+  return "run `leasehold schema apply` with the URL that ends with ?table="
+         + table + " in LEASEHOLD_STORE";
+}
+
 bool has(const std::string& text, std::string_view part) {
   return text.find(part) != std::string::npos;
 }
@@ -386,7 +392,8 @@ BOOST_AUTO_TEST_CASE(a_missing_table_says_what_to_do) {
   BOOST_TEST((st->sweep({}).also == ec::schema_missing));
   BOOST_TEST(src.check_schema().detail
              == "table faulty does not exist\n"
-                "table faulty_seq does not exist");
+                "table faulty_seq does not exist\n"
+                  + advice());
   BOOST_TEST(src.apply_schema().detail == "");
   BOOST_TEST((acquire(*st, "job").code == ec::none));
 }
@@ -614,8 +621,9 @@ BOOST_AUTO_TEST_CASE(a_counter_behind_the_rows_is_named_and_repaired) {
   auto found = src.check_schema();
   BOOST_TEST((found.also == ec::schema_missing));
   BOOST_TEST(found.detail
-             == "table faulty_seq: last_number is 1, but there is a "
-                "fencing_token 3");
+             == "table faulty_seq is behind the tokens in table faulty, where "
+                "3 is taken; "
+                  + advice());
   // Even without the repair no row goes backwards.
   side.run("update faulty set expires_at = 0");
   BOOST_TEST(acquire(*st, "c", "bob").number > 3);
@@ -707,7 +715,7 @@ BOOST_AUTO_TEST_CASE(the_last_number_is_given_out_once) {
     exhausted(results[0]);
     BOOST_TEST((results[1].ok() && results[1].number < 100));
     BOOST_TEST((results[2].ok() && results[2].number < 100));
-    for (std::size_t i : {1, 2})
+    for (std::size_t i : {1u, 2u})
       run(*st, operation::release(token_of(i == 1 ? "b" : "c", results[i]),
                                   exit_mode::finished));
   }
@@ -764,7 +772,8 @@ BOOST_AUTO_TEST_CASE(a_counter_without_its_row_is_refused) {
   auto result = acquire(*st, "b");
   BOOST_TEST((result.code == ec::store_failed));
   BOOST_TEST((result.also == ec::schema_missing));
-  BOOST_TEST(src.check_schema().detail == "table faulty_seq has no row");
+  BOOST_TEST(src.check_schema().detail
+             == "table faulty_seq has no row; " + advice());
   BOOST_TEST(src.apply_schema().detail == "");
   BOOST_TEST(acquire(*st, "b").number == 2);
 }
@@ -922,7 +931,13 @@ BOOST_AUTO_TEST_CASE(a_check_names_each_difference) {
                 "table faulty: column holder_id is varchar(20) instead of "
                 "varbinary(512)\n"
                 "table faulty: column request_id is missing\n"
-                "table faulty_seq is kept by MyISAM instead of InnoDB");
+                "table faulty_seq uses MyISAM instead of InnoDB\n"
+                  + advice());
+  auto left = source().apply_schema();
+  BOOST_TEST((left.also == ec::not_a_store));
+  BOOST_TEST(has(left.detail, "does not change what exists"));
+  side.run("alter table faulty drop column holder_id");
+  BOOST_TEST(has(source().check_schema().detail, "is not leasehold's"));
 }
 
 BOOST_AUTO_TEST_CASE(a_table_of_another_database_can_be_used) {
@@ -931,7 +946,8 @@ BOOST_AUTO_TEST_CASE(a_table_of_another_database_can_be_used) {
   auto src = source(20s, test::mysql_url() + "?table=ops.leases");
   BOOST_TEST((src.check_schema().detail
               == "table ops.leases does not exist\n"
-                 "table ops.leases_seq does not exist"));
+                 "table ops.leases_seq does not exist\n"
+                   + advice("ops.leases")));
   BOOST_TEST(src.apply_schema().detail == "");
   auto st = src.open();
   BOOST_TEST(run(*st, operation::renew(take(*st, "job"), 60s)).ok());
@@ -973,7 +989,7 @@ BOOST_AUTO_TEST_CASE(passwords_of_any_kind_work_and_are_never_shown) {
   BOOST_TEST((result.code == ec::store_failed));
   BOOST_TEST((result.also == ec::none));
   BOOST_TEST(has(result.detail, "Access denied"));
-  BOOST_TEST(has(result.detail, "look at the user and password"));
+  BOOST_TEST(has(result.detail, "check the user and password"));
   BOOST_TEST(!has(result.detail, "wrong one"));
 }
 

@@ -42,6 +42,18 @@ bool has(const std::string& text, std::string_view part) {
 
 BOOST_AUTO_TEST_SUITE(open_suite)
 
+BOOST_AUTO_TEST_CASE(tokens_follow_a_counter_or_the_clock) {
+  for (std::string url :
+       {"postgresql:///x", "mysql:///x", "redis:///1", "sqlite:x.db"}) {
+    BOOST_TEST(source(url + "?tokens=counter").display() == url);
+    BOOST_TEST(source(url + "?tokens=clock").display()
+               == url + "?tokens=clock");
+    BOOST_TEST(has(problem(url + "?tokens=time"), "counter or clock"));
+    BOOST_TEST(has(problem(url + "?tokens=clock&layout=locks"), "no fencing"));
+  }
+  source("postgresql:///x?password=a&tokens=clock");
+}
+
 BOOST_AUTO_TEST_CASE(shows_a_url_without_its_secrets) {
   auto shown = [](std::string_view url) { return source(url).display(); };
   BOOST_TEST(shown("postgresql://ann:s3cret@db:5433/work")
@@ -119,7 +131,7 @@ BOOST_AUTO_TEST_CASE(shows_the_right_line_for_a_url_that_is_nearly_right) {
          std::pair{"sqlite://var/x.db", "sqlite:///var/x.db"},
          std::pair{"redis://h:6379/leases", "?table=NAME"},
          std::pair{"postgresql:///h/d", "write two"},
-         std::pair{"postgresq://h/d", "meant for postgresql"},
+         std::pair{"postgresq://h/d", "did you mean postgresql?"},
        })
     BOOST_TEST(has(problem(given), right), problem(given));
 }
@@ -286,7 +298,7 @@ BOOST_AUTO_TEST_CASE(refuses_tables_that_databases_keep_for_themselves) {
         "postgresql:///x?table=pg_leases",
         "postgresql:///x?table=pg_catalog.leases",
         "postgresql:///x?table=information_schema.leases"})
-    BOOST_TEST(has(problem(url), "keeps for itself"));
+    BOOST_TEST(has(problem(url), "reserves"));
   auto own = "sqlite:x.db?table=" + std::string(59, 'x') + "_seq";
   BOOST_TEST(has(problem(own), "its own counter"));
   BOOST_TEST(source("sqlite:x.db?table=pg_leases").table() == "pg_leases");

@@ -28,6 +28,12 @@ namespace {
 
 using std::chrono::steady_clock;
 
+/// How `schema check` ends for a URL with a password.
+std::string advice(const std::string& table = "faulty") {
+  return "run `leasehold schema apply` with the URL that ends with ?table="
+         + table + " in LEASEHOLD_STORE";
+}
+
 bool has(const std::string& text, std::string_view part) {
   return text.find(part) != std::string::npos;
 }
@@ -180,7 +186,8 @@ BOOST_AUTO_TEST_CASE(a_missing_table_says_what_to_do) {
   BOOST_TEST(!has(result.detail, "***"));
   BOOST_TEST((st->list({}).also == ec::schema_missing));
   BOOST_TEST((st->sweep({}).also == ec::schema_missing));
-  BOOST_TEST(src.check_schema().detail == "table faulty does not exist");
+  BOOST_TEST(src.check_schema().detail
+             == "table faulty does not exist; " + advice());
   BOOST_TEST(src.apply_schema().ok());
   BOOST_TEST((acquire(*st, "job").code == ec::none));
 }
@@ -255,7 +262,7 @@ BOOST_AUTO_TEST_CASE(a_user_who_is_not_let_in_is_refused_for_good) {
     auto result = source(20s, url_as(user)).open()->list({});
     BOOST_TEST((result.code == ec::store_failed), user);
     BOOST_TEST((result.also == ec::none), user);
-    BOOST_TEST(has(result.detail, "look at the user and password"), user);
+    BOOST_TEST(has(result.detail, "check the user and password"), user);
   }
   side.run("drop role locked_out; revoke connect on database lease from public;"
            "create role stranger login password 'x'");
@@ -818,7 +825,8 @@ BOOST_AUTO_TEST_CASE(a_check_names_each_difference) {
                 "of text\n"
                 "table faulty: column fencing_token does not default to a "
                 "sequence\n"
-                "table faulty: column request_id is missing");
+                "table faulty: column request_id is missing\n"
+                  + advice());
 }
 
 // contract 76
@@ -834,9 +842,10 @@ BOOST_AUTO_TEST_CASE(a_sequence_behind_the_rows_is_found_and_repaired) {
     BOOST_TEST((found.code == ec::store_failed));
     BOOST_TEST((found.also == ec::schema_missing));
     BOOST_TEST(src.prepare_schema(schema_policy::check).ok());
-    BOOST_TEST(has(found.detail, "sequence faulty_seq is behind the numbers of "
-                                 "table faulty, "
-                                   + std::to_string(highest) + " is taken"));
+    BOOST_TEST(
+      has(found.detail,
+          "sequence faulty_seq is behind the tokens in table faulty, where "
+            + std::to_string(highest) + " is taken"));
     BOOST_TEST(has(found.detail, "run `leasehold schema apply`"));
     BOOST_TEST(src.apply_schema().detail == "");
     BOOST_TEST(src.check_schema().detail == "");
@@ -926,6 +935,31 @@ BOOST_AUTO_TEST_CASE(who_may_only_use_the_sequence_still_gets_higher_numbers) {
   side.run("select setval('faulty_seq', 5000000001)");
   BOOST_TEST(run(*st, operation::forget(tok)).ok());
   BOOST_TEST(acquire(*st, "job").number > granted.number);
+}
+
+BOOST_AUTO_TEST_CASE(clock_tokens_need_a_function_but_no_other_table) {
+  test::make_worklease_table(side);
+  auto src = source(20s, test::postgres_url()
+                           + "?table=worklease_leases&tokens=clock");
+  auto st = src.open();
+  auto refused = acquire(*st, "job");
+  BOOST_TEST((refused.also == ec::schema_missing));
+  BOOST_TEST(has(refused.detail, "leasehold schema apply"));
+  BOOST_TEST(has(src.prepare_schema(schema_policy::check).detail,
+                 "which tokens=clock needs, does not exist; run"));
+  BOOST_TEST(src.apply_schema().detail == "");
+  BOOST_CHECK_THROW(side.run("select request_id from worklease_leases"),
+                    std::runtime_error);
+  auto granted = acquire(*st, "job");
+  BOOST_TEST((granted.ok() && granted.number >= granted.now_us));
+  // Other programs, and the first release, use the column's default.
+  auto next = side.run("update worklease_leases set fencing_token = default "
+                       "returning fencing_token");
+  BOOST_TEST(std::stoll(next) > granted.number);
+  // A sequence that is ahead of the clock stays there.
+  side.run("alter sequence worklease_fencing_seq restart 8000000000000000");
+  BOOST_TEST(acquire(*st, "next").number >= 8'000'000'000'000'000);
+  side.run("drop function worklease_leases_seq");
 }
 
 BOOST_AUTO_TEST_CASE(applying_a_schema_never_sets_the_sequence_back) {
@@ -1090,7 +1124,8 @@ BOOST_AUTO_TEST_CASE(a_table_of_another_schema_can_be_used) {
   side.run("drop schema if exists \"Ops\" cascade;"
            "create schema \"Ops\" authorization lease");
   auto src = source(20s, test::postgres_url() + "?table=Ops.Leases");
-  BOOST_TEST(src.check_schema().detail == "table Ops.Leases does not exist");
+  BOOST_TEST(src.check_schema().detail
+             == "table Ops.Leases does not exist; " + advice("Ops.Leases"));
   BOOST_TEST(src.apply_schema().detail == "");
   BOOST_TEST(src.check_schema().detail == "");
   auto st = src.open();

@@ -405,7 +405,7 @@ BOOST_AUTO_TEST_CASE(a_full_server_keeps_and_releases_leases_and_adds_none) {
   BOOST_TEST(run(*st, operation::read(tok)).previous.state.value() == "42");
 }
 
-// As docs/reference/stores.md has it.
+// As docs/guides/stores.md has it.
 BOOST_AUTO_TEST_CASE(a_user_of_its_own_needs_no_more_than_the_manual_says) {
   if (has(side.run({"INFO", "server"}), "redis_version:5."))
     return;
@@ -455,6 +455,22 @@ BOOST_AUTO_TEST_CASE(a_key_of_another_program_is_named_wherever_one_looks) {
   BOOST_TEST(st->list(one).rows.empty());
   BOOST_TEST(acquire("theirs").code == ec::none);
   BOOST_TEST(st->list(one).rows.size() == 1u);
+}
+
+BOOST_AUTO_TEST_CASE(the_first_list_names_a_key_of_another_program) {
+  const std::string key = "leasehold_leases:lease:theirs";
+  take("good");
+  side.run({"EVAL", "for i = 1, 5000 do redis.call('SET', i, '') end", "0"});
+  side.run({"RPUSH", key, "by somebody"});
+  auto all = st->list({});
+  BOOST_TEST(all.code == ec::none);
+  BOOST_TEST(all.rows.size() == 1u);
+  BOOST_TEST(has(all.detail, key + "\" holds a list"), all.detail);
+  list_query others;
+  others.prefix = "g";
+  BOOST_TEST(source().open()->list(others).detail == "");
+  side.run({"RENAME", key, "leasehold_leases:number"});
+  BOOST_TEST(has(st->list({}).detail, "leasehold_leases:number"));
 }
 
 BOOST_AUTO_TEST_CASE(a_record_that_cannot_be_used_is_named_and_harms_no_other) {

@@ -182,7 +182,7 @@ BOOST_AUTO_TEST_CASE(a_damaged_database_says_what_to_do) {
   auto result = acquire(*src.open(), "job");
   BOOST_TEST((result.code == ec::store_failed));
   BOOST_TEST((result.also == ec::not_a_store), result.detail);
-  BOOST_TEST(has(result.detail, "put a copy in its place"));
+  BOOST_TEST(has(result.detail, "restore a backup"));
 }
 
 BOOST_AUTO_TEST_CASE(a_table_of_another_program_is_left_alone) {
@@ -212,7 +212,7 @@ BOOST_AUTO_TEST_CASE(what_applying_does_not_change_is_not_to_be_applied_again) {
   auto left = src.apply_schema();
   BOOST_TEST((left.also == ec::not_a_store));
   BOOST_TEST(has(left.detail, "column request_id is missing\n"));
-  BOOST_TEST(has(left.detail, "leaves alone what is there"));
+  BOOST_TEST(has(left.detail, "does not change what exists"));
 }
 
 // contract 240
@@ -243,7 +243,9 @@ BOOST_AUTO_TEST_CASE(a_check_names_each_difference) {
   BOOST_TEST((found.also == ec::schema_missing));
   BOOST_TEST(found.detail
              == "table leasehold_leases: column acquired_at is missing\n"
-                "table leasehold_leases: column request_id is missing");
+                "table leasehold_leases: column request_id is missing\n"
+                "run `leasehold schema apply -s "
+                  + src.display() + "`");
 }
 
 // contract 233
@@ -439,7 +441,7 @@ BOOST_AUTO_TEST_CASE(a_counter_behind_the_rows_is_found_and_repaired) {
     auto found = src.check_schema();
     BOOST_TEST((found.code == ec::store_failed));
     BOOST_TEST((found.also == ec::schema_missing));
-    BOOST_TEST(has(found.detail, "is behind the numbers of table "
+    BOOST_TEST(has(found.detail, "is behind the tokens in table "
                                  "leasehold_leases, "));
     BOOST_TEST(has(found.detail, "leasehold schema apply -s sqlite:"));
     auto highest = 0;
@@ -464,7 +466,7 @@ BOOST_AUTO_TEST_CASE(the_largest_number_is_the_last_and_costs_nobody_a_lease) {
     operation::renew(tok, 60s), operation::acquire("next", "ann", 60s),
     operation::fence(tok), operation::checkpoint(tok, 60s, "x")});
   BOOST_TEST(all[0].ok());
-  for (auto i : {1, 2}) {
+  for (auto i : {1u, 2u}) {
     BOOST_TEST((all[i].code == ec::store_failed));
     BOOST_TEST(has(all[i].detail, "token space exhausted"));
     BOOST_TEST(has(all[i].detail, "choose another table"));

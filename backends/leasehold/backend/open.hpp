@@ -57,8 +57,8 @@ struct [[nodiscard]] failure {
   /// For people: one line per problem, no trailing newline, no credentials.
   std::string detail;
 
-  /// Leases can be used all the same, and the first one mends it: the counter of
-  /// tokens is behind the records.
+  /// Leases can be used all the same, and the first one mends it: the counter
+  /// of tokens is behind the records.
   bool heals = false;
 
   bool ok() const noexcept {
@@ -99,6 +99,10 @@ struct [[nodiscard]] failure {
 /// `socket`; a server is refused that evicts leases when it is full. So is,
 /// unless `durability=none` accepts that, a server of any kind that forgets
 /// leases when it is started again or its machine crashes.
+///
+/// With `tokens=clock` every new fencing token is at least the store's time
+/// in microseconds since 1970, which keeps a restored SQL store from repeating
+/// tokens. On PostgreSQL, `apply_schema` must have run with that URL.
 ///
 /// With `layout=locks` the table (`distributed_locks` unless `table` says
 /// otherwise) holds plain locks: a name, an owner, and an expiry in

@@ -110,7 +110,7 @@ outcome check(const operation& op, std::size_t max_state_bytes) {
     return refused(ec::invalid_argument, "holder ID " + printable(op.holder_id)
                                            + " " + std::string{problem});
   if (op.ttl > max_duration || op.ttl < -max_duration)
-    return refused(ec::invalid_argument, "a ttl of more than 100 years");
+    return refused(ec::invalid_argument, "the ttl is more than 100 years");
   if (op.state && op.state->size() > max_state_bytes)
     return refused(ec::state_too_large,
                    "state of " + std::to_string(op.state->size())

@@ -2,6 +2,7 @@
 #include "leasehold/internal/schema.hpp"
 
 #include "leasehold/identifier.hpp"
+#include "leasehold/internal/text.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -56,17 +57,12 @@ std::string quote(std::string_view schema, std::string_view base, char mark) {
   return result.append(1, mark).append(base).append(1, mark);
 }
 
-void replace_all(std::string& text, std::string_view from,
-                 std::string_view to) {
-  for (auto pos = text.find(from); pos != std::string::npos;
-       pos = text.find(from, pos + to.size()))
-    text.replace(pos, from.size(), to);
-}
-
 } // namespace
 
 std::string apply_command(const std::string& url) {
   constexpr std::string_view plain = "`leasehold schema apply";
+  if (url.find_first_of("*?[") == std::string::npos)
+    return std::string{plain} + " -s " + url + "`";
   if (url.find("***") == std::string::npos)
     return std::string{plain} + " -s '" + url + "'`";
   auto parameters = url.substr(std::min(url.find('?'), url.size()));
@@ -87,12 +83,11 @@ backend::failure incomplete_record(std::string_view store,
                                    const table_name& table,
                                    std::string_view work_id,
                                    std::string_view column) {
-  std::string literal{work_id};
-  replace_all(literal, "'", "''");
+  auto literal = replace_all(work_id, "'", "''");
   return {ec::store_failed, ec::none,
           std::string{store} + ": the record of " + printable(work_id)
             + " in table " + table.plain() + " has no " + std::string{column}
-            + ", so nobody can give it back; to free it, run `update "
+            + ", so nobody can release it; to free it, run `update "
             + table.quoted() + " set exit_mode = 'abandoned' where work_id = '"
             + literal + "'`"};
 }
@@ -103,20 +98,16 @@ std::int64_t within_calendar(std::int64_t micros) noexcept {
   return std::clamp(micros, year_1, year_9999);
 }
 
-backend::failure beyond_repair(backend::failure left, const table_name& table) {
-  if (left.also != ec::schema_missing)
-    return left;
-  left.also = ec::not_a_store;
-  left.detail += "\napplying a schema leaves alone what is there: change table "
-                 + table.plain()
-                 + ", or choose another with `table:`, or with ?table= in the "
-                   "URL";
-  return left;
+duration apply_timeout(duration store_timeout) noexcept {
+  return std::max<duration>(store_timeout, std::chrono::seconds{30});
 }
 
-bool is_key_column(std::string_view name) {
-  return name == "work_id" || name == "holder_id" || name == "fencing_token"
-         || name == "expires_at";
+std::string substitute(std::string_view sql, substitutions values) {
+  std::string result{sql};
+  for (auto [name, value] : values)
+    if (result.find(name) != std::string::npos)
+      result = replace_all(result, name, value);
+  return result;
 }
 
 std::string table_name::plain() const {
@@ -144,17 +135,17 @@ std::string parse_table_name(std::string_view text, dialect kind,
   if (dot != std::string_view::npos) {
     if (kind == dialect::sqlite)
       return "table " + printable(text)
-             + " has a schema prefix, which SQLite does not know";
+             + " has a schema prefix, which SQLite does not support";
     schema = text.substr(0, dot);
     base = text.substr(dot + 1);
   }
   if (!is_name(base) || (dot != std::string_view::npos && !is_name(schema)))
     return "table " + printable(text)
-           + " is not a table name: use letters, digits and underscores, not "
-             "starting with a digit, at most 63";
+           + " is not a table name: use at most 63 letters, digits and "
+             "underscores, not starting with a digit";
   if (auto owner = reserved_by(schema, base, kind); !owner.empty())
     return "table " + printable(text) + " is a name that " + std::string{owner}
-           + " keeps for itself; choose another";
+           + " reserves; choose another";
   table_name result;
   result.schema = schema;
   result.base = base;
@@ -173,10 +164,10 @@ std::vector<std::string> schema_statements(std::string_view text,
   auto finish = [&] {
     // The marker keeps a table name that contains the default one from being
     // replaced twice.
-    replace_all(current, "leasehold_leases_seq", "\x01");
-    replace_all(current, "leasehold_leases", table.quoted(mark));
-    replace_all(current, "\x01", table.quoted_sequence(mark));
-    result.push_back(std::move(current));
+    result.push_back(
+      substitute(current, {{"leasehold_leases_seq", "\x01"},
+                           {"leasehold_leases", table.quoted(mark)},
+                           {"\x01", table.quoted_sequence(mark)}}));
     current.clear();
   };
   while (!text.empty()) {

@@ -3,17 +3,19 @@
 
 #include "leasehold/backend/open.hpp"
 
+#include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace leasehold::internal {
 
-/// The files of backends/schema, as they were when this was built.
-extern const std::string_view postgres_schema;
-extern const std::string_view sqlite_schema;
-extern const std::string_view mysql_schema;
+/// No counter gets this far, so such a token was set by accident. Counters do
+/// not follow it, which would leave no tokens for other leases.
+inline constexpr auto implausible_token = std::int64_t{1} << 62;
 
 /// A checked table name, in the forms in which SQL needs it.
 struct table_name {
@@ -35,6 +37,18 @@ struct table_name {
   std::string sequence_base() const;
 };
 
+/// The options that all stores with a table have.
+struct table_options {
+  table_name table;
+  std::size_t max_state_bytes = default_max_state_bytes;
+
+  /// tokens=clock: a new token is at least the store's time in microseconds.
+  bool clock_tokens = false;
+
+  /// The URL for messages.
+  std::string display;
+};
+
 enum class dialect : std::uint8_t { mysql, postgres, sqlite };
 
 /// What is wrong with a table name, or an empty string. Sets `out` if it is
@@ -42,8 +56,8 @@ enum class dialect : std::uint8_t { mysql, postgres, sqlite };
 std::string parse_table_name(std::string_view text, dialect kind,
                              table_name& out);
 
-/// What makes the tables, to be pasted. Nobody sees passwords, so a URL with one
-/// is not repeated.
+/// What makes the tables, to be pasted. Nobody sees passwords, so a URL with
+/// one is not repeated.
 std::string apply_command(const std::string& url);
 
 /// What to do about a table of that name that is somebody else's.
@@ -60,13 +74,15 @@ backend::failure incomplete_record(std::string_view store,
 /// calendars know and that can be reckoned with.
 std::int64_t within_calendar(std::int64_t micros) noexcept;
 
-/// Of a check after the schema was applied: what still differs does so for
-/// good, and to apply it again is no advice.
-backend::failure beyond_repair(backend::failure left, const table_name& table);
+/// The timeout for applying a schema, which may wait for others.
+duration apply_timeout(duration store_timeout) noexcept;
 
-/// Whether a table without that column is none of ours. Of our own, columns
-/// that came later may be missing.
-bool is_key_column(std::string_view name);
+using substitutions
+  = std::initializer_list<std::pair<std::string_view, std::string_view>>;
+
+/// Fills in the placeholders of a statement, in order: a value may contain
+/// later placeholders.
+std::string substitute(std::string_view sql, substitutions values);
 
 /// The statements of a schema file for `table`: no comments, no semicolons,
 /// names quoted with `mark`.

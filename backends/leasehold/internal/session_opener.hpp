@@ -2,6 +2,8 @@
 #pragma once
 
 #include "leasehold/duration.hpp"
+#include "leasehold/internal/store_call.hpp"
+#include "leasehold/internal/store_threads.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -13,15 +15,10 @@
 #include <stop_token>
 #include <string>
 #include <system_error>
-#include <thread>
 #include <type_traits>
 #include <utility>
 
 namespace leasehold::internal {
-
-/// For the time limits of calls, which no clock of ours may bend: a store must
-/// not hang, whatever tests do to time.
-using limit_clock = std::chrono::steady_clock;
 
 /// What an attempt to make a session is told.
 struct opening {
@@ -34,7 +31,7 @@ struct opening {
 };
 
 /// How long an attempt is the only one, where there is one server.
-inline constexpr std::chrono::seconds usual_patience{1};
+inline constexpr std::chrono::seconds default_attempt_delay{1};
 
 /// Makes sessions with a server, on threads of its own: a name lookup cannot be
 /// interrupted, nor can what some libraries do. An attempt that gets no answer
@@ -48,8 +45,9 @@ public:
   /// runs on other threads, several at once, maybe for longer than the opener
   /// lives, and may take an `opening`. `limit` is that of the calls.
   template <class Open>
-  session_opener(Open open, duration limit, duration patience = usual_patience)
-    : limit_(limit), patience_(patience) {
+  session_opener(Open open, duration limit,
+                 duration attempt_delay = default_attempt_delay)
+    : limit_(limit), attempt_delay_(attempt_delay) {
     if constexpr (std::is_invocable_v<Open, const opening&>) {
       open_ = std::move(open);
       heeds_stop_ = true;
@@ -68,8 +66,8 @@ public:
     state_->is_wanted = false;
     // Those that take longer have fallen into a hole, and wait for nothing.
     auto until = heeds_stop_
-                   ? limit_clock::now() + usual_patience
-                   : begun_ + std::min<duration>(limit_, usual_patience);
+                   ? limit_clock::now() + default_attempt_delay
+                   : begun_ + std::min<duration>(limit_, default_attempt_delay);
     state_->changed.wait_until(guard, until,
                                [this] { return state_->running == 0; });
   }
@@ -165,7 +163,7 @@ private:
           return nullptr;
         }
         begun_ = now;
-        next_ = now + patience_;
+        next_ = now + attempt_delay_;
       }
       state_->changed.wait_until(
         guard, state_->running < most_attempts ? std::min(next_, end) : end);
@@ -181,13 +179,13 @@ private:
   bool start() {
     last_problem_.clear();
     try {
-      std::thread{attempt, state_, open_, ++state_->newest,
-                  opening{state_->running, state_->stop.get_token()}}
+      start_store_thread(attempt, state_, open_, ++state_->newest,
+                         opening{state_->running, state_->stop.get_token()})
         .detach();
       ++state_->running;
       return true;
     } catch (const std::system_error&) {
-      rest("no thread to connect with");
+      rest("cannot start a thread to connect");
       return false;
     }
   }
@@ -220,7 +218,7 @@ private:
   open_function open_;
   bool heeds_stop_ = false;
   const duration limit_;
-  const duration patience_;
+  const duration attempt_delay_;
   const std::shared_ptr<shared> state_ = std::make_shared<shared>();
 
   /// When the newest attempt was made.

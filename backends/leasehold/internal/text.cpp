@@ -28,6 +28,13 @@ std::string to_hex(std::string_view bytes) {
   return result;
 }
 
+std::string hex_digits(std::uint64_t value) {
+  std::string bytes;
+  for (auto shift = 56; shift >= 0; shift -= 8)
+    bytes += static_cast<char>(value >> shift);
+  return to_hex(bytes);
+}
+
 std::string percent_escape(char byte) {
   auto result = '%' + to_hex({&byte, 1});
   for (auto& digit : result)
@@ -44,6 +51,7 @@ std::string unicode_escape(char32_t value) {
 std::string replace_all(std::string_view text, std::string_view from,
                         std::string_view to) {
   std::string result;
+  result.reserve(text.size() + to.size());
   for (auto at = text.find(from); at != text.npos; at = text.find(from)) {
     result.append(text.substr(0, at)).append(to);
     text.remove_prefix(at + from.size());

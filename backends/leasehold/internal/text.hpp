@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -14,6 +15,9 @@ void append_hex(std::string& to, std::string_view bytes);
 
 /// Two lower-case hex digits per byte.
 std::string to_hex(std::string_view bytes);
+
+/// Sixteen lower-case hex digits.
+std::string hex_digits(std::uint64_t value);
 
 /// One byte as URLs escape it: "%2F".
 std::string percent_escape(char byte);

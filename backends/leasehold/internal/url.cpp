@@ -2,6 +2,8 @@
 #include "leasehold/internal/url.hpp"
 
 #include "leasehold/identifier.hpp"
+#include "leasehold/internal/drivers.hpp"
+#include "leasehold/internal/text.hpp"
 #include "leasehold/nearest.hpp"
 
 #include <algorithm>
@@ -149,17 +151,6 @@ std::string_view without_stray_end(std::string_view path) {
   return path;
 }
 
-/// Other names of the same things.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 7> aliases{{
-  {"postgresql", "postgresql"},
-  {"mysql", "mysql"},
-  {"postgres", "postgresql"},
-  {"pgsql", "postgresql"},
-  {"mariadb", "mysql"},
-  {"valkey", "redis"},
-  {"sqlite3", "sqlite"},
-}};
-
 } // namespace
 
 std::string tidy_url(std::string_view text) {
@@ -173,12 +164,12 @@ std::string tidy_url(std::string_view text) {
   if (scheme.empty())
     return std::string{text};
   text.remove_prefix(scheme.size() + 1);
-  // Others name a driver behind a plus. With that, not all mean the same.
-  auto plus = scheme.find('+');
-  for (auto [alias, meant] : aliases)
-    if (scheme == alias
-        || (scheme.substr(0, plus) == alias && meant.ends_with("sql")))
-      scheme = meant;
+  // SQLAlchemy names a client library after a plus. For other stores than the
+  // SQL servers, such a suffix changes the meaning.
+  if (auto* driver = find_driver(scheme.substr(0, scheme.find('+'))))
+    if (scheme.find('+') == std::string::npos
+        || driver->scheme.ends_with("sql"))
+      scheme = driver->scheme;
   return scheme + ":"
          + (scheme == "sqlite" ? tidy_path(text) : std::string{text});
 }
@@ -231,6 +222,10 @@ meant_file without_slips(std::string_view url) {
 
 std::string explain_scheme(std::string_view text) {
   auto scheme = url_scheme(text);
+  if (scheme == "rediss" || scheme == "valkeys")
+    return "store URL: " + scheme
+           + " (Redis over TLS) is not supported; use redis:// through a TLS "
+             "tunnel such as stunnel";
   auto is_file = scheme == "file";
   if (is_file) {
     text.remove_prefix(scheme.size() + 1);
@@ -245,33 +240,36 @@ std::string explain_scheme(std::string_view text) {
     auto at = text.rfind('@');
     auto place = text.substr(at == std::string_view::npos ? 0 : at + 1);
     place = place.substr(0, place.find('?'));
-    auto has = [&](std::string_view part) {
-      return place.find(part) != std::string_view::npos;
-    };
-    line = has(":5432")             ? "postgresql://"
-           : has(":3306")           ? "mysql://"
-           : has(":6379")           ? "redis://"
-           : place.starts_with('/') ? "sqlite://"
+    line = place.starts_with('/') ? "sqlite://"
            : is_file || place.starts_with('.') || place.ends_with(".db")
              ? "sqlite:"
              : "";
+    for (auto& driver : store_drivers())
+      if (!driver.port.empty()
+          && place.find(std::string{":"}.append(driver.port)) != place.npos)
+        line = std::string{driver.scheme} + "://";
     if (!line.empty() && printable(place).size() == place.size() + 2)
       return "the store URL does not start with a scheme; write " + line
              + (at == std::string_view::npos ? "" : "USER:PASSWORD@")
              + std::string{place};
   }
-  constexpr std::string_view known
-    = "mysql://, postgresql://, redis://, sqlite: and memory:";
+  std::string known;
+  std::vector<std::string> candidates;
+  for (auto& driver : store_drivers()) {
+    known.append(known.empty() ? "" : ", ")
+      .append(driver.scheme)
+      .append(driver.port.empty() ? ":" : "://");
+    candidates.emplace_back(driver.scheme);
+    candidates.insert(candidates.end(), driver.aliases.begin(),
+                      driver.aliases.end());
+  }
   if (scheme.empty()
       || (is_missing && text.find('@') != std::string_view::npos))
-    return "the store URL does not start with a scheme; use one of "
-           + std::string{known};
-  const std::array<std::string, 6> candidates{"mysql", "postgresql", "postgres",
-                                              "redis", "sqlite",     "memory"};
+    return "the store URL does not start with a scheme; use one of " + known;
   auto meant = nearest(candidates, scheme);
   return "store URL: unknown scheme " + printable(scheme)
-         + (meant.empty() ? "" : ", which may be meant for " + meant)
-         + "; use one of " + std::string{known};
+         + (meant.empty() ? "" : " (did you mean " + meant + "?)")
+         + "; use one of " + known;
 }
 
 std::string url_scheme(std::string_view text) {
@@ -293,7 +291,7 @@ std::optional<url> parse_url(std::string_view text, std::string& problem) {
     return std::nullopt;
   };
   constexpr std::string_view bad_percent
-    = "holds a % that is not followed by two hex digits (write %25 for a "
+    = "contains a % that is not followed by two hex digits (write %25 for a "
       "percent sign; %00 cannot be used)";
   url result;
   result.scheme = url_scheme(text);
@@ -301,10 +299,10 @@ std::optional<url> parse_url(std::string_view text, std::string& problem) {
     return fail("does not start with a scheme such as postgresql:");
   for (auto c : text)
     if (static_cast<unsigned char>(c) < 0x20 || c == '\x7f')
-      return fail("holds a control character");
+      return fail("contains a control character");
   text.remove_prefix(result.scheme.size() + 1);
   if (auto hash = text.find('#'); hash != std::string_view::npos)
-    return fail("holds a #; write %23");
+    return fail("contains a #; write %23");
   std::string_view query;
   if (auto mark = text.find('?'); mark != std::string_view::npos) {
     query = text.substr(mark + 1);
@@ -322,7 +320,7 @@ std::optional<url> parse_url(std::string_view text, std::string& problem) {
       authority.remove_prefix(at + 1);
       auto colon = info.find(':');
       if (info.find('@') != std::string_view::npos)
-        return fail("holds more than one @; write %40 inside a password");
+        return fail("contains more than one @; write %40 inside a password");
       if (!decode(info.substr(0, colon), result.user.emplace()))
         return fail(bad_percent);
       if (colon != std::string_view::npos
@@ -332,13 +330,13 @@ std::optional<url> parse_url(std::string_view text, std::string& problem) {
     for (auto c : authority)
       if (!is_letter(c) && !is_digit(c)
           && std::string_view{"-._,:[]%"}.find(c) == std::string_view::npos)
-        return fail("holds a character that cannot be part of a host; reserved "
-                    "characters in a user or password are percent-encoded, and "
-                    "a / in them is written %2F");
+        return fail(
+          "contains a character that cannot be part of a host; percent-encode "
+          "reserved characters in the user and password, such as %2F for /");
     result.hosts = authority;
     if (auto rest = std::string{text} + std::string{query};
         !authority.empty() && rest.find('@') != std::string::npos)
-      return fail("holds an @ behind its host; inside a password write %2F "
+      return fail("contains an @ after its host; inside a password write %2F "
                   "for /, %3F for ? and %40 for @, elsewhere %40 for @");
   }
   if (!decode(text, result.path))
@@ -352,7 +350,7 @@ std::optional<url> parse_url(std::string_view text, std::string& problem) {
       continue;
     auto equals = item.find('=');
     if (equals == std::string_view::npos || equals == 0)
-      return fail("holds a parameter without a value after its ?");
+      return fail("contains a parameter without a value after its ?");
     auto& [key, value] = result.query.emplace_back();
     if (!decode(item.substr(0, equals), key)
         || !decode(item.substr(equals + 1), value))
@@ -362,17 +360,13 @@ std::optional<url> parse_url(std::string_view text, std::string& problem) {
 }
 
 std::string percent_encode(std::string_view text) {
-  constexpr std::string_view hex = "0123456789ABCDEF";
   std::string result;
   for (auto c : text) {
     if (is_letter(c) || is_digit(c)
         || std::string_view{"-._~"}.find(c) != std::string_view::npos) {
       result += c;
     } else {
-      auto byte = static_cast<unsigned char>(c);
-      result += '%';
-      result += hex[byte >> 4];
-      result += hex[byte & 0xF];
+      result += percent_escape(c);
     }
   }
   return result;

@@ -2,9 +2,9 @@
 #include "leasehold/locks/lock_store.hpp"
 
 #include "leasehold/internal/chunks.hpp"
+#include "leasehold/internal/text.hpp"
 
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <functional>
 #include <map>
@@ -15,26 +15,10 @@ namespace leasehold::internal {
 
 namespace {
 
-using backend::failure;
-using backend::list_query;
-using backend::listing;
-using backend::op_kind;
-using backend::operation;
-using backend::outcome;
-using backend::sweep_query;
-using backend::sweep_result;
-
 constexpr std::size_t max_rows = 256;
 
 /// Digits of half an owner.
 constexpr std::size_t half = 16;
-
-std::string to_hex(std::uint64_t value) {
-  std::array<char, half> digits{};
-  auto end = std::to_chars(digits.data(), digits.data() + half, value, 16).ptr;
-  std::string text{digits.data(), end};
-  return std::string(half - text.size(), '0') + text;
-}
 
 bool is_hex(std::string_view text) {
   return text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
@@ -46,10 +30,10 @@ bool is_hex(std::string_view text) {
 std::string to_owner(const std::string& holder_id, std::int64_t number) {
   if (number == 0)
     return holder_id;
-  return to_hex(static_cast<std::uint64_t>(number))
+  return hex_digits(static_cast<std::uint64_t>(number))
          + (holder_id.size() == half && is_hex(holder_id)
               ? holder_id
-              : to_hex(std::hash<std::string>{}(holder_id)));
+              : hex_digits(std::hash<std::string>{}(holder_id)));
 }
 
 std::pair<std::string, std::int64_t> from_owner(const std::string& owner) {
@@ -72,30 +56,37 @@ lock_verb verb_of(op_kind kind) {
   }
 }
 
-void take_failure(outcome& out, const failure& why) {
-  out = {};
-  out.code = why.code;
-  out.also = why.also;
-  out.detail = why.detail;
-}
-
 } // namespace
 
 std::string with_names(std::string_view sql, const table_name& table,
                        const lock_layout& names, char mark) {
   auto quoted = [mark](const std::string& name) { return mark + name + mark; };
-  const std::pair<std::string_view, std::string> places[] = {
-    {"<table>", table.quoted(mark)},
-    {"<key>", quoted(names.key)},
-    {"<owner>", quoted(names.owner)},
-    {"<expires>", quoted(names.expires)},
+  return substitute(sql, {{"<table>", table.quoted(mark)},
+                          {"<key>", quoted(names.key)},
+                          {"<owner>", quoted(names.owner)},
+                          {"<expires>", quoted(names.expires)}});
+}
+
+source_parts lock_source(const table_options& options,
+                         const std::function<backend::store_ptr()>& open,
+                         std::function<failure()> create,
+                         std::vector<std::string> statements) {
+  auto check = [open] {
+    list_query any;
+    any.work_id = "-";
+    auto found = open()->list(any);
+    return failure{found.code, found.also, std::move(found.detail)};
   };
-  std::string result{sql};
-  for (auto& [place, name] : places)
-    for (auto pos = result.find(place); pos != std::string::npos;
-         pos = result.find(place, pos + name.size()))
-      result.replace(pos, place.size(), name);
-  return result;
+  auto apply = [check, create = std::move(create)] {
+    // An existing table may be in another schema than a new one would, and the
+    // user may lack the privilege to create one.
+    if (auto found = check(); found.also != ec::schema_missing)
+      return found;
+    auto why = create();
+    return why.ok() ? check() : why;
+  };
+  return {options.display, options.table.plain(), open, check,
+          apply,           std::move(statements)};
 }
 
 lock_store::lock_store(duration timeout)
@@ -110,9 +101,9 @@ std::vector<outcome> lock_store::execute(std::span<const operation> ops) {
   for (auto& op : ops) {
     results.push_back(check(op, default_max_state_bytes));
     if (results.back().ok() && op.kind == op_kind::checkpoint)
-      take_failure(results.back(),
-                   {ec::invalid_argument, ec::none,
-                    "a store of locks keeps no state; use one of leases"});
+      results.back() = result_of(
+        {ec::invalid_argument, ec::none,
+         "a store with layout=locks keeps no state; use layout=leases"});
   }
   for (auto& part : backend::split_by_work_id(ops)) {
     // What keeps locks alive goes first.
@@ -174,7 +165,7 @@ void lock_store::run_all(lock_verb verb, std::span<const operation> ops,
     auto& op = ops[chosen[k]];
     auto& result = results[chosen[k]];
     if (!got.why.ok()) {
-      take_failure(result, got.why);
+      result = result_of(got.why);
       continue;
     }
     result.now_us = got.now_us;
@@ -200,7 +191,7 @@ void lock_store::run_all(lock_verb verb, std::span<const operation> ops,
 void lock_store::read(const operation& op, outcome& result) {
   auto got = look(op.work_id, end_);
   if (!got.why.ok()) {
-    take_failure(result, got.why);
+    result = result_of(got.why);
     return;
   }
   result.now_us = got.now_us;
@@ -257,10 +248,7 @@ sweep_result lock_store::sweep(const sweep_query& query) {
     got = run(lock_verb::sweep, query.retention, part, end);
     result.deleted += got.records.size();
   }
-  result.code = got.why.code;
-  result.also = got.why.also;
-  result.detail = got.why.detail;
-  return result;
+  return {got.why.code, got.why.also, result.deleted, got.why.detail};
 }
 
 } // namespace leasehold::internal

@@ -6,8 +6,8 @@
 #pragma once
 
 #include "leasehold/backend/store.hpp"
+#include "leasehold/internal/drivers.hpp"
 #include "leasehold/internal/schema.hpp"
-#include "leasehold/internal/session_opener.hpp"
 #include "leasehold/random.hpp"
 
 #include <cstdint>
@@ -32,15 +32,11 @@ struct lock_layout {
 std::string with_names(std::string_view sql, const table_name& table,
                        const lock_layout& names, char mark = '"');
 
-/// What a source of such a store is made of.
-struct lock_source_parts {
-  std::function<backend::store_ptr()> open;
-
-  /// Creates the table if it is not there.
-  std::function<backend::failure()> migrate;
-
-  std::vector<std::string> statements;
-};
+/// A source of plain locks. `create` runs `statements` if the table is missing.
+source_parts lock_source(const table_options& options,
+                         const std::function<backend::store_ptr()>& open,
+                         std::function<failure()> create,
+                         std::vector<std::string> statements);
 
 struct lock_record {
   std::string name;
@@ -80,6 +76,11 @@ struct lock_answer {
   /// those that were deleted.
   std::vector<lock_record> records;
 };
+
+/// The answer for a statement that failed.
+inline lock_answer lock_failure(const statement_fault& fault) {
+  return {fault.why, fault.bad_row || fault.locked_row, 0, {}};
+}
 
 /// Turns operations on leases into verbs on records.
 class lock_store : public backend::store {

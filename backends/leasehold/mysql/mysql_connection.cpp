@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/mysql/mysql_connection.hpp"
 
-#include "leasehold/internal/url.hpp"
-
 #include <fcntl.h>
 #include <poll.h>
 #include <soci/mysql/soci-mysql.h>
@@ -24,8 +22,6 @@ namespace leasehold::internal {
 
 namespace {
 
-constexpr std::string_view too_late = "no answer within the time limit";
-
 // A reply holds up to 256 rows of work ID, holder and a small state, in hex.
 constexpr std::string_view longest_aggregate = "67108864";
 
@@ -34,21 +30,13 @@ thread_local limit_clock::time_point wait_end;
 
 /// libmariadb calls this before it would block. Returns whether the socket is
 /// ready.
-int wait_for_socket(my_socket fd, my_bool is_read, int) {
-  using std::chrono::milliseconds;
-  for (;;) {
-    auto left = std::chrono::ceil<milliseconds>(wait_end - limit_clock::now());
-    if (left.count() <= 0) {
-      errno = ETIMEDOUT;
-      return 0;
-    }
-    pollfd one{fd, static_cast<short>(is_read ? POLLIN : POLLOUT), 0};
-    auto n = ::poll(&one, 1, static_cast<int>(left.count()));
-    if (n > 0)
-      return 1;
-    if (n < 0 && errno != EINTR)
-      return -1;
+int on_io_wait(my_socket fd, my_bool is_read, int) {
+  auto found = wait_for_socket(fd, is_read ? POLLIN : POLLOUT, wait_end);
+  if (found == readiness::late) {
+    errno = ETIMEDOUT;
+    return 0;
   }
+  return found == readiness::ready ? 1 : -1;
 }
 
 /// Whether an error number is libmariadb's own, which means that the
@@ -56,10 +44,6 @@ int wait_for_socket(my_socket fd, my_bool is_read, int) {
 bool is_client_error(unsigned number) {
   return (number >= CR_MIN_ERROR && number <= 2999)
          || (number >= 5000 && number <= 5999);
-}
-
-std::string_view first_line(std::string_view text) {
-  return text.substr(0, text.find('\n'));
 }
 
 /// libmariadb sets SIGPIPE to be ignored, which is not a library's to decide;
@@ -143,7 +127,7 @@ public:
       problem_ = e.get_error_message();
       return;
     }
-    mysql_optionsv(conn(), MARIADB_OPT_IO_WAIT, wait_for_socket);
+    mysql_optionsv(conn(), MARIADB_OPT_IO_WAIT, on_io_wait);
     // A server must not be able to ask for our files.
     unsigned off = 0;
     mysql_optionsv(conn(), MYSQL_OPT_LOCAL_INFILE, &off);
@@ -220,10 +204,7 @@ duration mysql_connection::lock_limit() const noexcept {
 }
 
 std::string mysql_connection::cleaned(std::string_view text) const {
-  std::string result{first_line(text)};
-  for (auto& secret : options_.secrets)
-    result = without_secret(std::move(result), secret);
-  return result;
+  return safe_message(text, options_.secrets);
 }
 
 mysql_reply mysql_connection::lost(bool sent, std::string_view what,
@@ -271,11 +252,8 @@ bool mysql_connection::is_alive() const noexcept {
 mysql_reply mysql_connection::connect(limit_clock::time_point end) {
   conversation whole{*this};
   if (session_) {
-    if (is_alive()) {
-      mysql_reply result;
-      result.state = mysql_reply::status::ok;
-      return result;
-    }
+    if (is_alive())
+      return ok_reply<mysql_reply>();
     drop();
   }
   start_library(options_.encrypted);
@@ -371,14 +349,13 @@ mysql_reply mysql_connection::look_at_server(limit_clock::time_point end,
     } else if (name == "wsrep_on") {
       is_galera_ = value == "ON";
     } else if (options_.durable && (value == "0" || value == "2")) {
-      return refuse(
-        unfit_number,
-        "the server has innodb_flush_log_at_trx_commit = " + value
-          + ": when its machine crashes it forgets who holds what, and "
-            "gives the same token twice; run `set global "
-            "innodb_flush_log_at_trx_commit = 1` on it, and write that "
-            "into its configuration, or accept it with "
-            "?durability=none in the URL");
+      return refuse(unfit_number,
+                    "the server has innodb_flush_log_at_trx_commit = " + value
+                      + ": if its machine crashes, it loses leases and issues "
+                        "the same token twice; run `set global "
+                        "innodb_flush_log_at_trx_commit = 1` on it, and add "
+                        "that to its configuration, or accept it with "
+                        "?durability=none in the URL");
     }
   }
   if (result.state == mysql_reply::status::refused)
@@ -499,9 +476,7 @@ mysql_reply mysql_connection::upload(std::string_view bytes,
   }
   if (mysql_stmt_execute(stmt.get()) != 0)
     return problem();
-  mysql_reply result;
-  result.state = mysql_reply::status::ok;
-  return result;
+  return ok_reply<mysql_reply>();
 }
 
 } // namespace leasehold::internal

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/internal/server_io.hpp"
 #include "leasehold/internal/session_opener.hpp"
 
 #include <cstddef>
@@ -33,6 +34,11 @@ public:
   /// 0 for null.
   std::int64_t integer(unsigned column) const noexcept;
 
+  /// Times are stored as microseconds since the Unix epoch.
+  std::int64_t timestamp(unsigned column) const noexcept {
+    return integer(column);
+  }
+
   /// Empty for null.
   std::string_view bytes(unsigned column) const noexcept;
 
@@ -46,37 +52,17 @@ private:
   unsigned long* lengths_ = nullptr;
 };
 
-/// How a packet of statements went.
-struct mysql_reply {
-  enum class status : std::uint8_t {
-    ok,
-    /// The server answered with an error: the statement at `position` had no
-    /// effect, and those behind it were not run.
-    refused,
-    /// Connecting failed, or the connection was lost or given up.
-    lost,
-  };
-
-  status state = status::lost;
-
-  /// Whether the server may have got all of it. Without that it had no effect.
-  bool sent = false;
-
+/// How a packet went. If it was refused, the statement at `position` had no
+/// effect, later ones did not run, and the message may contain bound values.
+struct mysql_reply : server_reply {
   /// Which statement of the packet was refused, from 0.
   std::size_t position = 0;
 
   /// MySQL's error number: the server's, or from 2000 on libmariadb's.
   unsigned number = 0;
 
-  /// The first line of the message. A server's may hold bound values.
-  std::string message;
-
   /// The results that have columns, in order.
   std::vector<mysql_rows> results;
-
-  bool ok() const noexcept {
-    return state == status::ok;
-  }
 
   /// The last result; only where a statement of the packet has one.
   mysql_rows& rows() {

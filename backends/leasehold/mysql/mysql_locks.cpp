@@ -1,19 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/locks/lock_sources.hpp"
+#include "leasehold/internal/text.hpp"
+#include "leasehold/mysql/mysql_store.hpp"
 
-#include <algorithm>
-#include <chrono>
 #include <utility>
 
 namespace leasehold::internal {
 
 namespace {
-
-using backend::failure;
-
-constexpr char lock_quote = '`';
-
-constexpr int max_lock_repeats = 5;
 
 // A call is one packet, and of its statements only one changes anything, by
 // itself: no transaction ever waits for us. The server's clock decides, read
@@ -58,21 +51,8 @@ delete from <table> where <key> in (<names>) and (<key>, <owner>) in (<rows>)
 constexpr std::string_view lock_look_sql
   = "select <key>, <owner>, <expires>, @lh_now from <table>";
 
-void fill_in(std::string& text, std::string_view from, std::string_view to) {
-  for (auto pos = text.find(from); pos != std::string::npos;
-       pos = text.find(from, pos + to.size()))
-    text.replace(pos, from.size(), to);
-}
-
 std::string literal(std::string_view bytes) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string result = "_utf8mb4 x'";
-  for (auto c : bytes) {
-    auto byte = static_cast<unsigned char>(c);
-    result += digits[byte >> 4];
-    result += digits[byte & 0xF];
-  }
-  return result + "'";
+  return "_utf8mb4 x'" + to_hex(bytes) + "'";
 }
 
 class mysql_lock_store : public lock_store {
@@ -100,10 +80,9 @@ protected:
                            : verb == lock_verb::extend ? extend_sql
                            : verb == lock_verb::remove ? remove_sql
                                                        : lock_sweep_sql,
-                           options_.table, names_, lock_quote);
-    fill_in(text, "<ttl>", lasts);
-    fill_in(text, "<names>", names);
-    fill_in(text, "<rows>", rows);
+                           options_.table, names_, mysql_quote);
+    text = substitute(text,
+                      {{"<ttl>", lasts}, {"<names>", names}, {"<rows>", rows}});
     // The position of the statement that changes something.
     auto looks_first = verb == lock_verb::remove || verb == lock_verb::sweep;
     return ask(text, looks_first ? 2 : 1, end);
@@ -111,9 +90,9 @@ protected:
 
   lock_answer look(const std::string& name,
                    limit_clock::time_point end) override {
-    auto text = with_names(lock_look_sql, options_.table, names_, lock_quote);
+    auto text = with_names(lock_look_sql, options_.table, names_, mysql_quote);
     if (!name.empty())
-      text += with_names(" where <key> = ", options_.table, names_, lock_quote)
+      text += with_names(" where <key> = ", options_.table, names_, mysql_quote)
               + literal(name);
     return ask(text, 0, end);
   }
@@ -122,34 +101,29 @@ private:
   /// Zero for `change` means that nothing is changed.
   lock_answer ask(const std::string& text, std::size_t change,
                   limit_clock::time_point end) {
-    lock_answer result;
-    for (int i = 0; i < max_lock_repeats; ++i) {
-      auto got = connection_.run(
-        std::string{lock_now_sql} + text + ";\nselect @lh_now", end);
-      if (got.ok()) {
-        result.why = {};
-        auto& rows = got.results.front();
-        while (rows.next())
-          result.records.push_back({std::string{rows.bytes(0)},
-                                    std::string{rows.bytes(1)},
-                                    rows.integer(2)});
-        got.rows().next();
-        result.now_us = got.rows().integer(0);
-        return result;
-      }
+    auto fault_of = [&](const mysql_reply& res) {
       auto uncertain
-        = change != 0 && got.sent
-          && (got.state == mysql_reply::status::lost || got.position > change);
-      auto fault = explain_fault(got, options_, uncertain);
-      result.why = std::move(fault.why);
-      result.by_one_row = fault.by_one_row;
+        = change != 0 && res.sent
+          && (res.state == mysql_reply::status::lost || res.position > change);
+      return explain_fault(res, options_, uncertain);
+    };
+    auto packet = std::string{lock_now_sql} + text + ";\nselect @lh_now";
+    auto send = [&] { return connection_.run(packet, end); };
+    auto got = call_deadline{end}.run(send, [&](const mysql_reply& res) {
+      auto fault = fault_of(res);
       if (fault.reconnect)
         connection_.drop();
       // Not again for a row that stays locked: others may wait for their turn.
-      if (!fault.again || fault.by_one_row || uncertain
-          || limit_clock::now() >= end)
-        break;
-    }
+      return fault.retry && !fault.locked_row;
+    });
+    if (!got.ok())
+      return lock_failure(fault_of(got));
+    lock_answer result;
+    for (auto& rows = got.results.front(); rows.next();)
+      result.records.push_back({std::string{rows.bytes(0)},
+                                std::string{rows.bytes(1)}, rows.integer(2)});
+    got.rows().next();
+    result.now_us = got.rows().integer(0);
     return result;
   }
 
@@ -160,7 +134,7 @@ private:
 
 failure migrate(mysql_options options, const std::string& create) {
   auto& timeout = options.connection.timeout;
-  timeout = std::max<duration>(timeout, std::chrono::seconds{30});
+  timeout = apply_timeout(timeout);
   mysql_connection connection{options.connection};
   auto got = connection.run(create, limit_clock::now() + timeout);
   return got.ok() ? failure{} : explain_fault(got, options, got.sent).why;
@@ -168,16 +142,16 @@ failure migrate(mysql_options options, const std::string& create) {
 
 } // namespace
 
-lock_source_parts mysql_locks(const mysql_options& options,
-                              const lock_layout& names) {
+source_parts mysql_locks(const mysql_options& options,
+                         const lock_layout& names) {
   auto create = with_names("create table if not exists <table> (\n"
                            "  <key> varbinary(512) not null primary key,\n"
                            "  <owner> varbinary(64) not null,\n"
                            "  <expires> bigint not null) engine = InnoDB",
-                           options.table, names, lock_quote);
-  return {[=] { return std::make_unique<mysql_lock_store>(options, names); },
-          [=] { return migrate(options, create); },
-          {create}};
+                           options.table, names, mysql_quote);
+  return lock_source(
+    options, [=] { return std::make_unique<mysql_lock_store>(options, names); },
+    [=] { return migrate(options, create); }, {create});
 }
 
 } // namespace leasehold::internal

@@ -1,36 +1,46 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// What the files of this directory offer each other. README.md has the rules.
 #pragma once
 
-#include "leasehold/backend/open.hpp"
+#include "leasehold/internal/drivers.hpp"
 #include "leasehold/internal/highest_number.hpp"
 #include "leasehold/internal/schema.hpp"
+#include "leasehold/locks/lock_store.hpp"
 #include "leasehold/mysql/mysql_connection.hpp"
 
-#include <cstddef>
 #include <string>
 #include <vector>
 
 namespace leasehold::internal {
 
-struct mysql_options {
+inline constexpr char mysql_quote = '`';
+
+struct mysql_options : table_options {
   mysql_connection_options connection;
-  table_name table;
-  std::size_t max_state_bytes = default_max_state_bytes;
-
-  /// The URL for messages.
-  std::string display;
-
-  highest_number given;
+  highest_number issued;
 };
 
 backend::store_ptr make_mysql_store(const mysql_options& options);
 
 std::vector<std::string> mysql_schema_statements(const table_name& table);
 
-/// Also fails if the counter is behind the rows, as after a restored backup.
-backend::failure check_mysql_schema(const mysql_options& options);
+/// Connects, and refuses a server that is too old for leases.
+mysql_reply check_version(mysql_connection& connection,
+                          limit_clock::time_point end);
 
-/// Also moves a counter forward that is behind the rows.
-backend::failure apply_mysql_schema(const mysql_options& options);
+/// Also fails if the counter is behind the rows.
+failure check_mysql_schema(const mysql_options& options);
+
+/// Also advances a counter that is behind the rows.
+failure apply_mysql_schema(mysql_options options);
+
+source_parts mysql_locks(const mysql_options& options,
+                         const lock_layout& names);
+
+/// What a failed packet means; `uncertain` if it may have taken effect anyway.
+/// The only place that interprets error numbers.
+statement_fault explain_fault(const mysql_reply& res,
+                              const mysql_options& options, bool uncertain);
 
 } // namespace leasehold::internal

@@ -1,37 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/postgres/postgres_connection.hpp"
 
-#include "leasehold/internal/url.hpp"
 #include "leasehold/postgres/binary.hpp"
+#include "leasehold/postgres/postgres_session.hpp"
 
-#include <netdb.h>
 #include <poll.h>
 #include <sys/socket.h>
 
 #include <algorithm>
-#include <array>
-#include <cerrno>
-#include <new>
-#include <sstream>
-#include <stdexcept>
 #include <utility>
 
 namespace leasehold::internal {
 
 namespace {
 
-std::string_view first_line(std::string_view text) {
-  return text.substr(0, text.find('\n'));
-}
-
 std::string field(const PGresult* res, int code) {
   auto text = PQresultErrorField(res, code);
   return text == nullptr ? std::string{} : std::string{text};
-}
-
-// libpq's own processors print to stderr.
-void ignore_notice(void*, const PGresult*) {
-  // nop
 }
 
 } // namespace
@@ -52,127 +37,6 @@ std::string_view result_view::bytes(int row, int column) const noexcept {
           static_cast<std::size_t>(PQgetlength(res_, row, column))};
 }
 
-namespace {
-
-struct options_deleter {
-  void operator()(PQconninfoOption* ptr) const noexcept {
-    PQconninfoFree(ptr);
-  }
-};
-
-using options_ptr = std::unique_ptr<PQconninfoOption, options_deleter>;
-
-std::string value_of(const options_ptr& all, std::string_view key) {
-  for (auto pos = all.get(); pos != nullptr && pos->keyword != nullptr; ++pos)
-    if (key == pos->keyword && pos->val != nullptr)
-      return pos->val;
-  return {};
-}
-
-/// The servers of a URL, or of libpq's usual places, as lists that belong
-/// together. There may be one port for all. Empty if only libpq knows them.
-struct server_list {
-  std::vector<std::string> hosts;
-  std::vector<std::string> addresses;
-  std::vector<std::string> ports;
-
-  std::size_t size() const noexcept {
-    return std::max(hosts.size(), addresses.size());
-  }
-};
-
-std::vector<std::string> split(const std::string& text) {
-  std::vector<std::string> result;
-  std::istringstream items{text};
-  for (std::string item; std::getline(items, item, ',');)
-    result.push_back(item);
-  return result;
-}
-
-std::string join(const std::vector<std::string>& items) {
-  std::string result;
-  for (auto& item : items)
-    result += (&item == &items.front() ? "" : ",") + item;
-  return result;
-}
-
-server_list servers_of(const std::string& uri) {
-  options_ptr given{PQconninfoParse(uri.c_str(), nullptr)};
-  options_ptr usual{PQconndefaults()};
-  if (!value_of(given, "service").empty())
-    return {};
-  auto& where
-    = value_of(given, "host").empty() && value_of(given, "hostaddr").empty()
-        ? usual
-        : given;
-  auto ports = value_of(given, "port");
-  return {split(value_of(where, "host")), split(value_of(where, "hostaddr")),
-          split(ports.empty() ? value_of(usual, "port") : ports)};
-}
-
-/// A name may stand for several servers.
-void add_addresses(server_list& all) {
-  addrinfo wanted{};
-  wanted.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
-  auto name = all.hosts.front();
-  if (name.empty() || name.front() == '/' || name.front() == '@'
-      || ::getaddrinfo(name.c_str(), nullptr, &wanted, &found) != 0)
-    return;
-  for (auto pos = found; pos != nullptr; pos = pos->ai_next) {
-    std::array<char, NI_MAXHOST> text{};
-    if (::getnameinfo(pos->ai_addr, pos->ai_addrlen, text.data(), text.size(),
-                      nullptr, 0, NI_NUMERICHOST)
-        == 0)
-      all.addresses.emplace_back(text.data());
-  }
-  ::freeaddrinfo(found);
-  all.hosts.assign(all.addresses.size(), name);
-}
-
-/// Begins with another server than `others` attempts that wait for one.
-PGconn* start_at_another(const std::string& uri, int others) {
-  auto all = servers_of(uri);
-  if (all.hosts.size() == 1 && all.addresses.empty())
-    add_addresses(all);
-  if (all.size() < 2)
-    return PQconnectStart(uri.c_str());
-  auto first = static_cast<std::size_t>(others) % all.size();
-  for (auto list : {&all.hosts, &all.addresses, &all.ports})
-    if (list->size() == all.size())
-      std::rotate(list->begin(),
-                  list->begin() + static_cast<std::ptrdiff_t>(first),
-                  list->end());
-  // Of a key that is there twice the last value counts.
-  const char* keys[] = {"dbname", "host", "hostaddr", "port", nullptr};
-  const std::string values[]
-    = {uri, join(all.hosts), join(all.addresses), join(all.ports)};
-  const char* texts[] = {values[0].c_str(), values[1].c_str(),
-                         values[2].c_str(), values[3].c_str(), nullptr};
-  return PQconnectStartParams(keys, texts, 1);
-}
-
-/// Takes what a server says that refuses a user, or has no such database, out
-/// of all that libpq tells of an attempt: the code stands behind two blanks.
-/// Nothing if it was something else, which may pass.
-refusal refusal_in(std::string_view text) {
-  constexpr std::size_t code_size = 5;
-  while (!text.empty()) {
-    auto line = first_line(text);
-    text.remove_prefix(std::min(line.size() + 1, text.size()));
-    auto pos = line.find(":  ");
-    if (pos == line.npos || line.substr(pos + 3 + code_size, 2) != ": ")
-      continue;
-    auto code = line.substr(pos + 3, code_size);
-    if (code.starts_with("28") || code == "42501" || code == "3D000")
-      return {std::string{code},
-              std::string{line.substr(pos + 3 + code_size + 2)}};
-  }
-  return {};
-}
-
-} // namespace
-
 std::string oid_of(const table_name& table) {
   // Names hold neither quotes nor backslashes.
   return table.schema.empty()
@@ -182,94 +46,13 @@ std::string oid_of(const table_name& table) {
                + table.schema + "' and c.relname = '" + table.base + "')";
 }
 
-/// A connection that is ended with the object.
-class postgres_connection::session {
-public:
-  /// Throws if there is none. A server that refuses the user counts as one: no
-  /// attempt will help.
-  session(const connection_options& options, const opening& how)
-    : conn_(how.others == 0 ? PQconnectStart(options.uri.c_str())
-                            : start_at_another(options.uri, how.others)) {
-    if (!conn_)
-      throw std::bad_alloc{};
-    PQsetNoticeReceiver(conn(), ignore_notice, nullptr);
-    // With codes.
-    PQsetErrorVerbosity(conn(), PQERRORS_VERBOSE);
-    auto end = limit_clock::now() + std::max<duration>(options.timeout, least);
-    auto state = PQstatus(conn()) == CONNECTION_BAD ? PGRES_POLLING_FAILED
-                                                    : PGRES_POLLING_WRITING;
-    while (state != PGRES_POLLING_OK && state != PGRES_POLLING_FAILED) {
-      await(state == PGRES_POLLING_READING ? POLLIN : POLLOUT, end, how.stop);
-      state = PQconnectPoll(conn());
-    }
-    if (state == PGRES_POLLING_FAILED) {
-      refusal_ = refusal_in(PQerrorMessage(conn()));
-      if (refusal_.sqlstate.empty() && PQconnectionNeedsPassword(conn()) != 0)
-        refusal_ = {"28P01", "the server asks for a password"};
-      if (refusal_.sqlstate.empty())
-        throw std::runtime_error{PQerrorMessage(conn())};
-    }
-    PQsetErrorVerbosity(conn(), PQERRORS_DEFAULT);
-    PQsetnonblocking(conn(), 1);
-  }
-
-  PGconn* conn() const {
-    return conn_.get();
-  }
-
-  /// Without a code if the server let us in.
-  const refusal& why_refused() const {
-    return refusal_;
-  }
-
-  /// Nothing that is sent or received after this reaches either end, and no
-  /// call on the connection blocks any more.
-  void shut() const noexcept {
-    ::shutdown(PQsocket(conn()), SHUT_RDWR);
-  }
-
-private:
-  static constexpr std::chrono::seconds least{2};
-
-  struct closer {
-    void operator()(PGconn* ptr) const noexcept {
-      PQfinish(ptr);
-    }
-  };
-
-  void await(short events, limit_clock::time_point end,
-             const std::stop_token& stop) const {
-    constexpr int tick = 20;
-    pollfd fd{PQsocket(conn()), events, 0};
-    do {
-      if (stop.stop_requested() || limit_clock::now() >= end)
-        throw std::runtime_error{"no connection within the time limit"};
-    } while (::poll(&fd, 1, tick) <= 0);
-  }
-
-  std::unique_ptr<PGconn, closer> conn_;
-  refusal refusal_;
-};
-
-namespace {
-
-/// Where there are several servers, each gets a turn within the limit.
-duration patience_of(const connection_options& options) {
-  auto count = static_cast<duration::rep>(servers_of(options.uri).size());
-  return count < 2
-           ? usual_patience
-           : std::min<duration>(options.timeout / (count + 1), usual_patience);
-}
-
-} // namespace
-
 postgres_connection::postgres_connection(connection_options options)
   : options_(std::move(options)),
     opener_(
       [options = options_](const opening& how) {
         return std::make_unique<session>(options, how);
       },
-      options_.timeout, patience_of(options_)) {
+      options_.timeout, session::attempt_delay(options_)) {
   // nop
 }
 
@@ -283,16 +66,14 @@ void postgres_connection::drop() noexcept {
   // What is prepared belongs to the connection.
   prepared_.clear();
   if (session_) {
-    session_->shut();
+    // Nothing reaches either end after this, and no call blocks.
+    ::shutdown(PQsocket(conn()), SHUT_RDWR);
     session_.reset();
   }
 }
 
 std::string postgres_connection::cleaned(std::string_view text) const {
-  std::string result{first_line(text)};
-  for (auto& secret : options_.secrets)
-    result = without_secret(std::move(result), secret);
-  return result;
+  return safe_message(text, options_.secrets);
 }
 
 reply postgres_connection::lost(bool sent, std::string_view what) {
@@ -329,18 +110,11 @@ void postgres_connection::collect_notes() {
 }
 
 bool postgres_connection::wait_notes(limit_clock::time_point end, int stop) {
-  using std::chrono::milliseconds;
   while (session_ && notes_.empty()) {
-    auto left = std::chrono::ceil<milliseconds>(end - limit_clock::now());
-    if (left.count() <= 0)
-      return true;
-    pollfd fds[] = {{PQsocket(conn()), POLLIN, 0}, {stop, POLLIN, 0}};
-    auto n = ::poll(fds, 2, static_cast<int>(left.count()));
-    if (n < 0 && errno != EINTR)
-      return false;
-    if (n > 0 && fds[1].revents != 0)
-      return true;
-    if (n > 0 && !is_alive())
+    auto found = wait_for_socket(PQsocket(conn()), POLLIN, end, stop);
+    if (found != readiness::ready)
+      return found != readiness::broken;
+    if (!is_alive())
       drop();
   }
   return session_ != nullptr;
@@ -356,11 +130,8 @@ std::vector<std::string> postgres_connection::take_notes() {
 reply postgres_connection::connect(limit_clock::time_point end) {
   conversation whole{*this};
   if (session_) {
-    if (is_alive()) {
-      reply result;
-      result.state = reply::status::ok;
-      return result;
-    }
+    if (is_alive())
+      return ok_reply<reply>();
     drop();
   }
   auto problem
@@ -466,8 +237,8 @@ reply postgres_connection::look_at_server(limit_clock::time_point end) {
       && found.bytes(0, 2) != "none") {
     refusal_
       = {std::string{unfit_state},
-         "the server has fsync = off: when its machine crashes it forgets who "
-         "holds what, and gives the same token twice; run `alter system set "
+         "the server has fsync = off: if its machine crashes, it loses leases "
+         "and issues the same token twice; run `alter system set "
          "fsync = on` and `select pg_reload_conf()` on it, or accept that with "
          "?durability=none in the URL"};
     result.state = reply::status::lost;
@@ -509,38 +280,20 @@ reply postgres_connection::start_session(limit_clock::time_point end) {
   return result;
 }
 
-bool postgres_connection::wait(short events, limit_clock::time_point end,
-                               short* seen) {
-  using std::chrono::milliseconds;
-  for (;;) {
-    auto left = std::chrono::ceil<milliseconds>(end - limit_clock::now());
-    if (left.count() <= 0)
-      return false;
-    pollfd fd{PQsocket(conn()), events, 0};
-    auto n = ::poll(&fd, 1, static_cast<int>(left.count()));
-    if (n > 0) {
-      if (seen)
-        *seen = fd.revents;
-      return true;
-    }
-    if (n < 0 && errno != EINTR)
-      return false;
-  }
-}
-
 // Sends what is queued and collects the results of the statement.
 reply postgres_connection::finish(limit_clock::time_point end) {
-  constexpr std::string_view too_late = "no answer within the time limit";
+  auto wait = [&](short events) {
+    return wait_for_socket(PQsocket(conn()), events, end) == readiness::ready;
+  };
   // As long as something is left to send, the server has no complete message
   // and commits nothing; shutting the socket keeps it so.
   for (int left = PQflush(conn()); left != 0; left = PQflush(conn())) {
     if (left < 0)
       return lost(false, PQerrorMessage(conn()));
-    short seen = 0;
-    if (!wait(POLLIN | POLLOUT, end, &seen))
+    if (!wait(POLLIN | POLLOUT))
       return lost(false, too_late);
-    if ((seen & (POLLIN | POLLHUP | POLLERR)) != 0
-        && PQconsumeInput(conn()) == 0)
+    pollfd input{PQsocket(conn()), POLLIN, 0};
+    if (::poll(&input, 1, 0) > 0 && PQconsumeInput(conn()) == 0)
       return lost(false, PQerrorMessage(conn()));
   }
   reply result;
@@ -549,7 +302,7 @@ reply postgres_connection::finish(limit_clock::time_point end) {
   auto is_pipeline = PQpipelineStatus(conn()) != PQ_PIPELINE_OFF;
   for (auto was_null = false;;) {
     while (PQisBusy(conn()) != 0) {
-      if (!wait(POLLIN, end))
+      if (!wait(POLLIN))
         return lost(true, too_late);
       if (PQconsumeInput(conn()) == 0)
         return lost(true, PQerrorMessage(conn()));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/internal/schema.hpp"
+#include "leasehold/internal/server_io.hpp"
 #include "leasehold/internal/session_opener.hpp"
 
 #include <libpq-fe.h>
@@ -37,31 +38,10 @@ struct parameter {
 };
 
 /// How a statement went.
-struct reply {
-  enum class status : std::uint8_t {
-    ok,
-    /// The server answered with an error: the statement had no effect.
-    refused,
-    /// Connecting failed, or the connection was lost or given up.
-    lost,
-  };
-
-  status state = status::lost;
-
-  /// Whether the server may have got the whole statement. Without that it had
-  /// no effect.
-  bool sent = false;
-
+struct reply : server_reply {
   result_ptr result;
 
   std::string sqlstate;
-
-  /// For people: the first line of the primary message, no bound values.
-  std::string message;
-
-  bool ok() const noexcept {
-    return state == status::ok;
-  }
 };
 
 /// Stands in place of an SQLSTATE where the server works, but would lose
@@ -196,9 +176,6 @@ private:
 
   /// Sets them anew if what is left of the call asks for it.
   reply fit_limits(limit_clock::time_point end);
-
-  /// Waits for the socket; on timeout gives up the connection.
-  bool wait(short events, limit_clock::time_point end, short* seen = nullptr);
 
   reply finish(limit_clock::time_point end);
 

@@ -1,18 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/locks/lock_sources.hpp"
 #include "leasehold/postgres/binary.hpp"
+#include "leasehold/postgres/postgres_store.hpp"
 
-#include <algorithm>
-#include <chrono>
 #include <utility>
 
 namespace leasehold::internal {
 
 namespace {
-
-using backend::failure;
-
-constexpr int max_lock_repeats = 5;
 
 // As in the store of leases: the server's clock as of the start of the
 // statement, rows locked in byte order and looked up by "between", and who is
@@ -96,17 +90,16 @@ public:
   postgres_lock_store(const postgres_options& options, const lock_layout& names)
     : lock_store(options.connection.timeout), options_(options),
       connection_(options.connection) {
-    auto make = [&](const char* name, std::string sql) {
-      for (auto pos = sql.find("<now>"); pos != std::string::npos;
-           pos = sql.find("<now>", pos))
-        sql.replace(pos, 5, now_sql);
-      return prepared_statement{name, with_names(sql, options.table, names)};
+    auto make = [&](const char* name, std::string_view sql) {
+      return prepared_statement{
+        name, with_names(substitute(sql, {{"<now>", now_sql}}), options.table,
+                         names)};
     };
-    claim_ = make("lh_claim", std::string{claim_sql});
-    extend_ = make("lh_extend", std::string{extend_sql});
-    remove_ = make("lh_remove", std::string{remove_sql});
-    sweep_ = make("lh_sweep", std::string{lock_sweep_sql});
-    look_ = make("lh_look", std::string{look_sql});
+    claim_ = make("lh_claim", claim_sql);
+    extend_ = make("lh_extend", extend_sql);
+    remove_ = make("lh_remove", remove_sql);
+    sweep_ = make("lh_sweep", lock_sweep_sql);
+    look_ = make("lh_look", look_sql);
     look_at_
       = make("lh_look_at", std::string{look_sql} + " where l.<key> = $1::text");
   }
@@ -143,27 +136,22 @@ private:
   lock_answer ask(const prepared_statement& stmt,
                   std::span<const parameter> params,
                   limit_clock::time_point end, bool is_write) {
-    lock_answer result;
-    for (int i = 0; i < max_lock_repeats; ++i) {
-      auto got = connection_.run(stmt, params, end);
-      if (got.ok()) {
-        result_view view{got.result.get()};
-        result.why = {};
-        result.now_us = view.integer(0, 2);
-        for (int r = 1; r < view.rows(); ++r)
-          result.records.push_back({std::string{view.bytes(r, 0)},
-                                    std::string{view.bytes(r, 1)},
-                                    view.integer(r, 2)});
-        return result;
-      }
-      auto fault = explain_fault(got, options_, is_write);
-      result.why = std::move(fault.why);
-      result.by_one_row = fault.by_one_row;
+    auto send = [&] { return connection_.run(stmt, params, end); };
+    auto got = call_deadline{end}.run(send, [&](const reply& res) {
+      auto fault = explain_fault(res, options_, is_write);
       if (fault.reconnect)
         connection_.drop();
-      if (!fault.again || limit_clock::now() >= end)
-        break;
-    }
+      return fault.retry;
+    });
+    if (!got.ok())
+      return lock_failure(explain_fault(got, options_, is_write));
+    result_view view{got.result.get()};
+    lock_answer result;
+    result.now_us = view.integer(0, 2);
+    for (int r = 1; r < view.rows(); ++r)
+      result.records.push_back({std::string{view.bytes(r, 0)},
+                                std::string{view.bytes(r, 1)},
+                                view.integer(r, 2)});
     return result;
   }
 
@@ -181,7 +169,7 @@ private:
 // catalogue.
 failure migrate(postgres_options options, const std::string& create) {
   auto& timeout = options.connection.timeout;
-  timeout = std::max<duration>(timeout, std::chrono::seconds{30});
+  timeout = apply_timeout(timeout);
   auto end = limit_clock::now() + timeout;
   postgres_connection connection{options.connection};
   auto sql = "begin; select pg_advisory_xact_lock(" + std::string{migrate_lock}
@@ -192,16 +180,17 @@ failure migrate(postgres_options options, const std::string& create) {
 
 } // namespace
 
-lock_source_parts postgres_locks(const postgres_options& options,
-                                 const lock_layout& names) {
+source_parts postgres_locks(const postgres_options& options,
+                            const lock_layout& names) {
   auto create = with_names("create table if not exists <table> (\n"
                            "  <key> text not null primary key,\n"
                            "  <owner> text not null,\n"
                            "  <expires> bigint not null)",
                            options.table, names);
-  return {[=] { return std::make_unique<postgres_lock_store>(options, names); },
-          [=] { return migrate(options, create); },
-          {create}};
+  return lock_source(
+    options,
+    [=] { return std::make_unique<postgres_lock_store>(options, names); },
+    [=] { return migrate(options, create); }, {create});
 }
 
 } // namespace leasehold::internal

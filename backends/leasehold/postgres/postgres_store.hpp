@@ -1,34 +1,49 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// What the files of this directory offer each other. README.md has the rules.
 #pragma once
 
-#include "leasehold/backend/open.hpp"
+#include "leasehold/internal/drivers.hpp"
 #include "leasehold/internal/highest_number.hpp"
 #include "leasehold/internal/schema.hpp"
+#include "leasehold/locks/lock_store.hpp"
 #include "leasehold/postgres/postgres_connection.hpp"
 
-#include <cstddef>
+#include <memory>
 #include <string>
+#include <vector>
 
 namespace leasehold::internal {
 
-struct postgres_options {
+struct postgres_options : table_options {
   connection_options connection;
-  table_name table;
-  std::size_t max_state_bytes = default_max_state_bytes;
 
-  /// Whether releases are announced, and announcements listened to.
+  /// Whether to use NOTIFY and LISTEN for releases.
   bool notify = true;
 
-  highest_number given;
-
-  /// The URL for messages.
-  std::string display;
+  highest_number issued;
 };
 
 backend::store_ptr make_postgres_store(const postgres_options& options);
 
-backend::failure check_postgres_schema(const postgres_options& options);
+std::unique_ptr<backend::listener>
+make_postgres_listener(const postgres_options& options, backend::on_freed tell);
 
-backend::failure apply_postgres_schema(const postgres_options& options);
+/// The channels on which the releases of a table are announced.
+std::vector<std::string> channels_of(const table_name& table);
+
+std::vector<std::string>
+postgres_schema_statements(const postgres_options& options);
+
+failure check_postgres_schema(const postgres_options& options);
+
+failure apply_postgres_schema(postgres_options options);
+
+source_parts postgres_locks(const postgres_options& options,
+                            const lock_layout& names);
+
+/// What a failed statement means. The only place that interprets an SQLSTATE.
+statement_fault explain_fault(const reply& res, const postgres_options& options,
+                              bool is_write);
 
 } // namespace leasehold::internal

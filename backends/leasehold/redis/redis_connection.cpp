@@ -8,7 +8,6 @@
 #include <array>
 #include <cerrno>
 #include <charconv>
-#include <csignal>
 #include <cstdlib>
 #include <cstring>
 #include <stdexcept>
@@ -17,8 +16,6 @@
 namespace leasehold::internal {
 
 namespace {
-
-constexpr std::string_view too_late = "no answer within the time limit";
 
 /// Our own word for a server that answers but must not be used.
 constexpr std::string_view unfit = "UNFIT";
@@ -99,41 +96,22 @@ std::int64_t micros(limit_clock::time_point x) {
   return std::chrono::duration_cast<duration>(x.time_since_epoch()).count();
 }
 
-enum class readiness : std::uint8_t { ready, late, stopped, broken };
-
-readiness wait_for(int fd, short events, limit_clock::time_point end,
-                   int stop = -1) {
-  using std::chrono::milliseconds;
-  for (;;) {
-    auto left = std::chrono::ceil<milliseconds>(end - limit_clock::now());
-    if (left.count() <= 0)
-      return readiness::late;
-    // One with a negative descriptor is left out.
-    std::array<pollfd, 2> fds{{{fd, events, 0}, {stop, POLLIN, 0}}};
-    auto n = ::poll(fds.data(), fds.size(), static_cast<int>(left.count()));
-    if (n < 0 && errno != EINTR)
-      return readiness::broken;
-    if (n > 0)
-      return fds[1].revents != 0 ? readiness::stopped : readiness::ready;
-  }
-}
-
 } // namespace
 
 std::string problem_with_server(std::string_view info,
                                 const redis_connection_options& options) {
   auto policy = field(info, "maxmemory_policy");
   if (field(info, "cluster_enabled") == "1")
-    return "is a part of a Redis Cluster, which leasehold does not know; use a "
-           "server of its own, with replicas if you like";
+    return "is part of a Redis Cluster, which is not supported; use a "
+           "standalone server, with or without replicas";
   // Without a limit nothing is evicted.
   if (field(info, "maxmemory") != "0" && policy != "noeviction"
       && (options.volatile_keys || policy.starts_with("allkeys")))
-    return "throws keys away when its memory is full, and with them who holds "
-           "what; run `config set maxmemory-policy noeviction` on it, and "
+    return "evicts keys, including leases, when its memory is full; run "
+           "`config set maxmemory-policy noeviction` on it, and "
            "`config rewrite`";
   if (options.durable && field(info, "aof_enabled") == "0")
-    return "forgets who holds what when it is started again; run `config set "
+    return "loses all leases when it restarts; run `config set "
            "appendonly yes` on it, and `config rewrite`, or accept that with "
            "?durability=none in the URL";
   return {};
@@ -204,8 +182,8 @@ backend::failure classify(std::string_view code, std::string_view message) {
   } else if (code == "WRONGTYPE")
     result.also = ec::not_a_store;
   else if (is_one_of({"NOAUTH", "WRONGPASS"}))
-    result.detail += "; look at the user and password of the URL, where a "
-                     "password alone stands behind a colon, as in "
+    result.detail += "; check the user and password in the URL; a password "
+                     "without a user goes after a colon, as in "
                      "redis://:PASSWORD@HOST";
   else if (code == "NOPERM")
     result.detail += "; grant the user its keys and channels, +@read, +@write, "
@@ -261,15 +239,10 @@ void redis_connection::drop() noexcept {
   session_.reset();
 }
 
-// Runs on a thread of its own, so hiredis may block.
+// Runs on a thread of its own, so hiredis may block, and raises no SIGPIPE.
 std::unique_ptr<redis_connection::session>
 redis_connection::open(const redis_connection_options& options,
                        const std::vector<std::string>& scripts) {
-  // hiredis writes without asking for that.
-  sigset_t broken_pipe;
-  sigemptyset(&broken_pipe);
-  sigaddset(&broken_pipe, SIGPIPE);
-  pthread_sigmask(SIG_BLOCK, &broken_pipe, nullptr);
   auto seconds
     = std::chrono::duration_cast<std::chrono::seconds>(options.timeout);
   timeval limit{};
@@ -327,7 +300,7 @@ redis_connection::open(const redis_connection_options& options,
     return result;
   // While it does, it tells of no file that it keeps.
   if (field(info, "loading") == "1")
-    result->refusal = "LOADING the server reads its data";
+    result->refusal = "LOADING the server is loading its data";
   else if (auto problem = problem_with_server(info, options); !problem.empty())
     result->refusal = std::string{unfit} + " the server " + problem;
   result->asks_first = lets_scripts_write(info);
@@ -350,11 +323,8 @@ redis_answer redis_connection::connect(limit_clock::time_point end) {
   // outcome.
   if (session_) {
     pollfd one{session_->context->fd, POLLIN | POLLRDHUP, 0};
-    if (::poll(&one, 1, 0) == 0) {
-      redis_answer result;
-      result.state = redis_answer::status::ok;
-      return result;
-    }
+    if (::poll(&one, 1, 0) == 0)
+      return ok_reply<redis_answer>();
     drop();
   }
   redis_answer result;
@@ -458,7 +428,7 @@ redis_answer redis_connection::exchange(const redis_words& command,
       rest.remove_prefix(static_cast<std::size_t>(n));
     else if (errno != EAGAIN && errno != EINTR)
       return lost(false, std::strerror(errno));
-    else if (wait_for(fd, POLLOUT, end) != readiness::ready)
+    else if (wait_for_socket(fd, POLLOUT, end) != readiness::ready)
       return lost(false, too_late);
   }
   return receive(end);
@@ -475,7 +445,7 @@ redis_answer redis_connection::receive(limit_clock::time_point end) {
       return lost(true, redisReaderGetError(reader));
     if (found != nullptr)
       break;
-    if (wait_for(fd, POLLIN, end) != readiness::ready)
+    if (wait_for_socket(fd, POLLIN, end) != readiness::ready)
       return lost(true, too_late);
     auto n = ::recv(fd, buffer.data(), buffer.size(), MSG_DONTWAIT);
     if (n == 0)
@@ -519,7 +489,7 @@ redis_answer redis_connection::next_message(limit_clock::time_point end,
     result.value.reset(static_cast<redisReply*>(found));
     return result;
   }
-  switch (wait_for(session_->context->fd, POLLIN, end, stop)) {
+  switch (wait_for_socket(session_->context->fd, POLLIN, end, stop)) {
     case readiness::ready:
       // The rest of a message that has begun to arrive is not far.
       return receive(limit_clock::now() + std::chrono::seconds{1});

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/backend/open.hpp"
+#include "leasehold/internal/server_io.hpp"
 #include "leasehold/internal/session_opener.hpp"
 
 #include <hiredis/hiredis.h>
@@ -85,32 +86,11 @@ struct redis_reply_deleter {
 };
 
 /// How a call went.
-struct redis_answer {
-  enum class status : std::uint8_t {
-    ok,
-    /// The server, or what it said of itself, stands against it: no effect.
-    refused,
-    /// Connecting failed, or the connection was lost or given up.
-    lost,
-  };
-
-  status state = status::lost;
-
-  /// Whether the server may have got the whole call. Without that it had no
-  /// effect.
-  bool sent = false;
-
+struct redis_answer : server_reply {
   std::unique_ptr<redisReply, redis_reply_deleter> value;
 
   /// The first word of a refusal, for example OOM.
   std::string code;
-
-  /// For people; one line without keys or values.
-  std::string message;
-
-  bool ok() const noexcept {
-    return state == status::ok;
-  }
 
   redis_view view() const noexcept {
     return redis_view{value.get()};

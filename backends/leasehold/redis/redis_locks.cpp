@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/locks/lock_sources.hpp"
+#include "leasehold/redis/redis_store.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -20,7 +20,7 @@ if refused then return refused end
 local owners = {}
 for i, key in ipairs(KEYS) do
   local owner = redis.pcall('GET', key)
-  owners[i] = type(owner) == 'table' and 'a key that is no lock' or owner
+  owners[i] = type(owner) == 'table' and 'a key that is not a lock' or owner
 end
 local verb, ttl, out = ARGV[2], ARGV[3], {at}
 for i, key in ipairs(KEYS) do
@@ -156,15 +156,15 @@ private:
 
 } // namespace
 
-lock_source_parts redis_locks(const redis_options& options,
-                              const lock_layout& names) {
+source_parts redis_locks(const redis_options& options,
+                         const lock_layout& names) {
   auto connection = options.connection;
   connection.volatile_keys = true;
   auto open = [connection, prefix = names.prefix] {
     return std::make_unique<redis_lock_store>(connection, prefix);
   };
   // There is nothing to create.
-  return {open, [] { return backend::failure{}; }, {}};
+  return lock_source(options, open, [] { return failure{}; }, {});
 }
 
 } // namespace leasehold::internal

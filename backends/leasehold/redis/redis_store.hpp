@@ -1,23 +1,64 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// What the files of this directory offer each other. README.md has the rules.
 #pragma once
 
-#include "leasehold/backend/open.hpp"
+#include "leasehold/internal/drivers.hpp"
 #include "leasehold/internal/schema.hpp"
+#include "leasehold/locks/lock_store.hpp"
 #include "leasehold/redis/redis_connection.hpp"
 
+#include <algorithm>
 #include <cstddef>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
 
 namespace leasehold::internal {
 
-struct redis_options {
+struct redis_options : table_options {
   redis_connection_options connection;
-
-  /// All keys begin with it.
-  table_name table;
-
-  std::size_t max_state_bytes = default_max_state_bytes;
 };
 
+/// The names of the keys of a table.
+struct redis_keys {
+  std::string number;
+  std::string names;
+  std::string records;
+  std::string prefix;
+
+  explicit redis_keys(const table_name& table)
+    : number(table.plain() + ":number"), names(table.plain() + ":names"),
+      records(table.plain() + ":records"), prefix(table.plain() + ":lease:") {
+    // nop
+  }
+
+  std::string operator()(std::string_view work_id) const {
+    return prefix + std::string{work_id};
+  }
+
+  std::string work_id(std::string_view key) const {
+    return std::string{key.substr(std::min(prefix.size(), key.size()))};
+  }
+};
+
+/// Indexes into `lease_scripts`.
+enum lease_script : std::size_t {
+  execute_script,
+  list_script,
+  sweep_script,
+  scan_script
+};
+
+std::vector<std::string> lease_scripts();
+
 backend::store_ptr make_redis_store(const redis_options& options);
+
+std::unique_ptr<backend::listener>
+make_redis_listener(const redis_options& options, backend::on_freed tell);
+
+source_parts redis_locks(const redis_options& options,
+                         const lock_layout& names);
 
 } // namespace leasehold::internal

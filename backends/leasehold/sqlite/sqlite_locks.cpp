@@ -1,15 +1,47 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/locks/lock_sources.hpp"
+#include "leasehold/sqlite/sqlite_connection.hpp"
 
 #include <soci/soci.h>
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 
 namespace leasehold::internal {
 
 namespace {
+
+/// A file that is reopened after an error.
+class sqlite_file {
+public:
+  explicit sqlite_file(sqlite_options options) : options_(std::move(options)) {
+    // nop
+  }
+
+  /// Runs `body`, which may throw, in a transaction.
+  template <class Body>
+  failure run(bool writes, limit_clock::time_point end, Body body,
+              bool create = false) {
+    auto in_commit = false;
+    try {
+      if (!connection_ || !connection_->is_current())
+        connection_.emplace(options_, create, end);
+      connection_->limit(end);
+      auto& sql = connection_->sql();
+      sql << (writes ? "begin immediate" : "begin");
+      body(sql);
+      in_commit = true;
+      sql << "commit";
+      return {};
+    } catch (const std::exception& e) {
+      connection_.reset();
+      return explain_fault(e, options_, in_commit);
+    }
+  }
+
+private:
+  const sqlite_options options_;
+  std::optional<sqlite_connection> connection_;
+};
 
 class sqlite_lock_store : public lock_store {
 public:
@@ -137,23 +169,22 @@ private:
 
 } // namespace
 
-lock_source_parts sqlite_locks(const sqlite_options& options,
-                               const lock_layout& names) {
+source_parts sqlite_locks(const sqlite_options& options,
+                          const lock_layout& names) {
   auto create = with_names("create table if not exists <table> (\n"
                            "  <key> text not null primary key,\n"
                            "  <owner> text not null,\n"
                            "  <expires> bigint not null)",
                            options.table, names);
   auto migrate = [=] {
-    auto patient
-      = std::max<duration>(options.timeout, std::chrono::seconds{30});
     return sqlite_file{options}.run(
-      true, limit_clock::now() + patient,
+      true, limit_clock::now() + apply_timeout(options.timeout),
       [&](soci::session& sql) { sql << create; }, true);
   };
-  return {[=] { return std::make_unique<sqlite_lock_store>(options, names); },
-          migrate,
-          {create}};
+  return lock_source(
+    options,
+    [=] { return std::make_unique<sqlite_lock_store>(options, names); },
+    migrate, {create});
 }
 
 } // namespace leasehold::internal

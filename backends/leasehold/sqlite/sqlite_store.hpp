@@ -1,37 +1,40 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// What the files of this directory offer each other. README.md has the rules.
 #pragma once
 
-#include "leasehold/backend/open.hpp"
 #include "leasehold/clock.hpp"
+#include "leasehold/internal/drivers.hpp"
 #include "leasehold/internal/schema.hpp"
+#include "leasehold/locks/lock_store.hpp"
 
-#include <cstddef>
 #include <functional>
 #include <string>
+#include <string_view>
 
 namespace leasehold::internal {
 
-struct sqlite_options {
-  /// Absolute; holds no double quote.
+extern const std::string_view sqlite_schema;
+
+struct sqlite_options : table_options {
+  /// Absolute; contains no double quote.
   std::string path;
 
-  table_name table;
   duration timeout{0};
-  std::size_t max_state_bytes = default_max_state_bytes;
   store_clock clock;
 
-  /// Read instead where `clock` is that of the system: a lease keeps the time
-  /// that it has left when that is set.
+  /// Replaces `clock` if that is the system's, so that setting the wall clock
+  /// does not change the time that a lease has left.
   std::function<machine_time()> machine = read_machine_time;
-
-  /// The URL for messages.
-  std::string display;
 };
 
 backend::store_ptr make_sqlite_store(const sqlite_options& options);
 
-backend::failure check_sqlite_schema(const sqlite_options& options);
+failure check_sqlite_schema(const sqlite_options& options);
 
-backend::failure apply_sqlite_schema(const sqlite_options& options);
+failure apply_sqlite_schema(const sqlite_options& options);
+
+source_parts sqlite_locks(const sqlite_options& options,
+                          const lock_layout& names);
 
 } // namespace leasehold::internal

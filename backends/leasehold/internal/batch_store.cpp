@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/internal/batch_store.hpp"
+
+#include "leasehold/identifier.hpp"
+
+#include <algorithm>
+#include <array>
+#include <limits>
+#include <utility>
+
+namespace leasehold::internal {
+
+namespace {
+
+constexpr auto all_states = std::numeric_limits<std::int64_t>::max();
+
+/// The longest prefix of `bound` that every server accepts as text. Starting a
+/// scan too early is harmless, because its rows are compared again.
+std::string_view valid_prefix(std::string_view bound) {
+  auto result
+    = bound.substr(0, std::min(bound.find('\0'), max_identifier_bytes));
+  while (!result.empty() && !identifier_problem(result).empty())
+    result.remove_suffix(1);
+  return result;
+}
+
+} // namespace
+
+batch_store::batch_store(std::string_view name, chunk_limits limits,
+                         duration timeout, std::size_t max_state_bytes)
+  : name_(name), limits_(limits), timeout_(timeout),
+    max_state_bytes_(max_state_bytes) {
+  // nop
+}
+
+void batch_store::start_call() {
+  deadline_ = call_deadline{limit_clock::now() + timeout_};
+  can_isolate_ = false;
+}
+
+std::vector<outcome> batch_store::execute(std::span<const operation> ops) {
+  start_call();
+  ops_ = ops;
+  results_.clear();
+  results_.reserve(ops.size());
+  for (auto& op : ops)
+    results_.push_back(check(op, max_state_bytes_));
+  auto parts = backend::split_by_work_id(ops);
+  for (auto& part : parts) {
+    next_part_ = &part == &parts.back() ? nullptr : &part + 1;
+    std::array<indexes, static_cast<std::size_t>(backend::last_op_kind) + 1>
+      by_kind;
+    for (auto i : part)
+      if (results_[i].ok())
+        by_kind[static_cast<std::size_t>(ops[i].kind)].push_back(i);
+    // Operations that keep leases alive go first.
+    for (auto kind :
+         {op_kind::renew, op_kind::checkpoint, op_kind::release,
+          op_kind::forget, op_kind::fence, op_kind::acquire, op_kind::read})
+      if (auto& all = by_kind[static_cast<std::size_t>(kind)]; !all.empty())
+        run_kind(kind, std::move(all));
+  }
+  finish();
+  ops_ = {};
+  return std::move(results_);
+}
+
+void batch_store::run_kind(op_kind kind, indexes all) {
+  if (kind == op_kind::acquire || kind == op_kind::fence
+      || kind == op_kind::forget)
+    if (auto why = prepare_counter(); !why.ok())
+      return fail(all, why);
+  if (kind == op_kind::acquire && all.size() > limits_.rows)
+    all = without_held(std::move(all));
+  for_each_chunk(ops_, all, limits_,
+                 [&](const indexes& chunk) { run_chunk(kind, chunk); });
+}
+
+void batch_store::run_chunk(op_kind kind, const indexes& chunk) {
+  can_isolate_ = chunk.size() > 1;
+  if (kind == op_kind::acquire)
+    acquire(chunk);
+  else if (kind == op_kind::read)
+    read(chunk);
+  else
+    isolate(kind, chunk, change(kind, chunk));
+}
+
+void batch_store::isolate(op_kind kind, const indexes& chunk,
+                          const statement_fault& fault) {
+  if (fault.why.ok())
+    return;
+  if (chunk.size() > 1 && fault.bad_row) {
+    for (auto i : chunk)
+      run_chunk(kind, {i});
+    return;
+  }
+  if (chunk.size() > 1 && fault.locked_row)
+    // If the lock has gone meanwhile, all of them run again.
+    if (auto locked = find_locked(chunk);
+        locked && locked->size() < chunk.size()) {
+      fail(*locked, fault.why);
+      return run_chunk(kind, without(chunk, *locked));
+    }
+  fail(chunk, fault.why);
+}
+
+void batch_store::acquire(indexes chunk) {
+  indexes incomplete;
+  for (int attempt = 0; attempt < max_attempts && !chunk.empty(); ++attempt) {
+    auto fault = claim(chunk, attempt == 0, incomplete);
+    chunk = unanswered(chunk);
+    if (!fault.why.ok())
+      isolate(op_kind::acquire, std::exchange(chunk, {}), fault);
+  }
+  // These lost every race, so someone holds them. A last read may tell who.
+  for (auto i : without_held(std::move(chunk)))
+    results_[i].code = ec::lease_held;
+  for (auto i : incomplete)
+    fetch_state(i);
+}
+
+void batch_store::read(const indexes& chunk) {
+  auto found = find(chunk, max_inline_state);
+  if (!found.fault.why.ok())
+    return isolate(op_kind::read, chunk, found.fault);
+  if (found.is_replica)
+    return fail(chunk, leave_replica());
+  assume_fenced(chunk, found.now_us);
+  for (auto& row : found.rows) {
+    auto i = row.index;
+    if (row.is_complete)
+      results_[i] = to_outcome(std::move(row), found.now_us);
+    else
+      fetch_state(i);
+  }
+}
+
+void batch_store::fetch_state(std::size_t i) {
+  auto found = find({i}, all_states);
+  auto answer = result_of(found.fault.why);
+  answer.now_us = found.now_us;
+  if (!found.rows.empty())
+    answer = to_outcome(std::move(found.rows.front()), found.now_us);
+  else if (answer.ok())
+    answer.code = ec::fenced;
+  add_state(ops_[i].kind, results_[i], std::move(answer));
+}
+
+outcome batch_store::to_outcome(match&& row, std::int64_t now_us) const {
+  outcome result;
+  result.number = token_of(row.index);
+  result.now_us = now_us;
+  result.expires_us = row.expires_us;
+  result.previous = std::move(row.previous);
+  return result;
+}
+
+void batch_store::fail(const indexes& chunk, const failure& why) {
+  for (auto i : chunk)
+    results_[i] = result_of(why);
+}
+
+void batch_store::assume_fenced(const indexes& chunk, std::int64_t now_us) {
+  for (auto i : chunk) {
+    results_[i].code = ec::fenced;
+    results_[i].now_us = now_us;
+  }
+}
+
+indexes batch_store::unanswered(const indexes& chunk) const {
+  indexes result;
+  for (auto i : chunk)
+    if (results_[i].ok() && results_[i].number == 0)
+      result.push_back(i);
+  return result;
+}
+
+std::int64_t batch_store::token_of(std::size_t i) const {
+  return ops_[i].kind == op_kind::acquire ? results_[i].number : ops_[i].number;
+}
+
+std::optional<std::size_t>
+batch_store::index_of(const indexes& sorted, std::string_view work_id) const {
+  auto pos = std::lower_bound(
+    sorted.begin(), sorted.end(), work_id,
+    [this](auto i, auto id) { return ops_[i].work_id < id; });
+  if (pos == sorted.end() || ops_[*pos].work_id != work_id)
+    return std::nullopt;
+  return *pos;
+}
+
+bool batch_store::is_acquired_next(const operation& op) const {
+  if (next_part_ == nullptr)
+    return false;
+  auto next = index_of(*next_part_, op.work_id);
+  return next && ops_[*next].kind == op_kind::acquire;
+}
+
+listing batch_store::list(const list_query& query) {
+  start_call();
+  listing result;
+  auto& lowest = std::max(start_of(query), query.after);
+  std::string cursor{valid_prefix(lowest)};
+  std::size_t limit = query.work_id.empty() ? query.limit : 1;
+  for (auto inclusive = query.after.empty() || cursor != query.after;;
+       inclusive = false) {
+    auto wanted = limit == 0
+                    ? limits_.rows
+                    : std::min(limits_.rows, limit - result.rows.size());
+    auto page = list_page(cursor, inclusive, wanted,
+                          query.with_state ? max_inline_state : no_states);
+    if (page.code != ec::none)
+      return page;
+    result.now_us = page.now_us;
+    result.is_replica = page.is_replica;
+    for (auto& row : page.rows) {
+      cursor = row.work_id;
+      if (cursor < lowest || (!query.after.empty() && cursor == query.after))
+        continue;
+      if (ends_listing(query, result, cursor))
+        return result;
+      if (query.with_state && row.state_bytes && !row.state) {
+        auto whole = list_page(cursor, true, 1, all_states);
+        if (whole.code != ec::none)
+          return whole;
+        // The record may have been deleted or changed meanwhile.
+        if (whole.rows.empty() || whole.rows.front().work_id != cursor)
+          continue;
+        row = std::move(whole.rows.front());
+      }
+      result.rows.push_back(std::move(row));
+    }
+    if (page.rows.size() < wanted
+        || (limit != 0 && result.rows.size() == limit))
+      return result;
+  }
+}
+
+sweep_result batch_store::sweep(const sweep_query& query) {
+  start_call();
+  sweep_progress progress;
+  auto why = prepare_counter();
+  while (why.ok() && !progress.is_done) {
+    // A page that times out may delete records that are never counted.
+    if (deadline_.has_more_than(timeout_ / 5))
+      why = sweep_page(query, progress);
+    else
+      why = {ec::unavailable, ec::none,
+             std::string{name_} + ": no time left for the rest of the sweep"};
+  }
+  return {why.code, why.also, progress.deleted, why.detail};
+}
+
+} // namespace leasehold::internal

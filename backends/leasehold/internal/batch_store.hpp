@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/internal/chunks.hpp"
+#include "leasehold/internal/store_call.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace leasehold::internal {
+
+/// The batch engine of the SQL servers. It splits a call into chunks, keeps a
+/// bad or locked row from failing the others, repeats claims that lost a race,
+/// fetches large states, and pages through lists and sweeps. A subclass runs
+/// the statements.
+///
+/// A *chunk* holds indexes into `ops_` and `results_`: operations of one kind
+/// on distinct work IDs, in byte order, which is the order of row locks.
+class batch_store : public backend::store {
+public:
+  std::vector<outcome> execute(std::span<const operation> ops) final;
+
+  listing list(const list_query& query) final;
+
+  sweep_result sweep(const sweep_query& query) final;
+
+protected:
+  static constexpr std::int64_t sweep_page_rows = 500;
+
+  /// An `inline_limit` that no state meets.
+  static constexpr std::int64_t no_states = -1;
+
+  /// A record that matches the token of an operation.
+  struct match {
+    std::size_t index = 0;
+    std::int64_t expires_us = 0;
+    prior previous;
+    /// False if the state is over the inline limit.
+    bool is_complete = true;
+  };
+
+  struct matches {
+    statement_fault fault;
+    std::int64_t now_us = 0;
+    bool is_replica = false;
+    std::vector<match> rows;
+  };
+
+  struct sweep_progress {
+    /// The last work ID that was examined.
+    std::string cursor;
+    std::uint64_t deleted = 0;
+    bool is_done = false;
+  };
+
+  /// `name` starts messages, and must be a literal.
+  batch_store(std::string_view name, chunk_limits limits, duration timeout,
+              std::size_t max_state_bytes);
+
+  // -- hooks ------------------------------------------------------------------
+
+  /// Runs before tokens are issued or records deleted.
+  virtual failure prepare_counter() {
+    return {};
+  }
+
+  /// May answer acquires of held leases by a cheap read. Returns the others.
+  virtual indexes without_held(indexes all) {
+    return all;
+  }
+
+  /// Answers acquires, except those that lose a race. Adds to `incomplete` the
+  /// grants whose state is still to be fetched.
+  virtual statement_fault claim(const indexes& chunk, bool is_first_attempt,
+                                indexes& incomplete)
+    = 0;
+
+  /// Answers renew, checkpoint, release, forget and fence.
+  virtual statement_fault change(op_kind kind, const indexes& chunk) = 0;
+
+  /// Reads the records that match, by `token_of`.
+  virtual matches find(const indexes& chunk, std::int64_t inline_limit) = 0;
+
+  /// The rows that another transaction has locked; nothing after an error.
+  virtual std::optional<indexes> find_locked(const indexes& chunk) = 0;
+
+  /// Drops the connection, so that the next one may reach the primary, and
+  /// says why.
+  virtual failure leave_replica() = 0;
+
+  /// Runs after the last chunk of a call.
+  virtual void finish() {
+    // nop
+  }
+
+  /// Up to `limit` rows in byte order, with states up to `inline_limit` bytes.
+  virtual listing list_page(const std::string& from, bool inclusive,
+                            std::size_t limit, std::int64_t inline_limit)
+    = 0;
+
+  /// Deletes up to `sweep_page_rows` records after the cursor.
+  virtual failure sweep_page(const sweep_query& query, sweep_progress& progress)
+    = 0;
+
+  // -- for the hooks ----------------------------------------------------------
+
+  void fail(const indexes& chunk, const failure& why);
+
+  /// Presets the answer for operations that turn out to match no record.
+  void assume_fenced(const indexes& chunk, std::int64_t now_us);
+
+  /// Fails the rows that caused `fault`, if any, and runs the others again: one
+  /// lease must not be lost because of another.
+  void isolate(op_kind kind, const indexes& chunk,
+               const statement_fault& fault);
+
+  /// The acquires that have no answer yet.
+  indexes unanswered(const indexes& chunk) const;
+
+  /// The fencing token that an operation carries, or was just granted.
+  std::int64_t token_of(std::size_t i) const;
+
+  /// Binary search in indexes that are in byte order of their work IDs.
+  std::optional<std::size_t> index_of(const indexes& sorted,
+                                      std::string_view work_id) const;
+
+  /// Whether this call acquires the work ID of `op` right after it.
+  bool is_acquired_next(const operation& op) const;
+
+  /// Reads the four columns from `first` on: previous exit, previous holder,
+  /// size and bytes of the state. Returns false if the bytes were omitted.
+  template <class Row, class Column>
+  static bool read_prior(const Row& row, Column first, prior& out) {
+    out.exit = exit_mode_from_store(row.bytes(first));
+    out.holder_id = row.bytes(first + 1);
+    out.state.reset();
+    // Other programs may store an empty state, which means the same as none.
+    if (row.integer(first + 2) == 0)
+      return true;
+    if (!row.is_null(first + 3))
+      out.state.emplace(row.bytes(first + 3));
+    return out.state.has_value();
+  }
+
+  /// Reads the eleven columns of a listing, from `first` on.
+  template <class Row, class Column>
+  static backend::row read_row(const Row& row, Column first) {
+    backend::row result;
+    result.work_id = row.bytes(first);
+    result.holder_id = row.bytes(first + 1);
+    result.number = row.integer(first + 2);
+    result.expires_us = row.timestamp(first + 3);
+    result.acquired_us = row.timestamp(first + 4);
+    result.updated_us = row.timestamp(first + 5);
+    if (!row.is_null(first + 6))
+      result.exit = exit_mode_from_store(row.bytes(first + 6));
+    result.previous_exit = exit_mode_from_store(row.bytes(first + 7));
+    result.previous_holder_id = row.bytes(first + 8);
+    if (auto size = row.integer(first + 9); size > 0) {
+      result.state_bytes = static_cast<std::uint64_t>(size);
+      if (!row.is_null(first + 10))
+        result.state.emplace(row.bytes(first + 10));
+    }
+    return result;
+  }
+
+  // The call in progress.
+  call_deadline deadline_;
+  std::span<const operation> ops_;
+  std::vector<outcome> results_;
+  /// Whether the current chunk has other rows to continue with if one is
+  /// locked.
+  bool can_isolate_ = false;
+
+private:
+  void start_call();
+  void run_kind(op_kind kind, indexes all);
+  void run_chunk(op_kind kind, const indexes& chunk);
+  void acquire(indexes chunk);
+  void read(const indexes& chunk);
+  void fetch_state(std::size_t i);
+  outcome to_outcome(match&& row, std::int64_t now_us) const;
+
+  const std::string_view name_;
+  const chunk_limits limits_;
+  const duration timeout_;
+  const std::size_t max_state_bytes_;
+
+  /// The next operation on each work ID of the call in progress, if any.
+  const indexes* next_part_ = nullptr;
+};
+
+} // namespace leasehold::internal

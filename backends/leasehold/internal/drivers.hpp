@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The table of all kinds of store that have a URL.
+#pragma once
+
+#include "leasehold/internal/store_call.hpp"
+
+#include <functional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace leasehold::internal {
+
+/// What a driver makes of a URL: the inside of a `store_source`.
+struct source_parts {
+  /// The URL for messages, without secrets.
+  std::string display;
+  std::string table;
+  std::function<backend::store_ptr()> open;
+  std::function<failure()> check_schema;
+  std::function<failure()> apply_schema;
+  std::vector<std::string> statements = {};
+};
+
+struct store_driver {
+  std::string_view scheme;
+
+  /// Other schemes that mean the same.
+  std::vector<std::string_view> aliases;
+
+  /// The server's default port. Empty for a store without a server, which has
+  /// one writer at a time.
+  std::string_view port;
+
+  /// Reads a URL that has been through `tidy_url`. Connects to nothing. Throws
+  /// `invalid_url`.
+  source_parts (*configure)(const std::string&, const backend::store_options&);
+
+  /// The client library, if there is one.
+  std::string_view library;
+  std::string (*library_version)();
+};
+
+std::span<const store_driver> store_drivers();
+
+/// By scheme or alias; null if there is none.
+const store_driver* find_driver(std::string_view scheme);
+
+} // namespace leasehold::internal

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What one call on any store needs: its deadline, retries and failures.
+#pragma once
+
+#include "leasehold/backend/open.hpp"
+#include "leasehold/backend/store.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+namespace leasehold::internal {
+
+using backend::failure;
+using backend::list_query;
+using backend::listing;
+using backend::op_kind;
+using backend::operation;
+using backend::outcome;
+using backend::sweep_query;
+using backend::sweep_result;
+
+/// The clock for timeouts. It cannot be replaced: a store must not hang,
+/// whatever tests do to time.
+using limit_clock = std::chrono::steady_clock;
+
+/// How often one call tries a statement or a claim.
+inline constexpr int max_attempts = 5;
+
+/// Larger states are fetched one at a time, which bounds the size of a reply.
+inline constexpr std::int64_t max_inline_state = std::int64_t{64} * 1024;
+
+/// An outcome, listing or sweep result that reports `why`.
+template <class Result = outcome>
+Result result_of(const failure& why) {
+  Result result;
+  result.code = why.code;
+  result.also = why.also;
+  result.detail = why.detail;
+  return result;
+}
+
+/// Completes an acquire or a read whose state needed a `read` of its own.
+inline void add_state(op_kind kind, outcome& result, outcome read) {
+  if (kind == op_kind::read)
+    result = std::move(read);
+  else if (read.ok())
+    result.previous = std::move(read.previous);
+  else
+    result
+      = result_of({ec::unknown_outcome, ec::none,
+                   "the lease was granted, but its state could not be read: "
+                     + read.detail});
+}
+
+/// The lowest work ID that `query` selects, ignoring its cursor.
+inline const std::string& start_of(const list_query& query) {
+  return query.work_id.empty() ? query.prefix : query.work_id;
+}
+
+/// Whether a scan in byte order that has found `result` stops at `work_id`.
+inline bool ends_listing(const list_query& query, const listing& result,
+                         const std::string& work_id) {
+  auto selected = query.work_id.empty() ? work_id.starts_with(query.prefix)
+                                        : work_id == query.work_id;
+  return !selected || (query.limit != 0 && result.rows.size() == query.limit);
+}
+
+/// Why a SQL statement failed, and how to recover.
+struct statement_fault {
+  failure why;
+
+  /// The server asks for the same statement again.
+  bool retry = false;
+
+  /// Another connection may do better.
+  bool reconnect = false;
+
+  /// The values of one row are at fault.
+  bool bad_row = false;
+
+  /// The wait for a row lock timed out.
+  bool locked_row = false;
+};
+
+/// The time limit that all requests of one call share.
+class call_deadline {
+public:
+  call_deadline() = default;
+
+  explicit call_deadline(limit_clock::time_point end) : end_(end) {
+    // nop
+  }
+
+  limit_clock::time_point end() const noexcept {
+    return end_;
+  }
+
+  bool has_more_than(duration needed) const noexcept {
+    return limit_clock::now() + needed < end_;
+  }
+
+  /// Returns the reply of `send()`. Sends again after a refusal if
+  /// `recover(reply)` returns true. Once a connection is lost nothing more is
+  /// sent, so that the call waits for a dead server only once.
+  template <class Send, class Recover>
+  auto run(Send send, Recover recover) {
+    decltype(send()) reply;
+    using status = decltype(reply.state);
+    if (is_lost_ || !has_more_than({})) {
+      reply.message = "no time left for this operation";
+      return reply;
+    }
+    for (int i = 0; i < max_attempts; ++i) {
+      reply = send();
+      if (reply.state != status::refused || !recover(reply)
+          || !has_more_than({}))
+        break;
+    }
+    is_lost_ = reply.state == status::lost;
+    return reply;
+  }
+
+  template <class Send>
+  auto run(Send send) {
+    return run(send, [](const auto&) { return false; });
+  }
+
+private:
+  limit_clock::time_point end_;
+  bool is_lost_ = false;
+};
+
+} // namespace leasehold::internal

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/mysql/mysql_store.hpp"
+
+#include <cstddef>
+#include <optional>
+#include <string>
+
+namespace leasehold::internal {
+
+/// Statements that travel together, with <names> for the values of a call.
+struct mysql_packet {
+  std::string text;
+
+  /// The position of the commit among the statements, if there is one.
+  std::optional<std::size_t> commit;
+};
+
+/// The packets of the lease store, for one table.
+struct mysql_packets {
+  explicit mysql_packets(const mysql_options& options);
+
+  mysql_packet look, claim, locked, read, checkpoint, large_checkpoint, renew,
+    renew_alike, release, forget, behind, catch_up, fence, list, sweep;
+};
+
+} // namespace leasehold::internal

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/internal/store_threads.hpp"
+#include "leasehold/internal/text.hpp"
+#include "leasehold/postgres/postgres_store.hpp"
+
+#include <cstdint>
+#include <string_view>
+#include <utility>
+
+namespace leasehold::internal {
+
+namespace {
+
+/// A hash, so that any table name fits. All releases of leasehold must agree on
+/// it: FNV-1a, lowest digit first.
+std::string channel_of(std::string_view name) {
+  auto hash = std::uint64_t{14695981039346656037u};
+  for (auto c : name)
+    hash = (hash ^ static_cast<unsigned char>(c)) * 1099511628211u;
+  auto digits = hex_digits(hash);
+  return "leasehold_" + std::string{digits.rbegin(), digits.rend()};
+}
+
+bool listen_on(postgres_connection& connection, const postgres_options& options,
+               const backend::on_freed& tell, listener_stop stop) {
+  auto end = [&] { return limit_clock::now() + options.connection.timeout; };
+  if (!connection.connect(end()).ok())
+    return false;
+  if (connection.is_pooled()) {
+    // A pooler delivers no notifications: waiters have to poll.
+    connection.drop();
+    return stop.is_requested(-1);
+  }
+  std::string sql;
+  for (auto& name : channels_of(options.table))
+    sql += "listen " + name + ";";
+  if (stop.is_requested() || !connection.run_text(sql, end()).ok())
+    return false;
+  // Earlier notifications were missed.
+  tell({});
+  while (
+    connection.wait_notes(limit_clock::now() + max_listener_silence, stop.fd)
+    && !stop.is_requested()) {
+    if (auto notes = connection.take_notes(); !notes.empty())
+      tell(notes);
+    else if (!connection.run_text("select 1", end()).ok())
+      break;
+  }
+  return true;
+}
+
+} // namespace
+
+// The first channel ignores the schema, because `t` and `public.t` may be one
+// table; a namesake only costs a needless poll. Older releases use the second.
+std::vector<std::string> channels_of(const table_name& table) {
+  std::vector<std::string> result{channel_of(table.base)};
+  if (!table.schema.empty())
+    result.push_back(channel_of(table.plain()));
+  return result;
+}
+
+std::unique_ptr<backend::listener>
+make_postgres_listener(const postgres_options& options,
+                       backend::on_freed tell) {
+  auto connection = std::make_shared<postgres_connection>(options.connection);
+  return start_listener(
+    [connection, options, tell = std::move(tell)](listener_stop stop) {
+      return listen_on(*connection, options, tell, stop);
+    });
+}
+
+} // namespace leasehold::internal

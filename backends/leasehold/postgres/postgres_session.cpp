@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Chooses one of a URL's servers, and logs in.
+#include "leasehold/postgres/postgres_session.hpp"
+
+#include <netdb.h>
+#include <poll.h>
+
+#include <algorithm>
+#include <array>
+#include <new>
+#include <sstream>
+#include <stdexcept>
+
+namespace leasehold::internal {
+
+namespace {
+
+// libpq's own processors print to stderr.
+void ignore_notice(void*, const PGresult*) {
+  // nop
+}
+
+using options_ptr
+  = std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)>;
+
+std::string value_of(const options_ptr& all, std::string_view key) {
+  for (auto pos = all.get(); pos != nullptr && pos->keyword != nullptr; ++pos)
+    if (key == pos->keyword && pos->val != nullptr)
+      return pos->val;
+  return {};
+}
+
+/// The servers of a URL or of libpq's defaults, as parallel lists. There may be
+/// one port for all. Empty if only libpq knows them.
+struct server_list {
+  std::vector<std::string> hosts;
+  std::vector<std::string> addresses;
+  std::vector<std::string> ports;
+
+  std::size_t size() const noexcept {
+    return std::max(hosts.size(), addresses.size());
+  }
+};
+
+std::vector<std::string> split(const std::string& text) {
+  std::vector<std::string> result;
+  std::istringstream items{text};
+  for (std::string item; std::getline(items, item, ',');)
+    result.push_back(item);
+  return result;
+}
+
+std::string join(const std::vector<std::string>& items) {
+  std::string result;
+  for (auto& item : items)
+    result += (&item == &items.front() ? "" : ",") + item;
+  return result;
+}
+
+server_list servers_of(const std::string& uri) {
+  options_ptr given{PQconninfoParse(uri.c_str(), nullptr), PQconninfoFree};
+  options_ptr defaults{PQconndefaults(), PQconninfoFree};
+  if (!value_of(given, "service").empty())
+    return {};
+  auto& where
+    = value_of(given, "host").empty() && value_of(given, "hostaddr").empty()
+        ? defaults
+        : given;
+  auto ports = value_of(given, "port");
+  return {split(value_of(where, "host")), split(value_of(where, "hostaddr")),
+          split(ports.empty() ? value_of(defaults, "port") : ports)};
+}
+
+/// A name may resolve to several servers.
+void add_addresses(server_list& all) {
+  addrinfo wanted{};
+  wanted.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  auto name = all.hosts.front();
+  if (name.empty() || name.front() == '/' || name.front() == '@'
+      || ::getaddrinfo(name.c_str(), nullptr, &wanted, &found) != 0)
+    return;
+  for (auto pos = found; pos != nullptr; pos = pos->ai_next) {
+    std::array<char, NI_MAXHOST> text{};
+    if (::getnameinfo(pos->ai_addr, pos->ai_addrlen, text.data(), text.size(),
+                      nullptr, 0, NI_NUMERICHOST)
+        == 0)
+      all.addresses.emplace_back(text.data());
+  }
+  ::freeaddrinfo(found);
+  all.hosts.assign(all.addresses.size(), name);
+}
+
+/// Starts with a different server than the `others` attempts in progress.
+PGconn* start_at_another(const std::string& uri, int others) {
+  auto all = servers_of(uri);
+  if (all.hosts.size() == 1 && all.addresses.empty())
+    add_addresses(all);
+  if (all.size() < 2)
+    return PQconnectStart(uri.c_str());
+  auto first = static_cast<std::size_t>(others) % all.size();
+  for (auto list : {&all.hosts, &all.addresses, &all.ports})
+    if (list->size() == all.size())
+      std::rotate(list->begin(),
+                  list->begin() + static_cast<std::ptrdiff_t>(first),
+                  list->end());
+  // The last value of a duplicate key wins.
+  const char* keys[] = {"dbname", "host", "hostaddr", "port", nullptr};
+  const std::string values[]
+    = {uri, join(all.hosts), join(all.addresses), join(all.ports)};
+  const char* texts[] = {values[0].c_str(), values[1].c_str(),
+                         values[2].c_str(), values[3].c_str(), nullptr};
+  return PQconnectStartParams(keys, texts, 1);
+}
+
+/// Finds a rejected user or a missing database in libpq's verbose error, where
+/// the SQLSTATE follows two spaces. Empty for other errors, which may pass.
+refusal refusal_in(std::string_view text) {
+  constexpr std::size_t code_size = 5;
+  while (!text.empty()) {
+    auto line = text.substr(0, text.find('\n'));
+    text.remove_prefix(std::min(line.size() + 1, text.size()));
+    auto pos = line.find(":  ");
+    if (pos == line.npos || line.substr(pos + 3 + code_size, 2) != ": ")
+      continue;
+    auto code = line.substr(pos + 3, code_size);
+    if (code.starts_with("28") || code == "42501" || code == "3D000")
+      return {std::string{code},
+              std::string{line.substr(pos + 3 + code_size + 2)}};
+  }
+  return {};
+}
+
+} // namespace
+
+postgres_connection::session::session(const connection_options& options,
+                                      const opening& how)
+  : conn_(how.others == 0 ? PQconnectStart(options.uri.c_str())
+                          : start_at_another(options.uri, how.others),
+          PQfinish) {
+  if (!conn_)
+    throw std::bad_alloc{};
+  PQsetNoticeReceiver(conn(), ignore_notice, nullptr);
+  // Includes the SQLSTATE.
+  PQsetErrorVerbosity(conn(), PQERRORS_VERBOSE);
+  auto end = limit_clock::now()
+             + std::max<duration>(options.timeout, std::chrono::seconds{2});
+  auto state = PQstatus(conn()) == CONNECTION_BAD ? PGRES_POLLING_FAILED
+                                                  : PGRES_POLLING_WRITING;
+  while (state != PGRES_POLLING_OK && state != PGRES_POLLING_FAILED) {
+    await(state == PGRES_POLLING_READING ? POLLIN : POLLOUT, end, how.stop);
+    state = PQconnectPoll(conn());
+  }
+  if (state == PGRES_POLLING_FAILED) {
+    refusal_ = refusal_in(PQerrorMessage(conn()));
+    if (refusal_.sqlstate.empty() && PQconnectionNeedsPassword(conn()) != 0)
+      refusal_ = {"28P01", "the server asks for a password"};
+    if (refusal_.sqlstate.empty())
+      throw std::runtime_error{PQerrorMessage(conn())};
+  }
+  PQsetErrorVerbosity(conn(), PQERRORS_DEFAULT);
+  PQsetnonblocking(conn(), 1);
+}
+
+void postgres_connection::session::await(short events,
+                                         limit_clock::time_point end,
+                                         const std::stop_token& stop) const {
+  constexpr int tick = 20;
+  pollfd fd{PQsocket(conn()), events, 0};
+  do {
+    if (stop.stop_requested() || limit_clock::now() >= end)
+      throw std::runtime_error{"no connection within the time limit"};
+  } while (::poll(&fd, 1, tick) <= 0);
+}
+
+duration
+postgres_connection::session::attempt_delay(const connection_options& options) {
+  auto count = static_cast<duration::rep>(servers_of(options.uri).size());
+  return count < 2 ? default_attempt_delay
+                   : std::min<duration>(options.timeout / (count + 1),
+                                        default_attempt_delay);
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/postgres/postgres_connection.hpp"
+
+#include <memory>
+#include <stop_token>
+
+namespace leasehold::internal {
+
+/// A libpq connection that is closed with the object.
+class postgres_connection::session {
+public:
+  /// Connects, or throws. A server that rejects the user is not an exception,
+  /// because no other attempt would help: see `why_refused`.
+  session(const connection_options& options, const opening& how);
+
+  /// How long an attempt runs before another starts beside it. Each of several
+  /// servers gets a turn within the timeout.
+  static duration attempt_delay(const connection_options& options);
+
+  PGconn* conn() const {
+    return conn_.get();
+  }
+
+  /// Has no SQLSTATE if the server accepted us.
+  const refusal& why_refused() const {
+    return refusal_;
+  }
+
+private:
+  void await(short events, limit_clock::time_point end,
+             const std::stop_token& stop) const;
+
+  std::unique_ptr<PGconn, decltype(&PQfinish)> conn_;
+  refusal refusal_;
+};
+
+} // namespace leasehold::internal

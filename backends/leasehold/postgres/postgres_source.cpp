@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reads postgresql:// URLs.
+#include "leasehold/identifier.hpp"
+#include "leasehold/internal/url_reader.hpp"
+#include "leasehold/postgres/postgres_store.hpp"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <sstream>
+
+namespace leasehold::internal {
+
+namespace {
+
+bool is_libpq_key(std::string_view key) {
+  auto options = PQconndefaults();
+  auto found = false;
+  for (auto pos = options; pos != nullptr && pos->keyword != nullptr; ++pos)
+    found = found || key == pos->keyword;
+  PQconninfoFree(options);
+  return found;
+}
+
+/// An & in a password turns the rest of it into parameters, which the error for
+/// an unknown parameter would show.
+void check_password(const url_reader& in) {
+  constexpr std::array<std::string_view, 8> ours{
+    "tokens", "table",      "wake",         "durability",
+    "layout", "key-column", "owner-column", "expires-column"};
+  auto follows_secret = false;
+  for (auto& [key, value] : in.query) {
+    follows_secret = follows_secret || is_secret_parameter(key);
+    if (follows_secret && !is_libpq_key(key)
+        && std::find(ours.begin(), ours.end(), key) == ours.end())
+      in.refuse("has an & in its password, or an unknown parameter after it; "
+                "inside a password write %26 for &");
+  }
+}
+
+/// A libpq parameter that takes one of a few words.
+struct libpq_words {
+  std::string_view key;
+  std::string_view words;
+};
+
+constexpr std::array known_words{
+  libpq_words{"sslmode", "disable allow prefer require verify-ca verify-full"},
+  libpq_words{"gssencmode", "disable prefer require"},
+  libpq_words{"channel_binding", "disable prefer require"},
+  libpq_words{"target_session_attrs",
+              "any read-write read-only primary standby prefer-standby"},
+  libpq_words{"keepalives", "0 1"},
+  libpq_words{"sslcompression", "0 1"},
+  libpq_words{"sslsni", "0 1"},
+};
+
+constexpr std::array<std::string_view, 5> known_numbers{
+  "connect_timeout", "tcp_user_timeout", "keepalives_idle",
+  "keepalives_interval", "keepalives_count"};
+
+/// Finds errors that libpq would report only when it connects.
+void check_parameter(const url_reader& in, const std::string& key,
+                     const std::string& value) {
+  if (!is_libpq_key(key))
+    in.refuse("has a parameter " + printable(key)
+              + ", which neither leasehold nor libpq knows");
+  auto label = "has " + key + "=" + printable(value);
+  for (auto& known : known_words) {
+    if (known.key != key)
+      continue;
+    std::istringstream words{std::string{known.words}};
+    for (std::string word; words >> word;)
+      if (word == value)
+        return;
+    in.refuse(label + "; use one of " + std::string{known.words});
+  }
+  if (std::find(known_numbers.begin(), known_numbers.end(), key)
+        != known_numbers.end()
+      && (value.empty() || value.size() > 9
+          || value.find_first_not_of("0123456789") != std::string::npos))
+    in.refuse(label + "; it takes a whole number");
+  if (key == "port") {
+    std::istringstream ports{value};
+    for (std::string port; std::getline(ports, port, ',');)
+      in.check_port(port);
+  }
+}
+
+/// Passes the remaining parameters on to libpq, with our defaults.
+void add_parameters(url_reader& in, connection_options& connection) {
+  auto add = [&](const std::string& key, const std::string& value) {
+    connection.uri += key + "=" + percent_encode(value) + "&";
+  };
+  for (auto& [key, value] : in.query) {
+    // JDBC's spelling, which libpq accepts too.
+    if (key == "ssl" && value == "true") {
+      key = "sslmode";
+      value = "require";
+    }
+    check_parameter(in, key, value);
+    in.show(key, value);
+    if (is_secret_parameter(key))
+      connection.secrets.push_back(value);
+    if (key != "client_encoding")
+      add(key, value);
+  }
+  auto timeout
+    = std::chrono::ceil<std::chrono::milliseconds>(connection.timeout);
+  if (!in.has("tcp_user_timeout"))
+    add("tcp_user_timeout", std::to_string(timeout.count()));
+  if (!in.has("fallback_application_name"))
+    add("fallback_application_name", "leasehold");
+  connection.uri += "client_encoding=UTF8";
+}
+
+source_parts configure_postgres(const std::string& text,
+                                const backend::store_options& given) {
+  url_reader in{text, given, true};
+  check_password(in);
+  postgres_options options;
+  auto locks = in.take_lock_columns();
+  in.take_table(dialect::postgres, options);
+  options.notify = !in.take_switch("wake", "notify", "poll");
+  auto& connection = options.connection;
+  connection.durable = !in.take_switch("durability", "full", "none");
+  connection.table = options.table;
+  connection.timeout = given.timeout;
+  auto database = in.database("postgresql://user@host/database");
+  if (database.find('/') != std::string::npos)
+    in.refuse("has a / in its database name");
+  auto login = percent_encode(in.user.value_or(""));
+  if (in.password) {
+    login += ":" + percent_encode(*in.password);
+    connection.secrets.push_back(*in.password);
+  }
+  auto place = in.hosts + "/" + percent_encode(database);
+  connection.uri = "postgresql://" + login + (in.user ? "@" : "") + place + "?";
+  add_parameters(in, connection);
+  options.display = in.display("postgresql://" + in.shown_user() + place);
+  if (locks)
+    return postgres_locks(options, *locks);
+  return {options.display,
+          options.table.plain(),
+          [options] { return make_postgres_store(options); },
+          [options] { return check_postgres_schema(options); },
+          [options] { return apply_postgres_schema(options); },
+          postgres_schema_statements(options)};
+}
+
+std::string libpq_version() {
+  auto number = PQlibVersion();
+  return std::to_string(number / 10000) + '.' + std::to_string(number % 10000);
+}
+
+} // namespace
+
+store_driver postgres_driver() {
+  return {"postgresql", {"postgres", "pgsql"}, "5432", configure_postgres,
+          "libpq",      libpq_version};
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/postgres/postgres_store.hpp"
+
+#include <array>
+#include <string>
+#include <string_view>
+
+namespace leasehold::internal {
+
+/// Columns that a table shared with another program may lack.
+inline constexpr std::array<std::string_view, 3> own_columns{
+  "request_id", "checkpoint_seq", "free_since"};
+
+/// A statement for many rows, and the same for one: without arrays it is
+/// faster, and a large state does not pass through the server's work memory.
+struct batch_statement {
+  prepared_statement many;
+  prepared_statement one;
+};
+
+/// The statements of the lease store, for one table.
+struct postgres_statements {
+  /// `sequence` is a SQL literal, or empty if the sequence is unknown.
+  postgres_statements(const postgres_options& options, bool has_own_columns,
+                      const std::string& sequence);
+
+  batch_statement acquire, held, read, checkpoint, renew, release, forget,
+    fence;
+  prepared_statement retake, await_first, locked, flush, list_from, list_after,
+    sweep, find_sequence, catch_up;
+};
+
+/// FROM and WHERE clauses for a table `t`, the sequence `s` of its tokens, the
+/// settings `q` of that, and `joins`. No row unless the column's default names
+/// the sequence directly.
+std::string from_sequence_of(const table_name& table,
+                             const std::string& joins = {});
+
+} // namespace leasehold::internal

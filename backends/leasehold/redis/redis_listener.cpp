@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/internal/store_threads.hpp"
+#include "leasehold/redis/redis_store.hpp"
+
+#include <utility>
+
+namespace leasehold::internal {
+
+std::unique_ptr<backend::listener>
+make_redis_listener(const redis_options& options, backend::on_freed tell) {
+  auto connection = std::make_shared<redis_connection>(
+    options.connection, std::vector<std::string>{});
+  return start_listener(
+    [connection, options, tell = std::move(tell)](listener_stop stop) {
+      const redis_keys keys{options.table};
+      auto end = limit_clock::now() + options.connection.timeout;
+      if (!connection->subscribe(keys.names, end).ok())
+        return false;
+      // Earlier messages were missed.
+      tell({});
+      while (!stop.is_requested()) {
+        auto got = connection->next_message(
+          limit_clock::now() + max_listener_silence, stop.fd);
+        if (!got.ok() || !got.value)
+          break;
+        if (got.view()[0].text() == "message") {
+          auto work_id = keys.work_id(got.view()[2].text());
+          tell({&work_id, 1});
+        }
+      }
+      connection->drop();
+      return true;
+    });
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,326 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The Lua scripts of the lease store. They follow the rules in README.md;
+// redis_connection.hpp says what every script can use.
+#include "leasehold/redis/redis_store.hpp"
+
+namespace leasehold::internal {
+
+namespace {
+
+constexpr std::string_view record_lua = R"(
+-- Expiry, last change, exit and owner; nil if the record is damaged.
+local function parts(record)
+  local expires, updated, exit, owner
+    = string.match(record or '', '^(%d+) (%d+) (%l*) (%d+ .+)$')
+  if expires and #expires < 19 then return expires, updated, exit, owner end
+end
+
+-- The type of a key, if it exists and is not the expected one.
+local function wrong_type(key, kind)
+  local found = redis.call('TYPE', key).ok
+  return found ~= kind and found ~= 'none' and found
+end
+)";
+
+// KEYS: the last token, the names, the records, then one lease per operation.
+// ARGV from 2: the largest state to return, then the words of each operation.
+// A success with nothing else to report is answered by the expiry alone.
+constexpr std::string_view execute_lua = R"(
+local refused, full = refusal(KEYS[1])
+if refused then return refused end
+if full then redis.pcall('HDEL', KEYS[3], '') end
+
+-- Before Redis 7, errors start with their source location.
+local function failure(why, key)
+  if type(why) == 'table' then why = why.err end
+  if string.find(why, 'WRONGTYPE') then
+    for name, kind in pairs({[KEYS[1]] = 'string', [KEYS[2]] = 'zset',
+        [KEYS[3]] = 'hash', [key] = 'hash'}) do
+      local found = wrong_type(name, kind)
+      if found then return {'wrong_type', name, found} end
+    end
+  end
+  return {'error', (string.gsub(why, '^[@=][^:]*: *%-?%d*: *%-?', ''))}
+end
+
+local out, records, changed = {at}, {}, {}
+local all = redis.pcall('HMGET', KEYS[3], unpack(KEYS, 4))
+for i = 4, all.err and #KEYS or 0 do
+  out[i - 2] = failure(all, KEYS[3])
+end
+if all.err then return out end
+for i, record in ipairs(all) do
+  records[KEYS[i + 3]] = record
+end
+
+local function store(key, expires, exit, owner)
+  records[key] = expires .. ' ' .. at .. ' ' .. exit .. ' ' .. owner
+  changed[key] = true
+  return expires
+end
+
+-- Most of a batch is extended by the same time.
+local last_ttl, till, till_text
+local function later(expires, ttl)
+  if ttl ~= last_ttl then
+    last_ttl, till, till_text = ttl, now + ttl, text(now + ttl)
+  end
+  return tonumber(expires) > till and expires or till_text
+end
+
+local server_is_known = false
+local function is_other_server()
+  if server_is_known then return false end
+  server_is_known = true
+  -- Not the replication ID, which also changes when a replica is added.
+  local info = redis.pcall('INFO', 'server')
+  local id = type(info) == 'string' and string.match(info, 'run_id:(%x+)')
+  local key = KEYS[1] .. ':server'
+  if not id or redis.call('GET', key) == id then return false end
+  redis.call('SET', key, id)
+  return true
+end
+
+-- The next token; nil if there is none left.
+local function draw()
+  local last = tonumber(redis.call('GET', KEYS[1]) or 0)
+  if not last then
+    error('the last token in key ' .. KEYS[1] .. ' is not a number', 0)
+  end
+  if last >= 9223372036854775807 then return nil end
+  local other = is_other_server()
+  if last < now then
+    redis.call('SET', KEYS[1], at)
+  else
+    redis.call('INCR', KEYS[1])
+  end
+  if other then redis.pcall('INCRBY', KEYS[1], '86400000000') end
+  return redis.call('GET', KEYS[1])
+end
+
+local function found(key, expires, owner, free_since)
+  local before = redis.call('HMGET', key, 'previous_exit', 'previous_holder')
+  local size, state = redis.call('HSTRLEN', key, 'state'), ''
+  if size > 0 and size <= tonumber(ARGV[2]) then
+    state = redis.call('HGET', key, 'state')
+  end
+  return {'ok', owner, expires, before[1], before[2], size, state,
+    free_since or '0'}
+end
+
+-- Wakes those who wait for the lease.
+local function tell(key)
+  redis.pcall('PUBLISH', KEYS[2], key)
+end
+
+local run = {}
+
+local function acquire(key, expires, exit, owner, holder, ttl, request)
+  -- Even if the key belongs to another program, so that lists report it.
+  if not owner and not full then redis.call('ZADD', KEYS[2], 0, key) end
+  local last_request = redis.call('HGET', key, 'request')
+  local before = owner and string.match(owner, '^%d+ (.*)$')
+  if exit == '' then
+    if tonumber(expires) >= now then
+      if request ~= '0' and last_request == request and before == holder then
+        return found(key, expires, owner)
+      end
+      return {'held', owner, expires}
+    end
+    exit = 'expired'
+  end
+  if full then return {'error', full} end
+  local number = draw()
+  if not number then return {'exhausted'} end
+  redis.call('HSET', key, 'previous_exit', exit or 'none', 'previous_holder',
+    before or '', 'request', request, 'sequence', '0', 'acquired', at)
+  owner = number .. ' ' .. holder
+  return found(key, store(key, text(now + ttl), '', owner), owner, expires)
+end
+
+function run.read(key, expires, exit, owner)
+  return found(key, expires, owner)
+end
+
+function run.checkpoint(key, expires, exit, owner, ttl, sequence, state)
+  if exit ~= '' then return {'expired', owner, expires} end
+  if full and #state > redis.call('HSTRLEN', key, 'state') then
+    return {'error', full}
+  end
+  local last = redis.call('HGET', key, 'sequence') or '0'
+  if sequence == '0' or #sequence > #last
+      or #sequence == #last and sequence > last then
+    redis.call('HSET', key, 'state', state,
+      'sequence', sequence == '0' and last or sequence)
+  end
+  return store(key, later(expires, ttl), '', owner)
+end
+
+function run.renew(key, expires, exit, owner)
+  return {'expired', owner, expires}
+end
+
+function run.release(key, expires, exit, owner, mode, again)
+  if again == '1' and exit == mode then return expires end
+  if exit ~= '' or tonumber(expires) <= now then
+    return {'expired', owner, expires}
+  end
+  tell(key)
+  return store(key, text(now - 1000), mode, owner)
+end
+
+function run.forget(key, expires)
+  redis.call('HLEN', key) -- fails if it is not ours
+  redis.call('ZREM', KEYS[2], key)
+  redis.call('HDEL', KEYS[3], key)
+  redis.call('DEL', key)
+  records[key], changed[key] = false, nil
+  tell(key)
+  return expires
+end
+
+function run.fence(key, expires, exit, owner, ttl)
+  if exit ~= '' then return {'expired', owner, expires} end
+  local number = draw()
+  if not number then return {'exhausted'} end
+  owner = string.gsub(owner, '^%d+', number)
+  redis.call('HSET', key, 'request', '0', 'sequence', '0')
+  tell(key)
+  return store(key, text(math.min(expires, now + ttl)), '', owner)
+end
+
+-- The fast path for a renewal that succeeds; nil otherwise.
+local function renew(key, who, ttl)
+  local expires, owner = string.match(records[key] or '', '^(%d+) %d+  (.*)$')
+  if owner == who and tonumber(expires) > now then
+    return store(key, later(expires, ttl), '', owner)
+  end
+end
+
+local function apply(key, kind, who, ...)
+  local expires, _, exit, owner = parts(records[key])
+  if records[key] and not expires then return {'damaged'} end
+  if kind == 'acquire' then
+    return acquire(key, expires, exit, owner, who, ...)
+  end
+  if owner ~= who then return {'fenced'} end
+  return run[kind](key, expires, exit, owner, ...)
+end
+
+local words = {acquire = 4, read = 2, checkpoint = 5, renew = 3, release = 4,
+  forget = 2, fence = 3}
+local first = 3
+for i = 4, #KEYS do
+  local last = first + words[ARGV[first]] - 1
+  local done, result = true, ARGV[first] == 'renew'
+    and renew(KEYS[i], ARGV[first + 1], ARGV[first + 2])
+  if not result then
+    done, result = pcall(apply, KEYS[i], unpack(ARGV, first, last))
+  end
+  out[i - 2] = done and result or failure(result, KEYS[i])
+  first = last + 1
+end
+local writes = {}
+for key in pairs(changed) do
+  writes[#writes + 1] = key
+  writes[#writes + 1] = records[key]
+end
+if #writes > 0 then
+  local done, result = pcall(redis.call, 'HSET', KEYS[3], unpack(writes))
+  for i = 4, done and 0 or #KEYS do
+    if changed[KEYS[i]] then out[i - 2] = failure(result, KEYS[3]) end
+  end
+end
+return out
+)";
+
+// KEYS: the names, the records. ARGV from 2: the start, whether to exclude it,
+// the limits for rows and for bytes of state, and whether to read only that
+// key. Replies with the time, the last name read (empty at the end), whether
+// the server is a replica, and the rows. The last word of a row is its problem:
+// the type of a foreign key, or "damaged".
+constexpr std::string_view list_lua = R"(
+local from = (ARGV[3] == '1' and '(' or '[') .. ARGV[2]
+for i, kind in ipairs({'zset', 'hash'}) do
+  local found = wrong_type(KEYS[i], kind)
+  if found then
+    return redis.error_reply('WRONGTYPE key ' .. KEYS[i] .. ' holds a ' .. found
+      .. ' of another program')
+  end
+end
+local keys = ARGV[6] == '1' and {ARGV[2]}
+  or redis.call('ZRANGEBYLEX', KEYS[1], from, '+', 'LIMIT', 0, ARGV[4])
+local left = tonumber(ARGV[5])
+local out = {at, '', refusal(KEYS[1]) and 1 or 0}
+for _, key in ipairs(keys) do
+  local record = redis.call('HGET', KEYS[2], key)
+  local l = redis.pcall('HMGET', key, 'acquired', 'previous_exit',
+    'previous_holder')
+  if record or l.err then
+    local problem = l.err and wrong_type(key, 'hash') or ''
+    if l.err then l = {'0', 'none', ''} end
+    l[4], l[5] = problem == '' and redis.call('HSTRLEN', key, 'state') or 0, ''
+    if left > 0 and l[4] > 0 then
+      left = left - l[4]
+      l[5] = redis.call('HGET', key, 'state')
+    end
+    l[6], l[7], l[8], l[9], l[10] = key, parts(record)
+    if not l[7] then
+      l[7], l[8], l[9], l[10] = '0', '0', '', ''
+      if record then problem = 'damaged' end
+    end
+    l[11] = problem
+    out[#out + 1] = l
+  end
+  out[2] = key
+  if left <= 0 and tonumber(ARGV[5]) > 0 then break end
+end
+return out
+)";
+
+// KEYS: the names, the records. ARGV from 2: the start, the retention, whether
+// to include lapsed leases, the limit for rows. Replies with the time, the last
+// name read, and the number of deleted records.
+constexpr std::string_view sweep_lua = R"(
+local keys = redis.call('ZRANGEBYLEX', KEYS[1], '(' .. ARGV[2], '+', 'LIMIT', 0,
+  ARGV[5])
+local deleted = 0
+for _, key in ipairs(keys) do
+  local expires, updated, exit = parts(redis.call('HGET', KEYS[2], key))
+  if exit and not wrong_type(key, 'hash')
+    and now - updated > tonumber(ARGV[3]) and (exit == 'retired'
+      or ARGV[4] == '1' and exit == '' and tonumber(expires) < now) then
+    redis.call('ZREM', KEYS[1], key)
+    redis.call('HDEL', KEYS[2], key)
+    redis.call('DEL', key)
+    deleted = deleted + 1
+  end
+end
+return {at, keys[#keys] or '', deleted}
+)";
+
+// One step of the search for foreign keys. KEYS: the last token. ARGV from 2:
+// the cursor, the prefix of all leases, that of the wanted ones. Replies with
+// the time, the next cursor, and a key and its type if it found one.
+constexpr std::string_view scan_lua = R"(
+local found = wrong_type(KEYS[1], 'string')
+if found then return {at, ARGV[2], KEYS[1], found} end
+local cursor, keys = unpack(
+  redis.call('SCAN', ARGV[2], 'MATCH', ARGV[3] .. '*', 'COUNT', '1000'))
+for _, key in ipairs(keys) do
+  found = string.sub(key, 1, #ARGV[4]) == ARGV[4] and wrong_type(key, 'hash')
+  if found then return {at, ARGV[2], key, found} end
+end
+return {at, cursor}
+)";
+
+} // namespace
+
+std::vector<std::string> lease_scripts() {
+  auto whole = [](auto body) { return std::string{record_lua}.append(body); };
+  return {whole(execute_lua), whole(list_lua), whole(sweep_lua),
+          whole(scan_lua)};
+}
+
+} // namespace leasehold::internal

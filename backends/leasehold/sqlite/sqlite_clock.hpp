@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/sqlite/sqlite_connection.hpp"
+#include "leasehold/sqlite/sqlite_sql.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+namespace leasehold::internal {
+
+/// The time of a table: the machine's uptime, which nobody can set, plus the
+/// boot time that is stored in the file. See README.md.
+class sqlite_clock {
+public:
+  /// `options` must outlive the clock.
+  explicit sqlite_clock(const sqlite_options& options)
+    : options_(options), uses_uptime_(is_system_store_clock(options.clock)) {
+    // nop
+  }
+
+  /// Call this inside a transaction.
+  std::int64_t now();
+
+  /// Calls `rebase` in a new transaction if the wall clock was set. If that
+  /// fails, time simply continues as before.
+  void synchronize(sqlite_connection& connection,
+                   limit_clock::time_point end) noexcept;
+
+  /// Inside a write transaction: aligns the table with the wall clock again.
+  void rebase(soci::session& sql) const;
+
+  /// Call this before the connection closes.
+  void reset() noexcept;
+
+private:
+  /// The boot of the machine that a table's times refer to.
+  struct time_base {
+    std::string run;
+    long long started_us = 0;
+
+    bool fits(const machine_time& now) const noexcept;
+  };
+
+  struct select_time_base : sqlite_sql::prepared {
+    std::string table;
+    time_base out;
+
+    select_time_base(soci::session& sql, std::string name);
+  };
+
+  /// Returns whether the stored base fits the wall clock.
+  bool read_base(soci::session& sql);
+
+  const sqlite_options& options_;
+  const bool uses_uptime_;
+
+  /// Absent while the file has no table leasehold_clock.
+  std::optional<select_time_base> select_;
+  time_base last_base_;
+  limit_clock::time_point next_attempt_;
+};
+
+} // namespace leasehold::internal

@@ -1,0 +1,251 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/sqlite/sqlite_connection.hpp"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <chrono>
+#include <cstring>
+#include <filesystem>
+#include <string_view>
+#include <system_error>
+#include <thread>
+
+namespace leasehold::internal {
+
+namespace {
+
+std::string_view last_part(std::string_view text) {
+  // SOCI prefixes the name of its function.
+  constexpr std::string_view mark = "::";
+  if (auto pos = text.find(mark); pos != std::string_view::npos)
+    if (auto end = text.find(": ", pos); end != std::string_view::npos)
+      text = text.substr(end + 2);
+  return text.substr(0, text.find('\n'));
+}
+
+std::string directory_of(const std::string& path) {
+  auto slash = path.rfind('/');
+  return slash == 0 ? "/" : path.substr(0, slash);
+}
+
+failure classify(int code, std::string_view message, bool in_commit,
+                 const sqlite_options& options) {
+  failure result;
+  result.detail = "SQLite: " + std::string{last_part(message)} + " (code "
+                  + std::to_string(code) + ", " + options.path + ")";
+  switch (code & 0xFF) {
+    case SQLITE_BUSY:
+    case SQLITE_LOCKED:
+    case SQLITE_FULL:
+      result.code = ec::unavailable;
+      return result;
+    case SQLITE_INTERRUPT:
+    case SQLITE_NOMEM:
+      // Both can happen to a commit that has already written everything.
+      result.code = in_commit ? ec::unknown_outcome : ec::unavailable;
+      return result;
+    case SQLITE_IOERR:
+      // A commit that failed may still be found complete when the file is
+      // opened again.
+      result.code = in_commit ? ec::unknown_outcome : ec::store_failed;
+      result.also = ec::unavailable;
+      result.detail += "; check the disk and its free space";
+      return result;
+    case SQLITE_TOOBIG:
+      result.code = ec::state_too_large;
+      return result;
+    case SQLITE_READONLY:
+      result.code = ec::store_failed;
+      result.detail += "; leasehold must be able to write the file and its "
+                       "directory";
+      return result;
+    case SQLITE_CANTOPEN:
+      result.code = ec::store_failed;
+      // SQLite creates -wal and -shm files even if the database exists.
+      if (auto directory = directory_of(options.path);
+          ::faccessat(AT_FDCWD, directory.c_str(), W_OK | X_OK, AT_EACCESS)
+          != 0)
+        result.detail = "SQLite: cannot open " + options.path
+                        + ", because no file can be created in directory "
+                        + directory + ": " + std::strerror(errno)
+                        + "; let user " + std::to_string(::geteuid())
+                        + " write there, or name another directory in the URL";
+      return result;
+    case SQLITE_NOTADB:
+      result.code = ec::store_failed;
+      result.also = ec::not_a_store;
+      result.detail += "; choose a path that no other file uses";
+      return result;
+    case SQLITE_CORRUPT:
+      result.code = ec::store_failed;
+      result.also = ec::not_a_store;
+      result.detail += "; the file is damaged: stop all processes that use it, "
+                       "then restore a backup, or remove it and run "
+                       + apply_command(options.display)
+                       + " (which loses all progress)";
+      return result;
+    default:
+      result.code = ec::store_failed;
+      if (message.find("no such column") != std::string_view::npos
+          || message.find("has no column") != std::string_view::npos) {
+        result.also = ec::not_a_store;
+        result.detail += "; " + foreign_table(options.table);
+      } else if (message.find("no such table") != std::string_view::npos) {
+        result.also = ec::schema_missing;
+        result.detail += "; run " + apply_command(options.display)
+                         + " for table " + options.table.plain();
+      }
+      return result;
+  }
+}
+
+/// Creates the file with mode 0600, which its -wal and -shm files inherit. Does
+/// not open it: closing a file drops all locks that the process has on it.
+/// Errors are left for SQLite to report.
+void create_private_file(std::string path) {
+  constexpr auto most_links = 40;
+  constexpr mode_t owner_only = S_IFREG | S_IRUSR | S_IWUSR;
+  std::error_code failed;
+  for (int i = 0; i < most_links && std::filesystem::is_symlink(path, failed);
+       ++i)
+    path = std::filesystem::path{path}.parent_path()
+           / std::filesystem::read_symlink(path, failed);
+  ::mknod(path.c_str(), owner_only, 0);
+}
+
+/// A path that can never name a file is a configuration error.
+ec cause_of(int error) {
+  auto is_bad_path = error == ENOENT || error == ENOTDIR || error == ELOOP
+                     || error == ENAMETOOLONG;
+  return is_bad_path ? ec::config_invalid : ec::none;
+}
+
+/// Needed because SQLite would silently create a missing file.
+void check_file(const sqlite_options& options, bool create) {
+  auto& path = options.path;
+
+  struct stat info {};
+
+  if (::stat(path.c_str(), &info) == 0) {
+    if (!S_ISREG(info.st_mode))
+      throw sqlite_refusal{
+        ec::config_invalid,
+        path + " is not a file"
+          + (S_ISDIR(info.st_mode) ? " but a directory" : "")};
+    // A reader would create -wal and -shm files that the owner cannot write.
+    if (::access(path.c_str(), W_OK) != 0
+        && ::access((path + "-shm").c_str(), F_OK) != 0)
+      throw sqlite_refusal{ec::none, "no permission to write " + path
+                                       + "; run this as its owner, user "
+                                       + std::to_string(info.st_uid)};
+    return;
+  }
+  if (auto error = errno; error != ENOENT)
+    throw sqlite_refusal{cause_of(error),
+                         "cannot access " + path + ": " + std::strerror(error)};
+  if (auto directory = directory_of(path);
+      ::stat(directory.c_str(), &info) != 0) {
+    auto error = errno;
+    throw sqlite_refusal{cause_of(error),
+                         "directory " + directory
+                           + (error == ENOENT
+                                ? " does not exist; create it first"
+                                : std::string{": "} + std::strerror(error))};
+  }
+  if (!create)
+    throw sqlite_refusal{ec::schema_missing,
+                         "file " + path + " does not exist; run "
+                           + apply_command(options.display)};
+  create_private_file(path);
+}
+
+} // namespace
+
+failure explain_fault(const std::exception& e, const sqlite_options& options,
+                      bool in_commit) {
+  if (auto ours = dynamic_cast<const sqlite_refusal*>(&e))
+    return {ec::store_failed, ours->also, ours->what()};
+  if (auto known = dynamic_cast<const soci::sqlite3_soci_error*>(&e))
+    return classify(known->result(), known->get_error_message(), in_commit,
+                    options);
+  // Unlike what(), get_error_message() omits the bound values.
+  auto other = dynamic_cast<const soci::soci_error*>(&e);
+  auto message = other != nullptr ? other->get_error_message() : e.what();
+  return {ec::store_failed, ec::none,
+          "SQLite: " + std::string{last_part(message)}};
+}
+
+bool is_out_of_space(const std::exception& e) {
+  auto known = dynamic_cast<const soci::sqlite3_soci_error*>(&e);
+  return known != nullptr
+         && (known->result() == SQLITE_FULL
+             || known->result() == SQLITE_TOOBIG);
+}
+
+sqlite_connection::sqlite_connection(const sqlite_options& options, bool create,
+                                     limit_clock::time_point end)
+  : random_(std::random_device{}()), end_(end) {
+  check_file(options, create);
+  sql_.emplace(soci::sqlite3, "db=\"" + options.path + "\"");
+  sqlite_api::sqlite3_busy_handler(handle(), on_busy, this);
+  sqlite_api::sqlite3_progress_handler(handle(), 10'000, on_progress, this);
+  *sql_ << "pragma synchronous = full";
+  std::string mode;
+  *sql_ << "pragma journal_mode", soci::into(mode);
+  if (mode != "wal")
+    use_wal();
+}
+
+bool sqlite_connection::is_current() noexcept {
+  int moved = 0;
+  auto rc = sqlite_api::sqlite3_file_control(handle(), "main",
+                                             SQLITE_FCNTL_HAS_MOVED, &moved);
+  return rc == SQLITE_OK && moved == 0;
+}
+
+void sqlite_connection::roll_back() noexcept {
+  sqlite_api::sqlite3_exec(handle(), "rollback", nullptr, nullptr, nullptr);
+}
+
+sqlite_api::sqlite3* sqlite_connection::handle() {
+  return static_cast<soci::sqlite3_session_backend*>(sql_->get_backend())
+    ->conn_;
+}
+
+// Changing the mode needs an exclusive lock, and does not always call the busy
+// handler.
+void sqlite_connection::use_wal() {
+  for (int count = 0;; ++count) {
+    try {
+      std::string mode;
+      *sql_ << "pragma journal_mode = wal", soci::into(mode);
+      return;
+    } catch (const soci::sqlite3_soci_error& e) {
+      if ((e.result() & 0xFF) == SQLITE_READONLY)
+        return; // reading works without
+      if ((e.result() & 0xFF) != SQLITE_BUSY || on_busy(this, count) == 0)
+        throw;
+    }
+  }
+}
+
+// SQLite's own backoff is unfair: its pauses grow, so the latest waiter wins.
+// Short random pauses treat all alike.
+int sqlite_connection::on_busy(void* self, int) {
+  auto& x = *static_cast<sqlite_connection*>(self);
+  if (limit_clock::now() >= x.end_)
+    return 0;
+  std::uniform_int_distribution<int> pause{200, 1000};
+  std::this_thread::sleep_for(std::chrono::microseconds{pause(x.random_)});
+  return 1;
+}
+
+int sqlite_connection::on_progress(void* self) {
+  return limit_clock::now() >= static_cast<sqlite_connection*>(self)->end_ ? 1
+                                                                           : 0;
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/sqlite/sqlite_store.hpp"
+
+#include <soci/soci.h>
+#include <soci/sqlite3/soci-sqlite3.h>
+
+#include <exception>
+#include <optional>
+#include <random>
+#include <stdexcept>
+#include <string>
+
+namespace leasehold::internal {
+
+/// A `store_failed` that we detect, rather than SQLite.
+struct sqlite_refusal : std::runtime_error {
+  sqlite_refusal(ec cause, const std::string& detail)
+    : std::runtime_error("SQLite: " + detail), also(cause) {
+    // nop
+  }
+
+  ec also;
+};
+
+/// What an exception means. The only place that interprets result codes.
+failure explain_fault(const std::exception& e, const sqlite_options& options,
+                      bool in_commit = false);
+
+/// Whether a smaller write might have succeeded.
+bool is_out_of_space(const std::exception& e);
+
+/// An open file with our settings and a deadline. Errors are exceptions. Not
+/// movable: SQLite keeps a pointer to it.
+class sqlite_connection {
+public:
+  sqlite_connection(const sqlite_options& options, bool create,
+                    limit_clock::time_point end);
+
+  sqlite_connection(const sqlite_connection&) = delete;
+  sqlite_connection& operator=(const sqlite_connection&) = delete;
+
+  ~sqlite_connection() {
+    roll_back();
+  }
+
+  soci::session& sql() {
+    return *sql_;
+  }
+
+  void limit(limit_clock::time_point end) noexcept {
+    end_ = end;
+  }
+
+  /// Whether the path still leads to the open file. Writing to a replaced file
+  /// would give a lease two holders.
+  bool is_current() noexcept;
+
+  /// Ends the open transaction, if there is one.
+  void roll_back() noexcept;
+
+private:
+  sqlite_api::sqlite3* handle();
+  void use_wal();
+  static int on_busy(void* self, int);
+  static int on_progress(void* self);
+
+  std::minstd_rand random_;
+  limit_clock::time_point end_;
+  std::optional<soci::session> sql_;
+};
+
+} // namespace leasehold::internal

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/internal/schema_report.hpp"
+#include "leasehold/sqlite/sqlite_clock.hpp"
+#include "leasehold/sqlite/sqlite_connection.hpp"
+
+#include <array>
+
+namespace leasehold::internal {
+
+namespace {
+
+constexpr std::array<expected_column, 12> lease_columns{{
+  {"work_id", "text"},
+  {"holder_id", "text"},
+  {"fencing_token", "bigint"},
+  {"expires_at", "bigint"},
+  {"exit_mode", "text"},
+  {"prev_exit_mode", "text"},
+  {"prev_holder_id", "text"},
+  {"acquired_at", "bigint"},
+  {"updated_at", "bigint"},
+  {"request_id", "bigint"},
+  {"checkpoint_seq", "bigint"},
+  {"checkpoint", "blob"},
+}};
+
+constexpr std::array<expected_column, 2> counter_columns{{
+  {"id", "bigint"},
+  {"last_number", "bigint"},
+}};
+
+found_columns columns_of(soci::session& sql, std::string name) {
+  found_columns found;
+  std::string column;
+  std::string type;
+  soci::statement stmt
+    = (sql.prepare << "select name, lower(type) from pragma_table_info(:table)",
+       soci::into(column), soci::into(type), soci::use(name, "table"));
+  for (auto more = stmt.execute(true); more; more = stmt.fetch())
+    found[column].type = type;
+  return found;
+}
+
+std::string highest_token_sql(const table_name& table) {
+  return "(select coalesce(max(fencing_token), 0) from " + table.quoted() + ")";
+}
+
+schema_report check_tables(soci::session& sql, const sqlite_options& options) {
+  schema_report report{options};
+  auto& table = options.table;
+  auto counter = table.sequence_base();
+  report.compare(table.base, lease_columns, columns_of(sql, table.base));
+  report.compare(counter, counter_columns, columns_of(sql, counter));
+  if (!report.is_clean())
+    return report;
+  long long last = 0;
+  long long highest = 0;
+  sql << "select coalesce((select last_number from " + table.quoted_sequence()
+           + " where id = 1), -1), " + highest_token_sql(table),
+    soci::into(last), soci::into(highest);
+  if (last < highest)
+    report.add_counter_behind("table " + counter, std::to_string(highest),
+                              false);
+  return report;
+}
+
+} // namespace
+
+failure check_sqlite_schema(const sqlite_options& options) {
+  try {
+    sqlite_connection connection{options, false,
+                                 limit_clock::now() + options.timeout};
+    return check_tables(connection.sql(), options).result();
+  } catch (const std::exception& e) {
+    return explain_fault(e, options);
+  }
+}
+
+failure apply_sqlite_schema(const sqlite_options& options) {
+  try {
+    sqlite_connection connection{
+      options, true, limit_clock::now() + apply_timeout(options.timeout)};
+    auto& sql = connection.sql();
+    if (auto found = check_tables(sql, options).result();
+        found.also != ec::schema_missing)
+      return found;
+    sql << "begin immediate";
+    for (auto& stmt : schema_statements(sqlite_schema, options.table))
+      sql << stmt;
+    sql << "update " + options.table.quoted_sequence()
+             + " set last_number = max(last_number, "
+             + highest_token_sql(options.table) + ")";
+    sqlite_clock{options}.rebase(sql);
+    sql << "commit";
+    return check_tables(sql, options).result_after_apply();
+  } catch (const std::exception& e) {
+    return explain_fault(e, options);
+  }
+}
+
+} // namespace leasehold::internal

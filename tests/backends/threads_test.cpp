@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/internal/session_opener.hpp"
+#include "leasehold/internal/store_threads.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+#include <future>
+
+using namespace leasehold::internal;
+using namespace std::chrono_literals;
+
+namespace {
+
+/// How many of the standard signals could reach this thread.
+int open_signals() {
+  sigset_t mask;
+  ::pthread_sigmask(SIG_SETMASK, nullptr, &mask);
+  auto count = 0;
+  for (int i = 1; i < 32; ++i)
+    if (i != SIGKILL && i != SIGSTOP && ::sigismember(&mask, i) == 0)
+      ++count;
+  return count;
+}
+
+} // namespace
+
+BOOST_AUTO_TEST_SUITE(store_threads_suite)
+
+BOOST_AUTO_TEST_CASE(a_thread_that_connects_blocks_all_signals) {
+  struct started {
+    std::string message;
+
+    bool ok() const {
+      return true;
+    }
+  };
+
+  auto before = open_signals();
+  session_opener<int> opener{
+    [] { return std::make_unique<int>(open_signals()); }, 60s};
+  std::unique_ptr<int> seen;
+  opener.connect(seen, limit_clock::now() + 60s, [] { return started{}; });
+  BOOST_TEST((seen && *seen == 0));
+  BOOST_TEST(open_signals() == before);
+}
+
+BOOST_AUTO_TEST_CASE(a_thread_that_listens_blocks_all_signals) {
+  std::promise<int> seen;
+  auto result = seen.get_future();
+  auto listener = start_listener([&](listener_stop stop) {
+    seen.set_value(open_signals());
+    return stop.is_requested(-1);
+  });
+  BOOST_TEST(result.get() == 0);
+}
+
+BOOST_AUTO_TEST_SUITE_END()
