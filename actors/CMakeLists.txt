@@ -7,16 +7,32 @@ leasehold_add_component(actors
     leasehold/caf.hpp
     leasehold/codec/binary.hpp
     leasehold/codec/work.hpp
+    leasehold/compat/config.hpp
+    leasehold/compat/inspection.hpp
+    leasehold/compat/messaging.hpp
+    leasehold/compat/passive_actor.hpp
+    leasehold/compat/threads.hpp
+    leasehold/compat/version.hpp
     leasehold/errors.hpp
     leasehold/event_sender.hpp
     leasehold/events.hpp
     leasehold/hold.hpp
+    leasehold/internal/alarms.hpp
+    leasehold/internal/hold.hpp
+    leasehold/internal/inspectors.hpp
+    leasehold/internal/messages.hpp
+    leasehold/internal/renewal.hpp
+    leasehold/internal/router.hpp
+    leasehold/internal/run_end.hpp
+    leasehold/internal/store_requests.hpp
+    leasehold/internal/type_ids.hpp
     leasehold/leader.hpp
     leasehold/lease_actor.hpp
     leasehold/lease_options.hpp
     leasehold/lease_terms.hpp
     leasehold/lock.hpp
     leasehold/lock_actor.hpp
+    leasehold/lock_view.hpp
     leasehold/messages.hpp
     leasehold/pool.hpp
     leasehold/renewal.hpp
@@ -31,3 +47,8 @@ leasehold_add_component(actors
     leasehold/worker.hpp
   SOURCES ${sources}
   PUBLIC leasehold::backends CAF::core)
+
+# All folders instantiate the same CAF templates, so they share one unity unit.
+set_source_files_properties(${sources} PROPERTIES UNITY_GROUP actors_all)
+set_source_files_properties(leasehold/internal/type_ids.cpp PROPERTIES
+  SKIP_UNITY_BUILD_INCLUSION ON)

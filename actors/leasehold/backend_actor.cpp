@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend_actor.hpp"
 
-#include "leasehold/router.hpp"
-#include "leasehold/run_end.hpp"
-#include "leasehold/store_requests.hpp"
+#include "leasehold/internal/backend_serializer.hpp"
+#include "leasehold/internal/router.hpp"
+#include "leasehold/internal/run_end.hpp"
+#include "leasehold/internal/store_requests.hpp"
 
+#include <algorithm>
 #include <exception>
 #include <iterator>
+#include <mutex>
+#include <span>
 #include <utility>
 
 namespace leasehold {
@@ -15,12 +19,18 @@ namespace internal {
 
 namespace {
 
+template <class Result>
+Result failed_with(ec code, std::string_view detail) {
+  Result result;
+  result.code = code;
+  result.detail = detail;
+  return result;
+}
+
 std::vector<backend::outcome> all_failed(std::size_t n, ec code,
-                                         std::string detail) {
-  backend::outcome x;
-  x.code = code;
-  x.detail = std::move(detail);
-  return std::vector<backend::outcome>(n, x);
+                                         std::string_view detail) {
+  return std::vector<backend::outcome>(
+    n, failed_with<backend::outcome>(code, detail));
 }
 
 /// Moves `count` items from `next` on, all at once if these are all there are.
@@ -35,7 +45,7 @@ std::vector<T> take(std::vector<T>& all, std::size_t& next, std::size_t count) {
     std::make_move_iterator(all.begin() + static_cast<std::ptrdiff_t>(next))};
 }
 
-constexpr const char* threw_text = "the store failed by an exception";
+constexpr const char* threw_text = "the store threw an exception";
 
 /// Stores promise not to throw; one that breaks that promise must not take the
 /// actor, and with it every lease of the process, down.
@@ -44,35 +54,41 @@ Result guarded(Call call) {
   try {
     return call();
   } catch (const std::exception&) {
-    Result failed;
-    failed.code = ec::unknown_outcome;
-    failed.detail = threw_text;
-    return failed;
+    return failed_with<Result>(ec::unknown_outcome, threw_text);
   }
 }
 
 constexpr const char* late_text
-  = "the store was busy and the time for this call passed before it started";
+  = "the store was busy and the call timed out before it started";
 
 } // namespace
 
-void freed_hub::add(const freed_sink& whom) {
-  std::lock_guard guard{mtx_};
-  all_.push_back(whom.address());
-}
+/// Forwards release notifications from a listener's thread to actors.
+class freed_hub {
+public:
+  void add(const freed_sink& whom) {
+    std::lock_guard guard{mtx_};
+    all_.push_back(whom.address());
+  }
 
-void freed_hub::tell(std::span<const std::string> work_ids) {
-  std::lock_guard guard{mtx_};
-  std::erase_if(all_, [&](const caf::actor_addr& addr) {
-    auto whom = caf::actor_cast<freed_sink>(addr);
-    if (!whom)
-      return true;
-    post_anon(whom, freed{{work_ids.begin(), work_ids.end()}});
-    return false;
-  });
-  // The thread may outlive the actor system, but its logger must not.
-  forget_system();
-}
+  void tell(std::span<const std::string> work_ids) {
+    std::lock_guard guard{mtx_};
+    std::erase_if(all_, [&](const caf::actor_addr& addr) {
+      auto whom = caf::actor_cast<freed_sink>(addr);
+      if (!whom)
+        return true;
+      post_anon(whom, freed{{work_ids.begin(), work_ids.end()}});
+      return false;
+    });
+    // The thread may outlive the actor system, but its logger must not.
+    forget_system();
+  }
+
+private:
+  std::mutex mtx_;
+  /// Weak, so that a subscription does not keep its actor alive.
+  std::vector<caf::actor_addr> all_;
+};
 
 backend_serializer::backend_serializer(caf::actor_config& cfg,
                                        backend::store_ptr store)
@@ -95,26 +111,19 @@ backend_serializer::behavior_type backend_serializer::make_behavior() {
       return promise;
     },
     [this](const list_request& request) -> caf::result<backend::listing> {
-      if (is_late(limit_here(this, request.not_after))) {
-        backend::listing late;
-        late.code = ec::deadline_exceeded;
-        late.detail = late_text;
-        return late;
-      }
+      if (is_late(limit_here(this, request.not_after)))
+        return failed_with<backend::listing>(ec::deadline_exceeded, late_text);
       return guarded<backend::listing>(
         [&] { return store_->list(request.query); });
     },
     [this](const sweep_request& request) -> caf::result<backend::sweep_result> {
-      if (is_late(limit_here(this, request.not_after))) {
-        backend::sweep_result late;
-        late.code = ec::deadline_exceeded;
-        late.detail = late_text;
-        return late;
-      }
+      if (is_late(limit_here(this, request.not_after)))
+        return failed_with<backend::sweep_result>(ec::deadline_exceeded,
+                                                  late_text);
       return guarded<backend::sweep_result>(
         [&] { return store_->sweep(request.query); });
     },
-    [this](const watch_freed& request) { watch(request); },
+    [this](const watch_freed& request) { subscribe(request); },
     [this](const flush&) { run_queue(); },
   };
 }
@@ -128,14 +137,14 @@ void backend_serializer::on_exit() {
   store_.reset();
 }
 
-void backend_serializer::watch(const watch_freed& request) {
+void backend_serializer::subscribe(const watch_freed& request) {
   if (!hub_) {
     hub_ = std::make_shared<freed_hub>();
     try {
       listener_ = store_->listen(
         [hub = hub_](std::span<const std::string> ids) { hub->tell(ids); });
     } catch (const std::exception&) {
-      // No thread to be had, say. Whoever waits looks by itself as well.
+      // For example, out of threads. Waiters still poll.
     }
   }
   hub_->add(request.whom);
@@ -192,7 +201,7 @@ backend_serializer::execute(const std::vector<backend::operation>& ops) {
     if (outcomes.size() == ops.size())
       return outcomes;
     return all_failed(ops.size(), ec::unknown_outcome,
-                      "the store returned a wrong number of outcomes");
+                      "the store returned the wrong number of outcomes");
   } catch (const std::exception&) {
     return all_failed(ops.size(), ec::unknown_outcome, threw_text);
   }
@@ -211,10 +220,9 @@ void backend_serializer::undo_late_grants(const store_request& request,
                                   got.expires_us);
     releases.push_back(undo(tok, got.previous.exit));
     requests.push_back(op.request);
-    got = all_failed(1, ec::deadline_exceeded,
-                     "the grant came after the time for the call had passed "
-                     "and was given back")
-            .front();
+    got = failed_with<backend::outcome>(ec::deadline_exceeded,
+                                        "the lease was granted after the call "
+                                        "had timed out and was released again");
   }
   auto ends = execute(releases);
   for (std::size_t i = 0; i < ends.size(); ++i)

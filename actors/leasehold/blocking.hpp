@@ -58,7 +58,7 @@ struct failure {
   /// lease_window_exhausted, schema_missing beside store_failed.
   ec also = ec::none;
 
-  /// For people; holds neither state nor secrets.
+  /// Human-readable; contains no state and no secrets.
   std::string detail;
 
   /// Whether one of the codes is `wanted`, or of the family that it names.
@@ -86,7 +86,7 @@ private:
   std::shared_ptr<const failure> why_;
 };
 
-/// What a call brought: a value, or a failure. Not convertible to bool: the
+/// The result of a call: a value, or a failure. Not convertible to bool: the
 /// errors of the actor interface are true when something is wrong, and code
 /// that moves between the two must not change its meaning.
 template <class T>
@@ -196,7 +196,7 @@ struct work_result {
   /// help; fenced = the work noticed; any other code = this run failed.
   ec code = ec::none;
 
-  /// For people, in case of a failure.
+  /// A human-readable reason for a failure.
   std::string detail;
 
   /// Absent leaves the stored state as it is; empty clears it.
@@ -235,12 +235,12 @@ public:
 
   const leasehold::token& token() const noexcept;
 
-  /// How far the predecessor came, and how it ended.
+  /// The previous holder's checkpoint and exit mode.
   const prior& found() const noexcept;
 
   /// True once a stop was asked for or the lease is lost. Look at it between
   /// steps; after a loss nothing that is written with this token will be
-  /// accepted. Compares a clock: right at the first look after a pause.
+  /// accepted. Reads the clock, so it is correct right after a process pause.
   bool stop_requested() const noexcept;
 
   /// Time left in the lease window; zero once the lease is lost.
@@ -253,7 +253,7 @@ public:
   /// Stores progress and extends the lease, both or neither; returns when it is
   /// stored. Absent or empty state clears what is stored. Errors: fenced,
   /// lease_expired, lease_window_exhausted (return from the function),
-  /// state_too_large, and the store's.
+  /// state_too_large, and store errors.
   result<void> checkpoint(std::optional<std::string> state);
 
 private:
@@ -266,10 +266,10 @@ using work_function = std::function<work_result(work_context&)>;
 
 // -- options ------------------------------------------------------------------
 
-/// What a client is built from.
+/// The options of a client.
 struct client_options {
   /// Who we are. Should differ between processes, but nothing depends on it:
-  /// the fencing number decides, not the name.
+  /// the fencing token decides, not the name.
   std::string holder_id;
 
   /// How long a crash may go unnoticed. At least 1 ms, at most 100 years.
@@ -283,9 +283,9 @@ struct client_options {
   /// rates. Absent means ttl / 100 + 10 ms. Cut to ttl / 4, also if given.
   std::optional<duration> margin{};
 
-  /// Longest wait for one answer of the store. Above zero. Should be well below
-  /// ttl, which is not checked: a store that is silent for longer than the
-  /// window costs the lease.
+  /// Timeout for one answer of the store. Must be positive. Should be well
+  /// below ttl, which is not checked: a store that is silent for longer than
+  /// the window costs the lease.
   duration store_timeout = std::chrono::seconds{5};
 
   /// What a client that is built from a URL or a source does about the tables
@@ -314,7 +314,7 @@ struct client_options {
   /// and all leases that it granted.
   const window_clock* clock = &system_window_clock();
 
-  /// Null means the system's.
+  /// Null means the system's random source.
   random_source_ptr random{};
 };
 
@@ -323,12 +323,12 @@ struct acquire_options {
   /// of one client for one work ID are served in order.
   bool wait = false;
 
-  /// How often to look while waiting. Zero or less means 2 s. If the store
-  /// says that the lease ends sooner, the next look is right then.
+  /// The poll interval while waiting. Zero or less means 2 s. If the lease
+  /// expires sooner, the next poll is at its expiry.
   duration poll{0};
 
-  /// Give up after so long with deadline_exceeded, waiting or not. Zero or less
-  /// = no limit beyond that of the single store call.
+  /// Fail with deadline_exceeded after this time, with or without `wait`. Zero
+  /// or less = only the store timeout applies.
   duration timeout{0};
 
   /// Keep the lease alive from the grant on. Otherwise it lapses after its ttl
@@ -358,12 +358,13 @@ struct run_options {
   /// what the function returns decides.
   std::stop_token stop{};
 
-  /// For the final checkpoint and the release together. Zero or less means 5 s.
+  /// Timeout for the final checkpoint and the release together. Zero or less
+  /// means 5 s.
   duration cleanup = std::chrono::seconds{5};
 
-  /// After a stop, how long the lease is kept alive for work that goes on, and
-  /// 1.5 s more, in which harsher wishes to end follow each other. It then
-  /// lapses, and the run ends with `cancelled` whatever the work returns.
+  /// How long the lease is kept alive for work that continues after a stop,
+  /// plus 1.5 s of escalation. It then lapses, and the run ends with
+  /// `cancelled` whatever the work returns.
   duration grace = std::chrono::seconds{10};
 };
 
@@ -372,7 +373,7 @@ struct run_outcome {
   /// What was recorded for the successor: finished or retired.
   exit_mode exit = exit_mode::none;
 
-  /// The fencing number of the run.
+  /// The fencing token of the run.
   std::int64_t number = 0;
 };
 
@@ -408,7 +409,7 @@ struct elect_options {
   std::function<void(const token&, exit_mode)> on_relinquished{};
 };
 
-/// Zero or less means the default, but for `grace`.
+/// Zero or less means the default, except for `grace`.
 struct pool_options {
   /// After a lease was found held by somebody else; up to 20 % longer.
   duration idle = std::chrono::seconds{1};
@@ -419,7 +420,7 @@ struct pool_options {
   /// After a failure.
   duration backoff = std::chrono::seconds{1};
 
-  /// For the final checkpoint and the release together.
+  /// Timeout for the final checkpoint and the release together.
   duration cleanup = std::chrono::seconds{5};
 
   /// As in run_options.
@@ -436,9 +437,8 @@ struct pool_options {
   pool_observer_ptr observer{};
 };
 
-/// How many units ended of themselves. With a stop, or with units that died
-/// beside one that was retired, that is a success, too: which unit died, and
-/// why, the observer is told (on_slot_dead).
+/// How many units retired or died. A pool also succeeds if it was stopped, or
+/// if only some units died; on_slot_dead tells the observer which, and why.
 struct pool_outcome {
   std::uint32_t retired = 0;
   std::uint32_t dead = 0;
@@ -470,19 +470,19 @@ public:
 
   const leasehold::token& token() const noexcept;
 
-  /// How far the predecessor came, and how it ended.
+  /// The previous holder's checkpoint and exit mode.
   const prior& found() const noexcept;
 
   /// Whether the holder may go on working at this very moment: false once it is
-  /// lost, and from the call of `release` or `forget` on. Compares a clock:
-  /// right at the first look after a pause. Never blocks.
+  /// lost, and from the call of `release` or `forget` on. Reads the clock, so
+  /// it is correct right after a process pause. Never blocks.
   bool held() const noexcept;
 
   /// Time left in the lease window; zero once `held` is false.
   duration window_left() const noexcept;
 
-  /// Whether it is not held any more, or the stop token that it was acquired
-  /// with was triggered.
+  /// Whether it is no longer held, or the stop token that it was acquired with
+  /// was triggered.
   bool stop_requested() const noexcept;
 
   /// Why the lease was lost: fenced or lease_window_exhausted. Code `none`
@@ -497,38 +497,38 @@ public:
   /// or `stop` is triggered, then with code `none`.
   failure wait_lost(std::stop_token stop = {}) const;
 
-  /// The stored state as it is now, and the predecessor's exit. Does not
-  /// extend the lease. Errors: fenced and the store's.
+  /// The stored state as it is now, and the predecessor's exit. Does not extend
+  /// the lease. Errors: fenced and store errors.
   result<prior> read() const;
 
   /// Stores progress and extends the lease, both or neither. Absent or empty
   /// state clears what is stored. Errors: fenced, lease_expired,
-  /// lease_window_exhausted (this process gave the lease up and does not
-  /// revive it), state_too_large, and the store's.
+  /// lease_window_exhausted (this process gave the lease up and does not revive
+  /// it), state_too_large, and store errors.
   result<void> checkpoint(std::optional<std::string> state);
 
   /// Extends the lease. Errors: fenced, lease_expired, lease_window_exhausted,
-  /// and the store's. Never revives a lease.
+  /// and store errors. Never revives a lease.
   result<void> renew();
 
   /// Starts managed renewal of a lease that was acquired without; harmless if
   /// it is managed. Errors: fenced, lease_expired or lease_window_exhausted if
-  /// it is not held any more.
+  /// it is no longer held.
   result<void> keep();
 
-  /// Ends managed renewal without waiting for one that is on its way, which has
-  /// no effect any more. Loses nothing: the lease stays until it lapses or is
+  /// Ends managed renewal without waiting for one in flight, which has no
+  /// effect any more. Loses nothing: the lease stays until it lapses or is
   /// released. Harmless if repeated, or after a loss.
   void stop_renewal();
 
-  /// Ends managed renewal, then declares how this holder's time ended:
-  /// finished, abandoned or retired; any other mode fails with
-  /// invalid_exit_mode and does nothing. After unknown_outcome repeat the call.
-  /// Other errors: fenced, lease_expired, and the store's.
+  /// Ends managed renewal, then declares this holder's exit mode: finished,
+  /// abandoned or retired; any other mode fails with invalid_exit_mode and does
+  /// nothing. After unknown_outcome repeat the call. Other errors: fenced,
+  /// lease_expired, and store errors.
   result<void> release(exit_mode mode);
 
   /// Ends managed renewal, then deletes the lease's record with its state.
-  /// Errors: fenced and the store's.
+  /// Errors: fenced and store errors.
   result<void> forget();
 
 private:
@@ -543,7 +543,7 @@ private:
 
 // -- client -------------------------------------------------------------------
 
-/// Makes one more session of a store. Called before the constructor of a client
+/// Opens another session of a store. Called before the constructor of a client
 /// returns. Must not return null.
 using store_factory = std::function<backend::store_ptr()>;
 
@@ -551,9 +551,9 @@ using store_factory = std::function<backend::store_ptr()>;
 /// called from any thread, by many at once.
 ///
 /// Waits end at once when their stop token is triggered; what was still on its
-/// way to the store is undone behind the caller's back. With the store down or
-/// silent every call fails, within store_timeout and 2 s for one that asks the
-/// store once. Only a caller can make a call last longer: by `wait` without a
+/// way to the store is undone in the background. With the store down or silent
+/// every call fails, within store_timeout and 2 s for one that asks the store
+/// once. Only a caller can make a call last longer: by `wait` without a
 /// timeout, by a function that does not return, by a pool.
 ///
 /// Calls must not be made from observers and on_lost callbacks.
@@ -583,13 +583,13 @@ public:
   ~client();
 
   /// Errors: lease_held, deadline_exceeded, cancelled, invalid_argument,
-  /// unavailable, unknown_outcome (repeat: the repeat finds out),
-  /// store_failed. If the lease came too late for the caller it is given back.
+  /// unavailable, unknown_outcome (a retry recovers the grant), store_failed.
+  /// If the lease came too late for the caller it is given back.
   result<held_lease> acquire(std::string_view work_id,
                              acquire_options options = {});
 
   /// The record behind a token, whoever has it. Does not look at expiry.
-  /// Errors: fenced if the token is not the stored one, and the store's.
+  /// Errors: fenced if the token is not the stored one, and store errors.
   result<prior> read(const token& tok);
 
   /// Acquires, calls `work` on this thread, stores the state that it returned
@@ -606,9 +606,9 @@ public:
                           run_options options = {});
 
   /// Leads `name` once, if it is free: calls `work` on this thread as `run`
-  /// does. Returns late on purpose, so that a loop of calls does not burn the
-  /// store; see idle and backoff. Errors: leader_fn_required; else as `run`.
-  /// An exception that leaves a callback is treated as if it left `work`.
+  /// does. Returns late on purpose, so that a loop of calls does not flood the
+  /// store; see idle and backoff. Errors: leader_fn_required; else as `run`. An
+  /// exception that leaves a callback is treated as if it left `work`.
   result<run_outcome> elect(std::string_view name, const work_function& work,
                             elect_options options = {});
 
@@ -629,7 +629,7 @@ public:
   /// Deletes the rows of work that was retired, and with `include_expired` also
   /// of work whose holder vanished, that were last updated longer ago than
   /// `retention`; returns how many. Errors: retention_required unless it is
-  /// above zero, and the store's. Takes up to 1 min.
+  /// above zero, and store errors. Takes up to 1 min.
   result<std::uint64_t> sweep(duration retention, bool include_expired = false);
 
 private:

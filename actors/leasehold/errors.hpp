@@ -41,12 +41,12 @@ std::string detail_of(const caf::error& err);
 /// rendering, which differs between its versions.
 std::string render(const caf::error& err);
 
-/// The same of what an error is made of. May be called before CAF knows our
-/// types, when an error must not be made yet.
+/// Renders the parts of an error. Unlike creating a caf::error, this is safe
+/// before our types are registered.
 std::string render(ec code, ec also, const std::string& detail);
 
-/// What a spawn function returns: an actor, or why there is none. Who takes the
-/// actor without having looked gets std::runtime_error that says why.
+/// The result of a spawn function: an actor or an error. Dereferencing an error
+/// throws std::runtime_error with its message.
 template <class T>
 class [[nodiscard]] spawned : public caf::expected<T> {
 public:

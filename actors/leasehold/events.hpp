@@ -16,7 +16,7 @@
 
 namespace leasehold {
 
-/// What a lease_event tells of: the members of lease_observer.
+/// What a lease_event reports: the members of lease_observer.
 enum class lease_event_kind : std::uint8_t {
   /// `work_id`, `exit`, `prior_holder`, `state_bytes` (of what was found).
   acquire,
@@ -63,7 +63,7 @@ struct lease_event {
   ec code = ec::none;
   ec also = ec::none;
 
-  /// For people; holds neither state nor credentials.
+  /// Human-readable; contains no state and no secrets.
   std::string detail;
 
   /// How long the one store call took, by the actor clock; all but fenced and
@@ -90,7 +90,7 @@ struct lease_event {
   friend bool operator==(const lease_event&, const lease_event&) = default;
 };
 
-/// What a slot_event tells of: the members of pool_observer.
+/// What a slot_event reports: the members of pool_observer.
 enum class slot_event_kind : std::uint8_t {
   /// `exit`, `prior_holder`, `state_bytes`
   acquired,
@@ -128,7 +128,7 @@ struct slot_event {
 
   ec code = ec::none;
 
-  /// For people; holds neither state nor credentials.
+  /// Human-readable; contains no state and no secrets.
   std::string detail;
 
   duration span{0};
@@ -143,7 +143,7 @@ struct slot_event {
   friend bool operator==(const slot_event&, const slot_event&) = default;
 };
 
-/// What a leader_event tells of: the members of leader_observer.
+/// What a leader_event reports: the members of leader_observer.
 enum class leader_event_kind : std::uint8_t {
   /// `exit` (of the predecessor), `prior_holder`
   elected,
@@ -170,7 +170,7 @@ struct leader_event {
 
   ec code = ec::none;
 
-  /// For people; holds neither state nor credentials.
+  /// Human-readable; contains no state and no secrets.
   std::string detail;
 
   exit_mode exit = exit_mode::none;
@@ -188,7 +188,7 @@ struct sweep_event {
   ec code = ec::none;
   ec also = ec::none;
 
-  /// For people; holds no credentials.
+  /// Human-readable; contains no secrets.
   std::string detail;
 
   /// How long the store call took, by the actor clock.
@@ -196,42 +196,5 @@ struct sweep_event {
 
   friend bool operator==(const sweep_event&, const sweep_event&) = default;
 };
-
-template <class Inspector>
-auto inspect(Inspector& f, lease_event& x) {
-  return fields(
-    f, x, field("kind", x.kind), field("work_id", x.work_id),
-    field("tok", x.tok), field("code", x.code), field("also", x.also),
-    field("detail", x.detail), field("took", x.took),
-    field("state_bytes", x.state_bytes), field("attempt", x.attempt),
-    field("window_left", x.window_left), field("silent_for", x.silent_for),
-    field("exit", x.exit), field("prior_holder", x.prior_holder),
-    field("operation", x.operation));
-}
-
-template <class Inspector>
-auto inspect(Inspector& f, slot_event& x) {
-  return fields(f, x, field("kind", x.kind), field("work_id", x.work_id),
-                field("tok", x.tok), field("code", x.code),
-                field("detail", x.detail), field("span", x.span),
-                field("exit", x.exit), field("prior_holder", x.prior_holder),
-                field("state_bytes", x.state_bytes));
-}
-
-template <class Inspector>
-auto inspect(Inspector& f, leader_event& x) {
-  return fields(f, x, field("kind", x.kind), field("tok", x.tok),
-                field("code", x.code), field("detail", x.detail),
-                field("exit", x.exit), field("prior_holder", x.prior_holder));
-}
-
-template <class Inspector>
-auto inspect(Inspector& f, sweep_event& x) {
-  return fields(f, x, field("retention", x.retention),
-                field("include_expired", x.include_expired),
-                field("deleted", x.deleted), field("code", x.code),
-                field("also", x.also), field("detail", x.detail),
-                field("took", x.took));
-}
 
 } // namespace leasehold

@@ -1,9 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/leader.hpp"
 
+#include "leasehold/internal/alarms.hpp"
+#include "leasehold/internal/runner.hpp"
 #include "leasehold/retry.hpp"
 
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <unordered_map>
 #include <utility>
+#include <vector>
 
 namespace leasehold {
 
@@ -19,8 +26,7 @@ namespace internal {
 
 namespace {
 
-/// Passes on the one event of a SLOT that a leader has, too: called after the
-/// acquire and before the work.
+/// Turns on_slot_acquired into on_elected.
 class elected_event : public pool_observer {
 public:
   explicit elected_event(leader_observer_ptr to) : to_(std::move(to)) {
@@ -37,105 +43,121 @@ private:
 
 } // namespace
 
-leader::leader(caf::actor_config& cfg, runner_impl runner,
-               leader_options options)
-  : leader_impl::base(cfg), runner_(std::move(runner)),
-    options_(std::move(options)) {
-  // nop
-}
+using leader_impl
+  = typed_actor<caf::result<run_result>(elect), caf::result<void>(resign),
+                // To itself: a pause is over.
+                caf::result<void>(wake)>;
 
-const char* leader::name() const {
-  return "leasehold.leader";
-}
+/// See leader_actor. Has a RUNNER of its own; adds events and pauses.
+class leader : public leader_impl::base {
+public:
+  leader(caf::actor_config& cfg, runner_impl runner, leader_options options)
+    : leader_impl::base(cfg), runner_(std::move(runner)),
+      options_(std::move(options)) {
+    // nop
+  }
 
-leader::behavior_type leader::make_behavior() {
-  return {
-    [this](elect& call) -> caf::result<run_result> {
-      auto promise = make_response_promise<run_result>();
-      start(call, promise);
-      return promise;
-    },
-    [this](const resign& request) { stop(request); },
-    [this](const wake&) {
-      while (auto id = alarms_.pop_due(clock().now()))
-        answer(*id);
-      alarms_.arm(this, leader_impl{this});
-    },
+  const char* name() const override {
+    return "leasehold.leader";
+  }
+
+protected:
+  behavior_type make_behavior() override {
+    return {
+      [this](elect& call) -> caf::result<run_result> {
+        auto promise = make_response_promise<run_result>();
+        start(call, promise);
+        return promise;
+      },
+      [this](const resign& request) { stop(request); },
+      [this](const wake&) {
+        while (auto id = alarms_.pop_due(clock().now()))
+          answer(*id);
+        alarms_.arm(this, leader_impl{this});
+      },
+    };
+  }
+
+  void on_exit() override {
+    for (auto& [id, x] : elections_)
+      x.promise.deliver(fail(ec::cancelled, "the leader actor ended"));
+    elections_.clear();
+    caf::anon_send_exit(runner_, caf::exit_reason::user_shutdown);
+    runner_ = nullptr;
+    options_ = leader_options{};
+  }
+
+private:
+  struct election {
+    std::uint64_t ticket = 0;
+    caf::typed_response_promise<run_result> promise;
+    /// While it pauses: what will be answered.
+    std::optional<run_report> got;
+    /// Skips the pause.
+    bool resigned = false;
   };
-}
 
-void leader::on_exit() {
-  for (auto& [id, x] : elections_)
-    x.promise.deliver(fail(ec::cancelled, "the leader actor ended"));
-  elections_.clear();
-  caf::anon_send_exit(runner_, caf::exit_reason::user_shutdown);
-  runner_ = nullptr;
-  options_ = leader_options{};
-}
-
-void leader::start(elect& call,
-                   caf::typed_response_promise<run_result> promise) {
-  auto id = ++last_id_;
-  elections_.emplace(id, election{call.ticket, std::move(promise), {}, false});
-  run_work work;
-  work.work_id = std::move(call.name);
-  work.wait = call.wait;
-  work.poll = call.poll;
-  work.timeout = call.timeout;
-  work.ticket = id;
-  // No timeout: see RUNNER.
-  post(this, run_once{std::move(work)})
-    .request(runner_, caf::infinite)
-    .then([this, id](run_report& got) { on_report(id, std::move(got)); },
-          [this, id](const caf::error& err) {
-            run_report none;
-            none.code = code_of(err);
-            none.detail = render(err);
-            on_report(id, std::move(none));
-          });
-}
-
-void leader::on_report(std::uint64_t id, run_report got) {
-  auto& x = elections_.at(id);
-  if (got.lost != ec::none)
-    options_.observer->on_lost(got.tok, got.lost, got.detail);
-  else if (got.recorded == exit_mode::finished
-           || got.recorded == exit_mode::retired)
-    options_.observer->on_relinquished(got.tok, got.recorded);
-  auto pause = pause_before(got, options_, options_.random->fraction());
-  x.got = std::move(got);
-  if (x.over || pause <= duration::zero()) {
-    answer(id);
-    return;
+  void start(elect& call, caf::typed_response_promise<run_result> promise) {
+    auto id = ++last_id_;
+    elections_.emplace(id,
+                       election{call.ticket, std::move(promise), {}, false});
+    run_work work{std::move(call.name), call.wait, call.poll, call.timeout, id};
+    // No timeout: see RUNNER.
+    post(this, run_once{std::move(work)})
+      .request(runner_, caf::infinite)
+      .then([this, id](run_report& got) { on_report(id, std::move(got)); },
+            [this, id](const caf::error& err) {
+              on_report(id, failed_run(code_of(err), render(err)));
+            });
   }
-  alarms_.set(id, clock().now() + pause);
-  alarms_.arm(this, leader_impl{this});
-}
 
-void leader::stop(const resign& request) {
-  std::vector<std::uint64_t> ids;
-  for (auto& [id, x] : elections_)
-    if (request.ticket == 0 || request.ticket == x.ticket)
-      ids.push_back(id);
-  for (auto id : ids) {
+  void on_report(std::uint64_t id, run_report got) {
     auto& x = elections_.at(id);
-    x.over = true;
-    if (x.got)
+    if (got.lost != ec::none)
+      options_.observer->on_lost(got.tok, got.lost, got.detail);
+    else if (got.recorded == exit_mode::finished
+             || got.recorded == exit_mode::retired)
+      options_.observer->on_relinquished(got.tok, got.recorded);
+    auto pause = pause_before(got, options_, options_.random->fraction());
+    x.got = std::move(got);
+    if (x.resigned || pause <= duration::zero()) {
       answer(id);
-    else
-      post(this, stop_runs{id, request.how}).send(runner_);
+      return;
+    }
+    alarms_.set(id, clock().now() + pause);
+    alarms_.arm(this, leader_impl{this});
   }
-}
 
-void leader::answer(std::uint64_t id) {
-  auto x = std::move(elections_.extract(id).mapped());
-  alarms_.clear(id);
-  auto& got = *x.got;
-  if (got.code == ec::none)
-    x.promise.deliver(run_result{got.recorded, got.tok.number()});
-  else
-    x.promise.deliver(fail(got.code, std::move(got.detail), got.also));
-}
+  void stop(const resign& request) {
+    std::vector<std::uint64_t> ids;
+    for (auto& [id, x] : elections_)
+      if (request.ticket == 0 || request.ticket == x.ticket)
+        ids.push_back(id);
+    for (auto id : ids) {
+      auto& x = elections_.at(id);
+      x.resigned = true;
+      if (x.got)
+        answer(id);
+      else if (request.ticket != 0)
+        post(this, stop_runs{id, request.how}).send(runner_);
+    }
+    // One message for all, since the RUNNER scans its runs for each.
+    if (request.ticket == 0)
+      post(this, stop_runs{0, request.how}).send(runner_);
+  }
+
+  void answer(std::uint64_t id) {
+    auto x = std::move(elections_.extract(id).mapped());
+    alarms_.clear(id);
+    deliver(x.promise, std::move(*x.got));
+  }
+
+  runner_impl runner_;
+  leader_options options_;
+  std::unordered_map<std::uint64_t, election> elections_;
+  std::uint64_t last_id_ = 0;
+  alarms<std::uint64_t> alarms_;
+};
 
 duration pause_before(const run_report& got, const leader_options& options,
                       double fraction) {
@@ -166,14 +188,12 @@ spawned<leader_actor> spawn_leader(caf::actor_system& sys,
     options.observer = std::make_shared<leader_observer>();
   if (!options.random)
     options.random = system_random();
-  slot_timing timing;
-  timing.cleanup = options.cleanup;
-  timing.grace = options.grace;
-  auto runner = sys.spawn<internal::runner>(internal::single_run_options(
-    options.lease, options.work, timing, options.random,
-    std::make_shared<internal::elected_event>(options.observer)));
-  return leader_actor{sys.spawn<internal::leader>(internal::runner_impl{runner},
-                                                  std::move(options))};
+  slot_timing timing{.cleanup = options.cleanup, .grace = options.grace};
+  auto events = std::make_shared<internal::elected_event>(options.observer);
+  auto runner = internal::spawn_runner_impl(
+    sys, {options.lease, options.work, timing, events, options.random});
+  return leader_actor{
+    sys.spawn<internal::leader>(std::move(runner), std::move(options))};
 }
 
 } // namespace leasehold

@@ -14,7 +14,7 @@ caf::error check_ttl(duration ttl) {
   if (ttl < milliseconds{1} || ttl > max_duration)
     return fail(ec::ttl_invalid,
                 "a ttl of " + format_duration(ttl)
-                  + " is outside 1ms to 100 years",
+                  + " is out of range; use 1ms to 100 years",
                 ec::config_invalid);
   return {};
 }
@@ -47,7 +47,7 @@ caf::error check(const lease_options& options) {
   if (options.store_timeout <= duration::zero())
     return fail(ec::config_invalid, "a store_timeout of "
                                       + format_duration(options.store_timeout)
-                                      + " is not above zero");
+                                      + " is invalid; it must be positive");
   return {};
 }
 

@@ -9,8 +9,8 @@
 //   while (more_to_do() && daily.locked()) ...
 //
 // A lock is kept alive behind the scenes until it is released, and expires by
-// itself when its process dies. It has no state and no fencing number: work
-// that must not be done twice after a long pause of its process wants a lease.
+// itself when its process dies. It has no state and no fencing token: work that
+// must not be done twice after a long pause of its process wants a lease.
 //
 // This header includes none of CAF.
 #pragma once
@@ -27,8 +27,8 @@
 
 namespace leasehold {
 
-/// What a lock is built from. What is absent is as the manager's options say,
-/// and else the default.
+/// The options of a lock. What is absent is as the manager's options say, and
+/// else the default.
 struct lock_options {
   /// How long a crash may go unnoticed: from 10 ms to 100 years; default 1 min.
   /// Does not limit how long the lock may be held.
@@ -44,11 +44,11 @@ struct lock_options {
   /// Whether `acquire` fails with `locked` instead of waiting; default no.
   std::optional<bool> no_wait{};
 
-  /// Longest wait for the store in `release`; above zero; default 5 s.
+  /// Timeout for the store in `release`; above zero; default 5 s.
   std::optional<duration> release_timeout{};
 
-  /// How often to look while waiting; above zero; default 250 ms. What happens
-  /// in this process, and the end of the expiration, are seen at once.
+  /// The poll interval; above zero; default 250 ms. What happens in this
+  /// process, and the end of the expiration, are seen at once.
   std::optional<duration> poll{};
 
   /// Called once when the lock is lost without having been released, on a
@@ -143,14 +143,14 @@ public:
 
   /// Waits for the lock, and keeps it from then on. `stop` ends the wait at
   /// once, with `cancelled`. Errors: locked (no_wait), deadline_exceeded,
-  /// already_locked (it still is), busy, released, cancelled, closed, and the
-  /// store's.
+  /// already_locked (it still is), busy, released, cancelled, closed, and store
+  /// errors.
   blocking::result<void> acquire(std::stop_token stop = {});
 
   /// Gives the lock back, or ends an `acquire` that waits: that one fails with
   /// `released`. Succeeds if there is nothing to release. After an error the
-  /// lock is not held any more, but others may have to wait until it expires;
-  /// call it again to try again. Errors: deadline_exceeded, the store's.
+  /// lock is no longer held, but others may have to wait until it expires; call
+  /// it again to try again. Errors: deadline_exceeded, the store's.
   blocking::result<void> release();
 
   /// Whether the lock is held at this very moment. Compares a clock: never
@@ -190,7 +190,7 @@ private:
   std::unique_ptr<impl> impl_;
 };
 
-/// The name of the game.
+/// A shorter name.
 using lock = named_lock;
 
 // -- inline: only those who open a store by URL link all stores ---------------

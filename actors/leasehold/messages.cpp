@@ -5,9 +5,6 @@
 
 namespace leasehold {
 
-template void
-detail::register_messages<caf::id_block::leasehold>(caf::actor_system_config*);
-
 namespace {
 
 constexpr internal::enum_names<3> stop_modes{"stop_mode",

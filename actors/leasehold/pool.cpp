@@ -2,9 +2,13 @@
 #include "leasehold/pool.hpp"
 
 #include "leasehold/identifier.hpp"
+#include "leasehold/internal/alarms.hpp"
+#include "leasehold/internal/slot.hpp"
 
-#include <algorithm>
+#include <map>
+#include <memory>
 #include <string_view>
+#include <unordered_map>
 #include <unordered_set>
 #include <utility>
 
@@ -29,7 +33,7 @@ caf::error check(const std::vector<std::string>& work_ids) {
   for (auto& work_id : work_ids) {
     if (!seen.insert(work_id).second)
       return bad(ec::pool_duplicate_work_id,
-                 "work ID " + printable(work_id) + " stands there twice");
+                 "duplicate work ID " + printable(work_id));
   }
   return {};
 }
@@ -56,300 +60,350 @@ caf::error gone_error() {
 
 } // namespace
 
-pool::pool(caf::actor_config& cfg, pool_options options)
-  : pool_impl::base(cfg), max_held_(options.max_held), watches_(this) {
-  auto shared = std::make_shared<slot_options>();
-  shared->lease = std::move(options.lease);
-  shared->work = std::move(options.work);
-  shared->timing = completed(options.timing);
-  shared->observer = options.observer ? std::move(options.observer)
-                                      : std::make_shared<pool_observer>();
-  shared->random = options.random ? std::move(options.random) : system_random();
-  shared->wait = max_held_ == 0;
-  shared_ = std::move(shared);
-  members_.reserve(options.work_ids.size());
-  for (auto& work_id : options.work_ids)
-    put(work_id);
-}
+using pool_impl = pool_actor::extend_with<typed_actor<
+  // From SLOTs.
+  caf::result<void>(slot_wants), caf::result<void>(slot_is),
+  caf::result<void>(slot_sleeps),
+  // To itself: a pause is over.
+  caf::result<void>(wake)>>;
 
-const char* pool::name() const {
-  return "leasehold.pool";
-}
+/// See pool_actor. Hands out permits (max_held), keeps the pauses of all slots
+/// behind one timer, and counts how slots end. If it ends before them, they
+/// are stopped as by stop_pool and end by themselves.
+class pool : public pool_impl::base {
+public:
+  pool(caf::actor_config& cfg, pool_options options)
+    : pool_impl::base(cfg), max_held_(options.max_held), watches_(this) {
+    shared_ = share({std::move(options.lease), std::move(options.work),
+                     options.timing, std::move(options.observer),
+                     std::move(options.random), max_held_ == 0});
+    members_.reserve(options.work_ids.size());
+    for (auto& work_id : options.work_ids)
+      put(work_id);
+  }
 
-pool::behavior_type pool::make_behavior() {
-  watches_.add(this, shared_->lease, [this](const caf::error&) {
-    // Without it no slot will ever run again.
-    lease_is_gone_ = true;
+  const char* name() const override {
+    return "leasehold.pool";
+  }
+
+protected:
+  behavior_type make_behavior() override {
+    watches_.add(this, shared_->lease, [this](const caf::error&) {
+      // Without it no slot will ever run again.
+      lease_is_gone_ = true;
+      if (running_)
+        stop(stop_mode::stop);
+    });
+    return {
+      [this](const run_pool&) -> caf::result<pool_result> {
+        if (running_)
+          return fail(ec::pool_running);
+        if (lease_is_gone_)
+          return gone_error();
+        auto promise = make_response_promise<pool_result>();
+        run(promise);
+        return promise;
+      },
+      [this](const stop_pool& request) {
+        if (running_)
+          stop(request.how);
+      },
+      [this](const get_active_slots&) -> caf::result<active_slots> {
+        active_slots result;
+        for (auto& x : members_)
+          if (x.phase == slot_phase::running)
+            result.work_ids.push_back(*x.work_id);
+        return result;
+      },
+      [this](const add_work& x) -> caf::result<added_work> {
+        if (auto err = add(x.work_ids))
+          return err;
+        return added_work{static_cast<std::uint32_t>(x.work_ids.size())};
+      },
+      [this](const remove_work& x) { return remove(x); },
+      [this](const slot_wants& x) {
+        auto& slot = members_[x.index];
+        if (stopping_ || !slot.actor || !slot.leaving.empty())
+          return;
+        request_permit(x.index);
+      },
+      [this](const slot_is& x) {
+        auto& slot = members_[x.index];
+        slot.phase = x.phase;
+        if (slot.permit && !x.permit) {
+          slot.permit = false;
+          --permits_out_;
+          hand_out_permits();
+        }
+      },
+      [this](const slot_sleeps& x) {
+        if (stopping_ || !members_[x.index].leaving.empty())
+          return;
+        alarms_.set(x.index, clock().now() + x.pause);
+        alarms_.arm(this, pool_impl{this});
+      },
+      [this](const wake&) {
+        while (auto index = alarms_.pop_due(clock().now()))
+          if (members_[*index].actor)
+            post(this, slot_wake{}).send(members_[*index].actor);
+        alarms_.arm(this, pool_impl{this});
+      },
+    };
+  }
+
+  void on_exit() override {
+    // Not an exit message: it would end a SLOT before its worker, or before the
+    // answer to its acquire, and nobody would give back what that brings.
+    for (auto& x : members_) {
+      if (x.actor)
+        post_anon(x.actor, slot_stop{});
+      for (auto& call : x.leaving)
+        if (call->promise.pending())
+          call->promise.deliver(fail(ec::cancelled, "the pool actor ended"));
+    }
+    members_.clear();
+    alarms_.clear();
     if (running_)
-      stop(stop_mode::stop);
-  });
-  return {
-    [this](const run_pool&) -> caf::result<pool_result> {
-      if (running_)
-        return fail(ec::pool_running);
-      if (lease_is_gone_)
-        return gone_error();
-      auto promise = make_response_promise<pool_result>();
-      run(promise);
-      return promise;
-    },
-    [this](const stop_pool& request) {
-      if (running_)
-        stop(request.how);
-    },
-    [this](const get_active_slots&) -> caf::result<active_slots> {
-      active_slots result;
-      for (auto& x : members_)
-        if (x.phase == slot_phase::running)
-          result.work_ids.push_back(*x.work_id);
-      return result;
-    },
-    [this](const add_work& x) -> caf::result<added_work> {
-      if (auto err = add(x.work_ids))
-        return err;
-      return added_work{static_cast<std::uint32_t>(x.work_ids.size())};
-    },
-    [this](const remove_work& x) { return remove(x); },
-    [this](const slot_wants& x) {
-      auto& slot = members_[x.index];
-      if (stopping_ || !slot.actor || !slot.leaving.empty())
-        return;
-      queue_.push_back(x.index);
-      hand_out_permits();
-    },
-    [this](const slot_is& x) {
-      auto& slot = members_[x.index];
-      slot.phase = x.phase;
-      if (slot.permit && !x.permit) {
-        slot.permit = false;
-        --permits_out_;
-        hand_out_permits();
+      promise_.deliver(fail(ec::cancelled, "the pool actor ended"));
+    // The promise holds a reference to this actor.
+    promise_ = {};
+    shared_.reset();
+  }
+
+private:
+  /// A call to remove_work that is not answered yet.
+  struct removal {
+    caf::typed_response_promise<removed_work> promise;
+    removed_work count;
+    std::size_t missing = 0;
+  };
+
+  /// A unit of work. Its index stays the same while it is in the pool.
+  struct member {
+    /// Points into index_of_. Null if this member is vacant.
+    const std::string* work_id = nullptr;
+    slot_impl actor;
+    slot_phase phase = slot_phase::idle;
+    bool permit = false;
+    /// Its key in queue_ while it waits for a permit.
+    std::uint64_t turn = 0;
+    /// Not empty while it is being removed.
+    std::vector<std::shared_ptr<removal>> leaving;
+    /// It was added again before its removal had ended.
+    bool returns = false;
+  };
+
+  void run(caf::typed_response_promise<pool_result> promise) {
+    running_ = true;
+    stopping_ = false;
+    permits_out_ = 0;
+    alive_ = 0;
+    queue_.clear();
+    alarms_.clear();
+    promise_ = std::move(promise);
+    for (std::uint32_t i = 0; i < members_.size(); ++i) {
+      if (members_[i].work_id != nullptr) {
+        ++alive_;
+        start_slot(i);
       }
-    },
-    [this](const slot_sleeps& x) {
-      if (stopping_ || !members_[x.index].leaving.empty())
-        return;
-      alarms_.set(x.index, clock().now() + x.pause);
-      alarms_.arm(this, pool_impl{this});
-    },
-    [this](const wake&) {
-      while (auto index = alarms_.pop_due(clock().now()))
-        if (members_[*index].actor)
-          post(this, slot_wake{}).send(members_[*index].actor);
-      alarms_.arm(this, pool_impl{this});
-    },
-  };
-}
-
-void pool::on_exit() {
-  // Not an exit message: it would end a SLOT before its worker, or before the
-  // answer to its acquire, and nobody would give back what that brings.
-  for (auto& x : members_) {
-    if (x.actor)
-      post_anon(x.actor, slot_stop{});
-    for (auto& call : x.leaving)
-      if (call->promise.pending())
-        call->promise.deliver(fail(ec::cancelled, "the pool actor ended"));
-  }
-  members_.clear();
-  alarms_.clear();
-  if (running_)
-    promise_.deliver(fail(ec::cancelled, "the pool actor ended"));
-  // It refers to us, where nobody waits for the answer.
-  promise_ = {};
-  shared_.reset();
-}
-
-void pool::run(caf::typed_response_promise<pool_result> promise) {
-  running_ = true;
-  stopping_ = false;
-  permits_out_ = 0;
-  alive_ = 0;
-  queue_.clear();
-  alarms_.clear();
-  promise_ = std::move(promise);
-  for (std::uint32_t i = 0; i < members_.size(); ++i) {
-    if (members_[i].work_id != nullptr) {
-      ++alive_;
-      start_slot(i);
     }
   }
-}
 
-void pool::stop(stop_mode how) {
-  stopping_ = true;
-  queue_.clear();
-  alarms_.clear();
-  for (auto& x : members_)
-    if (x.actor)
-      post(this, slot_stop{how}).send(x.actor);
-  finish_if_all_ended();
-}
-
-// -- units of work come and go ------------------------------------------------
-
-caf::error pool::add(const std::vector<std::string>& work_ids) {
-  if (auto err = check(work_ids))
-    return err;
-  auto is_in = [this](const std::string& work_id) {
-    auto pos = index_of_.find(work_id);
-    if (pos == index_of_.end())
-      return false;
-    auto& x = members_[pos->second];
-    return x.leaving.empty() || x.returns;
-  };
-  for (auto& work_id : work_ids)
-    if (is_in(work_id))
-      return bad(ec::pool_duplicate_work_id,
-                 "work ID " + printable(work_id) + " is in the pool already");
-  for (auto& work_id : work_ids)
-    put(work_id);
-  return {};
-}
-
-void pool::put(const std::string& work_id) {
-  if (auto pos = index_of_.find(work_id); pos != index_of_.end()) {
-    // It is on its way out.
-    members_[pos->second].returns = true;
-    return;
+  void stop(stop_mode how) {
+    stopping_ = true;
+    queue_.clear();
+    alarms_.clear();
+    for (auto& x : members_)
+      if (x.actor)
+        post(this, slot_stop{how}).send(x.actor);
+    finish_if_all_ended();
   }
-  auto index = static_cast<std::uint32_t>(members_.size());
-  if (vacant_.empty()) {
-    members_.emplace_back();
-  } else {
-    index = vacant_.back();
-    vacant_.pop_back();
-  }
-  members_[index].work_id = &index_of_.emplace(work_id, index).first->first;
-  if (running_ && !stopping_) {
-    ++alive_;
-    start_slot(index);
-  }
-}
 
-caf::result<removed_work> pool::remove(const remove_work& request) {
-  for (auto& work_id : request.work_ids)
-    if (index_of_.count(work_id) == 0)
-      return fail(ec::invalid_argument,
-                  "work ID " + printable(work_id) + " is not in the pool");
-  auto call = std::make_shared<removal>();
-  for (auto& work_id : request.work_ids) {
-    auto pos = index_of_.find(work_id);
-    if (pos == index_of_.end())
-      continue; // Stood there twice.
-    auto& x = members_[pos->second];
-    if (!x.leaving.empty() && x.leaving.back() == call)
-      continue;
-    ++call->count.count;
-    x.returns = false;
-    if (x.actor) {
-      ++call->missing;
-      x.leaving.push_back(call);
-      post(this, slot_stop{request.how}).send(x.actor);
+  caf::error add(const std::vector<std::string>& work_ids) {
+    if (auto err = check(work_ids))
+      return err;
+    auto is_in = [this](const std::string& work_id) {
+      auto pos = index_of_.find(work_id);
+      if (pos == index_of_.end())
+        return false;
+      auto& x = members_[pos->second];
+      return x.leaving.empty() || x.returns;
+    };
+    for (auto& work_id : work_ids)
+      if (is_in(work_id))
+        return bad(ec::pool_duplicate_work_id,
+                   "work ID " + printable(work_id) + " is already in the pool");
+    for (auto& work_id : work_ids)
+      put(work_id);
+    return {};
+  }
+
+  void put(const std::string& work_id) {
+    if (auto pos = index_of_.find(work_id); pos != index_of_.end()) {
+      // It is on its way out.
+      members_[pos->second].returns = true;
+      return;
+    }
+    auto index = static_cast<std::uint32_t>(members_.size());
+    if (vacant_.empty()) {
+      members_.emplace_back();
     } else {
-      erase(pos->second);
+      index = vacant_.back();
+      vacant_.pop_back();
+    }
+    members_[index].work_id = &index_of_.emplace(work_id, index).first->first;
+    if (running_ && !stopping_) {
+      ++alive_;
+      start_slot(index);
     }
   }
-  if (call->missing == 0)
-    return call->count;
-  call->promise = make_response_promise<removed_work>();
-  return call->promise;
-}
 
-void pool::erase(std::uint32_t index) {
-  forget_turn(index);
-  auto work_id = *members_[index].work_id;
-  members_[index] = member{};
-  index_of_.erase(work_id);
-  vacant_.push_back(index);
-}
-
-// -- SLOTs --------------------------------------------------------------------
-
-void pool::forget_turn(std::uint32_t index) {
-  std::erase(queue_, index);
-  alarms_.clear(index);
-}
-
-void pool::start_slot(std::uint32_t index) {
-  auto& x = members_[index];
-  x.phase = slot_phase::idle;
-  x.permit = false;
-  x.actor
-    = spawn<slot>(*x.work_id, index, slot_keeper{pool_impl{this}}, shared_);
-  watches_.add(this, x.actor,
-               [this, index](const caf::error&) { on_slot_down(index); });
-  // Not when it asks: several start at once, and whoever listed them wants the
-  // first to be tried first.
-  queue_.push_back(index);
-  hand_out_permits();
-}
-
-void pool::hand_out_permits() {
-  while (!queue_.empty() && (max_held_ == 0 || permits_out_ < max_held_)) {
-    auto& x = members_[queue_.front()];
-    queue_.pop_front();
-    if (!x.actor || !x.leaving.empty() || x.permit)
-      continue;
-    x.permit = true;
-    ++permits_out_;
-    post(this, slot_go{}).send(x.actor);
+  caf::result<removed_work> remove(const remove_work& request) {
+    for (auto& work_id : request.work_ids)
+      if (index_of_.count(work_id) == 0)
+        return fail(ec::invalid_argument,
+                    "work ID " + printable(work_id) + " is not in the pool");
+    auto call = std::make_shared<removal>();
+    for (auto& work_id : request.work_ids) {
+      auto pos = index_of_.find(work_id);
+      if (pos == index_of_.end())
+        continue; // A duplicate.
+      auto& x = members_[pos->second];
+      if (!x.leaving.empty() && x.leaving.back() == call)
+        continue;
+      ++call->count.count;
+      x.returns = false;
+      if (x.actor) {
+        ++call->missing;
+        x.leaving.push_back(call);
+        post(this, slot_stop{request.how}).send(x.actor);
+      } else {
+        erase(pos->second);
+      }
+    }
+    if (call->missing == 0)
+      return call->count;
+    call->promise = make_response_promise<removed_work>();
+    return call->promise;
   }
-}
 
-void pool::on_slot_down(std::uint32_t index) {
-  auto& x = members_[index];
-  x.actor = nullptr;
-  // What it was waiting for is not its successor's.
-  forget_turn(index);
-  if (x.permit) {
+  /// Makes room for another member.
+  void erase(std::uint32_t index) {
+    forget_turn(index);
+    auto work_id = *members_[index].work_id;
+    members_[index] = member{};
+    index_of_.erase(work_id);
+    vacant_.push_back(index);
+  }
+
+  /// Cancels its pause and its request for a permit.
+  void forget_turn(std::uint32_t index) {
+    queue_.erase(members_[index].turn);
+    alarms_.clear(index);
+  }
+
+  void start_slot(std::uint32_t index) {
+    auto& x = members_[index];
+    x.phase = slot_phase::idle;
     x.permit = false;
-    --permits_out_;
+    x.actor
+      = spawn<slot>(*x.work_id, index, slot_keeper{pool_impl{this}}, shared_);
+    watches_.add(this, x.actor,
+                 [this, index](const caf::error&) { on_slot_down(index); });
+    // Queue it here instead of waiting for slot_wants, so that units start in
+    // the order in which they were listed.
+    request_permit(index);
   }
-  auto calls = std::exchange(x.leaving, {});
-  auto returns = std::exchange(x.returns, false);
-  for (auto& call : calls)
-    if (--call->missing == 0)
-      call->promise.deliver(call->count);
-  if (!calls.empty() && !returns) {
-    --alive_;
-    erase(index);
-  } else if (!stopping_
-             && (!has_ended(x)
-                 || (returns && x.phase == slot_phase::stopped))) {
-    // Added anew, and not done for good meanwhile; or it died without a word
-    // (an observer that throws, say): its lease lapses, and its work ID must
-    // not be orphaned.
-    start_slot(index);
-    return;
-  } else {
-    --alive_;
-  }
-  hand_out_permits();
-  finish_if_all_ended();
-}
 
-bool pool::has_ended(const member& x) {
-  return x.phase == slot_phase::retired || x.phase == slot_phase::dead
-         || x.phase == slot_phase::stopped;
-}
-
-void pool::finish_if_all_ended() {
-  if (!running_ || alive_ > 0 || (index_of_.empty() && !stopping_))
-    return;
-  running_ = false;
-  pool_result result;
-  for (auto& x : members_) {
-    result.retired += x.phase == slot_phase::retired ? 1 : 0;
-    result.dead += x.phase == slot_phase::dead ? 1 : 0;
+  void request_permit(std::uint32_t index) {
+    members_[index].turn = ++last_turn_;
+    queue_.emplace(last_turn_, index);
+    hand_out_permits();
   }
-  if (lease_is_gone_)
-    promise_.deliver(gone_error());
-  else if (result.dead > 0 && result.dead == index_of_.size())
-    promise_.deliver(fail(ec::pool_all_slots_dead));
-  else
-    promise_.deliver(result);
-}
+
+  void hand_out_permits() {
+    while (!queue_.empty() && (max_held_ == 0 || permits_out_ < max_held_)) {
+      auto& x = members_[queue_.begin()->second];
+      queue_.erase(queue_.begin());
+      if (!x.actor || !x.leaving.empty() || x.permit)
+        continue;
+      x.permit = true;
+      ++permits_out_;
+      post(this, slot_go{}).send(x.actor);
+    }
+  }
+
+  void on_slot_down(std::uint32_t index) {
+    auto& x = members_[index];
+    x.actor = nullptr;
+    // A new slot must not inherit its pause or its place in the queue.
+    forget_turn(index);
+    if (x.permit) {
+      x.permit = false;
+      --permits_out_;
+    }
+    auto calls = std::exchange(x.leaving, {});
+    auto returns = std::exchange(x.returns, false);
+    for (auto& call : calls)
+      if (--call->missing == 0)
+        call->promise.deliver(call->count);
+    if (!calls.empty() && !returns) {
+      --alive_;
+      erase(index);
+    } else if (!stopping_
+               && (!has_ended(x)
+                   || (returns && x.phase == slot_phase::stopped))) {
+      // The unit was added again and has not retired or died since; or its slot
+      // crashed, for example in an observer, and the unit must not be orphaned.
+      start_slot(index);
+      return;
+    } else {
+      --alive_;
+    }
+    hand_out_permits();
+    finish_if_all_ended();
+  }
+
+  static bool has_ended(const member& x) {
+    return x.phase == slot_phase::retired || x.phase == slot_phase::dead
+           || x.phase == slot_phase::stopped;
+  }
+
+  void finish_if_all_ended() {
+    if (!running_ || alive_ > 0 || (index_of_.empty() && !stopping_))
+      return;
+    running_ = false;
+    pool_result result;
+    for (auto& x : members_) {
+      result.retired += x.phase == slot_phase::retired ? 1 : 0;
+      result.dead += x.phase == slot_phase::dead ? 1 : 0;
+    }
+    if (lease_is_gone_)
+      promise_.deliver(gone_error());
+    else if (result.dead > 0 && result.dead == index_of_.size())
+      promise_.deliver(fail(ec::pool_all_slots_dead));
+    else
+      promise_.deliver(result);
+  }
+
+  std::uint32_t max_held_;
+  std::shared_ptr<const slot_options> shared_;
+  watches watches_;
+  std::vector<member> members_;
+  std::unordered_map<std::string, std::uint32_t> index_of_;
+  /// Members without a work ID.
+  std::vector<std::uint32_t> vacant_;
+  /// Indexes of slots that wait for a permit, in order.
+  std::map<std::uint64_t, std::uint32_t> queue_;
+  std::uint64_t last_turn_ = 0;
+  std::uint32_t permits_out_ = 0;
+  std::uint32_t alive_ = 0;
+  bool running_ = false;
+  bool stopping_ = false;
+  bool lease_is_gone_ = false;
+  caf::typed_response_promise<pool_result> promise_;
+  alarms<std::uint32_t> alarms_;
+};
 
 } // namespace internal
 

@@ -53,13 +53,13 @@ private:
 } // namespace
 
 bool work_control::wait_for(duration pause) {
-  std::unique_lock lock{mtx_};
+  std::unique_lock guard{mtx_};
   auto stopped = [this] { return stop_requested(); };
   // Nobody signals the end of the window: it is a point in time, and it moves
   // with each renewal.
   while (pause > duration::zero()) {
     auto part = std::min(pause, window_left());
-    if (changed_.wait_for(lock, part, stopped))
+    if (changed_.wait_for(guard, part, stopped))
       return false;
     pause -= part;
   }

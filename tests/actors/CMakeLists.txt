@@ -21,19 +21,15 @@ leasehold_add_test(actors
   LABELS unit)
 
 leasehold_add_test(actors_threads
-  SOURCES function_worker_test.cpp
-  LINK leasehold::actors
-  LABELS threads realtime)
-
-leasehold_add_test(actors_blocking
-  SOURCES blocking_test.cpp
+  SOURCES blocking_test.cpp function_worker_test.cpp lock_test.cpp
   LINK leasehold::actors leasehold::sql
   LABELS threads realtime)
 
-leasehold_add_test(actors_lock
-  SOURCES lock_test.cpp
-  LINK leasehold::actors leasehold::sql
-  LABELS threads realtime)
+# Each test file has its own namespace, so they can share a translation unit.
+set_target_properties(actors_test actors_threads_test PROPERTIES
+  UNITY_BUILD ${LEASEHOLD_UNITY} UNITY_BUILD_BATCH_SIZE 8)
+set_source_files_properties("${PROJECT_SOURCE_DIR}/tests/support/main.cpp"
+  PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 leasehold_add_test(actors_wake
   SOURCES wake_test.cpp

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend_actor.hpp"
-#include "leasehold/router.hpp"
-#include "leasehold/store_requests.hpp"
+#include "leasehold/internal/router.hpp"
+#include "leasehold/internal/store_requests.hpp"
 
 #include "support/lease_world.hpp"
 
 #include <boost/test/unit_test.hpp>
 
+namespace backend_actor_test {
+
 using namespace leasehold;
 using namespace std::chrono_literals;
-
-namespace {
 
 struct fixture : test::lease_world {
   using script_ptr = std::shared_ptr<test::store_script>;
@@ -104,8 +104,6 @@ struct throwing_store : backend::store {
     throw std::runtime_error("no thread");
   }
 };
-
-} // namespace
 
 BOOST_FIXTURE_TEST_SUITE(backend_actor_suite, fixture)
 
@@ -287,3 +285,5 @@ BOOST_AUTO_TEST_CASE(answers_everybody_when_it_is_shut_down) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace backend_actor_test

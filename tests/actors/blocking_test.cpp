@@ -18,14 +18,14 @@
 #include <stdexcept>
 #include <thread>
 
+namespace blocking_test {
+
 using namespace leasehold;
 using namespace std::chrono_literals;
 
 using blocking::failed;
 using blocking::retired;
 using blocking::succeeded;
-
-namespace {
 
 // Only reached when something is broken.
 constexpr auto patience = 30s;
@@ -242,8 +242,6 @@ blocking::failure thrown_by(F f) {
   }
   return {};
 }
-
-} // namespace
 
 BOOST_FIXTURE_TEST_SUITE(blocking_client_suite, fixture)
 
@@ -989,8 +987,6 @@ BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_FIXTURE_TEST_SUITE(blocking_elect_suite, fixture)
 
-namespace {
-
 struct campaign {
   std::vector<std::string> events;
   blocking::elect_options options;
@@ -1011,8 +1007,6 @@ struct campaign {
     BOOST_TEST(events == want, boost::test_tools::per_element());
   }
 };
-
-} // namespace
 
 // contract 160, 162, 165
 BOOST_AUTO_TEST_CASE(a_leader_is_told_before_and_after) {
@@ -1118,8 +1112,6 @@ BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_FIXTURE_TEST_SUITE(blocking_pool_suite, fixture)
 
-namespace {
-
 struct pool_events : pool_observer {
   event backoff;
   event stuck;
@@ -1133,8 +1125,6 @@ struct pool_events : pool_observer {
     stuck.happen();
   }
 };
-
-} // namespace
 
 // contract 172
 BOOST_AUTO_TEST_CASE(a_pool_that_cannot_work_is_refused) {
@@ -1249,8 +1239,6 @@ BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_FIXTURE_TEST_SUITE(blocking_sweep_suite, fixture)
 
-namespace {
-
 struct sweep_events : vacuum_observer {
   std::atomic<int> count{0};
 
@@ -1258,8 +1246,6 @@ struct sweep_events : vacuum_observer {
     ++count;
   }
 };
-
-} // namespace
 
 // contract 213, 224-227, 229
 BOOST_AUTO_TEST_CASE(sweeps_what_is_done_for_good_and_old) {
@@ -1285,3 +1271,5 @@ BOOST_AUTO_TEST_CASE(sweeps_what_is_done_for_good_and_old) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace blocking_test

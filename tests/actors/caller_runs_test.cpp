@@ -5,9 +5,9 @@
 
 #include <optional>
 
-using namespace leasehold;
+namespace caller_runs_test {
 
-namespace {
+using namespace leasehold;
 
 /// Outlives the system of the world.
 struct callers_place {
@@ -50,8 +50,6 @@ struct fixture : callers_place, test::world<> {
   }
 };
 
-} // namespace
-
 // With other versions of CAF the threads of CAF do all of it.
 using where_supported = boost::unit_test::enable_if<caller_runs::is_supported>;
 
@@ -74,3 +72,5 @@ BOOST_AUTO_TEST_CASE(who_asks_may_do_some_of_that_too) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace caller_runs_test

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace {
+namespace codec_test {
 
 struct step {
   std::string name;
@@ -50,11 +50,7 @@ auto inspect(Inspector& f, with_handle& x) {
   return leasehold::fields(f, x, leasehold::field("who", x.who));
 }
 
-} // namespace
-
 using namespace leasehold;
-
-namespace {
 
 plan some_plan() {
   plan result;
@@ -77,8 +73,6 @@ void check_unreadable(const std::string& bytes) {
 struct fixture {
   config_base<caf::id_block::leasehold> cfg;
 };
-
-} // namespace
 
 BOOST_FIXTURE_TEST_SUITE(codec_suite, fixture)
 
@@ -120,7 +114,7 @@ BOOST_AUTO_TEST_CASE(binary_tells_other_states_from_damaged_ones) {
   auto got = decode<plan>("{\"next\":1}", codec::binary{});
   BOOST_TEST(got.error().detail
              == "the state of 10 bytes was not written by this codec, or is "
-                "cut off");
+                "truncated");
   got = decode<plan>(*encode(std::string{"count"}, codec::binary{}),
                      codec::binary{});
   BOOST_TEST((got.error().code == ec::state_unreadable));
@@ -152,3 +146,5 @@ BOOST_AUTO_TEST_CASE(restore_passes_the_codecs_error_on) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace codec_test

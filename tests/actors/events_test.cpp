@@ -9,10 +9,10 @@
 
 #include <deque>
 
+namespace events_test {
+
 using namespace leasehold;
 using namespace std::chrono_literals;
-
-namespace {
 
 /// What a listener heard, in order of arrival.
 struct heard {
@@ -112,8 +112,6 @@ struct fixture : test::lease_world {
     return result;
   }
 };
-
-} // namespace
 
 BOOST_FIXTURE_TEST_SUITE(events_suite, fixture)
 
@@ -280,3 +278,5 @@ BOOST_AUTO_TEST_CASE(a_receiver_may_own_what_it_listens_to) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace events_test

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Uses a lease and sends nobody an exit message. It ends all the same.
+// Must terminate although it sends no exit message to its two LEASEs, one of
+// which still holds a lease.
 #include "leasehold/backend/memory.hpp"
 #include "leasehold/backend_actor.hpp"
 #include "leasehold/lease_actor.hpp"
@@ -36,5 +37,9 @@ int main() {
                    [](const caf::error&) {});
       },
       [](const caf::error& err) { std::puts(render(err).c_str()); });
+  auto still_holding = *spawn_lease(sys, store, who);
+  post(self, request)
+    .request(still_holding, caf::infinite)
+    .receive([](const grant&) {}, [&](const caf::error&) { status = 1; });
   return status;
 }

@@ -16,10 +16,10 @@
 #include <future>
 #include <stdexcept>
 
+namespace function_worker_test {
+
 using namespace leasehold;
 using namespace std::chrono_literals;
-
-namespace {
 
 // Only reached when something is broken.
 constexpr auto patience = 20s;
@@ -107,8 +107,6 @@ struct no_codec {
     return codec_error{ec::state_unreadable, "no"};
   }
 };
-
-} // namespace
 
 BOOST_AUTO_TEST_SUITE(function_worker_suite)
 
@@ -273,3 +271,5 @@ BOOST_FIXTURE_TEST_CASE(a_function_that_is_left_alone_has_lost, watchful) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace function_worker_test

@@ -6,12 +6,12 @@
 
 #include <boost/test/unit_test.hpp>
 
+namespace leader_test {
+
 using namespace leasehold;
 using namespace std::chrono_literals;
 
 using leasehold::test::puppet;
-
-namespace {
 
 class recording_leader_observer : public leader_observer {
 public:
@@ -110,8 +110,6 @@ struct fixture : test::pool_world {
     BOOST_TEST(out->ended);
   }
 };
-
-} // namespace
 
 BOOST_FIXTURE_TEST_SUITE(leader_suite, fixture)
 
@@ -381,3 +379,5 @@ BOOST_AUTO_TEST_CASE(a_silent_store_delays_a_resignation_by_the_cleanup_time) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace leader_test

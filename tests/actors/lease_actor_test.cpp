@@ -5,10 +5,10 @@
 
 #include <boost/test/unit_test.hpp>
 
+namespace lease_actor_test {
+
 using namespace leasehold;
 using namespace std::chrono_literals;
-
-namespace {
 
 struct fixture : test::lease_world {
   lease_actor a = node("node-a");
@@ -72,8 +72,6 @@ struct fixture : test::lease_world {
     return request;
   }
 };
-
-} // namespace
 
 BOOST_FIXTURE_TEST_SUITE(lease_actor_suite, fixture)
 
@@ -945,3 +943,5 @@ BOOST_AUTO_TEST_CASE(nobody_listens_before_somebody_waits) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace lease_actor_test

@@ -3,10 +3,10 @@
 
 #include "support/lease_world.hpp"
 
+namespace lock_actor_test {
+
 using namespace leasehold;
 using namespace std::chrono_literals;
-
-namespace {
 
 struct fixture : test::lease_world {
   lease_actor a = spawn_lease(options_for("node-a"));
@@ -93,8 +93,6 @@ private:
   std::uint64_t drawn_ = 100;
   std::vector<lock_actor> locks_;
 };
-
-} // namespace
 
 BOOST_FIXTURE_TEST_SUITE(lock_actor_suite, fixture)
 
@@ -554,3 +552,5 @@ BOOST_AUTO_TEST_CASE(a_lock_for_ever_is_looked_at_like_any_other) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace lock_actor_test

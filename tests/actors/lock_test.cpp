@@ -16,10 +16,10 @@
 #include <thread>
 #include <vector>
 
+namespace lock_test {
+
 using namespace leasehold;
 using namespace std::chrono_literals;
-
-namespace {
 
 // Only reached when something is broken.
 constexpr auto patience = 30s;
@@ -127,8 +127,6 @@ T get(std::future<T>& x) {
   BOOST_TEST_REQUIRE((x.wait_for(patience) == std::future_status::ready));
   return x.get();
 }
-
-} // namespace
 
 BOOST_FIXTURE_TEST_SUITE(lock_suite, fixture)
 
@@ -331,7 +329,8 @@ BOOST_AUTO_TEST_CASE(a_callback_may_own_the_manager) {
   {
     lock_manager own{store()};
     lock_options options;
-    options.on_lost = [own, seen = std::make_shared<witness>(place)](auto&) {};
+    options.on_lost
+      = [own, seen = std::shared_ptr<witness>{new witness{place}}](auto&) {};
     named_lock l{own, "l", options};
     l.lock();
   }
@@ -471,3 +470,5 @@ BOOST_AUTO_TEST_CASE(a_late_unlock_is_of_the_lock_that_was_lost) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace lock_test

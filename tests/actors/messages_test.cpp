@@ -12,9 +12,9 @@
 #include <type_traits>
 #include <vector>
 
-using namespace leasehold;
+namespace messages_test {
 
-namespace {
+using namespace leasehold;
 
 using world = leasehold::test::world<caf::id_block::leasehold>;
 
@@ -164,8 +164,6 @@ slot_event some_slot_event() {
   return result;
 }
 
-} // namespace
-
 BOOST_FIXTURE_TEST_SUITE(messages_suite, world)
 
 BOOST_AUTO_TEST_CASE(errors_keep_their_codes_and_their_text) {
@@ -311,3 +309,5 @@ BOOST_AUTO_TEST_CASE(values_that_an_enum_does_not_have_are_refused) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace messages_test

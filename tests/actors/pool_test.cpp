@@ -6,12 +6,12 @@
 
 #include <boost/test/unit_test.hpp>
 
+namespace pool_test {
+
 using namespace leasehold;
 using namespace std::chrono_literals;
 
 using leasehold::test::puppet;
-
-namespace {
 
 using fixture = test::pool_world;
 
@@ -27,8 +27,6 @@ caf::behavior count_to_three(caf::event_based_actor* self, assignment job) {
       });
   }};
 }
-
-} // namespace
 
 BOOST_FIXTURE_TEST_SUITE(pool_suite, fixture)
 
@@ -830,3 +828,5 @@ BOOST_AUTO_TEST_CASE(whichever_call_of_the_store_fails_the_work_gets_done) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace pool_test

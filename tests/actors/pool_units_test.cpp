@@ -7,12 +7,12 @@
 
 #include <boost/test/unit_test.hpp>
 
+namespace pool_units_test {
+
 using namespace leasehold;
 using namespace std::chrono_literals;
 
 using leasehold::test::puppet;
-
-namespace {
 
 struct fixture : test::pool_world {
   pool_actor pool_of(std::vector<std::string> ids) {
@@ -49,8 +49,6 @@ struct fixture : test::pool_world {
       BOOST_TEST_REQUIRE(got.ok());
   }
 };
-
-} // namespace
 
 BOOST_FIXTURE_TEST_SUITE(pool_units_suite, fixture)
 
@@ -438,3 +436,5 @@ BOOST_AUTO_TEST_CASE(whoever_waits_for_a_removal_is_told_when_the_pool_ends) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace pool_units_test

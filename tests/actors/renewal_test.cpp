@@ -1,18 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/renewal.hpp"
+#include "leasehold/internal/renewal.hpp"
 #include "leasehold/work.hpp"
 
 #include "support/lease_world.hpp"
 
 #include <boost/test/unit_test.hpp>
 
+namespace renewal_test {
+
 using namespace leasehold;
 using namespace std::chrono_literals;
 
-namespace {
-
 struct fixture : test::lease_world {
   lease_actor a = node("node-a");
+
+  lease_actor unobserved(std::string holder) {
+    auto options = options_for(std::move(holder));
+    options.observer = nullptr;
+    return spawn_lease(std::move(options));
+  }
 
   std::size_t renewals() {
     return script->count(backend::op_kind::renew);
@@ -46,8 +52,6 @@ struct fixture : test::lease_world {
     BOOST_TEST_REQUIRE(data.execute({&op, 1}).front().ok());
   }
 };
-
-} // namespace
 
 BOOST_FIXTURE_TEST_SUITE(renewal_suite, fixture)
 
@@ -553,4 +557,40 @@ BOOST_AUTO_TEST_CASE(a_call_after_a_loss_is_answered_after_the_end_too) {
   BOOST_TEST(*order == want, boost::test_tools::per_element());
 }
 
+BOOST_AUTO_TEST_CASE(a_lease_actor_ends_when_nobody_can_use_its_leases) {
+  auto before = alive();
+  acquire(unobserved("forgetful"), "w");
+  advance(2s);
+  BOOST_TEST(alive() == before);
+  // It lapses: only the holder can say how its work ended.
+  BOOST_TEST(script->count(backend::op_kind::release) == 0u);
+  advance(30s);
+  BOOST_TEST((acquire(a, "w").found.exit == exit_mode::expired));
+}
+
+BOOST_AUTO_TEST_CASE(a_handle_or_a_window_alone_keeps_a_lease_alive) {
+  auto before = alive();
+  {
+    auto lease = unobserved("node-b");
+    acquire(lease, "by-lease");
+    auto hold = acquire(unobserved("node-c"), "by-hold").hold;
+    auto window = acquire(unobserved("node-d"), "by-window").window;
+    advance(5min);
+    for (auto* work_id : {"by-lease", "by-hold", "by-window"})
+      BOOST_TEST(matches(acquire_error(a, work_id), ec::lease_held), work_id);
+  }
+  advance(2s);
+  BOOST_TEST(alive() == before);
+}
+
+BOOST_AUTO_TEST_CASE(a_monitor_or_an_observer_alone_keeps_a_lease_alive) {
+  acquire(node("node-c"), "observed");
+  self->monitor(acquire(unobserved("node-b"), "w").hold);
+  advance(5min);
+  BOOST_TEST(matches(acquire_error(a, "observed"), ec::lease_held));
+  BOOST_TEST(matches(acquire_error(a, "w"), ec::lease_held));
+}
+
 BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace renewal_test

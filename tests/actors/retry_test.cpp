@@ -5,6 +5,8 @@
 
 #include <limits>
 
+namespace retry_test {
+
 using namespace leasehold;
 using namespace std::chrono_literals;
 
@@ -52,3 +54,5 @@ BOOST_AUTO_TEST_CASE(pauses_are_at_most_a_fifth_longer) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace retry_test

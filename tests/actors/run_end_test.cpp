@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/run_end.hpp"
+#include "leasehold/internal/run_end.hpp"
 
 #include <boost/test/unit_test.hpp>
 
+namespace run_end_test {
+
 using namespace leasehold;
 using namespace leasehold::internal;
-
-namespace {
 
 void check_plan(run_facts facts, bool checkpoint, exit_mode release,
                 ec result) {
@@ -22,8 +22,6 @@ void check_plan(run_facts facts, bool checkpoint, exit_mode release,
 run_plan plan_of(ec work) {
   return plan_end({work, ec::none, true});
 }
-
-} // namespace
 
 BOOST_AUTO_TEST_SUITE(run_end_suite)
 
@@ -119,3 +117,5 @@ BOOST_AUTO_TEST_CASE(an_error_is_permanent_only_if_it_says_so) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace run_end_test

@@ -5,12 +5,12 @@
 
 #include <boost/test/unit_test.hpp>
 
+namespace runner_test {
+
 using namespace leasehold;
 using namespace std::chrono_literals;
 
 using leasehold::test::puppet;
-
-namespace {
 
 struct fixture : test::pool_world {
   runner_actor make() {
@@ -52,8 +52,6 @@ struct fixture : test::pool_world {
     BOOST_TEST((out->result->exit == exit));
   }
 };
-
-} // namespace
 
 BOOST_FIXTURE_TEST_SUITE(runner_suite, fixture)
 
@@ -311,3 +309,5 @@ BOOST_AUTO_TEST_CASE(a_runner_that_ends_ends_its_runs_first) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace runner_test

@@ -5,10 +5,10 @@
 
 #include <boost/test/unit_test.hpp>
 
+namespace vacuum_test {
+
 using namespace leasehold;
 using namespace std::chrono_literals;
-
-namespace {
 
 struct sweeps : vacuum_observer {
   int seen = 0;
@@ -48,8 +48,6 @@ struct fixture : test::lease_world {
     ask<confirmation>(a, release_request{got.tok, mode});
   }
 };
-
-} // namespace
 
 BOOST_FIXTURE_TEST_SUITE(vacuum_suite, fixture)
 
@@ -142,3 +140,5 @@ BOOST_AUTO_TEST_CASE(a_store_that_is_gone_costs_one_sweep_not_the_schedule) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace vacuum_test

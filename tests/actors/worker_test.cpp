@@ -6,10 +6,10 @@
 
 #include <boost/test/unit_test.hpp>
 
+namespace worker_test {
+
 using namespace leasehold;
 using namespace std::chrono_literals;
-
-namespace {
 
 using notes = std::shared_ptr<std::vector<std::string>>;
 
@@ -105,8 +105,6 @@ struct fixture : test::pool_world {
     BOOST_TEST(*log == want, boost::test_tools::per_element());
   }
 };
-
-} // namespace
 
 BOOST_FIXTURE_TEST_SUITE(worker_suite, fixture)
 
@@ -226,3 +224,5 @@ BOOST_AUTO_TEST_CASE(a_worker_function_that_throws_releases_nothing) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace worker_test

@@ -24,6 +24,7 @@ target_link_libraries(simulator
   PUBLIC proof_checker leasehold::actors $<TARGET_NAME_IF_EXISTS:CAF::test>
   PRIVATE Boost::unit_test_framework leasehold_warnings)
 target_compile_options(simulator PRIVATE -O2)
+leasehold_unity(simulator)
 
 add_executable(simulate simulate.cpp)
 target_compile_definitions(simulate PRIVATE
@@ -31,23 +32,19 @@ target_compile_definitions(simulate PRIVATE
 target_link_libraries(simulate
   PRIVATE simulator leasehold::sql leasehold_warnings)
 
-# The same with mistakes in it: objects come before the libraries that hold the
-# sources as they are.
+# The same with planted bugs. It compiles copies of all actors as one unit, so
+# the linker takes only the message types from the library.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
-set(planted "${CMAKE_CURRENT_BINARY_DIR}/planted")
-file(MAKE_DIRECTORY "${planted}")
-set(originals)
-set(copies)
-foreach(name leader lease_actor pool renewal slot)
-  list(APPEND originals "${PROJECT_SOURCE_DIR}/actors/leasehold/${name}.cpp")
-  list(APPEND copies "${planted}/${name}.cpp")
-endforeach()
-add_custom_command(OUTPUT ${copies}
+set(planted "${CMAKE_CURRENT_BINARY_DIR}/planted_actors.cpp")
+file(GLOB_RECURSE originals CONFIGURE_DEPENDS
+  "${PROJECT_SOURCE_DIR}/actors/leasehold/*.cpp")
+list(FILTER originals EXCLUDE REGEX "/(blocking/[^/]+|type_ids.cpp)$")
+add_custom_command(OUTPUT "${planted}"
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/plant.py"
-          "${PROJECT_SOURCE_DIR}" "${planted}"
+          "${PROJECT_SOURCE_DIR}" "${planted}" ${originals}
   DEPENDS plant.py ${originals}
   VERBATIM)
-add_executable(simulate_bugs simulate.cpp ${copies})
+add_executable(simulate_bugs simulate.cpp "${planted}")
 target_compile_definitions(simulate_bugs PRIVATE
   LEASEHOLD_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 target_link_libraries(simulate_bugs

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "simulation/node.hpp"
 
-#include "leasehold/backend_actor.hpp"
+#include "leasehold/internal/backend_serializer.hpp"
 #include "leasehold/leader.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/lock_actor.hpp"

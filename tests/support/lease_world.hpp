@@ -5,6 +5,7 @@
 
 #include "leasehold/backend/memory.hpp"
 #include "leasehold/backend_actor.hpp"
+#include "leasehold/internal/backend_serializer.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/messages.hpp"
 

@@ -48,8 +48,9 @@ std::string seal(std::string_view payload) {
 
 codec_result<std::string_view> unseal(std::string_view bytes) {
   if (bytes.substr(0, magic.size()) != magic || bytes.size() < header_size)
-    return unreadable("the state of " + std::to_string(bytes.size())
-                      + " bytes was not written by this codec, or is cut off");
+    return unreadable(
+      "the state of " + std::to_string(bytes.size())
+      + " bytes was not written by this codec, or is truncated");
   auto payload = bytes.substr(header_size);
   auto expected = header(payload);
   if (bytes[magic.size()] != expected[magic.size()])

@@ -37,8 +37,8 @@ struct binary {
     std::string payload;
     if (!to_binary(value, payload))
       return codec_error{ec::invalid_argument,
-                         "CAF cannot write the value: "
-                         "does it hold a handle of an actor?"};
+                         "CAF cannot serialize the value: "
+                         "does it contain an actor handle?"};
     return internal::seal(payload);
   }
 

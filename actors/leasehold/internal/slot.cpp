@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/slot.hpp"
+#include "leasehold/internal/slot.hpp"
 
 #include "leasehold/retry.hpp"
 
@@ -14,13 +14,21 @@ namespace {
 using std::chrono::duration_cast;
 using namespace std::chrono_literals;
 
-// Between the wish to stop and the kill a worker that stops on time must not
-// be raced.
+// Added to the grace period, so that a worker that stops on time is not killed.
 constexpr duration kill_slack = 500ms;
 
-// Between attempts at the final checkpoint and the release: a server that
-// starts again, or the next one, must not make finished work run anew.
+// Retries of the final checkpoint and the release: a server restart or failover
+// must not cause finished work to run again.
 constexpr retry_policy cleanup_pauses{100ms, 500ms, 0.2};
+
+// A worker that outlasts its grace period gets another exit message, is then
+// killed, and is finally abandoned.
+constexpr int kill_step = 2;
+
+ec cleanup_code(const caf::error& err) {
+  return err == caf::sec::request_timeout ? ec::deadline_exceeded
+                                          : code_of(err);
+}
 
 // How a worker that sent no result ended, by its exit reason.
 work_result result_of(const caf::error& reason) {
@@ -29,23 +37,32 @@ work_result result_of(const caf::error& reason) {
   if (auto code = error_as<ec>(reason))
     return {*code, detail_of(reason), std::nullopt};
   if (reason == caf::sec::runtime_error)
-    return {ec::work_threw, "the worker ended by an exception", std::nullopt};
+    return {ec::work_threw, "the worker threw an exception", std::nullopt};
   return {ec::work_failed, "the worker ended: " + caf::to_string(reason),
           std::nullopt};
 }
 
 } // namespace
 
-slot_timing completed(slot_timing timing) {
-  auto fill = [](duration& x, duration standard) {
-    x = x <= duration::zero() ? standard : std::min(x, max_duration);
+std::shared_ptr<const slot_options> share(slot_options options) {
+  auto& timing = options.timing;
+  auto fill = [](duration& x, duration fallback) {
+    x = x <= duration::zero() ? fallback : std::min(x, max_duration);
   };
   fill(timing.idle, 1s);
   fill(timing.rerun, 1s);
   fill(timing.backoff, 1s);
   fill(timing.cleanup, 5s);
   timing.grace = std::clamp(timing.grace, duration::zero(), max_duration);
-  return timing;
+  if (!options.observer)
+    options.observer = std::make_shared<pool_observer>();
+  if (!options.random)
+    options.random = system_random();
+  return std::make_shared<slot_options>(std::move(options));
+}
+
+run_report failed_run(ec code, std::string detail, ec also) {
+  return {token{}, code, also, std::move(detail)};
 }
 
 slot::slot(caf::actor_config& cfg, std::string work_id, std::uint32_t index,
@@ -62,24 +79,24 @@ const char* slot::name() const {
 slot::behavior_type slot::make_behavior() {
   return {
     [this](work_result& result) {
-      // Not from what an earlier worker has left behind.
+      // Ignore late results of earlier workers.
       if (run_ && !run_->result && current_sender() == run_->worker)
         run_->result = std::move(result);
     },
     [this](const slot_stop& request) { stop(request.how); },
     [this](const slot_go&) {
-      if (!stopping_ && !run_ && !acquiring_)
+      if (is_paused())
         acquire();
     },
     [this](const slot_wake&) {
-      if (!stopping_ && !run_ && !acquiring_)
+      if (is_paused())
         post(this, slot_wants{index_}).send(pool_);
     },
     [this](const slot_yields& x) {
-      // An earlier run has no say in this one.
+      // Ignore late messages of earlier runs.
       if (run_ && run_->worker && run_->held.tok.number() == x.number) {
         run_->yielded = true;
-        tell(slot_phase::running, false);
+        enter(slot_phase::running, false);
       }
     },
     [this](run_once& request) -> caf::result<run_report> {
@@ -101,7 +118,7 @@ slot::behavior_type slot::make_behavior() {
 
 void slot::on_exit() {
   // Only if this actor failed in the middle of a run: let the lease lapse, or
-  // our own process would keep it from our successor for ever.
+  // our own process would keep it from our successor forever.
   if (run_) {
     post_anon(options_->lease, stop_request{run_->held.tok});
     run_->control->request_stop();
@@ -110,41 +127,38 @@ void slot::on_exit() {
   }
   run_.reset();
   if (single_)
-    single_->promise.deliver(
-      fail(ec::work_threw, "its slot ended by an error"));
+    single_->promise.deliver(fail(ec::work_threw, "the slot actor failed"));
   single_.reset();
   pool_ = nullptr;
 }
 
 void slot::stop(stop_mode how) {
-  stopping_ = true;
-  hurries_ = hurries_ || how == stop_mode::now;
-  if (run_ && run_->clean_up_at && hurries_)
-    clean_up();
-  if (run_ && run_->worker) {
+  stop_ = std::max(stop_.value_or(how), how);
+  if (phase_ == slot_phase::stopping) {
+    if (run_->clean_up_at && how == stop_mode::now)
+      clean_up();
+  } else if (phase_ == slot_phase::running) {
     // Not a kill: a worker that owns more than itself, a child process say,
     // must have ended all of it before the lease is released.
     if (how == stop_mode::now)
       ask_worker(fail(ec::cancelled, "stopped at once"), duration::zero());
     else if (how == stop_mode::stop)
       ask_worker(caf::exit_reason::user_shutdown, options_->timing.grace);
-  } else if (acquiring_) {
-    // A grant that is on its way is given back here, before we end: nobody
-    // would after us.
+  } else if (phase_ == slot_phase::acquiring) {
+    // Wait for an attempt in flight, so that we can give back its grant.
     post(this, cancel_acquire{ticket_, true}).send(options_->lease);
-    // A store that says nothing for so long is not waited for: what it grants
-    // later LEASE gives back, as long as it lives.
+    // But not forever: the LEASE gives back a later grant, if it is still
+    // alive.
     post(this, cancel_acquire{ticket_, false})
       .delay(options_->timing.cleanup)
       .send(options_->lease);
-  } else if (!run_) {
+  } else if (is_paused()) {
     end(slot_phase::stopped);
   }
 }
 
 void slot::acquire() {
-  acquiring_ = true;
-  tell(slot_phase::acquiring, true);
+  enter(slot_phase::acquiring, true);
   ticket_ = options_->random->next() | 1;
   acquire_request request;
   request.work_id = work_id_;
@@ -162,26 +176,15 @@ void slot::acquire() {
   // waits for a lease may wait for days.
   post(this, std::move(request))
     .request(options_->lease, caf::infinite)
-    .then(
-      [this](grant& won) {
-        acquiring_ = false;
-        begin(won);
-      },
-      [this](const caf::error& err) {
-        acquiring_ = false;
-        on_refusal(err);
-      });
+    .then([this](grant& won) { begin(won); },
+          [this](const caf::error& err) { on_refusal(err); });
 }
 
 void slot::on_refusal(const caf::error& why) {
   auto code = code_of(why);
   if (single_) {
-    run_report none;
-    none.code = code;
-    none.also = also_of(why);
-    none.detail = detail_of(why);
-    report(std::move(none));
-  } else if (stopping_) {
+    report(failed_run(code, detail_of(why), also_of(why)));
+  } else if (stop_) {
     end(slot_phase::stopped);
   } else if (code == ec::lease_held) {
     sleep(slot_phase::idle,
@@ -198,7 +201,7 @@ void slot::begin(grant& won) {
   run_ = std::make_unique<run>();
   run_->held = std::move(won);
   run_->control = std::make_shared<work_control>(run_->held.window);
-  if (stopping_) {
+  if (stop_) {
     // Granted while the pool was being stopped: give it back untouched.
     run_->unused = true;
     run_->result
@@ -206,7 +209,7 @@ void slot::begin(grant& won) {
     conclude();
     return;
   }
-  tell(slot_phase::running, true);
+  enter(slot_phase::running, true);
   auto& held = run_->held;
   watches_.add(this, held.hold,
                [this](const caf::error& reason) { on_hold_down(reason); });
@@ -217,8 +220,8 @@ void slot::begin(grant& won) {
   try {
     run_->worker = options_->work(system(), std::move(job));
     if (!run_->worker)
-      run_->result
-        = work_result{ec::work_threw, "the factory made no worker", {}};
+      run_->result = work_result{
+        ec::work_threw, "the worker factory returned no actor", {}};
   } catch (const std::exception& x) {
     run_->result = work_result{ec::work_threw, x.what(), {}};
   } catch (...) {
@@ -257,7 +260,7 @@ void slot::on_worker_down(const caf::error& reason) {
   run_->escalate_at.reset();
   if (!run_->result)
     run_->result
-      = run_->killed
+      = run_->escalations >= kill_step
           ? work_result{ec::work_threw, "the worker had to be killed", {}}
           : result_of(reason);
   conclude();
@@ -280,15 +283,14 @@ void slot::escalate_in(duration pause) {
 void slot::escalate() {
   auto step = ++run_->escalations;
   run_->escalate_at.reset();
-  if (step == 1) {
+  if (step < kill_step) {
     auto why = run_->lost == ec::none ? ec::cancelled : run_->lost;
     ask_worker(fail(why, run_->lost_detail), duration::zero());
     return;
   }
-  if (step == 2) {
+  if (step == kill_step) {
     // What it owned may live on for a while, child processes say: its lease is
     // not released but lapses.
-    run_->killed = true;
     ask_worker(caf::exit_reason::kill, duration::zero());
     return;
   }
@@ -296,14 +298,15 @@ void slot::escalate() {
   // A function that does not return cannot be helped. Nothing keeps its lease
   // alive from here on; in a shutdown nobody waits for it.
   post(this, stop_request{run_->held.tok}).send(options_->lease);
-  if (stopping_) {
+  if (stop_) {
     auto tok = run_->held.tok;
     auto lost = is_loss(run_->lost) ? run_->lost : ec::none;
     run_.reset();
     if (single_)
-      report({tok, lost == ec::none ? ec::cancelled : lost, ec::none,
-              "the work did not end in its time and was left alone",
-              exit_mode::none, lost});
+      report(
+        {tok, lost == ec::none ? ec::cancelled : lost, ec::none,
+         "the work did not stop within its grace period and was left running",
+         exit_mode::none, lost});
     else
       end(slot_phase::stopped);
   }
@@ -322,9 +325,8 @@ void slot::conclude() {
                                     : x.result->detail;
   if (x.unused && x.plan.release != exit_mode::none)
     x.plan.release = unused_exit(x.held.found.exit);
-  tell(slot_phase::stopping, true);
-  // Never renew after the work has ended; and what is on its way has no
-  // effect any more.
+  enter(slot_phase::stopping, true);
+  // Never renew after the work has ended; and a renewal in flight is ignored.
   post(this, stop_request{x.held.tok}).send(options_->lease);
   x.cleanup_end = clock().now() + options_->timing.cleanup;
   clean_up();
@@ -342,14 +344,14 @@ bool slot::tries_again(const caf::error& err, ec got) {
   // A LEASE that has ended will not come back.
   if (err == caf::sec::request_receiver_down)
     return false;
-  // What cannot be stored must leave time to say so.
+  // Reserve time for the release in case the checkpoint keeps failing.
   auto end = run_->cleanup_end;
   if (run_->plan.checkpoint)
     end -= options_->timing.cleanup / 5;
   auto pause = retry_wait(cleanup_pauses, ++run_->attempts,
                           options_->random->fraction());
   auto when = clock().now() + pause;
-  if (!is_outage(got) || hurries_ || when >= end)
+  if (!is_outage(got) || stop_ == stop_mode::now || when >= end)
     return false;
   run_->clean_up_at = when;
   post(this, wake{}).delay(pause).send(slot_impl{this});
@@ -365,8 +367,7 @@ void slot::store_final_state() {
         release();
       },
       [this](const caf::error& err) {
-        auto code = err == caf::sec::request_timeout ? ec::deadline_exceeded
-                                                     : code_of(err);
+        auto code = cleanup_code(err);
         if (tries_again(err, code))
           return;
         run_->plan = after_checkpoint(run_->plan, code);
@@ -395,8 +396,7 @@ void slot::release() {
         settle(after_release(run_->plan, ec::none));
       },
       [this](const caf::error& err) {
-        auto code = err == caf::sec::request_timeout ? ec::deadline_exceeded
-                                                     : code_of(err);
+        auto code = cleanup_code(err);
         if (tries_again(err, code))
           return;
         run_->detail = render(err);
@@ -409,10 +409,7 @@ void slot::settle(ec result) {
   auto& tok = ended->held.tok;
   if (single_ && ended->unused) {
     // As if there had been no grant: nobody worked with it.
-    run_report none;
-    none.code = ec::cancelled;
-    none.detail = ended->result->detail;
-    report(std::move(none));
+    report(failed_run(ec::cancelled, ended->result->detail));
     return;
   }
   if (single_) {
@@ -432,10 +429,10 @@ void slot::settle(ec result) {
   } else if (step == next_step::die) {
     observer.on_slot_dead(work_id_, result, ended->detail);
     end(slot_phase::dead);
-  } else if (stopping_) {
+  } else if (stop_) {
     end(slot_phase::stopped);
   } else if (step == next_step::again && ended->yielded) {
-    tell(slot_phase::idle, false);
+    enter(slot_phase::idle, false);
     post(this, slot_wants{index_}).send(pool_);
   } else if (step == next_step::again) {
     acquire();
@@ -450,15 +447,12 @@ void slot::settle(ec result) {
 }
 
 void slot::sleep(slot_phase phase, duration pause) {
-  tell(phase, false);
+  enter(phase, false);
   post(this, slot_sleeps{index_, pause}).send(pool_);
 }
 
 void slot::end(slot_phase how) {
-  if (ended_)
-    return;
-  ended_ = true;
-  tell(how, false);
+  enter(how, false);
   quit();
 }
 
@@ -467,10 +461,14 @@ void slot::report(run_report result) {
   end(slot_phase::stopped);
 }
 
-void slot::tell(slot_phase phase, bool permit) {
-  if (!pool_)
-    return;
-  post(this, slot_is{index_, phase, permit}).send(pool_);
+void slot::enter(slot_phase phase, bool permit) {
+  phase_ = phase;
+  if (pool_)
+    post(this, slot_is{index_, phase, permit}).send(pool_);
+}
+
+bool slot::is_paused() const {
+  return phase_ == slot_phase::idle || phase_ == slot_phase::backoff;
 }
 
 } // namespace leasehold::internal

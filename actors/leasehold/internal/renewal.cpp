@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/renewal.hpp"
+#include "leasehold/internal/renewal.hpp"
+
+#include "leasehold/internal/hold.hpp"
 
 #include <algorithm>
 #include <chrono>
+#include <typeinfo>
 #include <utility>
 
 namespace leasehold::internal {
@@ -34,7 +37,8 @@ renewal::behavior_type renewal::make_behavior() {
   return {
     [this](keep& what) {
       start(what);
-      refer_to_lease();
+      if (!busy_lease_)
+        busy_lease_ = caf::actor_cast<caf::strong_actor_ptr>(lease_);
       alarms_.arm(this, renewal_impl{this});
     },
     [this](drop& what) {
@@ -44,7 +48,8 @@ renewal::behavior_type renewal::make_behavior() {
       }
       entries_.erase(what.number);
       alarms_.clear(what.number);
-      refer_to_lease();
+      if (entries_.empty())
+        busy_lease_ = nullptr;
     },
     [this](const wake&) { look(); },
   };
@@ -121,8 +126,13 @@ void renewal::notice_suspend() {
 
 void renewal::look() {
   auto now = clock().now();
-  if (!entries_.empty() && now >= seen_ + pulse())
+  if (!entries_.empty() && now >= seen_ + pulse()) {
     notice_suspend();
+    // Polled, since a window may outlive the actor system and so cannot own a
+    // handle to the LEASE.
+    if (is_abandoned())
+      busy_lease_ = nullptr;
+  }
   auto soon = now + quantum_;
   std::vector<std::int64_t> woken;
   std::vector<std::int64_t> due;
@@ -271,15 +281,28 @@ void renewal::end(std::int64_t number, ec cause, ec also) {
   send_exit(x.held.hold, fail(cause, std::string{report.last_error}, also));
   if (x.held.managed)
     options_.observer->on_lost(x.held.tok, report);
-  post(this, lost{number, x.held.tok.work_id()}).send(busy_lease_);
-  refer_to_lease();
-}
-
-void renewal::refer_to_lease() {
   if (entries_.empty())
     busy_lease_ = nullptr;
-  else if (!busy_lease_)
-    busy_lease_ = caf::actor_cast<loss_sink>(lease_);
+}
+
+bool renewal::is_abandoned() const {
+  // Work may rely on on_lost alone. The base class is the silent default.
+  auto& observer = *options_.observer;
+  if (typeid(observer) != typeid(lease_observer))
+    return false;
+  // Our own references: one here, one in the LEASE.
+  constexpr int ours = 2;
+  auto in_use = [](const auto& item) {
+    const keep& x = item.second.held;
+    auto* actor = caf::actor_cast<caf::abstract_actor*>(x.hold);
+    // Handles before monitors: a user may monitor, then drop the handle.
+    return x.window.use_count() > ours || actor->ctrl()->strong_refs > ours
+           || static_cast<hold*>(actor)->is_watched();
+  };
+  // Any message from or to the LEASE counts as a reference, so entries_ is up
+  // to date if ours is the only one.
+  return busy_lease_ && busy_lease_->strong_refs == 1
+         && std::none_of(entries_.begin(), entries_.end(), in_use);
 }
 
 void renewal::arm(std::int64_t number, const entry& x) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/run_end.hpp"
+#include "leasehold/internal/run_end.hpp"
 
 namespace leasehold::internal {
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/router.hpp"
+#include "leasehold/internal/router.hpp"
 
-#include "leasehold/store_requests.hpp"
+#include "leasehold/internal/store_requests.hpp"
 
 #include <algorithm>
 #include <functional>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/blocking_host.hpp"
+#include "leasehold/blocking/host.hpp"
 
 #include "leasehold/backend_actor.hpp"
 #include "leasehold/lease_actor.hpp"
@@ -60,14 +60,14 @@ host::~host() {
 }
 
 void host::end() {
-  visit here;
+  caf_scope scope;
   closed_.store(true, std::memory_order_release);
   caf::anon_send_exit(lease_, caf::exit_reason::user_shutdown);
   caf::anon_send_exit(store_, caf::exit_reason::user_shutdown);
 }
 
 failure host::stop_renewal(const token& tok) {
-  visit here;
+  caf_scope scope;
   caf::scoped_actor self{sys_};
   failure why;
   post(self, stop_request{tok})

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the blocking calls have in common: an actor system of their own, and
-// plain threads that ask its actors. Not for users.
+// The private actor system behind blocking::client and lock_manager.
 #pragma once
 
 #include "leasehold/blocking.hpp"
@@ -10,6 +9,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <future>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -24,16 +24,16 @@ failure cancelled(std::string detail);
 failure client_is_gone();
 
 template <class F>
-class at_exit {
+class scope_exit {
 public:
-  explicit at_exit(F fn) : fn_(std::move(fn)) {
+  explicit scope_exit(F fn) : fn_(std::move(fn)) {
     // nop
   }
 
-  at_exit(const at_exit&) = delete;
-  at_exit& operator=(const at_exit&) = delete;
+  scope_exit(const scope_exit&) = delete;
+  scope_exit& operator=(const scope_exit&) = delete;
 
-  ~at_exit() {
+  ~scope_exit() {
     fn_();
   }
 
@@ -41,15 +41,15 @@ private:
   F fn_;
 };
 
-/// Stands in each function that a thread of the user enters and that uses
-/// actors: the thread may outlive the client.
-class visit {
+/// Needed wherever a user's thread uses actors, because the thread may outlive
+/// the actor system: see forget_system.
+class caf_scope {
 public:
-  visit() = default;
-  visit(const visit&) = delete;
-  visit& operator=(const visit&) = delete;
+  caf_scope() = default;
+  caf_scope(const caf_scope&) = delete;
+  caf_scope& operator=(const caf_scope&) = delete;
 
-  ~visit() {
+  ~caf_scope() {
     forget_system();
   }
 };
@@ -82,8 +82,8 @@ public:
     return store_;
   }
 
-  /// Lets a thread that asks run the actors itself. Only for questions that no
-  /// code of the user has a part in: it might want what the thread holds.
+  /// Lets the calling thread run the actors. Only for requests that involve no
+  /// user code, which might need a mutex that the thread holds.
   caller_runs& callers() {
     return callers_;
   }
@@ -91,13 +91,13 @@ public:
   /// One request, one answer.
   template <class Answer, class Request>
   result<Answer> ask(Request request) {
-    visit here;
+    caf_scope scope;
     caf::scoped_actor self{sys_};
     std::optional<result<Answer>> got;
     post(self, std::move(request))
       .request(lease_, std::chrono::duration_cast<caf::timespan>(answer_limit_))
       .receive([&](Answer& x) { got.emplace(std::move(x)); },
-               [&](const caf::error& err) { got.emplace(explained(err)); });
+               [&](const caf::error& err) { got.emplace(translate(err)); });
     return std::move(*got);
   }
 
@@ -106,8 +106,8 @@ public:
     return ask<confirmation>(std::move(request)).why();
   }
 
-  /// Actors that end with the client do not always get to say so.
-  failure explained(const caf::error& err) const {
+  /// After `end`, any error means that the client is gone.
+  failure translate(const caf::error& err) const {
     return closed() ? client_is_gone() : to_failure(err);
   }
 
@@ -121,8 +121,8 @@ public:
   const random_source_ptr random;
 
 private:
-  /// One thread: what runs on it never waits for anything, and to wake another
-  /// one would cost more than it gains.
+  /// One scheduler thread: its actors never block, and waking a second thread
+  /// would cost more than it gains.
   struct config : config_base<caf::id_block::leasehold> {
     config();
   };
@@ -136,10 +136,25 @@ private:
   lease_actor lease_;
 };
 
-/// The options of a client as its LEASE wants them; takes what it can.
+class client::impl : public host {
+public:
+  using host::host;
+
+  vacuum_observer_ptr sweep_observer;
+};
+
+/// Creates a host on a short-lived thread: CAF 0.17 ties an actor system to the
+/// thread that created it, and its destructor waits for that thread to end.
+template <class Host, class... Ts>
+std::shared_ptr<Host> make_host(Ts... xs) {
+  auto create = [&] { return std::make_shared<Host>(std::move(xs)...); };
+  return std::async(std::launch::async, create).get();
+}
+
+/// Converts the options of a client for its LEASE, moving from `x`.
 lease_options to_lease_options(client_options& x);
 
-/// Opens as many sessions as `wanted` of them need. Throws `error`.
+/// Opens `wanted` sessions, plus those for renewals and sweeps. Throws `error`.
 std::vector<backend::store_ptr> open_sessions(const store_factory& open,
                                               std::size_t wanted);
 

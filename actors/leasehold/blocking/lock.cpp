@@ -2,16 +2,20 @@
 #include "leasehold/lock.hpp"
 
 #include "leasehold/backend/memory.hpp"
-#include "leasehold/blocking_host.hpp"
+#include "leasehold/blocking/host.hpp"
+#include "leasehold/internal/run_end.hpp"
+#include "leasehold/internal/text.hpp"
 #include "leasehold/lock_actor.hpp"
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <condition_variable>
 #include <cstdlib>
-#include <future>
 #include <list>
 #include <map>
 #include <mutex>
+#include <set>
 #include <thread>
 
 namespace leasehold {
@@ -55,15 +59,10 @@ lock_settings to_settings(const lock_options& x, random_source_ptr random) {
   return result;
 }
 
-// Distinguishes the processes of a table for people; the owner of a lock is
-// drawn anew each time.
-std::string some_holder(random_source& random) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string result;
-  auto bits = random.next();
-  for (int i = 0; i < 16; ++i, bits >>= 4)
-    result += digits[bits & 15];
-  return result;
+// Only helps people tell processes apart; each acquisition has its own owner.
+std::string random_holder_id(random_source& random) {
+  auto bytes = std::bit_cast<std::array<char, 8>>(random.next());
+  return internal::to_hex({bytes.data(), bytes.size()});
 }
 
 } // namespace
@@ -89,7 +88,7 @@ public:
 
   /// Spawns a LOCK that `close` will reach. Throws blocking::error.
   lock_actor add(const std::string& name, lock_settings settings) {
-    blocking::visit here;
+    blocking::caf_scope scope;
     std::lock_guard guard{mtx_};
     if (closed_)
       throw blocking::error{
@@ -98,26 +97,26 @@ public:
     auto got = spawn_lock(system(), lease(), name, std::move(settings));
     if (!got)
       throw blocking::error{blocking::to_failure(got.error())};
-    locks_.push_back(*got);
+    locks_.insert(*got);
     return *got;
   }
 
-  /// Releases it, behind the back of the caller, and ends it.
+  /// Releases the lock in the background and ends its actor.
   void remove(const lock_actor& what) {
-    blocking::visit here;
+    blocking::caf_scope scope;
     post_anon(what, close_lock{true});
     std::lock_guard guard{mtx_};
-    std::erase(locks_, what);
+    locks_.erase(what);
     std::erase_if(leaving_, [](const caf::actor_addr& x) {
       return !caf::actor_cast<lock_actor>(x);
     });
     leaving_.push_back(what.address());
   }
 
-  /// Whoever ends everything waits for what was released behind its back, or
-  /// others would have to until it expires.
+  /// Waits for background releases. Without this, other processes would have to
+  /// wait for those locks to expire.
   void await_releases() {
-    blocking::visit here;
+    blocking::caf_scope scope;
     std::vector<lock_actor> all;
     {
       std::lock_guard guard{mtx_};
@@ -125,22 +124,24 @@ public:
         if (auto still_there = caf::actor_cast<lock_actor>(x))
           all.push_back(std::move(still_there));
     }
-    failure nobody_to_tell;
-    tell(all, {true, false}, std::nullopt, nobody_to_tell);
+    failure ignored;
+    close_all(all, {true, false}, std::nullopt, ignored);
   }
 
   result<void> close(std::optional<duration> limit) {
-    blocking::visit here;
+    blocking::caf_scope scope;
     std::vector<lock_actor> all;
     {
       std::lock_guard guard{mtx_};
       closed_ = true;
-      all = std::exchange(locks_, {});
+      all.assign(locks_.begin(), locks_.end());
+      locks_.clear();
     }
     failure first;
-    // Waits end first: what is released now must not fall to one of our own.
+    // Cancel the waiters first, so that none of them gets a lock that we
+    // release.
     for (auto keep : {true, false})
-      tell(all, {false, keep}, limit, first);
+      close_all(all, {false, keep}, limit, first);
     return first;
   }
 
@@ -151,8 +152,8 @@ public:
 
 private:
   /// Returns when each LOCK has done it; keeps the first problem.
-  void tell(const std::vector<lock_actor>& all, close_lock what,
-            std::optional<duration> limit, failure& first) {
+  void close_all(const std::vector<lock_actor>& all, close_lock what,
+                 std::optional<duration> limit, failure& first) {
     caf::scoped_actor self{system()};
     auto ask = [&](const lock_actor& x) {
       // Without a limit: each LOCK has its own.
@@ -161,6 +162,7 @@ private:
       return post(self, what).request(x, longest);
     };
     std::vector<decltype(ask(all.front()))> answers;
+    answers.reserve(all.size());
     for (auto& x : all)
       answers.push_back(ask(x));
     for (auto& answer : answers)
@@ -176,8 +178,8 @@ private:
   const lock_options defaults_;
   mutable std::mutex mtx_;
   bool closed_ = false;
-  std::vector<lock_actor> locks_;
-  /// Of locks that are no more; they end once they are released.
+  std::set<lock_actor> locks_;
+  /// The actors of destroyed locks; each ends after its release.
   std::vector<caf::actor_addr> leaving_;
 };
 
@@ -191,18 +193,14 @@ lock_manager::lock_manager(const blocking::store_factory& open,
                            lock_options defaults) {
   blocking::client_options options;
   auto random = system_random();
-  options.holder_id = some_holder(*random);
+  options.holder_id = random_holder_id(*random);
   options.random = random;
   auto sessions = blocking::open_sessions(open, 1);
-  // What is wrong with the defaults shall not wait for the first lock.
+  // Report invalid defaults now, not at the first lock.
   if (auto err = check("x", to_settings(defaults, random)))
     throw blocking::error{blocking::to_failure(err)};
-  auto start = [&] {
-    return std::make_shared<impl>(blocking::to_lease_options(options),
-                                  std::move(sessions), std::move(defaults));
-  };
-  // See blocking::client.
-  impl_ = std::async(std::launch::async, start).get();
+  impl_ = blocking::make_host<impl>(blocking::to_lease_options(options),
+                                    std::move(sessions), std::move(defaults));
 }
 
 result<void> lock_manager::close(std::optional<duration> limit) {
@@ -216,13 +214,13 @@ bool lock_manager::closed() const noexcept {
 namespace {
 
 /// Stays until the process ends: locks may be used in destructors of statics.
-struct default_place {
+struct default_slot {
   std::mutex mtx;
   std::optional<lock_manager> manager;
 };
 
-default_place& the_default() {
-  static auto* place = new default_place;
+default_slot& the_default() {
+  static auto* place = new default_slot;
   return *place;
 }
 
@@ -241,7 +239,7 @@ result<void> set_default_lock_manager(lock_manager manager) {
   std::lock_guard guard{place.mtx};
   if (place.manager)
     return failure{ec::config_invalid, ec::none,
-                   "the default lock manager was set or used before; set it "
+                   "the default lock manager was already set or used; set it "
                    "first thing in main"};
   place.manager.emplace(std::move(manager));
   std::atexit([] { the_default().manager->impl_->await_releases(); });
@@ -250,13 +248,13 @@ result<void> set_default_lock_manager(lock_manager manager) {
 
 // -- named_lock ---------------------------------------------------------------
 
-namespace {
+namespace internal {
 
 /// Calls on_lost on a thread of its own, so that it may lock and release.
-class courier {
+class loss_notifier {
 public:
-  explicit courier(std::function<void(const failure&)> tell)
-    : tell_(std::move(tell)) {
+  explicit loss_notifier(std::function<void(const failure&)> on_lost)
+    : on_lost_(std::move(on_lost)) {
     // nop
   }
 
@@ -264,7 +262,7 @@ public:
   /// late to get a thread.
   void start() {
     std::lock_guard guard{mtx_};
-    if (tell_ && !thread_.joinable())
+    if (on_lost_ && !thread_.joinable())
       thread_ = std::jthread{[this](const std::stop_token& end) { run(end); }};
   }
 
@@ -274,7 +272,7 @@ public:
     if (thread_.joinable())
       thread_.join();
     // It may own what must not be destroyed by the actor that holds us.
-    tell_ = nullptr;
+    on_lost_ = nullptr;
   }
 
   void deliver(failure why) {
@@ -290,17 +288,21 @@ private:
       auto next = std::move(waiting_.front());
       waiting_.pop_front();
       lock.unlock();
-      tell_(next);
+      on_lost_(next);
       lock.lock();
     }
   }
 
-  std::function<void(const failure&)> tell_;
+  std::function<void(const failure&)> on_lost_;
   std::mutex mtx_;
   std::condition_variable_any changed_;
   std::list<failure> waiting_;
   std::jthread thread_;
 };
+
+} // namespace internal
+
+namespace {
 
 failure loss_of(const caf::error& reason) {
   auto result = blocking::to_failure(reason);
@@ -312,38 +314,39 @@ failure loss_of(const caf::error& reason) {
 
 class named_lock::impl {
 public:
-  impl(std::shared_ptr<lock_manager::impl> manager, std::string its_name,
+  impl(std::shared_ptr<lock_manager::impl> manager, std::string lock_name,
        lock_options own)
-    : home(std::move(manager)), name(std::move(its_name)) {
-    auto options = merged(std::move(own), home->defaults());
+    : owner(std::move(manager)), name(std::move(lock_name)) {
+    auto options = merged(std::move(own), owner->defaults());
     if (options.on_lost)
-      told = std::make_shared<courier>(std::move(options.on_lost));
-    actor = home->add(name, to_settings(options, home->random));
+      notifier
+        = std::make_shared<internal::loss_notifier>(std::move(options.on_lost));
+    actor = owner->add(name, to_settings(options, owner->random));
   }
 
   ~impl() {
     if (auto seen = view.load())
       seen->give_up();
-    home->remove(actor);
-    if (told)
-      told->end();
+    owner->remove(actor);
+    if (notifier)
+      notifier->end();
   }
 
   result<void> take(std::optional<duration> wait, const std::stop_token& stop) {
     if (stop.stop_requested())
       return blocking::cancelled("stopped before it began");
-    if (told)
-      told->start();
-    blocking::visit here;
-    mouthpiece self{*this};
-    caller_runs::turn turn{home->callers(), self.get()};
-    auto ticket = home->new_ticket();
+    if (notifier)
+      notifier->start();
+    blocking::caf_scope scope;
+    borrowed_actor self{*this};
+    caller_runs::turn turn{owner->callers(), self.get()};
+    auto ticket = owner->new_ticket();
     // No timeout: a LOCK answers each call.
     auto answer = post(self.get(), lock_request{wait, ticket})
                     .request(actor, caf::infinite);
-    // Behind the request, or it would find nothing to cancel.
+    // Must follow the request, or there would be nothing to cancel.
     std::stop_callback on_stop{stop, [&] {
-                                 blocking::visit here_too;
+                                 blocking::caf_scope callback_scope;
                                  post_anon(actor, cancel_lock{ticket});
                                }};
     turn.run(follow_up);
@@ -359,15 +362,15 @@ public:
         while ((!seen || seen->number() < won.view->number())
                && !view.compare_exchange_weak(seen, won.view))
           ;
-        if (told)
-          tell_of_loss(won);
+        if (notifier)
+          watch_for_loss(won);
       },
       [&](const caf::error& err) { why = blocking::to_failure(err); });
     return why;
   }
 
-  /// Whoever locked before it was lost, and locked again elsewhere, unlocks the
-  /// first time, and nothing else.
+  /// Whether this thread lost the lock and another has acquired it since. Its
+  /// unlock must not release that later acquisition.
   bool is_outdated_unlock() {
     std::lock_guard guard{mtx_};
     auto mine = to_unlock_.extract(std::this_thread::get_id());
@@ -383,9 +386,9 @@ public:
       std::erase_if(to_unlock_,
                     [&](auto& x) { return x.second == seen->number(); });
     }
-    blocking::visit here;
-    mouthpiece self{*this};
-    caller_runs::turn turn{home->callers(), self.get()};
+    blocking::caf_scope scope;
+    borrowed_actor self{*this};
+    caller_runs::turn turn{owner->callers(), self.get()};
     // No timeout: a LOCK has one.
     auto answer
       = post(self.get(), unlock_request{}).request(actor, caf::infinite);
@@ -397,35 +400,34 @@ public:
     return why;
   }
 
-  const std::shared_ptr<lock_manager::impl> home;
+  const std::shared_ptr<lock_manager::impl> owner;
   const std::string name;
   std::atomic<lock_view_ptr> view;
 
 private:
-  /// Enough to give a lock to the next thread that waits, which saves waking
-  /// one more. No code of the user runs in it, which might want what the caller
-  /// has.
+  /// Enough messages to pass the lock to the next waiter without waking a CAF
+  /// thread. No user code runs in them, so this cannot deadlock.
   static constexpr int follow_up = 64;
 
-  /// Asks LOCK on behalf of a thread. Kept from call to call, since making one
-  /// costs as much as the call; one more for each call beside another.
-  class mouthpiece {
+  /// The scoped actor for one call. One is cached, since creating it costs as
+  /// much as the call; concurrent calls create their own.
+  class borrowed_actor {
   public:
-    explicit mouthpiece(impl& home) : home_(home) {
-      std::lock_guard guard{home_.mtx_};
-      if (home_.spare_)
-        self_ = std::move(home_.spare_);
+    explicit borrowed_actor(impl& owner) : owner_(owner) {
+      std::lock_guard guard{owner_.mtx_};
+      if (owner_.spare_)
+        self_ = std::move(owner_.spare_);
       else
-        self_ = std::make_unique<caf::scoped_actor>(home_.home->system());
+        self_ = std::make_unique<caf::scoped_actor>(owner_.owner->system());
     }
 
-    mouthpiece(const mouthpiece&) = delete;
-    mouthpiece& operator=(const mouthpiece&) = delete;
+    borrowed_actor(const borrowed_actor&) = delete;
+    borrowed_actor& operator=(const borrowed_actor&) = delete;
 
-    ~mouthpiece() {
-      std::lock_guard guard{home_.mtx_};
-      if (!home_.spare_)
-        home_.spare_ = std::move(self_);
+    ~borrowed_actor() {
+      std::lock_guard guard{owner_.mtx_};
+      if (!owner_.spare_)
+        owner_.spare_ = std::move(self_);
     }
 
     caf::scoped_actor& get() {
@@ -433,27 +435,25 @@ private:
     }
 
   private:
-    impl& home_;
+    impl& owner_;
     std::unique_ptr<caf::scoped_actor> self_;
   };
 
-  void tell_of_loss(const lock_grant& won) {
+  void watch_for_loss(const lock_grant& won) {
     won.hold->attach_functor(
-      [to = told, seen = won.view](const caf::error& reason) {
-        auto code = code_of(reason);
-        if ((code == ec::fenced || code == ec::lease_window_exhausted)
-            && !seen->given_up())
+      [to = notifier, seen = won.view](const caf::error& reason) {
+        if (internal::is_loss(code_of(reason)) && !seen->given_up())
           to->deliver(loss_of(reason));
       });
   }
 
   std::mutex mtx_;
   std::unique_ptr<caf::scoped_actor> spare_;
-  /// Which time each thread took the lock that it has yet to unlock.
+  /// For each thread, the number of the acquisition that it has yet to unlock.
   std::map<std::thread::id, std::uint64_t> to_unlock_;
   lock_actor actor;
   /// Null without a callback.
-  std::shared_ptr<courier> told;
+  std::shared_ptr<internal::loss_notifier> notifier;
 };
 
 named_lock::named_lock(std::string name, lock_options options)

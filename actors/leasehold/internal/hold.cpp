@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/hold.hpp"
+#include "leasehold/internal/hold.hpp"
 
 #include <utility>
 
@@ -12,6 +12,11 @@ hold::hold(caf::actor_config& cfg, token tok)
 
 const char* hold::name() const {
   return "leasehold.hold";
+}
+
+bool hold::is_watched() {
+  return exclusive_critical_section(
+    [this] { return attachables_head_ && attachables_head_->next; });
 }
 
 token hold::answer() const {

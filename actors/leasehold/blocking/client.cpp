@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The lifetime of a client, its errors, and the calls that hold no lease.
+#include "leasehold/blocking.hpp"
+#include "leasehold/blocking/host.hpp"
+#include "leasehold/vacuum.hpp"
+
+#include <utility>
+
+namespace leasehold::blocking {
+
+std::string render(const failure& x) {
+  return x.code == ec::none ? "none"
+                            : leasehold::render(x.code, x.also, x.detail);
+}
+
+error::error(failure why)
+  : std::runtime_error(blocking::render(why)),
+    why_(std::make_shared<const failure>(std::move(why))) {
+  // nop
+}
+
+client::client(const store_factory& open, client_options options) {
+  auto real = to_lease_options(options);
+  auto sessions = open_sessions(open, options.sessions);
+  if (auto err = check(real))
+    throw error{to_failure(err)};
+  impl_ = make_host<impl>(std::move(real), std::move(sessions));
+  impl_->sweep_observer = std::move(options.sweep_observer);
+}
+
+client::client(client&&) noexcept = default;
+
+client& client::operator=(client&& other) noexcept {
+  if (impl_ && impl_ != other.impl_)
+    impl_->end();
+  impl_ = std::move(other.impl_);
+  return *this;
+}
+
+client::~client() {
+  // Calls of other threads may still share it.
+  if (impl_)
+    impl_->end();
+}
+
+result<prior> client::read(const token& tok) {
+  auto owner = impl_;
+  return owner->ask<prior>(read_request{tok});
+}
+
+result<std::uint64_t> client::sweep(duration retention, bool include_expired) {
+  auto owner = impl_;
+  vacuum_options options;
+  options.store = owner->store();
+  options.retention = retention;
+  options.include_expired = include_expired;
+  options.observer = owner->sweep_observer;
+  caf_scope scope;
+  auto vacuum = spawn_vacuum(owner->system(), std::move(options));
+  if (!vacuum)
+    return to_failure(vacuum.error());
+  caf::scoped_actor self{owner->system()};
+  result<std::uint64_t> got{failure{}};
+  // It has a timeout itself.
+  post(self, sweep_now{})
+    .request(*vacuum, caf::infinite)
+    .receive([&](const swept& x) { got = x.deleted; },
+             [&](const caf::error& err) { got = owner->translate(err); });
+  caf::anon_send_exit(*vacuum, caf::exit_reason::user_shutdown);
+  return got;
+}
+
+} // namespace leasehold::blocking

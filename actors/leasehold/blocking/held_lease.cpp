@@ -1,0 +1,311 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// client::acquire and the lease that it returns.
+#include "leasehold/blocking.hpp"
+#include "leasehold/blocking/host.hpp"
+#include "leasehold/internal/run_end.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <condition_variable>
+#include <mutex>
+#include <utility>
+
+namespace leasehold::blocking {
+
+namespace {
+
+failure no_lease() {
+  return {ec::invalid_argument, ec::none, "this held_lease is empty"};
+}
+
+} // namespace
+
+/// Whether and why a HOLD has ended, for threads that wait for it. The HOLD
+/// shares ownership, so it may outlive the held_lease.
+class hold_state {
+public:
+  explicit hold_state(std::function<void(const failure&)> on_lost)
+    : on_lost_(std::move(on_lost)) {
+    // nop
+  }
+
+  /// The HOLD ended.
+  void end(const caf::error& reason) {
+    std::function<void(const failure&)> notify;
+    {
+      std::lock_guard guard{mtx_};
+      ended_ = true;
+      auto code = code_of(reason);
+      if (leasehold::internal::is_loss(code) || code == ec::lease_expired) {
+        why_ = to_failure(reason);
+        notify = std::exchange(on_lost_, nullptr);
+        notifying_ = static_cast<bool>(notify);
+      }
+      changed_.notify_all();
+    }
+    if (!notify)
+      return;
+    try {
+      notify(why_);
+    } catch (...) {
+      // The callback must not throw; if it does, other leases must not suffer.
+    }
+    notify = nullptr;
+    std::lock_guard guard{mtx_};
+    notifying_ = false;
+    changed_.notify_all();
+  }
+
+  /// Removes the callback and waits for a call in progress.
+  void forget_listener() {
+    std::unique_lock lock{mtx_};
+    on_lost_ = nullptr;
+    changed_.wait(lock, [this] { return !notifying_; });
+  }
+
+  failure why() {
+    std::lock_guard guard{mtx_};
+    return why_;
+  }
+
+  bool ended() {
+    std::lock_guard guard{mtx_};
+    return ended_;
+  }
+
+  /// Waits until `done`, or for `limit`.
+  template <class Predicate>
+  void wait(const std::stop_token& stop, duration limit, Predicate done) {
+    std::unique_lock lock{mtx_};
+    changed_.wait_for(lock, stop, limit, done);
+  }
+
+  /// Waits until it ended or `done`, or for `limit`.
+  template <class Predicate>
+  void wait_end(const std::stop_token& stop, duration limit, Predicate done) {
+    wait(stop, limit, [&] { return ended_ || done(); });
+  }
+
+  /// Something that `done` looks at has changed.
+  void wake() {
+    std::lock_guard guard{mtx_};
+    changed_.notify_all();
+  }
+
+private:
+  std::mutex mtx_;
+  std::condition_variable_any changed_;
+  std::function<void(const failure&)> on_lost_;
+  failure why_;
+  bool ended_ = false;
+  bool notifying_ = false;
+};
+
+class held_lease::impl {
+public:
+  impl(std::shared_ptr<host> owner, grant won, acquire_options& options)
+    : tok(std::move(won.tok)), found(std::move(won.found)),
+      window(std::move(won.window)), stop(std::move(options.stop)),
+      hold(std::make_shared<hold_state>(std::move(options.on_lost))),
+      owner_(owner) {
+    // Runs at once if the HOLD has ended already.
+    won.hold->attach_functor(
+      [out = hold](const caf::error& reason) { out->end(reason); });
+  }
+
+  ~impl() {
+    hold->forget_listener();
+    caf_scope scope;
+    // A client that is gone has stopped it.
+    if (auto owner = owner_.lock())
+      post_anon(owner->lease(), stop_request{tok});
+  }
+
+  bool held() const noexcept {
+    return !given_up.load(std::memory_order_acquire) && window->held();
+  }
+
+  /// Null if the client is gone.
+  std::shared_ptr<host> owner() const {
+    auto result = owner_.lock();
+    return result && !result->closed() ? result : nullptr;
+  }
+
+  template <class Request>
+  result<void> confirm(Request request) {
+    if (auto to = owner())
+      return to->confirm(std::move(request));
+    return client_is_gone();
+  }
+
+  const leasehold::token tok;
+  const prior found;
+  const lease_window_ptr window;
+  const std::stop_token stop;
+  const std::shared_ptr<hold_state> hold;
+
+  /// It was released or forgotten, or that was tried.
+  std::atomic<bool> given_up{false};
+
+private:
+  std::weak_ptr<host> owner_;
+};
+
+held_lease::held_lease() noexcept = default;
+
+held_lease::held_lease(held_lease&&) noexcept = default;
+
+held_lease& held_lease::operator=(held_lease&&) noexcept = default;
+
+held_lease::held_lease(std::unique_ptr<impl> ptr) noexcept
+  : impl_(std::move(ptr)) {
+  // nop
+}
+
+held_lease::~held_lease() = default;
+
+const token& held_lease::token() const noexcept {
+  static const leasehold::token none;
+  return impl_ ? impl_->tok : none;
+}
+
+const prior& held_lease::found() const noexcept {
+  static const prior none;
+  return impl_ ? impl_->found : none;
+}
+
+bool held_lease::held() const noexcept {
+  return impl_ && impl_->held();
+}
+
+duration held_lease::window_left() const noexcept {
+  return held() ? std::chrono::duration_cast<duration>(impl_->window->left())
+                : duration::zero();
+}
+
+bool held_lease::stop_requested() const noexcept {
+  return !held() || impl_->stop.stop_requested();
+}
+
+failure held_lease::why_lost() const {
+  if (!impl_)
+    return {};
+  if (auto why = impl_->hold->why(); why.code != ec::none)
+    return why;
+  // Ended on purpose: that the window has closed since then is no loss.
+  if (impl_->given_up || impl_->hold->ended())
+    return {};
+  auto code = impl_->window->why_lost();
+  if (code == ec::none)
+    return {};
+  return {code, ec::none, std::string{explain(code)}};
+}
+
+bool held_lease::wait_for(duration pause) const {
+  if (!impl_)
+    return false;
+  auto over = [this] { return stop_requested(); };
+  // Nobody signals the end of the window: it is a point in time, and it moves
+  // with each renewal.
+  while (pause > duration::zero() && !over()) {
+    auto part = std::min(pause, window_left());
+    impl_->hold->wait(impl_->stop, part, over);
+    pause -= part;
+  }
+  return !over();
+}
+
+failure held_lease::wait_lost(std::stop_token stop) const {
+  if (!impl_)
+    return {};
+  auto over = [this] { return !held(); };
+  while (!stop.stop_requested() && !over() && !impl_->hold->ended())
+    impl_->hold->wait_end(stop, window_left(), over);
+  return why_lost();
+}
+
+result<prior> held_lease::read() const {
+  if (!impl_)
+    return no_lease();
+  if (auto to = impl_->owner())
+    return to->ask<prior>(read_request{impl_->tok});
+  return client_is_gone();
+}
+
+result<void> held_lease::checkpoint(std::optional<std::string> state) {
+  if (!impl_)
+    return no_lease();
+  return impl_->confirm(checkpoint_request{impl_->tok, std::move(state)});
+}
+
+result<void> held_lease::renew() {
+  return impl_ ? impl_->confirm(renew_request{impl_->tok}) : no_lease();
+}
+
+result<void> held_lease::keep() {
+  return impl_ ? impl_->confirm(keep_request{impl_->tok}) : no_lease();
+}
+
+void held_lease::stop_renewal() {
+  if (!impl_)
+    return;
+  if (auto to = impl_->owner())
+    (void)to->stop_renewal(impl_->tok);
+}
+
+result<void> held_lease::release(exit_mode mode) {
+  if (!impl_)
+    return no_lease();
+  if (is_declarable(mode)) {
+    impl_->given_up = true;
+    impl_->hold->wake();
+  }
+  return impl_->confirm(release_request{impl_->tok, mode});
+}
+
+result<void> held_lease::forget() {
+  if (!impl_)
+    return no_lease();
+  impl_->given_up = true;
+  impl_->hold->wake();
+  return impl_->confirm(forget_request{impl_->tok});
+}
+
+result<held_lease> client::acquire(std::string_view work_id,
+                                   acquire_options options) {
+  auto owner = impl_;
+  if (options.stop.stop_requested())
+    return cancelled("stopped before it began");
+  acquire_request request;
+  request.work_id = work_id;
+  request.wait = options.wait;
+  request.poll = options.poll;
+  request.timeout = options.timeout;
+  request.managed = options.managed;
+  request.ticket = owner->new_ticket();
+  auto ticket = request.ticket;
+  caf_scope scope;
+  caf::scoped_actor self{owner->system()};
+  // No timeout: a LEASE answers each call, also when it ends, and one that
+  // waits for a lease may wait for days.
+  auto answer
+    = post(self, std::move(request)).request(owner->lease(), caf::infinite);
+  // Must follow the request, or there would be nothing to cancel.
+  std::stop_callback on_stop{
+    options.stop, [&] {
+      caf_scope callback_scope;
+      post_anon(owner->lease(), cancel_acquire{ticket, false});
+    }};
+  std::optional<grant> won;
+  failure why;
+  std::move(answer).receive(
+    [&](grant& x) { won = std::move(x); },
+    [&](const caf::error& err) { why = owner->translate(err); });
+  if (!won)
+    return why;
+  return held_lease{
+    std::make_unique<held_lease::impl>(owner, std::move(*won), options)};
+}
+
+} // namespace leasehold::blocking

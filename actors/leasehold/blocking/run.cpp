@@ -1,0 +1,382 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The calls that run a work function: run, elect and run_pool.
+#include "leasehold/blocking.hpp"
+#include "leasehold/blocking/host.hpp"
+#include "leasehold/internal/run_end.hpp"
+#include "leasehold/internal/runner.hpp"
+#include "leasehold/pool.hpp"
+#include "leasehold/work.hpp"
+
+#include <algorithm>
+#include <condition_variable>
+#include <exception>
+#include <mutex>
+#include <utility>
+
+namespace leasehold::blocking {
+
+namespace {
+
+namespace actors = leasehold::internal;
+
+failure failure_of(actors::run_report got) {
+  if (got.detail.empty())
+    got.detail = explain(got.code);
+  return {got.code, got.also, std::move(got.detail)};
+}
+
+/// Describes only the loss; the work may have reported another error.
+failure why_lost(const actors::run_report& got) {
+  return {got.lost, got.lost == got.code ? got.also : ec::none,
+          got.detail.empty() ? std::string{explain(got.lost)} : got.detail};
+}
+
+leasehold::work_result to_actor_result(work_result x) {
+  return {x.code, std::move(x.detail), std::move(x.state)};
+}
+
+/// The result that preserves the previous exit mode of an unused lease.
+leasehold::work_result untouched(const prior& found) {
+  switch (actors::unused_exit(found.exit)) {
+    case exit_mode::finished:
+      return leasehold::succeeded();
+    case exit_mode::retired:
+      return leasehold::retired();
+    default:
+      return {ec::cancelled, "stopped before it began", std::nullopt};
+  }
+}
+
+/// Hands a job from its worker to the calling thread, and the result back.
+/// Shared with actors that may outlive the call.
+class rendezvous {
+public:
+  // -- on the worker's thread -------------------------------------------------
+
+  /// Hands `job` to the thread that waits; returns when it has used it.
+  leasehold::work_result offer(leasehold::work_context& job) {
+    std::unique_lock lock{mtx_};
+    if (!left_) {
+      job_ = &job;
+      changed_.notify_all();
+      changed_.wait(lock, [this] { return left_ || done_; });
+    }
+    return done_ ? std::move(*done_) : untouched(job.found());
+  }
+
+  // -- on an actor's thread ---------------------------------------------------
+
+  void answer(actors::run_report got) {
+    std::lock_guard guard{mtx_};
+    answer_ = std::move(got);
+    changed_.notify_all();
+  }
+
+  // -- on the caller's thread -------------------------------------------------
+
+  /// Waits for a job. Returns null if the run ends or is stopped first; later
+  /// jobs are then declined.
+  leasehold::work_context* wait_for_job(const std::stop_token& stop) {
+    std::unique_lock lock{mtx_};
+    changed_.wait(lock, stop, [this] { return job_ != nullptr || answer_; });
+    if (job_ == nullptr || stop.stop_requested()) {
+      left_ = true;
+      changed_.notify_all();
+      return nullptr;
+    }
+    return job_;
+  }
+
+  /// Declines the current job and any later one.
+  void leave() {
+    std::lock_guard guard{mtx_};
+    left_ = true;
+    changed_.notify_all();
+  }
+
+  void finish(leasehold::work_result got) {
+    std::lock_guard guard{mtx_};
+    done_ = std::move(got);
+    changed_.notify_all();
+  }
+
+  actors::run_report wait_for_answer() {
+    std::unique_lock lock{mtx_};
+    changed_.wait(lock, [this] { return answer_.has_value(); });
+    return std::move(*answer_);
+  }
+
+  std::optional<actors::run_report> answer_if_any() {
+    std::lock_guard guard{mtx_};
+    return std::move(answer_);
+  }
+
+private:
+  std::mutex mtx_;
+  std::condition_variable_any changed_;
+  leasehold::work_context* job_ = nullptr;
+  bool left_ = false;
+  std::optional<leasehold::work_result> done_;
+  std::optional<actors::run_report> answer_;
+};
+
+/// Counts the calls of a pool's function, so that run_pool does not return
+/// while one of them may still look at what its caller owns.
+class call_counter {
+public:
+  bool enter() {
+    std::lock_guard guard{mtx_};
+    if (closed_)
+      return false;
+    ++running_;
+    return true;
+  }
+
+  void leave() {
+    std::lock_guard guard{mtx_};
+    --running_;
+    left_.notify_all();
+  }
+
+  void close_and_wait() {
+    std::unique_lock lock{mtx_};
+    closed_ = true;
+    left_.wait(lock, [this] { return running_ == 0; });
+  }
+
+private:
+  std::mutex mtx_;
+  std::condition_variable left_;
+  int running_ = 0;
+  bool closed_ = false;
+};
+
+using on_grant = std::function<void(const token&, const prior&)>;
+
+/// Performs one run, with its work on the calling thread.
+actors::run_report run_here(host& owner, const run_work& call,
+                            slot_timing timing, const work_function& work,
+                            const std::stop_token& stop,
+                            const on_grant& granted) {
+  auto cancelled_report
+    = actors::failed_run(ec::cancelled, "stopped before the work began");
+  if (stop.stop_requested())
+    return cancelled_report;
+  caf_scope scope;
+  auto handoff = std::make_shared<rendezvous>();
+  auto worker = run_function(
+    [handoff](leasehold::work_context& job) { return handoff->offer(job); });
+  auto runner = actors::spawn_runner_impl(
+    owner.system(),
+    {owner.lease(), std::move(worker), timing, nullptr, owner.random});
+  // Ends the run, too, if it is still going on.
+  scope_exit end_runner{
+    [runner] { caf::anon_send_exit(runner, caf::exit_reason::user_shutdown); }};
+  owner.system().spawn([runner, call, handoff](caf::event_based_actor* self) {
+    // No timeout: work may take days, and a RUNNER answers when it ends.
+    post(self, actors::run_once{call})
+      .request(runner, caf::infinite)
+      .then(
+        [handoff](actors::run_report& got) { handoff->answer(std::move(got)); },
+        [handoff](const caf::error& err) {
+          handoff->answer(
+            actors::failed_run(code_of(err), leasehold::render(err)));
+        });
+  });
+  auto* job = handoff->wait_for_job(stop);
+  if (job == nullptr)
+    return handoff->answer_if_any().value_or(cancelled_report);
+  scope_exit leave{[handoff] { handoff->leave(); }};
+  auto tok = job->token();
+  std::exception_ptr thrown;
+  {
+    std::stop_callback on_stop{stop, [runner] {
+                                 caf_scope callback_scope;
+                                 post_anon(runner, stop_runs{});
+                               }};
+    work_result got;
+    try {
+      if (granted)
+        granted(tok, job->found());
+      work_context context{*job};
+      got = work(context);
+    } catch (...) {
+      thrown = std::current_exception();
+      got.code = ec::work_threw;
+    }
+    handoff->finish(to_actor_result(std::move(got)));
+  }
+  auto report = handoff->wait_for_answer();
+  if (thrown) {
+    // The SLOT has requested this, but it must be done before the caller sees
+    // the exception.
+    (void)owner.stop_renewal(tok);
+    std::rethrow_exception(thrown);
+  }
+  return report;
+}
+
+void pause_for(duration pause, const std::stop_token& stop) {
+  if (pause <= duration::zero())
+    return;
+  std::mutex mtx;
+  std::unique_lock lock{mtx};
+  std::condition_variable_any{}.wait_for(lock, stop, pause,
+                                         [] { return false; });
+}
+
+/// `Options` is run_options or elect_options.
+template <class Options>
+run_work to_call(std::string_view work_id, const Options& options) {
+  return {std::string{work_id}, options.wait, options.poll, options.timeout};
+}
+
+template <class Options>
+slot_timing to_timing(const Options& options) {
+  return {.cleanup = options.cleanup, .grace = options.grace};
+}
+
+result<run_outcome> to_result(actors::run_report got) {
+  if (got.code != ec::none)
+    return failure_of(std::move(got));
+  return run_outcome{got.recorded, got.tok.number()};
+}
+
+} // namespace
+
+work_result succeeded(std::optional<std::string> state) {
+  return {ec::none, {}, std::move(state)};
+}
+
+work_result retired(std::optional<std::string> state) {
+  return {ec::retire, {}, std::move(state)};
+}
+
+work_result failed(std::string detail, std::optional<std::string> state) {
+  return {ec::work_failed, std::move(detail), std::move(state)};
+}
+
+work_result failed_for_good(std::string detail,
+                            std::optional<std::string> state) {
+  return {ec::work_permanent, std::move(detail), std::move(state)};
+}
+
+work_result stopped(std::optional<std::string> state) {
+  return {ec::cancelled, "the work was asked to stop", std::move(state)};
+}
+
+const token& work_context::token() const noexcept {
+  return real_.token();
+}
+
+const prior& work_context::found() const noexcept {
+  return real_.found();
+}
+
+bool work_context::stop_requested() const noexcept {
+  return real_.stop_requested();
+}
+
+duration work_context::window_left() const noexcept {
+  return real_.window_left();
+}
+
+bool work_context::wait_for(duration pause) {
+  return real_.wait_for(pause);
+}
+
+result<void> work_context::checkpoint(std::optional<std::string> state) {
+  return to_failure(real_.checkpoint(std::move(state)));
+}
+
+result<run_outcome> client::run(std::string_view work_id,
+                                const work_function& work,
+                                run_options options) {
+  auto owner = impl_;
+  if (!work)
+    return failure{ec::worker_work_fn_required, ec::config_invalid,
+                   "run needs a work function"};
+  return to_result(run_here(*owner, to_call(work_id, options),
+                            to_timing(options), work, options.stop, nullptr));
+}
+
+result<run_outcome> client::elect(std::string_view name,
+                                  const work_function& work,
+                                  elect_options options) {
+  auto owner = impl_;
+  if (!work)
+    return failure{ec::leader_fn_required, ec::config_invalid,
+                   "elect needs a work function"};
+  auto got = run_here(*owner, to_call(name, options), to_timing(options), work,
+                      options.stop, options.on_elected);
+  if (got.lost != ec::none) {
+    if (options.on_lost)
+      options.on_lost(got.tok, why_lost(got));
+  } else if (got.recorded == exit_mode::finished
+             || got.recorded == exit_mode::retired) {
+    if (options.on_relinquished)
+      options.on_relinquished(got.tok, got.recorded);
+  }
+  leader_options pauses;
+  if (options.idle > duration::zero())
+    pauses.idle = std::min(options.idle, max_duration);
+  pauses.backoff = std::clamp(options.backoff, duration::zero(), max_duration);
+  pause_for(actors::pause_before(got, pauses, owner->random->fraction()),
+            options.stop);
+  return to_result(std::move(got));
+}
+
+result<pool_outcome> client::run_pool(std::vector<std::string> work_ids,
+                                      work_function work,
+                                      pool_options options) {
+  auto owner = impl_;
+  auto calls = std::make_shared<call_counter>();
+  leasehold::pool_options real;
+  real.lease = owner->lease();
+  real.work_ids = std::move(work_ids);
+  // Actors briefly outlive this call and must not be the ones to destroy the
+  // function, which may own this client.
+  auto shared = std::make_shared<work_function>(std::move(work));
+  if (*shared)
+    real.work = run_function([calls, shared](leasehold::work_context& job) {
+      if (!calls->enter())
+        return untouched(job.found());
+      scope_exit leave{[&] { calls->leave(); }};
+      work_context context{job};
+      return to_actor_result((*shared)(context));
+    });
+  real.timing = {options.idle, options.rerun, options.backoff, options.cleanup,
+                 options.grace};
+  real.max_held = options.max_held;
+  real.observer = std::move(options.observer);
+  real.random = owner->random;
+  if (auto err = check(real))
+    return to_failure(err);
+  if (options.stop.stop_requested())
+    return pool_outcome{};
+  caf_scope scope;
+  auto pool = *spawn_pool(owner->system(), std::move(real));
+  scope_exit end_pool{[&] {
+    caf::anon_send_exit(pool, caf::exit_reason::user_shutdown);
+    calls->close_and_wait();
+    *shared = nullptr;
+  }};
+  caf::scoped_actor self{owner->system()};
+  // No timeout: see RUNNER.
+  auto answer = post(self, leasehold::run_pool{}).request(pool, caf::infinite);
+  // Must follow the request, or there would be nothing to stop.
+  std::stop_callback on_stop{options.stop, [&] {
+                               caf_scope callback_scope;
+                               post_anon(pool, stop_pool{});
+                             }};
+  result<pool_outcome> got{failure{}};
+  std::move(answer).receive(
+    [&](const pool_result& x) {
+      got = pool_outcome{x.retired, x.dead};
+    },
+    [&](const caf::error& err) { got = owner->translate(err); });
+  return got;
+}
+
+} // namespace leasehold::blocking

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The non-template parts of compat/, so that includers do not compile them.
+#include "leasehold/caf.hpp"
+
+#include <sstream>
+#include <utility>
+
+namespace leasehold {
+
+std::string caf_version() {
+  return std::to_string(CAF_MAJOR_VERSION) + '.'
+         + std::to_string(CAF_MINOR_VERSION) + '.'
+         + std::to_string(CAF_PATCH_VERSION);
+}
+
+void forget_system() {
+#if LEASEHOLD_CAF_017
+  caf::logger::set_current_actor_system(nullptr);
+#else
+  caf::logger::current_logger(nullptr);
+#endif
+}
+
+caf::error detail::apply_settings(caf::actor_system_config& cfg,
+                                  const std::vector<std::string>& settings) {
+  std::vector<std::string> args;
+  args.reserve(settings.size());
+  for (auto& x : settings) {
+    auto strip = LEASEHOLD_CAF_017 && x.starts_with("caf.");
+    args.push_back("--" + x.substr(strip ? 4 : 0));
+  }
+  std::istringstream no_file;
+  return cfg.parse(std::move(args), no_file);
+}
+
+#if LEASEHOLD_CAF_017
+
+namespace {
+
+// CAF's clock holds a strong reference to the receiver; this holds a weak one.
+class relay : public caf::monitorable_actor {
+public:
+  relay(caf::actor_config& cfg, caf::actor_addr to)
+    : caf::monitorable_actor(cfg), to_(std::move(to)) {
+    // nop
+  }
+
+  void enqueue(caf::mailbox_element_ptr what,
+               caf::execution_unit* host) override {
+    if (auto to = caf::actor_cast<caf::strong_actor_ptr>(to_))
+      to->enqueue(std::move(what), host);
+  }
+
+private:
+  caf::actor_addr to_;
+};
+
+} // namespace
+
+caf::actor reminder::make_relay(caf::actor_system& sys, caf::actor_addr to) {
+  return make_passive<relay, caf::actor>(sys, std::move(to));
+}
+
+void caller_runs::exec_later(caf::resumable* job) {
+  if (turn_ != nullptr && turn_->unit_ == this)
+    turn_->jobs_.push_back(job);
+  else
+    system().scheduler().enqueue(job);
+}
+
+caller_runs::turn::turn(caller_runs& unit, caf::scoped_actor& self)
+  : unit_(&unit), self_(self), outer_(std::exchange(turn_, this)) {
+  self->context(&unit);
+}
+
+caller_runs::turn::~turn() {
+  leave();
+}
+
+void caller_runs::turn::run(int more) {
+  while (!jobs_.empty() && (!self_->has_next_message() || more-- > 0)) {
+    auto* job = jobs_.front();
+    jobs_.pop_front();
+    if (job->resume(unit_, 1) == caf::resumable::resume_later)
+      jobs_.push_back(job);
+    else
+      caf::intrusive_ptr_release(job);
+  }
+  leave();
+}
+
+void caller_runs::turn::leave() {
+  if (turn_ == this)
+    turn_ = outer_;
+  for (auto* job : std::exchange(jobs_, {}))
+    unit_->system().scheduler().enqueue(job);
+}
+
+#endif
+
+} // namespace leasehold

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Configuration of an actor system and registration of message types.
+#pragma once
+
+#include "leasehold/compat/version.hpp"
+
+#include <string>
+#include <vector>
+
+namespace leasehold {
+
+namespace detail {
+
+// Registers the messages of a block; `cfg` is null on CAF 1.x, where
+// registration is global. Slow to compile, so declare the instantiation
+// `extern` and define it in one source file.
+template <class Block>
+void register_messages([[maybe_unused]] caf::actor_system_config* cfg) {
+#if LEASEHOLD_CAF_017
+  cfg->add_message_types<Block>();
+#else
+  caf::init_global_meta_objects<Block>();
+#endif
+}
+
+// A base class, so that it runs before caf::actor_system_config's constructor.
+template <class... Blocks>
+struct type_setup {
+  type_setup() {
+#if !LEASEHOLD_CAF_017
+    static const bool once = [] {
+      caf::core::init_global_meta_objects();
+#  ifdef LEASEHOLD_WITH_IO
+      caf::io::middleman::init_global_meta_objects();
+#  endif
+      (register_messages<Blocks>(nullptr), ...);
+      return true;
+    }();
+    (void)once;
+#endif
+  }
+};
+
+caf::error apply_settings(caf::actor_system_config& cfg,
+                          const std::vector<std::string>& settings);
+
+} // namespace detail
+
+/// Base for an application's config: registers the message types of `Blocks`.
+template <class... Blocks>
+class config_base : private detail::type_setup<Blocks...>,
+                    public caf::actor_system_config {
+public:
+  config_base() {
+#if LEASEHOLD_CAF_017
+    (detail::register_messages<Blocks>(this), ...);
+#endif
+  }
+
+  /// Applies KEY=VALUE settings under their CAF 1.x names, for example
+  /// "caf.middleman.heartbeat-interval=1s". Reads no configuration file.
+  caf::error apply(const std::vector<std::string>& settings) {
+    return detail::apply_settings(*this, settings);
+  }
+};
+
+} // namespace leasehold

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Actors without a mailbox, and weak timers, which CAF 0.17 builds from them.
+#pragma once
+
+#include "leasehold/compat/version.hpp"
+
+#include <caf/detail/sync_request_bouncer.hpp>
+
+#include <utility>
+
+namespace leasehold {
+
+/// Base of an actor that exists to be monitored: it ends by an exit message,
+/// whatever the reason, and may answer one kind of request. It is a tenth of
+/// the size of an event-based actor, because it has no mailbox and is never
+/// scheduled: a message is handled in the thread of its sender. So `answer`
+/// must be safe to call from any thread.
+#if LEASEHOLD_CAF_017
+template <class Question, class Answer>
+class passive_actor : public caf::monitorable_actor {
+public:
+  explicit passive_actor(caf::actor_config& cfg) : caf::monitorable_actor(cfg) {
+    // nop
+  }
+
+  void enqueue(caf::mailbox_element_ptr what,
+               caf::execution_unit* host) override {
+    if (what->content().template match_elements<caf::exit_msg>()) {
+      auto reason = what->content().template get_as<caf::exit_msg>(0).reason;
+      cleanup(std::move(reason), host);
+    } else if (getf(is_cleaned_up_flag)) {
+      caf::detail::sync_request_bouncer{
+        caf::make_error(caf::sec::request_receiver_down)}(*what);
+    } else if (what->content().template match_elements<Question>()) {
+      if (what->sender && what->mid.is_request())
+        what->sender->enqueue(caf::make_mailbox_element(
+                                nullptr, what->mid.response_id(), {}, answer()),
+                              host);
+    } else {
+      caf::detail::sync_request_bouncer{
+        caf::make_error(caf::sec::unexpected_message)}(*what);
+    }
+  }
+
+  void on_destroy() override {
+    if (!getf(is_cleaned_up_flag))
+      cleanup(caf::exit_reason::unreachable, nullptr);
+    caf::monitorable_actor::on_destroy();
+  }
+
+protected:
+  virtual Answer answer() const = 0;
+};
+#else
+template <class Question, class Answer>
+class passive_actor : public caf::abstract_actor {
+public:
+  explicit passive_actor(caf::actor_config& cfg) : caf::abstract_actor(cfg) {
+    // nop
+  }
+
+  bool enqueue(caf::mailbox_element_ptr what, caf::scheduler* host) override {
+    if (what->payload.match_elements<caf::exit_msg>()) {
+      auto reason = what->payload.get_as<caf::exit_msg>(0).reason;
+      cleanup(std::move(reason), host);
+      return true;
+    }
+    if (is_terminated()) {
+      caf::detail::sync_request_bouncer{}(*what);
+      return false;
+    }
+    if (!what->payload.match_elements<Question>()) {
+      caf::detail::sync_request_bouncer{
+        caf::make_error(caf::sec::unexpected_message)}(*what);
+    } else if (what->sender && what->mid.is_request()) {
+      what->sender->enqueue(
+        caf::make_mailbox_element(nullptr, what->mid.response_id(), answer()),
+        host);
+    }
+    return true;
+  }
+
+  void setup_metrics() {
+    // CAF calls it on every actor that it makes.
+  }
+
+protected:
+  virtual Answer answer() const = 0;
+
+private:
+  void force_close_mailbox() override {
+    // There is none.
+  }
+};
+#endif
+
+/// Creates a passive actor. The system does not wait for it at shutdown.
+template <class Impl, class Handle, class... Ts>
+Handle make_passive(caf::actor_system& sys, Ts&&... xs) {
+  caf::actor_config cfg;
+  return caf::actor_cast<Handle>(caf::make_actor<Impl, caf::strong_actor_ptr>(
+    sys.next_actor_id(), sys.node(), &sys, cfg, std::forward<Ts>(xs)...));
+}
+
+/// Sends delayed messages to one actor without keeping it alive.
+class reminder {
+public:
+  template <class Self, class Handle, class T>
+  void send(Self* self, const Handle& to, caf::actor_clock::duration_type after,
+            T what) {
+#if LEASEHOLD_CAF_017
+    if (!relay_)
+      relay_ = make_relay(self->system(), to.address());
+    caf::delayed_anon_send(relay_, after, std::move(what));
+#else
+    self->mail(std::move(what))
+      .delay(after)
+      .send(to, caf::weak_ref, caf::weak_self_ref);
+#endif
+  }
+
+private:
+  // Only used on CAF 0.17.
+  static caf::actor make_relay(caf::actor_system& sys, caf::actor_addr to);
+
+  caf::actor relay_;
+};
+
+} // namespace leasehold

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Using actors from threads that CAF does not own.
+#pragma once
+
+#include "leasehold/compat/version.hpp"
+
+#include <deque>
+
+namespace leasehold {
+
+/// Makes the calling thread forget the actor system that it used last. CAF
+/// 0.17 keeps a reference per thread, and the destructor of the system waits
+/// until that is gone: for as long as the thread lives, if need be.
+void forget_system();
+
+/// Runs actors on the requesting thread, which would otherwise just wait: the
+/// two thread wake-ups for a request and its reply take far longer than most
+/// handlers. Must outlive its system.
+#if LEASEHOLD_CAF_017
+class caller_runs : public caf::execution_unit {
+public:
+  static constexpr bool is_supported = true;
+
+  using caf::execution_unit::execution_unit;
+
+  void exec_later(caf::resumable* job) override;
+
+  /// Collects the actors that `self` activates, to be executed by `run`.
+  class turn {
+  public:
+    turn(caller_runs& unit, caf::scoped_actor& self);
+
+    turn(const turn&) = delete;
+    turn& operator=(const turn&) = delete;
+
+    ~turn();
+
+    /// Call it before waiting for the reply. Runs actors until they are idle,
+    /// or until the reply has arrived and `more` further messages are handled.
+    /// CAF's threads do the rest.
+    void run(int more = 0);
+
+  private:
+    friend class caller_runs;
+
+    void leave();
+
+    caller_runs* unit_;
+    caf::scoped_actor& self_;
+    turn* outer_;
+    std::deque<caf::resumable*> jobs_;
+  };
+
+private:
+  static inline thread_local turn* turn_ = nullptr;
+};
+#else
+// Schedulers differ from one CAF 1.x to the next, so its own threads do it all.
+class caller_runs {
+public:
+  static constexpr bool is_supported = false;
+
+  explicit caller_runs(caf::actor_system*) {
+    // nop
+  }
+
+  struct turn {
+    turn(caller_runs&, caf::scoped_actor&) {
+      // nop
+    }
+
+    void run(int = 0) {
+      // nop
+    }
+  };
+};
+#endif
+
+} // namespace leasehold

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/messages.hpp"
+
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <vector>
+
+namespace leasehold::internal {
+
+using backend_impl = backend_actor::extend_with<typed_actor<
+  // What has been queued goes to the store now.
+  caf::result<void>(flush)>>;
+
+class freed_hub;
+
+/// Serializes one store session. While the store works on one batch, requests
+/// queue up in the mailbox; all of them make the next batch. So a lone request
+/// waits for nothing, and a thousand share a statement.
+///
+///     request --> queue_ --(first one: flush to self)--> mailbox
+///     request --> queue_                                    |
+///     flush   <---------------------------------------------'
+///        '--> store.execute(all of queue_) --> answers
+///
+/// Blocks while the store works: spawn it detached, except in tests.
+class backend_serializer : public backend_impl::base {
+public:
+  backend_serializer(caf::actor_config& cfg, backend::store_ptr store);
+
+  const char* name() const override;
+
+protected:
+  behavior_type make_behavior() override;
+
+  void on_exit() override;
+
+private:
+  struct waiting {
+    store_request request;
+    caf::typed_response_promise<store_reply> promise;
+  };
+
+  bool is_late(actor_time not_after);
+
+  void run_queue();
+
+  std::vector<backend::outcome>
+  execute(const std::vector<backend::operation>& ops);
+
+  void undo_late_grants(const store_request& request, store_reply& reply);
+
+  void subscribe(const watch_freed& request);
+
+  backend::store_ptr store_;
+  std::shared_ptr<freed_hub> hub_;
+  /// Ends before the store does.
+  std::unique_ptr<backend::listener> listener_;
+  std::vector<waiting> queue_;
+  /// The request IDs of grants whose undo got no answer. The release may still
+  /// take effect, so a retry must not recover such a grant.
+  std::set<std::int64_t> spent_requests_;
+};
+
+} // namespace leasehold::internal

@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The fields of each message, in wire order.
+#pragma once
+
+#include "leasehold/internal/messages.hpp"
+#include "leasehold/messages.hpp"
+
+#include <utility>
+
+// type_ids.cpp compiles the serializers once; all other files only link them.
+#ifndef LEASEHOLD_INSPECT_LINKAGE
+#  define LEASEHOLD_INSPECT_LINKAGE extern
+#endif
+
+// NOLINTBEGIN(bugprone-macro-parentheses): `type` is not an expression.
+#define LEASEHOLD_INSPECT(type, ...)                                           \
+  template <class Inspector>                                                   \
+  inspect_result<Inspector> inspect(Inspector& f, type& x) {                   \
+    return fields(f, x __VA_OPT__(, ) __VA_ARGS__);                            \
+  }                                                                            \
+  LEASEHOLD_INSTANTIATE_INSPECT(LEASEHOLD_INSPECT_LINKAGE, type)
+
+// NOLINTEND(bugprone-macro-parentheses)
+
+namespace leasehold {
+
+template <class Inspector>
+inspect_result<Inspector> inspect(Inspector& f, token& x) {
+  auto work_id = x.work_id();
+  auto holder_id = x.holder_id();
+  auto number = x.number();
+  auto expires_us = x.expires_us();
+  auto apply = [&] {
+    return fields(f, x, field("work_id", work_id),
+                  field("holder_id", holder_id), field("number", number),
+                  field("expires_us", expires_us));
+  };
+  // Saving must not write to `x`, which other threads may be reading.
+  if constexpr (is_loading<Inspector>) {
+    auto result = apply();
+    x = internal::token_access::make(std::move(work_id), std::move(holder_id),
+                                     number, expires_us);
+    return result;
+  } else {
+    return apply();
+  }
+}
+
+LEASEHOLD_INSTANTIATE_INSPECT(LEASEHOLD_INSPECT_LINKAGE, token)
+
+LEASEHOLD_INSPECT(prior, field("state", x.state), field("exit", x.exit),
+                  field("holder_id", x.holder_id))
+
+namespace backend {
+
+LEASEHOLD_INSPECT(operation, field("kind", x.kind), field("work_id", x.work_id),
+                  field("holder_id", x.holder_id), field("number", x.number),
+                  field("ttl", x.ttl), field("request", x.request),
+                  field("state", x.state), field("sequence", x.sequence),
+                  field("exit", x.exit), field("repeat", x.repeat))
+LEASEHOLD_INSPECT(outcome, field("code", x.code), field("also", x.also),
+                  field("number", x.number), field("now_us", x.now_us),
+                  field("expires_us", x.expires_us),
+                  field("previous", x.previous),
+                  field("free_since_us", x.free_since_us),
+                  field("holder_id", x.holder_id), field("detail", x.detail))
+LEASEHOLD_INSPECT(list_query, field("prefix", x.prefix),
+                  field("work_id", x.work_id), field("after", x.after),
+                  field("limit", x.limit), field("with_state", x.with_state))
+LEASEHOLD_INSPECT(row, field("work_id", x.work_id),
+                  field("holder_id", x.holder_id), field("number", x.number),
+                  field("expires_us", x.expires_us),
+                  field("acquired_us", x.acquired_us),
+                  field("updated_us", x.updated_us), field("exit", x.exit),
+                  field("previous_exit", x.previous_exit),
+                  field("previous_holder_id", x.previous_holder_id),
+                  field("state_bytes", x.state_bytes), field("state", x.state))
+LEASEHOLD_INSPECT(listing, field("code", x.code), field("also", x.also),
+                  field("now_us", x.now_us), field("rows", x.rows),
+                  field("detail", x.detail))
+LEASEHOLD_INSPECT(sweep_query, field("retention", x.retention),
+                  field("include_expired", x.include_expired))
+LEASEHOLD_INSPECT(sweep_result, field("code", x.code), field("also", x.also),
+                  field("deleted", x.deleted), field("detail", x.detail))
+
+} // namespace backend
+
+LEASEHOLD_INSPECT(store_request, field("ops", x.ops),
+                  field("not_after", x.not_after))
+LEASEHOLD_INSPECT(store_reply, field("outcomes", x.outcomes))
+LEASEHOLD_INSPECT(list_request, field("query", x.query),
+                  field("not_after", x.not_after))
+LEASEHOLD_INSPECT(sweep_request, field("query", x.query),
+                  field("not_after", x.not_after))
+LEASEHOLD_INSPECT(get_token)
+LEASEHOLD_INSPECT(acquire_request, field("work_id", x.work_id),
+                  field("wait", x.wait), field("poll", x.poll),
+                  field("spread", x.spread), field("timeout", x.timeout),
+                  field("managed", x.managed), field("ticket", x.ticket),
+                  field("ttl", x.ttl), field("renew", x.renew))
+LEASEHOLD_INSPECT(cancel_acquire, field("ticket", x.ticket),
+                  field("after_attempt", x.after_attempt))
+LEASEHOLD_INSPECT(keep_request, field("tok", x.tok))
+LEASEHOLD_INSPECT(stop_request, field("tok", x.tok))
+LEASEHOLD_INSPECT(read_request, field("tok", x.tok))
+LEASEHOLD_INSPECT(checkpoint_request, field("tok", x.tok),
+                  field("state", x.state))
+LEASEHOLD_INSPECT(renew_request, field("tok", x.tok))
+LEASEHOLD_INSPECT(release_request, field("tok", x.tok), field("exit", x.exit))
+LEASEHOLD_INSPECT(forget_request, field("tok", x.tok))
+LEASEHOLD_INSPECT(confirmation, field("expires_us", x.expires_us))
+LEASEHOLD_INSPECT(drop, field("number", x.number), field("cause", x.cause),
+                  field("also", x.also), field("detail", x.detail))
+LEASEHOLD_INSPECT(work_result, field("code", x.code), field("detail", x.detail),
+                  field("state", x.state))
+LEASEHOLD_INSPECT(slot_stop, field("how", x.how))
+LEASEHOLD_INSPECT(run_work, field("work_id", x.work_id), field("wait", x.wait),
+                  field("poll", x.poll), field("timeout", x.timeout),
+                  field("ticket", x.ticket))
+LEASEHOLD_INSPECT(stop_runs, field("ticket", x.ticket), field("how", x.how))
+LEASEHOLD_INSPECT(run_result, field("exit", x.exit), field("number", x.number))
+LEASEHOLD_INSPECT(elect, field("name", x.name), field("wait", x.wait),
+                  field("poll", x.poll), field("timeout", x.timeout),
+                  field("ticket", x.ticket))
+LEASEHOLD_INSPECT(resign, field("ticket", x.ticket), field("how", x.how))
+LEASEHOLD_INSPECT(run_pool)
+LEASEHOLD_INSPECT(pool_result, field("retired", x.retired),
+                  field("dead", x.dead))
+LEASEHOLD_INSPECT(stop_pool, field("how", x.how))
+LEASEHOLD_INSPECT(add_work, field("work_ids", x.work_ids))
+LEASEHOLD_INSPECT(remove_work, field("work_ids", x.work_ids),
+                  field("how", x.how))
+LEASEHOLD_INSPECT(added_work, field("count", x.count))
+LEASEHOLD_INSPECT(removed_work, field("count", x.count))
+LEASEHOLD_INSPECT(get_active_slots)
+LEASEHOLD_INSPECT(active_slots, field("work_ids", x.work_ids))
+LEASEHOLD_INSPECT(sweep_now)
+LEASEHOLD_INSPECT(freed, field("work_ids", x.work_ids))
+LEASEHOLD_INSPECT(watch_freed, field("whom", x.whom))
+LEASEHOLD_INSPECT(lock_request, field("wait", x.wait),
+                  field("ticket", x.ticket))
+LEASEHOLD_INSPECT(unlock_request)
+LEASEHOLD_INSPECT(unlocked)
+LEASEHOLD_INSPECT(cancel_lock, field("ticket", x.ticket))
+LEASEHOLD_INSPECT(close_lock, field("end", x.end), field("keep", x.keep))
+LEASEHOLD_INSPECT(swept, field("deleted", x.deleted))
+LEASEHOLD_INSPECT(lease_event, field("kind", x.kind),
+                  field("work_id", x.work_id), field("tok", x.tok),
+                  field("code", x.code), field("also", x.also),
+                  field("detail", x.detail), field("took", x.took),
+                  field("state_bytes", x.state_bytes),
+                  field("attempt", x.attempt),
+                  field("window_left", x.window_left),
+                  field("silent_for", x.silent_for), field("exit", x.exit),
+                  field("prior_holder", x.prior_holder),
+                  field("operation", x.operation))
+LEASEHOLD_INSPECT(slot_event, field("kind", x.kind),
+                  field("work_id", x.work_id), field("tok", x.tok),
+                  field("code", x.code), field("detail", x.detail),
+                  field("span", x.span), field("exit", x.exit),
+                  field("prior_holder", x.prior_holder),
+                  field("state_bytes", x.state_bytes))
+LEASEHOLD_INSPECT(leader_event, field("kind", x.kind), field("tok", x.tok),
+                  field("code", x.code), field("detail", x.detail),
+                  field("exit", x.exit), field("prior_holder", x.prior_holder))
+LEASEHOLD_INSPECT(sweep_event, field("retention", x.retention),
+                  field("include_expired", x.include_expired),
+                  field("deleted", x.deleted), field("code", x.code),
+                  field("also", x.also), field("detail", x.detail),
+                  field("took", x.took))
+
+namespace internal {
+
+LEASEHOLD_INSPECT(flush)
+LEASEHOLD_INSPECT(wake)
+LEASEHOLD_INSPECT(lost, field("number", x.number), field("work_id", x.work_id))
+LEASEHOLD_INSPECT(slot_go)
+LEASEHOLD_INSPECT(slot_wants, field("index", x.index))
+LEASEHOLD_INSPECT(slot_is, field("index", x.index), field("phase", x.phase),
+                  field("permit", x.permit))
+LEASEHOLD_INSPECT(slot_sleeps, field("index", x.index), field("pause", x.pause))
+LEASEHOLD_INSPECT(slot_wake)
+LEASEHOLD_INSPECT(slot_yields, field("number", x.number))
+LEASEHOLD_INSPECT(run_once, field("call", x.call))
+LEASEHOLD_INSPECT(run_report, field("tok", x.tok), field("code", x.code),
+                  field("also", x.also), field("detail", x.detail),
+                  field("recorded", x.recorded), field("lost", x.lost))
+
+} // namespace internal
+
+} // namespace leasehold
+
+#undef LEASEHOLD_INSPECT

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/internal/outbox.hpp"
+
+#include <algorithm>
+#include <exception>
+#include <utility>
+
+namespace leasehold::internal {
+
+outbox::outbox(lease_impl::base* self, backend_actor store,
+               const lease_options& options)
+  : self_(self), clock_(options.clock),
+    requests_(std::move(store), options.store_timeout) {
+  // nop
+}
+
+void outbox::submit(backend::operation op, on_outcome then) {
+  if (ops_.empty())
+    post(self_, flush{}).send(lease_impl{self_});
+  ops_.push_back(std::move(op));
+  callbacks_.push_back(std::move(then));
+}
+
+void outbox::on_flush() {
+  if (ops_.empty())
+    return;
+  auto then = std::exchange(callbacks_, {});
+  send_time sent;
+  sent.actor = self_->clock().now();
+  // Read last: windows count from before the request leaves.
+  sent.window = clock_->now();
+  requests_.send(self_, lease_impl{self_}, std::exchange(ops_, {}),
+                 [then = std::move(then), sent](store_reply& reply) {
+                   for (std::size_t i = 0; i < then.size(); ++i)
+                     then[i](reply.outcomes[i], sent);
+                 });
+}
+
+void outbox::on_wake() {
+  requests_.look(self_, lease_impl{self_});
+}
+
+void outbox::close() {
+  constexpr const char* why = "the lease actor ended";
+  // The LEASE may be ending because an observer threw, and it may throw again.
+  try {
+    requests_.fail_all(ec::unknown_outcome, why);
+    send_time never{window_time{}, self_->clock().now()};
+    backend::outcome none;
+    none.code = ec::cancelled;
+    none.detail = why;
+    for (auto& then : std::exchange(callbacks_, {})) {
+      auto copy = none;
+      then(copy, never);
+    }
+  } catch (const std::exception&) {
+    // The remaining callers run into their own timeouts.
+  }
+  ops_.clear();
+  requests_.clear();
+}
+
+result_info outbox::info_of(const backend::outcome& got,
+                            const send_time& sent) const {
+  result_info result{
+    got.code,
+    got.also,
+    got.detail,
+    std::chrono::duration_cast<duration>(self_->clock().now() - sent.actor),
+    {}};
+  if (got.free_since_us != 0)
+    result.free_for
+      = duration{std::max<std::int64_t>(got.now_us - got.free_since_us, 0)};
+  return result;
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/internal/store_requests.hpp"
+#include "leasehold/lease_options.hpp"
+#include "leasehold/messages.hpp"
+
+#include <functional>
+#include <vector>
+
+namespace leasehold::internal {
+
+using lease_impl = lease_actor::extend_with<typed_actor<
+  // To itself: flush the outbox; an alarm is due.
+  caf::result<void>(flush), caf::result<void>(wake),
+  // From BACKEND: other processes have released leases.
+  caf::result<void>(freed)>>;
+
+/// When an operation was sent, on both clocks.
+struct send_time {
+  window_time window;
+  caf::actor_clock::time_point actor;
+};
+
+/// The store operations of a LEASE. Everything that it submits during one pass
+/// over its mailbox goes to the store as a single request.
+class outbox {
+public:
+  using on_outcome = std::function<void(backend::outcome&, const send_time&)>;
+
+  outbox(lease_impl::base* self, backend_actor store,
+         const lease_options& options);
+
+  const backend_actor& store() const noexcept {
+    return requests_.store();
+  }
+
+  /// `then` is called once, even if the store does not answer.
+  void submit(backend::operation op, on_outcome then);
+
+  void on_flush();
+
+  void on_wake();
+
+  /// Fails all outstanding operations and drops the handle to the store.
+  void close();
+
+  /// An outcome as observers see it.
+  result_info info_of(const backend::outcome& got, const send_time& sent) const;
+
+private:
+  lease_impl::base* self_;
+  const window_clock* clock_;
+  store_requests requests_;
+  std::vector<backend::operation> ops_;
+  std::vector<on_outcome> callbacks_;
+};
+
+} // namespace leasehold::internal

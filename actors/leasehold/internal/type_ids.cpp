@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Instantiates the registration and the serializers of all messages. Must be a
+// translation unit of its own, because the macro has to precede all includes.
+#define LEASEHOLD_INSPECT_LINKAGE
+
+#include "leasehold/messages.hpp"
+
+template void leasehold::detail::register_messages<caf::id_block::leasehold>(
+  caf::actor_system_config*);
