@@ -12,6 +12,9 @@ import re
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import tidy
 
 #: The first release.
 BASE = "c1ef09b"
@@ -35,18 +38,12 @@ def interpreter(path):
     return line.decode("utf-8", "replace") if line.startswith(b"#!") else ""
 
 
-def commands_for(root, build, files):
-    """A list of (names, command)."""
+def script_linters(root, files):
+    """The commands that check the scripts among `files`."""
     def those(test):
         return [x for x in files if test(os.path.join(root, x))]
 
-    headers = "|".join(x.replace(".", r"\.") for x in files
-                       if x.endswith(".hpp"))
-    tidy = ["clang-tidy", "--quiet", "-p", build, "--warnings-as-errors=*",
-            # The build may be g++'s.
-            "--extra-arg=-Wno-unknown-warning-option",
-            f"--header-filter=({headers})$"]
-    result = [([x], [*tidy, x]) for x in files if x.endswith(".cpp")]
+    result = []
     shell = those(lambda x: not x.endswith(".py")
                   and interpreter(x).rstrip().endswith(("sh", "bash")))
     python = those(lambda x: x.endswith(".py") or "python" in interpreter(x))
@@ -54,34 +51,34 @@ def commands_for(root, build, files):
     for names, command in ((shell, ["shellcheck"]), (python, ["flake8"]),
                            (typed, ["mypy", "--strict"])):
         if names:
-            result.append((names, [*command, *names]))
+            result.append([*command, *names])
     return result
 
 
 def main():
-    root, build = map(os.path.abspath, sys.argv[1:])
+    root, build = (Path(x).resolve() for x in sys.argv[1:])
     if subprocess.run(["git", "-C", root, "cat-file", "-e", BASE],
                       capture_output=True).returncode != 0:
         print(f"commit {BASE} is not in this checkout, so nobody knows which "
               "files are new; git fetch --unshallow brings it")
         return 77
-    todo = commands_for(root, build, new_files(root))
+    files = new_files(root)
+    cpp = [root / x for x in files if x.endswith((".cpp", ".hpp"))]
+    units, unbuilt = tidy.units(build, cpp)
 
-    def run(job):
-        names, command = job
-        return names, command, subprocess.run(
-            command, cwd=root, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT, text=True)
+    def run(command):
+        got = subprocess.run(command, cwd=root, capture_output=True, text=True)
+        return got.returncode and f"{command[0]}\n{got.stdout}{got.stderr}"
 
-    failed = 0
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        for names, command, got in pool.map(run, todo):
-            if got.returncode != 0:
-                failed += 1
-                print(f"{command[0]} {' '.join(names)}\n{got.stdout}")
-    print(f"{sum(len(names) for names, _ in todo)} looks at new files, "
-          f"{failed} failed")
-    return failed != 0
+        jobs = [pool.submit(tidy.check, root, build, *x, cpp) for x in units]
+        jobs += [pool.submit(run, x) for x in script_linters(root, files)]
+    problems = [x.result() for x in jobs if x.result()]
+    problems += [f"{x} is not part of the build" for x in unbuilt]
+    for problem in problems:
+        print(problem)
+    print(f"{len(files)} new files, {len(problems)} failed checks")
+    return bool(problems)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,71 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs clang-tidy on chosen files, one translation unit per directory.
+
+Parsing CAF's headers takes longer than checking a file, so files that the
+build compiles together are also checked together. A unit that passed is not
+checked again until its preprocessed text, flags or checks change.
+"""
+
+import hashlib
+import json
+import re
+import shlex
+import subprocess
+from pathlib import Path
+
+
+def compiled(build):
+    """Yields the sources and the flags of each translation unit."""
+    for entry in json.loads((build / "compile_commands.json").read_text()):
+        path = Path(entry["file"])
+        sources = [path]
+        if path.parent.name == "Unity":
+            sources = [Path(x).resolve() for x in
+                       re.findall(r'#include "(.*)"', path.read_text())]
+        words = shlex.split(entry["command"])
+        # The flags may be those of g++.
+        yield sources, [*words[1:words.index("-o")],
+                        "-Wno-unknown-warning-option"]
+
+
+def units(build, files):
+    """Groups `files`; returns (files, flags) pairs and unbuilt sources."""
+    left = set(files)
+    result = []
+    for sources, flags in compiled(build):
+        folders = {x.parent for x in sources}
+        chosen = sorted(x for x in left if x in sources
+                        or x.suffix == ".hpp" and x.parent in folders)
+        if chosen:
+            left -= set(chosen)
+            result.append((chosen, flags))
+    return result, sorted(x for x in left if x.suffix == ".cpp")
+
+
+def check(root, build, unit, flags, files):
+    """Returns what clang-tidy finds in `files`; empty if it is nothing."""
+    text = "".join(f'#include "{x}" // NOLINT(bugprone-suspicious-include)\n'
+                   for x in unit)
+    # The analyzer follows included sources only from a file with this name.
+    name = "UnifiedSource-" + hashlib.sha256(text.encode()).hexdigest()[:12]
+    source = build / "tidy" / f"{name}.cpp"
+    source.parent.mkdir(exist_ok=True)
+    source.write_text(text)
+    expanded = subprocess.run(["clang++", *flags, "-E", "-C", source],
+                              capture_output=True).stdout
+    seen = "|".join(re.escape(str(x.relative_to(root))) for x in files
+                    if bytes(x) in expanded)
+    config = root / ".clang-tidy"
+    command = ["clang-tidy", "--quiet", "--warnings-as-errors=*",
+               f"--config-file={config}", f"--header-filter=/({seen})$",
+               str(source), "--", *flags]
+    key = hashlib.sha256(expanded + config.read_bytes()
+                         + repr(command).encode()).hexdigest()
+    passed = source.with_suffix(".passed")
+    if passed.exists() and passed.read_text() == key:
+        return ""
+    got = subprocess.run(command, capture_output=True, text=True)
+    if got.returncode != 0:
+        return f"clang-tidy {source}\n{got.stdout}{got.stderr}"
+    passed.write_text(key)
+    return ""
