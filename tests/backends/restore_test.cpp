@@ -36,6 +36,7 @@ struct fixture {
     } else if (auto* redis = std::getenv("LEASEHOLD_TEST_REDIS")) {
       owner = user = redis;
       copy_files("\"${LEASEHOLD_TEST_REDIS_FOLDER:?}/appendonlydir\"");
+      back_up = while_stopped("REDIS", back_up);
       restore = while_stopped("REDIS", restore);
     } else {
       owner = user = "sqlite://" + folder.path() + "/leases.db";

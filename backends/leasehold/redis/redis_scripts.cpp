@@ -90,12 +90,12 @@ local function draw()
   end
   if last >= 9223372036854775807 then return nil end
   local other = is_other_server()
-  if last < now then
-    redis.call('SET', KEYS[1], at)
+  if last < now + lead then
+    redis.call('SET', KEYS[1], text(now + lead))
   else
     redis.call('INCR', KEYS[1])
   end
-  if other then redis.pcall('INCRBY', KEYS[1], '86400000000') end
+  if other and lead == 0 then redis.pcall('INCRBY', KEYS[1], '86400000000') end
   return redis.call('GET', KEYS[1])
 end
 
@@ -317,9 +317,11 @@ return {at, cursor}
 
 } // namespace
 
-std::vector<std::string> lease_scripts() {
+std::vector<std::string> lease_scripts(bool clock_tokens) {
+  // How far tokens are ahead of the clock: beyond a thousand earlier jumps.
+  std::string lead = clock_tokens ? "local lead = 1e14" : "local lead = 0";
   auto whole = [](auto body) { return std::string{record_lua}.append(body); };
-  return {whole(execute_lua), whole(list_lua), whole(sweep_lua),
+  return {lead + whole(execute_lua), whole(list_lua), whole(sweep_lua),
           whole(scan_lua)};
 }
 

@@ -24,7 +24,7 @@ source_parts configure_redis(const std::string& text,
   url_reader in{text, given};
   redis_options options;
   auto locks = in.take_lock_prefix();
-  // Keys start with the table name. Tokens follow the clock in any case.
+  // Keys start with the table name.
   in.take_table(dialect::mysql, options);
   auto& connection = options.connection;
   connection.durable = !in.take_switch("durability", "aof", "none");

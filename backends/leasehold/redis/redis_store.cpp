@@ -43,7 +43,7 @@ class redis_store : public backend::store {
 public:
   explicit redis_store(const redis_options& options)
     : options_(options), keys_(options.table),
-      connection_(options.connection, lease_scripts()) {
+      connection_(options.connection, lease_scripts(options.clock_tokens)) {
     // nop
   }
 
