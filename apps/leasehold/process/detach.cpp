@@ -2,9 +2,11 @@
 #include "leasehold/process/detach.hpp"
 
 #include "leasehold/process/descriptor.hpp"
+#include "leasehold/process/file_id.hpp"
 #include "leasehold/process/guard/cgroup.hpp"
 #include "leasehold/process/guard/descendants.hpp"
 #include "leasehold/process/guard/guard_loop.hpp"
+#include "leasehold/process/output/user_file.hpp"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -40,10 +42,25 @@ int shell_code(int status) {
   return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
+/// The relay ends with the pool, so the program writes to the file itself.
+void bypass_relay() {
+  auto* value = std::getenv(relay_variable);
+  std::string relay = value != nullptr ? value : "";
+  for (auto fd : {STDOUT_FILENO, STDERR_FILENO}) {
+    auto prefix = fmt::format("{}:", file_id::of(fd).number);
+    if (!relay.starts_with(prefix))
+      continue;
+    if (auto file = open_to_append(relay.substr(prefix.size()), std::nullopt))
+      ::dup2(file.get(), fd);
+  }
+  ::unsetenv(relay_variable);
+}
+
 /// Stays for as long as anything lives that the program has started.
 [[noreturn]] void run_keeper(const std::vector<std::string>& argv, int result) {
   ::setsid();
   leave_own_cgroup();
+  bypass_relay();
   // It is no part of the run any more.
   for (auto* name : {"LEASEHOLD_HOLDER_ID", "LEASEHOLD_PRIOR_EXIT",
                      "LEASEHOLD_PRIOR_HOLDER", "LEASEHOLD_SOCKET",

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/process/checkpoint/child_files.hpp"
 #include "leasehold/process/child.hpp"
+#include "leasehold/process/detach.hpp"
+#include "leasehold/process/file_id.hpp"
 #include "leasehold/process/output/user_file.hpp"
 
 #include <fcntl.h>
@@ -10,6 +12,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 #include <system_error>
 
 namespace leasehold::process {
@@ -69,6 +72,11 @@ std::optional<child_exit> open_output_file(prepared_child& x) {
     x.log->user = x.plan.user;
     x.log->file = std::exchange(x.output, std::move(ends->write));
     x.log->pipe = std::move(ends->read);
+    std::error_code ignored;
+    x.spec.environment.emplace_back(
+      relay_variable,
+      fmt::format("{}:{}", file_id::of(x.output.get()).number,
+                  std::filesystem::absolute(path, ignored).string()));
   }
   // One descriptor for both keeps their lines in order.
   x.plan.output = x.plan.error = x.output.get();

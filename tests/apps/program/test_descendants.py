@@ -162,6 +162,19 @@ class Descendants(RunTest):
         self.assertTrue(worlds.is_alive(service))
         os.kill(service, signal.SIGKILL)
 
+    def test_a_detached_program_keeps_its_output_file(self):
+        service = self.world.script(
+            'echo early; until [ -e "$OUT/go" ] || [ ! -d "$OUT" ]; do '
+            "sleep 0.05; done; echo late >&2")
+        pool = self.world.pool(self.world.config(
+            command=["sh", "-c", f"leasehold detach -- {service} & sleep 999"],
+            ttl="60s", run={"output": {"file": self.world.folder + "/w.log"}}))
+        self.await_file("w.log")
+        self.assertEqual(pool.stop(), 0)
+        self.world.write("go", "")
+        worlds.wait_for(lambda: "late" in self.world.lines("w.log"), 10,
+                        pool.told)
+
     def test_a_stop_command_does_not_need_us(self):
         run = self.start("--stop-command", 'echo ended >"$OUT/stopped"', "w",
                          "--", "sh", "-c", 'echo here >"$OUT/at-work"; read x',
