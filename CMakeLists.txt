@@ -35,6 +35,8 @@ target_compile_options(leasehold_warnings INTERFACE
   -Wall -Wextra -Wpedantic -Wconversion -Wshadow
   # g++ 12 sees overlaps in std::string that cannot be.
   $<$<AND:$<CXX_COMPILER_ID:GNU>,$<VERSION_LESS:$<CXX_COMPILER_VERSION>,13>>:-Wno-restrict>
+  # g++ takes the sources of a unity build for headers.
+  $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>
   $<$<BOOL:${LEASEHOLD_WERROR}>:-Werror>)
 if(LEASEHOLD_SANITIZE)
   # Headers of CAF 0.17 form references from null pointers; nothing is read.

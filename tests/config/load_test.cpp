@@ -496,7 +496,7 @@ BOOST_AUTO_TEST_CASE(a_store_that_cannot_be_opened_is_an_error_in_its_place) {
     }
   };
   check_store("{url: \"postgresql://h:99999/d\"}",
-              "f:2:14: error: store URL postgresql: holds a port that is not "
+              "f:2:14: error: store URL postgresql: has a port that is not "
               "between 1 and 65535");
   check_store("{url: \"postgresql://h/d?sslmode=maybe\"}",
               "f:2:14: error: store URL postgresql: has sslmode=\"maybe\"; it "
@@ -504,7 +504,7 @@ BOOST_AUTO_TEST_CASE(a_store_that_cannot_be_opened_is_an_error_in_its_place) {
   check_store("{url: foo}", "f:2:14: error: the store URL does not start with");
   check_store("{url: \"sqlite:x.db\", table: sqlite_x}",
               "f:2:36: error: store.table \"sqlite_x\" is a name that SQLite "
-              "keeps for itself");
+              "reserves");
   check_store("{url: \"sqlite:x.db\", table: \"a b\"}",
               "f:2:36: error: store.table \"a b\" is not a table name");
   check_store("{url: \"sqlite:x.db?table=aa\", table: bb}",

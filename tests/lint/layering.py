@@ -35,8 +35,8 @@ EXCEPTIONS = {"backends": {"nlohmann/": ["backends/leasehold/codec/json.hpp"]}}
 # Folders whose headers are not installed.
 PRIVATE = r"/internal/|^backends/leasehold/(?!backend/|codec/)\w+/"
 
-# The one file that knows CAF's version.
-COMPAT = "actors/leasehold/caf.hpp"
+# The one folder that knows CAF's version.
+COMPAT = "actors/leasehold/compat/"
 
 # Headers for programs that know nothing of CAF: nothing that they include,
 # directly or not, includes it.
@@ -122,7 +122,7 @@ def main():
                                 and not re.search(PRIVATE, path):
                             problems.append(
                                 f"{where}: {header} stands in a public header")
-                if path != COMPAT and re.search(
+                if not path.startswith(COMPAT) and re.search(
                         r"CAF_(MAJOR|MINOR|PATCH)?_?VERSION|LEASEHOLD_CAF_017",
                         code):
                     problems.append(f"{where}: only {COMPAT} may ask for the "
