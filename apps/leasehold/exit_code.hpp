@@ -7,7 +7,7 @@
 
 namespace leasehold::app {
 
-/// What the program exits with. Scripts rely on these; see the README.
+/// Scripts rely on these; see docs/reference/exit-codes.md.
 namespace exit_code {
 
 inline constexpr int ok = 0;

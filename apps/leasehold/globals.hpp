@@ -24,15 +24,15 @@ struct globals {
   bool yes = false;
   int verbose = 0;
   bool quiet = false;
-  /// What stood behind "--" of `run`, `lead`, `lock` and `detach`.
+  /// The arguments after "--" of `run`, `lead`, `lock` and `detach`.
   std::vector<std::string> command;
 };
 
-/// A variable of this process.
+/// An environment variable of this process.
 std::optional<std::string> from_environment(const std::string& name);
 
-/// Whether a flag has its value from a variable: that is a wish for all
-/// commands, which those that have no such thing may ignore.
+/// Whether a flag's value comes from the environment. That applies to all
+/// commands, so one that does not support it ignores it instead of failing.
 bool is_exported(const std::string& name, const std::string& value);
 
 } // namespace leasehold::app

@@ -27,15 +27,12 @@ namespace leasehold::app {
 namespace {
 
 constexpr const char* introduction
-  = "leasehold runs work under leases and hands its progress over.\n"
-    "\n"
+  = "leasehold runs work under leases and hands over its progress.\n\n"
     "  leasehold run nightly -- ./export.sh     run one command\n"
-    "  leasehold pool --config leasehold.yaml   run the pools of a file\n"
-    "  leasehold list --config leasehold.yaml   see who works on what\n"
-    "\n"
+    "  leasehold pool --config leasehold.yaml   run the pools in a file\n"
+    "  leasehold list --config leasehold.yaml   see who works on what\n\n"
     "A unit of work is held by one process at a time. When that process ends,\n"
-    "crashes or is cut off, another one goes on from its last checkpoint.\n"
-    "\n"
+    "crashes or is cut off, another one resumes from its last checkpoint.\n\n"
     "leasehold --help lists all commands, leasehold COMMAND --help explains "
     "one.\n";
 
@@ -115,7 +112,7 @@ std::vector<std::string> take_command(CLI::App& app,
 }
 
 int run_program(int argc, char** argv) {
-  CLI::App app{"leasehold runs work under leases and hands its progress over",
+  CLI::App app{"leasehold runs work under leases and hands over its progress",
                "leasehold"};
   app.formatter(make_help_formatter());
   app.footer("Examples:\n  leasehold pool --config leasehold.yaml\n"

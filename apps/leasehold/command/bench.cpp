@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/bench/load.hpp"
 #include "leasehold/command/command.hpp"
+#include "leasehold/command/interrupt.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
+#include "leasehold/text/quantity.hpp"
 #include "leasehold/text/table.hpp"
 #include "leasehold/worker/holder.hpp"
 
@@ -15,8 +17,6 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <csignal>
-#include <memory>
 #include <vector>
 
 namespace leasehold::app {
@@ -25,8 +25,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr duration shortest_span = 10ms;
-constexpr duration longest_span = 1h;
 constexpr std::size_t most_leases = 10'000'000;
 
 struct bench_options {
@@ -35,23 +33,10 @@ struct bench_options {
   load_options load;
 };
 
-std::atomic<bool> interrupted{false};
-
-// The second signal finds its default action again.
-void end_early_on_signals() {
-  struct sigaction how {};
-
-  how.sa_handler = [](int) { interrupted = true; };
-  how.sa_flags = static_cast<int>(SA_RESETHAND | SA_RESTART);
-  for (auto number : {SIGTERM, SIGINT, SIGHUP})
-    sigaction(number, &how, nullptr);
-}
-
-/// Whether all rows with the prefix will be ours; returns the exit code of what
-/// it complained about.
+/// Checks that no existing record has the prefix; returns the exit code.
 int check_prefix(const backend::store_source& source,
                  const std::string& prefix) {
-  // Numbers come behind it.
+  // Numbers are appended to it.
   if (!is_work_id(prefix + std::string(20, '0')))
     return exit_code::usage;
   backend::list_query query;
@@ -62,8 +47,8 @@ int check_prefix(const backend::store_source& source,
     return report(source, got.code, got.also, got.detail);
   if (got.rows.empty())
     return exit_code::ok;
-  complain(fmt::format("{} has {} already, which is not ours to use: choose "
-                       "another --prefix, or none",
+  complain(fmt::format("{} already contains {}, which bench must not touch; "
+                       "choose another --prefix or omit it",
                        source.display(), printable(got.rows.front().work_id)));
   return exit_code::refused;
 }
@@ -86,8 +71,8 @@ std::vector<load_kind> kinds_of(const std::vector<std::string>& operations) {
   return result;
 }
 
-/// What this part of all calls was faster than.
-duration at(const load_figures& x, double part) {
+/// `part` is a fraction from 0 to 1.
+duration percentile(const load_figures& x, double part) {
   if (x.took.empty())
     return duration{0};
   auto last = static_cast<double>(x.took.size() - 1);
@@ -102,7 +87,7 @@ nlohmann::ordered_json figures_json(const load_figures& x) {
   auto seconds = [&](double part) -> nlohmann::ordered_json {
     if (x.took.empty())
       return nullptr;
-    return std::chrono::duration<double>(at(x, part)).count();
+    return to_seconds(percentile(x, part));
   };
   return {{"operation", x.operation},    {"calls", x.took.size()},
           {"failed", x.failed},          {"per_second", rate(x)},
@@ -135,25 +120,20 @@ void print_figures(const std::vector<load_figures>& all,
   };
   for (auto& x : all)
     lines.push_back({x.operation, fmt::format("{:.0f}", rate(x)),
-                     time(at(x, 0.5)), time(at(x, 0.99)), time(at(x, 1)),
-                     std::to_string(x.failed)});
-  if (!lines.empty())
-    print_table(lines);
+                     time(percentile(x, 0.5)), time(percentile(x, 0.99)),
+                     time(percentile(x, 1)), std::to_string(x.failed)});
+  print_table(lines);
 }
 
-int bench(const globals& flags, bench_options options) {
-  auto span = parse_duration(options.span);
-  if (!span || *span < shortest_span || *span > longest_span) {
-    complain(fmt::format("--for {}: expected {}, from {} to {}", options.span,
-                         duration_hint, format_duration(shortest_span),
-                         format_duration(longest_span)));
+int bench(const globals& flags, const bench_options& options) {
+  auto span = duration_flag("--for", options.span, 10ms, 1h);
+  if (!span)
     return exit_code::usage;
-  }
   auto choice = choose_store(flags);
   if (!choice.source)
     return choice.exit_code;
   auto& source = *choice.source;
-  auto& load = options.load;
+  auto load = options.load;
   load.span = *span;
   load.leases = std::max(load.leases, load.callers * load.batch);
   if (load.leases > most_leases) {
@@ -166,7 +146,7 @@ int bench(const globals& flags, bench_options options) {
     load.prefix = "leasehold-bench/" + load.holder_id + '/';
   if (auto code = check_prefix(source, load.prefix); code != exit_code::ok)
     return code;
-  end_early_on_signals();
+  catch_interrupts();
   std::vector<load_figures> all;
   auto code = exit_code::ok;
   for (auto kind : kinds_of(options.operations)) {
@@ -177,8 +157,8 @@ int bench(const globals& flags, bench_options options) {
     if (got.code != ec::none)
       code = report(source, got.code, got.also, got.detail);
     if (got.left_behind > 0)
-      complain(fmt::format("{} leases could not be deleted and will lapse; "
-                           "they are: leasehold list {}{}",
+      complain(fmt::format("{} leases could not be deleted and will lapse; to "
+                           "see them: leasehold list {}{}",
                            got.left_behind, shell_word(load.prefix),
                            store_flags(flags)));
     if (code != exit_code::ok)
@@ -194,46 +174,47 @@ void add_bench(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand("bench", "Measure how fast a store is");
   cmd->group("Set up");
   cmd->footer(
-    "Examples:\n  leasehold bench -c leasehold.yaml\n"
+    "Examples:\n"
+    "  leasehold bench -c leasehold.yaml\n"
     "  leasehold bench renew --callers 2 --batch 256 --leases 10000\n"
     "  leasehold bench checkpoint --callers 64 --state-bytes 4096 -o json\n\n"
-    "Makes leases of its own, uses them as a pool does, and deletes them; all "
-    "others are left\nalone. handoff is the time from a release to the grant "
-    "of who waits in another process.\nIt loads the store as much as it can: "
-    "others feel that. Ends early on TERM or Ctrl-C,\nthen with 1.");
-  auto options = std::make_shared<bench_options>();
-  auto& load = options->load;
+    "Creates its own leases, uses them as a pool would, and deletes them;\n"
+    "other leases are not touched. handoff is the time from a release\n"
+    "until a waiter in another process is granted the lease. The store is\n"
+    "put under full load, which affects its other users. TERM or Ctrl-C\n"
+    "stops it early, with exit code 1.");
+  auto& options = set_action(*cmd, flags, run, bench);
+  auto& load = options.load;
   cmd
-    ->add_option("operation", options->operations,
-                 "What to measure; all if left out")
+    ->add_option("operation", options.operations,
+                 "What to measure (default: all)")
     ->check(
       CLI::IsMember({"acquire", "renew", "checkpoint", "release", "handoff"}));
-  cmd->add_option("--for", options->span, "How long to measure each (5s)");
+  cmd->add_option("--for", options.span,
+                  "How long to measure each operation (default: 5s)");
   cmd
-    ->add_option("--callers", load.callers,
-                 "Callers at a time, each waiting for its answers (1)")
+    ->add_option(
+      "--callers", load.callers,
+      "Concurrent callers, each waiting for its replies (default: 1)")
     ->check(CLI::Range(1, 100'000));
   cmd
     ->add_option("--batch", load.batch,
-                 "Calls that each of them makes at once (1)")
+                 "Calls in flight per caller (default: 1)")
     ->check(CLI::Range(1, 100'000));
   cmd
     ->add_option("--leases", load.leases,
-                 "Leases that are used in turn; at least one for each call")
+                 "Leases to cycle through; at least one per call")
     ->check(CLI::Range(std::size_t{1}, most_leases));
   cmd
     ->add_option("--state-bytes", load.state_bytes,
-                 "Size of each checkpoint (100)")
+                 "Size of each checkpoint (default: 100)")
     ->check(CLI::Range(1, 16 * 1024 * 1024));
   cmd
     ->add_option("--sessions", load.sessions,
-                 "Connections for ordinary calls (2)")
+                 "Connections for ordinary calls (default: 2)")
     ->check(CLI::Range(1, 64));
   cmd->add_option("--prefix", load.prefix,
-                  "What the work IDs start with; nobody else may have such");
-  cmd->callback([&flags, &run, options] {
-    run = [&flags, options] { return bench(flags, *options); };
-  });
+                  "Prefix for the work IDs; must be unused");
 }
 
 } // namespace leasehold::app

@@ -8,6 +8,7 @@
 #include "leasehold/globals.hpp"
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,20 @@ namespace leasehold::app {
 /// Set by the command that was parsed; returns the exit code.
 using chosen = std::function<int()>;
 
+/// Sets `run` to `action` if the command line selects `cmd`.
+void set_action(CLI::App& cmd, chosen& run, chosen action);
+
+/// The same for a command with options. Returns the object to parse them into,
+/// which lives as long as `cmd`.
+template <class Options>
+Options& set_action(CLI::App& cmd, const globals& flags, chosen& run,
+                    int (*action)(const globals&, const Options&)) {
+  auto options = std::make_shared<Options>();
+  set_action(cmd, run,
+             [&flags, action, options] { return action(flags, *options); });
+  return *options;
+}
+
 /// Declares the globals.
 void add_options(CLI::App& app, globals& flags);
 
@@ -29,41 +44,23 @@ void add_options(CLI::App& app, globals& flags);
 void add_commands(CLI::App& app, globals& flags, chosen& run);
 
 void add_run(CLI::App& app, globals& flags, chosen& run);
-
 void add_lock(CLI::App& app, globals& flags, chosen& run);
-
 void add_lead(CLI::App& app, globals& flags, chosen& run);
-
 void add_pool(CLI::App& app, globals& flags, chosen& run);
-
 void add_detach(CLI::App& app, globals& flags, chosen& run);
-
 void add_list(CLI::App& app, globals& flags, chosen& run);
-
 void add_show(CLI::App& app, globals& flags, chosen& run);
-
 void add_status(CLI::App& app, globals& flags, chosen& run);
-
 void add_watch(CLI::App& app, globals& flags, chosen& run);
-
 void add_verify(CLI::App& app, globals& flags, chosen& run);
-
 void add_break(CLI::App& app, globals& flags, chosen& run);
-
 void add_forget(CLI::App& app, globals& flags, chosen& run);
-
 void add_sweep(CLI::App& app, globals& flags, chosen& run);
-
 void add_version(CLI::App& app, globals& flags, chosen& run);
-
 void add_bench(CLI::App& app, globals& flags, chosen& run);
-
 void add_completion(CLI::App& app, globals& flags, chosen& run);
-
 void add_checkpoint(CLI::App& app, globals& flags, chosen& run);
-
 void add_schema(CLI::App& app, globals& flags, chosen& run);
-
 void add_config(CLI::App& app, globals& flags, chosen& run);
 
 } // namespace leasehold::app

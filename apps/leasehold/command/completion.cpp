@@ -200,21 +200,21 @@ void add_completion(CLI::App& app, globals&, chosen& run) {
   auto* cmd
     = app.add_subcommand("completion", "Print a completion script for a shell");
   cmd->group("Set up");
-  cmd->footer("Examples:\n  source <(leasehold completion bash)\n"
-              "  leasehold completion fish | source\n\n"
-              "Work IDs are completed from the store that the line, or the "
-              "environment, names.");
+  cmd->footer(
+    "Examples:\n"
+    "  source <(leasehold completion bash)\n"
+    "  leasehold completion fish | source\n\n"
+    "Work IDs are completed from the store given on the command line or in\n"
+    "the environment.");
   auto shell = std::make_shared<std::string>();
   cmd->add_option("shell", *shell, "bash, zsh or fish")
     ->required()
     ->check(CLI::IsMember({"bash", "zsh", "fish"}));
-  cmd->callback([&run, shell] {
-    run = [shell]() -> int {
-      print(*shell == "bash"  ? bash_script
-            : *shell == "zsh" ? zsh_script
-                              : fish_script);
-      return exit_code::ok;
-    };
+  set_action(*cmd, run, [shell] {
+    print(*shell == "bash"  ? bash_script
+          : *shell == "zsh" ? zsh_script
+                            : fish_script);
+    return exit_code::ok;
   });
 }
 

@@ -31,8 +31,8 @@ public:
     if (auto notes = notes_of(*app); !notes.empty())
       text += notes + "\n\n";
     if (!is_main)
-      text += "Options of all commands, such as --store and --output: "
-              "leasehold --help\n";
+      text
+        += "Global options, such as --store and --output: leasehold --help\n";
     return text + "Manual: man leasehold\n";
   }
 };

@@ -18,31 +18,29 @@ namespace {
 using entry = std::pair<std::string_view, std::string_view>;
 
 constexpr std::array<entry, 12> exit_codes{{
-  {"0", "Done, or ended in good order."},
-  {"1", "The answer is \"no\"; a pool ended without success, or was stopped "
-        "twice."},
-  {"64", "Wrong call. Fix it."},
-  {"65", "The table is missing or differs, the database is none or damaged, or "
-         "the state is too large or empty."},
-  {"69", "The store, or the runner, did not answer; the outcome may be "
-         "unknown. Try again later."},
-  {"70", "A mistake in leasehold itself. Please report it."},
-  {"74", "The output could not be written, or the input not read."},
-  {"75", "Held by somebody else. Try again later."},
-  {"77", "Refused: a missing permission, or another token or holder than the "
-         "one that was expected."},
-  {"78", "The configuration, or the path of the store, is invalid."},
+  {"0", "Success, or a graceful stop."},
+  {"1", "The answer is \"no\"; a pool failed or was stopped twice."},
+  {"64", "Usage error."},
+  {"65", "The table is missing or differs, the database is invalid or corrupt, "
+         "or the state is too large or empty."},
+  {"69", "The store or the runner did not respond; the outcome may be unknown. "
+         "Try again later."},
+  {"70", "A bug in leasehold. Please report it."},
+  {"74", "Reading the input or writing the output failed."},
+  {"75", "The lease is held by someone else. Try again later."},
+  {"77", "Refused: a missing permission, or an unexpected token or holder."},
+  {"78", "The configuration or the store's path is invalid."},
   {"79", "The lease is lost, or the run is over. A successor has it."},
   {"126, 127", "A command could not be executed, or was not found."},
 }};
 
 constexpr std::array<entry, 6> other_variables{{
-  {"NO_COLOR", "Not empty: no colours."},
-  {"TERM", "\"dumb\": no colours."},
-  {"COLUMNS", "Width of tables on a terminal, instead of its own."},
+  {"NO_COLOR", "Disables color if not empty."},
+  {"TERM", "\"dumb\" disables color."},
+  {"COLUMNS", "Overrides the terminal width for tables."},
   {"LC_ALL, LC_CTYPE, LANG", "Whether symbols may be UTF-8."},
   {"PGHOST, PGPORT, PGUSER, PGDATABASE, PGPASSFILE, ...",
-   "For PostgreSQL, what the URL of the store leaves out."},
+   "Defaults for the parts missing from a PostgreSQL URL."},
   {"LEASEHOLD_SOCKET", "Set for commands that run under a lease: where "
                        "checkpoints go."},
 }};
@@ -180,16 +178,21 @@ std::vector<std::string> groups_of(const CLI::App& app) {
 std::string make_manual(const CLI::App& app) {
   std::string result
     = ".TH LEASEHOLD 1 \"\" \"leasehold " LEASEHOLD_VERSION
-      "\" \"User Commands\"\n.SH NAME\nleasehold \\- run work under leases and "
-      "hand its progress over\n.SH SYNOPSIS\n\\fBleasehold\\fR "
-      "[\\fIOPTIONS\\fR] \\fICOMMAND\\fR ...\n.SH DESCRIPTION\n"
+      "\" \"User Commands\"\n"
+      ".SH NAME\n"
+      "leasehold \\- run work under leases and hand over its progress\n"
+      ".SH SYNOPSIS\n"
+      "\\fBleasehold\\fR [\\fIOPTIONS\\fR] \\fICOMMAND\\fR ...\n"
+      ".SH DESCRIPTION\n"
       "A unit of work is held by one process at a time. When that process "
-      "ends, crashes or is cut off,\nanother one goes on from its last "
-      "checkpoint.\n.PP\n"
+      "ends, crashes or is cut off,\n"
+      "another one resumes from its last checkpoint.\n"
+      ".PP\n"
       + paragraphs(notes_of(app)) + ".PP\n" + paragraphs(examples_of(app))
-      + ".SH OPTIONS OF ALL COMMANDS\n" + options(app, false)
-      + ".PP\nA flag wins over its variable, that over the configuration file, "
-        "that over the default.\n";
+      + ".SH GLOBAL OPTIONS\n" + options(app, false)
+      + ".PP\n"
+        "Precedence, highest first: flag, environment variable, configuration "
+        "file, default.\n";
   for (auto& group : groups_of(app)) {
     auto title = group;
     std::transform(title.begin(), title.end(), title.begin(), [](char c) {
@@ -201,8 +204,8 @@ std::string make_manual(const CLI::App& app) {
       result += command(*cmd, "leasehold");
   }
   return result + ".SH EXIT STATUS\n" + list_of(exit_codes)
-         + ".SH ENVIRONMENT\nEach option that has a variable names it. "
-           "Others:\n"
+         + ".SH ENVIRONMENT\n"
+           "Besides the variables listed with their options:\n"
          + list_of(other_variables)
          + ".SH SEE ALSO\n\\fBleasehold.yaml\\fR(5), \\fBflock\\fR(1), "
            "\\fBpsql\\fR(1)\n";
@@ -211,14 +214,19 @@ std::string make_manual(const CLI::App& app) {
 std::string make_configuration_manual() {
   std::string result
     = ".TH LEASEHOLD.YAML 5 \"\" \"leasehold " LEASEHOLD_VERSION
-      "\" \"File Formats\"\n.SH NAME\nleasehold.yaml \\- what leasehold pool "
-      "runs, and where leases are kept\n.SH DESCRIPTION\n"
+      "\" \"File Formats\"\n"
+      ".SH NAME\n"
+      "leasehold.yaml \\- what leasehold pool runs, and where leases are kept\n"
+      ".SH DESCRIPTION\n"
       "YAML. Unknown keys are errors, and so are durations without a unit. In "
-      "values ${NAME} and ${NAME:\\-otherwise} are replaced from the "
-      "environment; $$ is a dollar. Relative paths start where the file is.\n"
-      ".PP\nOptions marked with * keep their value in a running pool until it "
-      "is started anew; HUP makes it take over all others.\n"
-      ".SH EXAMPLE\n.nf\n"
+      "values, ${NAME} and ${NAME:\\-default} are expanded from the "
+      "environment; $$ is a literal dollar sign. Relative paths are relative "
+      "to the file's directory.\n"
+      ".PP\n"
+      "Options marked with * take effect only after a restart; HUP reloads all "
+      "others.\n"
+      ".SH EXAMPLE\n"
+      ".nf\n"
       + escaped("version: 1\n"
                 "store: {url: \"sqlite:///var/lib/leasehold/leases.db\"}\n"
                 "pools:\n"
@@ -236,8 +244,10 @@ std::string make_configuration_manual() {
                             escaped(decl.path), decl.restart ? " *" : "",
                             escaped(decl.help), escaped(facts_of(decl)));
   return result
-         + ".PP\nEach pool and election may have options of defaults of its "
-           "own.\n.SH SEE ALSO\n\\fBleasehold\\fR(1)\n";
+         + ".PP\n"
+           "Each pool and election can override the options under defaults.\n"
+           ".SH SEE ALSO\n"
+           "\\fBleasehold\\fR(1)\n";
 }
 
 } // namespace leasehold::app

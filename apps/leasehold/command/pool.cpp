@@ -3,6 +3,7 @@
 #include "leasehold/exit_code.hpp"
 #include "leasehold/globals.hpp"
 #include "leasehold/pool/pool_program.hpp"
+#include "leasehold/process/blocked_signals.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/config_file.hpp"
 #include "leasehold/store/query.hpp"
@@ -13,9 +14,11 @@
 
 #include <csignal>
 #include <cstdlib>
+#include <future>
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 namespace leasehold::app {
 
@@ -39,11 +42,29 @@ log_format format_of(const config::file& settings) {
                                                          : log_format::text;
 }
 
+/// Runs `call`, which may wait long for the store. No lease is held yet, so a
+/// stop signal meanwhile ends the process at once.
+///
+/// A thread that `call` starts to connect may outlive it, and must never run
+/// that handler: by then there may be leases to release. So `call` gets a
+/// thread of its own with all signals blocked, a mask that its threads inherit.
+template <class F>
+auto run_interruptibly(F call) {
+  for (auto number : {SIGTERM, SIGINT, SIGQUIT})
+    std::signal(number, [](int) { std::_Exit(exit_code::ok); });
+  std::future<decltype(call())> result;
+  {
+    process::blocked_signals scope;
+    result = std::async(std::launch::async, std::move(call));
+  }
+  return result.get();
+}
+
 int run_pool_command(const globals& flags,
                      const std::optional<std::string>& holder,
                      bool log_format_given) {
   if (flags.config.empty()) {
-    complain("which pools? Name their file with --config FILE");
+    complain("which pools? Specify their file with --config FILE");
     return exit_code::usage;
   }
   if (!flags.timeout.empty()
@@ -58,7 +79,7 @@ int run_pool_command(const globals& flags,
       return exit_code::usage;
     }
   }
-  // What the command line says counts for a file that is read again, too.
+  // Command-line overrides also apply after a reload.
   auto amend = [holder, &flags](config::file& settings) {
     if (holder)
       settings.node_holder = *holder;
@@ -78,12 +99,18 @@ int run_pool_command(const globals& flags,
   auto choice = open_store(*settings);
   if (!choice.source)
     return choice.exit_code;
-  // A silent store keeps us here. Nothing runs yet, so a stop is a good end.
-  for (auto number : {SIGTERM, SIGINT, SIGQUIT})
-    std::signal(number, [](int) { std::_Exit(exit_code::ok); });
-  auto ready = choice.source->prepare_schema(policy_of(settings->store.schema));
+  auto& source = *choice.source;
+  auto policy = policy_of(settings->store.schema);
+  std::string clock_problem;
+  auto ready = run_interruptibly([&] {
+    auto result = source.prepare_schema(policy);
+    // Only ask a store that has just responded.
+    if (result.ok() && policy != backend::schema_policy::off)
+      clock_problem = clock_warning(source);
+    return result;
+  });
   if (!ready.ok())
-    return report(*choice.source, ready.code, ready.also, ready.detail);
+    return report(source, ready.code, ready.also, ready.detail);
   auto level = static_cast<log_level>(settings->log.level);
   if (flags.verbose > 0)
     level = log_level::debug;
@@ -95,43 +122,41 @@ int run_pool_command(const globals& flags,
   do_without_closed_streams();
   logger log{level, format};
   if (is_overruled)
-    log.write(
-      log_level::warning, "store_overruled",
-      {{"store", choice.source->display()},
-       {"detail", explain_given_store(flags, choice.source->display())}});
-  // Where the store has been asked already, so that it does answer.
-  if (policy_of(settings->store.schema) != backend::schema_policy::off)
-    if (auto warning = clock_warning(*choice.source); !warning.empty())
-      log.write(log_level::warning, "clock_differs",
-                {{"store", choice.source->display()}, {"detail", warning}});
-  return run_pools(*settings, origin, *choice.source, log);
+    log.write(log_level::warning, "store_overruled",
+              {{"store", source.display()},
+               {"detail", explain_given_store(flags, source.display())}});
+  if (!clock_problem.empty())
+    log.write(log_level::warning, "clock_differs",
+              {{"store", source.display()}, {"detail", clock_problem}});
+  return run_pools(*settings, origin, source, log);
 }
 
 } // namespace
 
 void add_pool(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd
-    = app.add_subcommand("pool", "Run the pools of a YAML file until stopped");
+    = app.add_subcommand("pool", "Run the pools in a YAML file until stopped");
   cmd->group("Work");
   cmd->footer(
-    "Example:\n  leasehold pool --config leasehold.yaml\n\n"
-    "TERM, INT or QUIT stops it in good order, as closing its terminal does: "
-    "children are\nstopped, their leases released; exits 69 if one could not "
-    "be. A second one, a second\nlater or more, kills them and exits 1. HUP "
-    "reads the file again: pools and units of work\ncome and go, the rest is "
-    "not disturbed.");
+    "Example:\n"
+    "  leasehold pool --config leasehold.yaml\n\n"
+    "TERM, INT, QUIT or closing the terminal stops the pools gracefully:\n"
+    "commands are stopped and their leases released. Exits 69 if a release\n"
+    "fails. A second signal, at least one second later, kills the commands\n"
+    "and exits 1.\n\n"
+    "HUP reloads the file: pools and units of work are added and removed\n"
+    "without disturbing the rest.");
   auto holder = std::make_shared<std::string>();
   auto* option
     = cmd
-        ->add_option("--holder", *holder,
-                     "Who we are in the store (default: host:pid:random)")
+        ->add_option(
+          "--holder", *holder,
+          "Holder ID to record in the store (default: host:pid:random)")
         ->envname("LEASEHOLD_HOLDER");
-  cmd->callback([&app, &flags, &run, holder, option] {
+  set_action(*cmd, run, [&app, &flags, holder, option] {
     auto format_given = app.count("--log-format") > 0;
     auto name = option->count() > 0 ? std::optional{*holder} : std::nullopt;
-    run = [&flags, name, format_given] {
-      return run_pool_command(flags, name, format_given);
-    };
+    return run_pool_command(flags, name, format_given);
   });
 }
 

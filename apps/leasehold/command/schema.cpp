@@ -13,6 +13,11 @@ namespace leasehold::app {
 
 namespace {
 
+struct apply_options {
+  bool dry_run = false;
+  bool show_sql = false;
+};
+
 /// Says of a store that it is good, to people or to a program.
 void tell_good(const globals& flags, const backend::store_source& source,
                std::string_view words) {
@@ -49,17 +54,17 @@ int check_schema(const globals& flags) {
   auto got = choice.source->check_schema();
   if (!got.ok())
     return report(*choice.source, got.code, got.also, got.detail);
-  tell_good(flags, *choice.source, "the schema is right");
+  tell_good(flags, *choice.source, "the schema is correct");
   if (list_one(*choice.source->open(), "-").is_replica)
-    complain(fmt::format("store {}: it is a replica, where nothing can be "
-                         "acquired; name its primary",
-                         choice.source->display()));
+    complain(*choice.source,
+             "it is a replica, so no lease can be acquired; use the primary");
   if (auto warning = clock_warning(*choice.source); !warning.empty())
-    complain(fmt::format("store {}: {}", choice.source->display(), warning));
+    complain(*choice.source, warning);
   return exit_code::ok;
 }
 
-int apply_schema(const globals& flags, bool dry_run, bool show_sql) {
+int apply_schema(const globals& flags, const apply_options& options) {
+  auto [dry_run, show_sql] = options;
   auto choice = choose_store(flags);
   if (!choice.source)
     return choice.exit_code;
@@ -86,22 +91,17 @@ void add_schema(CLI::App& app, globals& flags, chosen& run) {
   cmd->require_subcommand(1);
   cmd->footer("Example:\n  leasehold schema apply --store "
               "postgresql://leasehold@db.internal/leasehold");
-  auto* print = cmd->add_subcommand("print", "Print the SQL and stop");
-  print->callback([&] { run = [&flags] { return print_schema(flags); }; });
+  auto* print = cmd->add_subcommand("print", "Print the SQL and exit");
+  set_action(*print, run, [&flags] { return print_schema(flags); });
   auto* check = cmd->add_subcommand(
-    "check", "Name each difference; exits 65 if there is one");
-  check->callback([&] { run = [&flags] { return check_schema(flags); }; });
+    "check", "List schema differences; exits 65 if there are any");
+  set_action(*check, run, [&flags] { return check_schema(flags); });
   auto* apply = cmd->add_subcommand(
     "apply", "Create what is missing; running it twice changes nothing");
-  auto dry_run = std::make_shared<bool>(false);
-  auto show_sql = std::make_shared<bool>(false);
-  apply->add_flag("--dry-run", *dry_run, "Print the SQL and change nothing");
-  apply->add_flag("--show-sql", *show_sql, "Print the SQL as well");
-  apply->callback([&flags, &run, dry_run, show_sql] {
-    run = [&flags, dry_run, show_sql] {
-      return apply_schema(flags, *dry_run, *show_sql);
-    };
-  });
+  auto& options = set_action(*apply, flags, run, apply_schema);
+  apply->add_flag("--dry-run", options.dry_run,
+                  "Print the SQL and change nothing");
+  apply->add_flag("--show-sql", options.show_sql, "Print the SQL as well");
 }
 
 } // namespace leasehold::app

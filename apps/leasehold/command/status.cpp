@@ -18,7 +18,6 @@
 #include <unistd.h>
 
 #include <cstdio>
-#include <memory>
 #include <string>
 #include <thread>
 
@@ -29,12 +28,12 @@ namespace {
 using json = nlohmann::ordered_json;
 using namespace std::chrono_literals;
 
-constexpr auto pause = 2s;
+constexpr auto follow_interval = 2s;
 
 // The pool says what to do about it.
 constexpr int wrong_name = 421;
 
-struct request {
+struct status_options {
   std::string via;
   std::string check;
   bool follow = false;
@@ -46,12 +45,12 @@ struct target {
   int exit_code = 0;
 };
 
-target choose_target(const globals& flags, const request& asked) {
-  auto url = asked.via;
+target choose_target(const globals& flags, const status_options& options) {
+  auto url = options.via;
   if (url.empty()) {
     if (flags.config.empty()) {
-      complain("which pool? Name its address with --via http://ADDRESS:PORT, "
-               "or its file with --config FILE");
+      complain("which pool? Specify its address with --via "
+               "http://ADDRESS:PORT, or its file with --config FILE");
       return {std::nullopt, exit_code::usage};
     }
     auto settings = config::load_part(flags.config, from_environment, {"http"});
@@ -60,15 +59,15 @@ target choose_target(const globals& flags, const request& asked) {
     url = settings.value.http.listen;
     if (url.empty()) {
       complain(flags.config
-               + " has no http.listen, so nothing can be asked; set it, for "
-                 "example to 127.0.0.1:9470, and restart the pool");
+               + " has no http.listen, so the pool cannot be queried; set it, "
+                 "for example to 127.0.0.1:9470, and restart the pool");
       return {std::nullopt, exit_code::bad_config};
     }
   }
   auto where = http::parse_endpoint(url);
   if (!where) {
-    complain(fmt::format("{}: expected http://ADDRESS:PORT, with the port "
-                         "that the log names in http_listening",
+    complain(fmt::format("{}: expected http://ADDRESS:PORT, with the port from "
+                         "the http_listening log line",
                          printable(url)));
     return {std::nullopt, exit_code::usage};
   }
@@ -117,7 +116,7 @@ std::string remark_of(const json& x) {
     return fmt::format("{}: {}",
                        x.at("again_in_seconds") > 0.0
                          ? "again in " + span_at(x, "again_in_seconds")
-                         : "waits for its turn",
+                         : "waiting for its turn",
                        text_at(x, "problem"));
   if (state == "dead" || state == "stopping" || state == "quarantined")
     return text_at(x, "problem");
@@ -171,8 +170,7 @@ void print_status(const json& x, bool headers) {
          span_at(unit, "window_left_seconds"),
          span_at(unit, "checkpoint_age_seconds"), size_at(unit, "state_bytes"),
          span_at(unit, "in_state_seconds"), remark_of(unit)});
-    if (!lines.empty())
-      print_table(lines);
+    print_table(lines);
   }
   if (!x.at("elections").empty())
     print_elections(x.at("elections"), headers);
@@ -187,7 +185,7 @@ int show_status(const globals& flags, const http::endpoint& where,
       got.status == 0 ? got.body + "; is the pool running?"
       : got.status == wrong_name
         ? got.body.substr(0, got.body.find('\n'))
-        : fmt::format("no leasehold answers there (HTTP {})", got.status)));
+        : fmt::format("this is not a leasehold pool (HTTP {})", got.status)));
     return exit_code::store_unavailable;
   }
   try {
@@ -197,9 +195,9 @@ int show_status(const globals& flags, const http::endpoint& where,
     else
       print_status(parsed, !flags.no_headers);
   } catch (const json::exception&) {
-    complain(fmt::format("{}:{}: the answer is not that of a leasehold of this "
-                         "version",
-                         where.host, where.port));
+    complain(
+      fmt::format("{}:{}: the response is not from this version of leasehold",
+                  where.host, where.port));
     return exit_code::store_unavailable;
   }
   return exit_code::ok;
@@ -226,7 +224,7 @@ int follow(const globals& flags, const http::endpoint& where,
     auto code = show_status(flags, where, timeout);
     if (code != exit_code::ok || finish_output(0) != 0)
       return code;
-    std::this_thread::sleep_for(pause);
+    std::this_thread::sleep_for(follow_interval);
     if (flags.output == "yaml")
       print("---\n");
     else if (!on_terminal && !wants_document(flags))
@@ -234,16 +232,16 @@ int follow(const globals& flags, const http::endpoint& where,
   }
 }
 
-int status(const globals& flags, const request& asked) {
+int status(const globals& flags, const status_options& options) {
   auto timeout = timeout_of(flags, 5s);
   if (!timeout)
     return exit_code::usage;
-  auto chosen = choose_target(flags, asked);
+  auto chosen = choose_target(flags, options);
   if (!chosen.where)
     return chosen.exit_code;
-  if (!asked.check.empty())
-    return check(flags, *chosen.where, asked.check, *timeout);
-  if (asked.follow)
+  if (!options.check.empty())
+    return check(flags, *chosen.where, options.check, *timeout);
+  if (options.follow)
     return follow(flags, *chosen.where, *timeout);
   return show_status(flags, *chosen.where, *timeout);
 }
@@ -251,26 +249,24 @@ int status(const globals& flags, const request& asked) {
 } // namespace
 
 void add_status(CLI::App& app, globals& flags, chosen& run) {
-  auto* cmd
-    = app.add_subcommand("status", "Ask a running pool how it is doing");
+  auto* cmd = app.add_subcommand("status", "Show the status of a running pool");
   cmd->group("Look");
-  cmd->footer("Examples:\n  leasehold status --config leasehold.yaml\n"
-              "  leasehold status --via http://127.0.0.1:9470 -o json\n"
-              "  leasehold status --check ready --config leasehold.yaml\n\n"
-              "The pool must have http.listen in its file. --check prints "
-              "nothing if all is well\nand exits 1 if it is not, or if nobody "
-              "answers.");
-  auto asked = std::make_shared<request>();
-  cmd->add_option("--via", asked->via, "Where it answers: http://ADDRESS:PORT");
-  auto* checks = cmd->add_option("--check", asked->check, "live or ready")
+  cmd->footer(
+    "Examples:\n"
+    "  leasehold status --config leasehold.yaml\n"
+    "  leasehold status --via http://127.0.0.1:9470 -o json\n"
+    "  leasehold status --check ready --config leasehold.yaml\n\n"
+    "The pool's file must set http.listen. --check prints nothing on\n"
+    "success, and exits 1 if the check fails or the pool does not respond.");
+  auto& options = set_action(*cmd, flags, run, status);
+  cmd->add_option("--via", options.via,
+                  "The pool's address: http://ADDRESS:PORT");
+  auto* checks = cmd->add_option("--check", options.check, "live or ready")
                    ->check(CLI::IsMember({"live", "ready"}));
   cmd
-    ->add_flag("-f,--follow", asked->follow,
-               "Ask again every 2 s, until interrupted")
+    ->add_flag("-f,--follow", options.follow,
+               "Refresh every 2s until interrupted")
     ->excludes(checks);
-  cmd->callback([&flags, &run, asked] {
-    run = [&flags, asked] { return status(flags, *asked); };
-  });
 }
 
 } // namespace leasehold::app

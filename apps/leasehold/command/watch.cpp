@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
+#include "leasehold/command/interrupt.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
+#include "leasehold/text/quantity.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/text/table.hpp"
 
@@ -16,7 +18,6 @@
 #include <unistd.h>
 
 #include <csignal>
-#include <memory>
 #include <unordered_map>
 #include <vector>
 
@@ -26,9 +27,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr duration shortest_interval = 50ms;
-constexpr duration longest_interval = 1h;
-
 struct watch_options {
   std::string prefix;
   std::string interval = "1s";
@@ -36,17 +34,16 @@ struct watch_options {
 };
 
 /// What was seen of one lease.
-struct sight {
+struct snapshot {
   backend::row row;
   std::string_view state;
 };
 
-using sights = std::unordered_map<std::string, sight>;
+using snapshots = std::unordered_map<std::string, snapshot>;
 
-/// What happened between two looks; empty if nothing did that people want to
-/// hear of: renewals and checkpoints are not told.
-std::string_view event_between(const sight& before, const sight& after) {
-  // Who breaks a lease gives it another number first, and ends it then.
+/// The event between two polls, if any. Renewals and checkpoints do not count.
+std::string_view event_between(const snapshot& before, const snapshot& after) {
+  // `break` first changes the token and then ends the lease.
   auto was_fenced = after.row.acquired_us != 0
                     && after.row.acquired_us == before.row.acquired_us;
   if (before.row.number != after.row.number && !was_fenced)
@@ -69,31 +66,31 @@ public:
 
   void take(backend::listing got) {
     now_us_ = got.now_us;
-    sights seen;
+    snapshots seen;
     seen.reserve(got.rows.size());
     for (auto& x : got.rows) {
       auto state = state_of(x, now_us_);
       auto key = x.work_id;
-      sight now{std::move(x), state};
+      snapshot now{std::move(x), state};
       auto before = known_.find(key);
       if (before == known_.end())
-        tell_of(first_            ? "found"
-                : state == "held" ? "acquired"
-                                  : "appeared",
-                now);
+        print_event(first_            ? "found"
+                    : state == "held" ? "acquired"
+                                      : "appeared",
+                    now);
       else if (auto event = event_between(before->second, now); !event.empty())
-        tell_of(event, now);
+        print_event(event, now);
       seen.emplace(std::move(key), std::move(now));
     }
     for (auto& [key, gone] : known_)
       if (!seen.contains(key))
-        tell_of("deleted", gone);
+        print_event("deleted", gone);
     known_ = std::move(seen);
     first_ = false;
   }
 
 private:
-  void tell_of(std::string_view event, const sight& what) {
+  void print_event(std::string_view event, const snapshot& what) {
     if (first_ && quiet_)
       return;
     auto& x = what.row;
@@ -117,7 +114,7 @@ private:
                                   : to_document(document, "ndjson"));
   }
 
-  std::string text_of(const sight& what) const {
+  std::string text_of(const snapshot& what) const {
     auto& x = what.row;
     if (what.state == "held")
       return fmt::format("{} left", left_of(x, now_us_));
@@ -131,30 +128,8 @@ private:
   bool quiet_;
   bool first_ = true;
   std::int64_t now_us_ = 0;
-  sights known_;
+  snapshots known_;
 };
-
-volatile std::sig_atomic_t stopped = 0;
-
-void on_stop(int) {
-  stopped = 1;
-}
-
-// Signals arrive in the pause only, so that none is lost just before it.
-sigset_t hold_stop_signals() {
-  struct sigaction how {};
-
-  how.sa_handler = on_stop;
-  sigset_t ours;
-  sigemptyset(&ours);
-  for (auto number : {SIGTERM, SIGINT, SIGHUP}) {
-    sigaction(number, &how, nullptr);
-    sigaddset(&ours, number);
-  }
-  sigset_t before;
-  pthread_sigmask(SIG_BLOCK, &ours, &before);
-  return before;
-}
 
 /// Returns false if it was stopped, or if nobody reads any more.
 bool pause_for(duration time, const sigset_t& open) {
@@ -162,23 +137,20 @@ bool pause_for(duration time, const sigset_t& open) {
   auto us = time.count();
   timespec limit{us / 1'000'000, us % 1'000'000 * 1000};
   auto got = ppoll(&reader, 1, &limit, &open);
-  return stopped == 0 && (got <= 0 || (reader.revents & POLLERR) == 0);
+  return !interrupted && (got <= 0 || (reader.revents & POLLERR) == 0);
 }
 
 int watch(const globals& flags, const watch_options& options) {
-  auto interval = parse_duration(options.interval);
-  if (!interval || *interval < shortest_interval
-      || *interval > longest_interval) {
-    complain(fmt::format("--interval {}: expected {}, from {} to {}",
-                         options.interval, duration_hint,
-                         format_duration(shortest_interval),
-                         format_duration(longest_interval)));
+  auto interval = duration_flag("--interval", options.interval, 50ms, 1h);
+  if (!interval)
     return exit_code::usage;
-  }
   auto choice = choose_store(flags);
   if (!choice.source)
     return choice.exit_code;
-  auto open = hold_stop_signals();
+  // Signals are delivered only during the pause, so none is missed before it.
+  auto caught = catch_interrupts();
+  sigset_t open;
+  pthread_sigmask(SIG_BLOCK, &caught, &open);
   auto session = choice.source->open();
   watcher what{flags, options.changes_only};
   auto reached = false;
@@ -186,7 +158,7 @@ int watch(const globals& flags, const watch_options& options) {
   do {
     auto got = list_all(*session, options.prefix);
     if (got.code != ec::none) {
-      // What never worked will not; what did comes back.
+      // Retry only if the store has been reachable before.
       if (!reached
           || exit_code_of(got.code, got.also) != exit_code::store_unavailable)
         return report(*choice.source, got.code, got.also, got.detail);
@@ -197,8 +169,7 @@ int watch(const globals& flags, const watch_options& options) {
       continue;
     }
     if (down)
-      complain(
-        fmt::format("store {}: answers again", choice.source->display()));
+      complain(*choice.source, "reachable again");
     reached = true;
     down = false;
     what.take(std::move(got));
@@ -211,24 +182,22 @@ int watch(const globals& flags, const watch_options& options) {
 } // namespace
 
 void add_watch(CLI::App& app, globals& flags, chosen& run) {
-  auto* cmd
-    = app.add_subcommand("watch", "Show what happens to leases, as it happens");
+  auto* cmd = app.add_subcommand("watch", "Show lease changes as they happen");
   cmd->group("Look");
-  cmd->footer("Examples:\n  leasehold watch shard- -c leasehold.yaml\n"
-              "  leasehold watch --changes-only -o ndjson | jq .work_id\n\n"
-              "One line, or JSON object, for each change: acquired, released, "
-              "lapsed, revived,\nappeared, deleted; at the start, found for "
-              "what is there. What begins and ends between\ntwo looks is "
-              "seen as one change. Ends on TERM or Ctrl-C with 0.");
-  auto options = std::make_shared<watch_options>();
-  cmd->add_option("prefix", options->prefix, "Only work IDs that start so");
-  cmd->add_option("--interval", options->interval,
-                  "Time between two looks (1s)");
-  cmd->add_flag("--changes-only", options->changes_only,
-                "Do not begin with what is there already");
-  cmd->callback([&flags, &run, options] {
-    run = [&flags, options] { return watch(flags, *options); };
-  });
+  cmd->footer(
+    "Examples:\n"
+    "  leasehold watch shard- -c leasehold.yaml\n"
+    "  leasehold watch --changes-only -o ndjson | jq .work_id\n\n"
+    "Prints one line or JSON object per change: acquired, released,\n"
+    "lapsed, revived, appeared or deleted. Existing leases are first\n"
+    "reported as found. Several changes between two polls appear as one.\n"
+    "Exits 0 on TERM or Ctrl-C.");
+  auto& options = set_action(*cmd, flags, run, watch);
+  cmd->add_option("prefix", options.prefix, "Only work IDs with this prefix");
+  cmd->add_option("--interval", options.interval,
+                  "Polling interval (default: 1s)");
+  cmd->add_flag("--changes-only", options.changes_only,
+                "Do not list existing leases first");
 }
 
 } // namespace leasehold::app

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the words of a command line name, as far as the program knows them: for
-// messages about mistakes, and for completion.
+// A lenient reading of the command line, for usage errors and completion.
 #pragma once
 
 #include <map>
@@ -20,9 +19,9 @@ namespace leasehold::app {
 
 struct reading {
   CLI::App* command = nullptr;
-  /// "schema "; empty in front of the first command.
+  /// Such as "schema "; empty before the first command.
   std::string path;
-  /// The first word that should be a command and is none.
+  /// The first unknown command.
   std::string unknown_command;
   /// The first unknown option.
   std::string unknown_option;
@@ -32,7 +31,7 @@ struct reading {
   std::map<std::string, std::string> values;
   /// Words that are neither commands nor options nor values of these.
   std::size_t positionals = 0;
-  /// Where the first of them stands.
+  /// The index of the first of them.
   std::size_t first_positional = 0;
   /// There was a "--".
   bool ended = false;
@@ -41,27 +40,30 @@ struct reading {
 /// Stops at the first word that is unknown.
 reading read_words(CLI::App& app, const std::vector<std::string>& words);
 
-/// Whether it is one of those that run what stands behind "--".
+/// Whether the command runs the arguments after "--".
 bool takes_command(const CLI::App& command);
 
-/// Puts "--config" in front of a file that stands where nothing else can:
-/// "pool leasehold.yaml".
+/// Inserts "--config" before an argument that can only be the file, as in "pool
+/// leasehold.yaml".
 void name_file(CLI::App& app, std::vector<std::string>& words);
 
-/// What to say of an option that has an empty value, as of a variable that is
-/// not set; empty if none has.
+/// The error for an option with an empty value, typically from an unset shell
+/// variable; empty if there is none.
 std::string explain_empty_value(CLI::App& app,
                                 const std::vector<std::string>& words);
 
-/// Makes all options and arguments that are whole numbers refuse what is none:
-/// CLI11 takes nothing for 0, and what is too large for the largest.
+/// Validates all integer options strictly: CLI11 reads "" as 0 and clamps
+/// values that are too large.
 void refuse_bad_numbers(CLI::App& app);
+
+/// An option of the command or of its parents; null if there is none.
+CLI::Option* find_option(const reading& at, const std::string& name);
 
 /// Options of the command and of those above it.
 std::vector<CLI::Option*> options_of(const reading& at);
 
-/// A message for people; CLI11 reports most mistakes as a missing or surplus
-/// argument.
+/// A helpful message for a parse error, most of which CLI11 reports as a
+/// missing or extra argument. Defined in usage_error.cpp.
 std::string explain_mistake(CLI::App& app,
                             const std::vector<std::string>& words,
                             const CLI::ParseError& err);

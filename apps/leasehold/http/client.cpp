@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/client.hpp"
 
+#include "leasehold/http/host.hpp"
 #include "leasehold/process/descriptor.hpp"
 
 #include <fmt/format.h>
@@ -13,7 +14,6 @@
 #include <charconv>
 #include <chrono>
 #include <cstring>
-#include <memory>
 #include <string_view>
 
 namespace leasehold::app::http {
@@ -26,12 +26,6 @@ using std::chrono::steady_clock;
 
 // How an answer begins: its version and three digits.
 constexpr std::size_t status_at = sizeof("HTTP/1.1 ") - 1;
-
-struct address_deleter {
-  void operator()(addrinfo* x) const {
-    freeaddrinfo(x);
-  }
-};
 
 bool wait_for(const process::descriptor& fd, short events,
               steady_clock::time_point until) {
@@ -85,7 +79,7 @@ answer parse_answer(const std::string& text) {
   answer result;
   auto end = text.find("\r\n\r\n");
   if (!text.starts_with("HTTP/1.") || end == std::string::npos)
-    return {0, "what answers there does not speak HTTP"};
+    return {0, "the server does not speak HTTP"};
   std::from_chars(text.data() + status_at, text.data() + status_at + 3,
                   result.status);
   result.body = text.substr(end + 4);
@@ -129,7 +123,7 @@ answer get(const endpoint& where, const std::string& path, duration timeout) {
         where.host.c_str(), std::to_string(where.port).c_str(), &wish, &found);
       code != 0)
     return {0, gai_strerror(code)};
-  std::unique_ptr<addrinfo, address_deleter> owner{found};
+  address_list owner{found, freeaddrinfo};
   process::descriptor link;
   for (auto* each = found; each != nullptr && !link; each = each->ai_next)
     link = connect_to(*each, until);

@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <array>
-#include <memory>
 
 namespace leasehold::app::http {
 
@@ -26,12 +25,6 @@ bool is_address(const std::string& name) {
   return inet_pton(AF_INET, name.c_str(), &ignored) == 1
          || inet_pton(AF_INET6, name.c_str(), &ignored) == 1;
 }
-
-struct addrinfo_deleter {
-  void operator()(addrinfo* x) const {
-    freeaddrinfo(x);
-  }
-};
 
 } // namespace
 
@@ -69,7 +62,7 @@ std::string full_machine_name() {
   addrinfo* found = nullptr;
   if (getaddrinfo(machine_name().c_str(), nullptr, &wish, &found) != 0)
     return {};
-  std::unique_ptr<addrinfo, addrinfo_deleter> owner{found};
+  address_list owner{found, freeaddrinfo};
   return found->ai_canonname != nullptr ? in_small_letters(found->ai_canonname)
                                         : "";
 }

@@ -1,11 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <netdb.h>
+
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
 namespace leasehold::app::http {
+
+/// Owns the result of getaddrinfo.
+using address_list = std::unique_ptr<addrinfo, void (*)(addrinfo*)>;
 
 /// The name in a `Host:`, without port and in small letters.
 std::string name_in_host(std::string_view host);

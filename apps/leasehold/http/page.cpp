@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/page.hpp"
 
+#include "leasehold/internal/text.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/quantity.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace leasehold::app::http {
 
@@ -136,7 +138,7 @@ std::string remark_cell(const unit_status& x, steady_time now) {
       return fmt::format(
         "{}; {}{}",
         x.again_at > now ? "again in " + span_of(x.again_at - now)
-                         : std::string{"waits for its turn"},
+                         : std::string{"waiting for its turn"},
         escape_html(x.problem),
         x.failures_in_a_row > 1
           ? fmt::format(" ({} times in a row)", x.failures_in_a_row)
@@ -286,7 +288,7 @@ void add_problems(std::string& to, const std::vector<health_check>& checks) {
 void add_events(std::string& to, const std::vector<std::string>& events) {
   if (events.empty())
     return;
-  to += "<section class=card><div class=top><h2>Last events</h2></div><pre>";
+  to += "<section class=card><div class=top><h2>Recent events</h2></div><pre>";
   // The newest first.
   for (auto pos = events.rbegin(); pos != events.rend(); ++pos)
     to += escape_html(*pos) + '\n';
@@ -296,28 +298,15 @@ void add_events(std::string& to, const std::vector<std::string>& events) {
 } // namespace
 
 std::string escape_html(std::string_view text) {
-  std::string result;
-  for (auto c : on_one_line(text)) {
-    switch (c) {
-      case '&':
-        result += "&amp;";
-        break;
-      case '<':
-        result += "&lt;";
-        break;
-      case '>':
-        result += "&gt;";
-        break;
-      case '"':
-        result += "&quot;";
-        break;
-      case '\'':
-        result += "&#39;";
-        break;
-      default:
-        result += c;
-    }
-  }
+  constexpr std::pair<std::string_view, std::string_view> entities[]
+    = {{"&", "&amp;"},
+       {"<", "&lt;"},
+       {">", "&gt;"},
+       {"\"", "&quot;"},
+       {"'", "&#39;"}};
+  auto result = on_one_line(text);
+  for (auto [character, entity] : entities)
+    result = internal::replace_all(result, character, entity);
   return result;
 }
 
@@ -339,9 +328,9 @@ std::string make_page(const process_status& x) {
   add_elections(result, x);
   add_events(result, x.events);
   result += fmt::format(
-    "</main><footer>process {} · store {} · loaded again every 5 s · "
-    "<a href=/status.json>status.json</a> · <a href=/metrics>metrics</a> · "
-    "<a href=\"/readyz?verbose\">readyz</a></footer></body></html>\n",
+    "</main><footer>process {} · store {} · refreshes every 5 s · <a "
+    "href=/status.json>status.json</a> · <a href=/metrics>metrics</a> · <a "
+    "href=\"/readyz?verbose\">readyz</a></footer></body></html>\n",
     x.pid, escape_html(x.store_name));
   return result;
 }

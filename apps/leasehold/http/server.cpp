@@ -140,10 +140,10 @@ public:
       ::freeaddrinfo(found);
     }
     if (daemon_ == nullptr)
-      throw std::runtime_error(fmt::format(
-        "cannot listen on http.listen {}: {}; if another pool runs here, port "
-        "0 takes one that is free",
-        listen, std::strerror(errno)));
+      throw std::runtime_error(
+        fmt::format("cannot listen on http.listen {}: {}; if another pool runs "
+                    "here, use port 0 to pick a free port",
+                    listen, std::strerror(errno)));
     address_ = fmt::format(
       "{}:{}", host,
       MHD_get_daemon_info(daemon_, MHD_DAEMON_INFO_BIND_PORT)->port);
@@ -273,20 +273,22 @@ private:
     auto hosts = hosts_in(who.link);
     // Two of them could mean two things.
     if (hosts.size() > 1)
-      return refuse(400, "this is no request");
+      return refuse(400, "duplicate Host header");
     // Old requests, which no browser sends, have none.
     auto name = hosts.empty() ? own_name_ : name_in_host(hosts.front());
     if (!may_answer_to(name, own_name_, options_.hosts) && full_name_ != name) {
       if (full_name_ || !name.starts_with(own_name_ + '.'))
-        return refuse(421, fmt::format("this pool does not answer to the name "
-                                       "{}; add it to http.hosts",
-                                       printable(name)));
+        return refuse(
+          421,
+          fmt::format(
+            "this pool does not accept the host name {}; add it to http.hosts",
+            printable(name)));
       // Perhaps it is ours with a domain. That may take a name server.
       return std::call_once(
         looks_up_, [this] { documents_.post([this] { find_full_name(); }); });
     }
     if (method != "GET" && method != "HEAD")
-      return refuse(405, "only GET and HEAD are answered");
+      return refuse(405, "only GET and HEAD are supported");
     ask(who);
   }
 

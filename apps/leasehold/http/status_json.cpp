@@ -1,23 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/status_json.hpp"
 
+#include "leasehold/text/document.hpp"
+#include "leasehold/text/quantity.hpp"
+
 namespace leasehold::app::http {
 
 namespace {
 
 using json = nlohmann::ordered_json;
-
-double seconds(std::chrono::steady_clock::duration x) {
-  return std::chrono::duration<double>(x).count();
-}
-
-double seconds(duration x) {
-  return std::chrono::duration<double>(x).count();
-}
-
-json text_or_null(const std::string& text) {
-  return text.empty() ? json(nullptr) : json(text);
-}
 
 json to_json(const unit_status& x, steady_time now) {
   auto held = x.number != 0;
@@ -26,10 +17,11 @@ json to_json(const unit_status& x, steady_time now) {
   result["state"] = name_of(x.phase);
   result["token"] = held ? json(x.number) : json(nullptr);
   result["window_left_seconds"]
-    = held ? json(std::max(seconds(x.window_end - now), 0.0)) : json(nullptr);
-  result["in_state_seconds"] = seconds(now - x.since);
+    = held ? json(std::max(to_seconds(x.window_end - now), 0.0))
+           : json(nullptr);
+  result["in_state_seconds"] = to_seconds(now - x.since);
   result["checkpoint_age_seconds"]
-    = x.stored_at ? json(seconds(now - *x.stored_at)) : json(nullptr);
+    = x.stored_at ? json(to_seconds(now - *x.stored_at)) : json(nullptr);
   result["state_bytes"] = x.state_bytes ? json(*x.state_bytes) : json(nullptr);
   result["prior_exit"] = to_string(x.prior_exit);
   result["prior_holder_id"] = text_or_null(x.prior_holder);
@@ -37,7 +29,7 @@ json to_json(const unit_status& x, steady_time now) {
   result["failures_in_a_row"] = x.failures_in_a_row;
   result["again_in_seconds"]
     = x.phase == unit_phase::backoff
-        ? json(std::max(seconds(x.again_at - now), 0.0))
+        ? json(std::max(to_seconds(x.again_at - now), 0.0))
         : json(nullptr);
   return result;
 }
@@ -46,7 +38,7 @@ json to_json(const pool_status& x, steady_time now) {
   auto counts = count(x);
   json result;
   result["name"] = x.name;
-  result["ttl_seconds"] = seconds(x.ttl);
+  result["ttl_seconds"] = to_seconds(x.ttl);
   result["max_held"] = x.max_held;
   result["units"] = x.units.size();
   result["held"] = counts.held;
@@ -66,7 +58,7 @@ json to_json(const election_status& x, steady_time now) {
   result["leading"] = leads;
   result["led_elsewhere"] = !leads && x.led_elsewhere;
   result["token"] = leads ? json(x.number) : json(nullptr);
-  result["in_state_seconds"] = seconds(now - x.since);
+  result["in_state_seconds"] = to_seconds(now - x.since);
   result["prior_exit"] = to_string(x.prior_exit);
   result["prior_holder_id"] = text_or_null(x.prior_holder);
   return result;
@@ -78,11 +70,11 @@ json store_to_json(const process_status& x) {
   result["name"] = x.store_name;
   result["up"] = good && !x.outage;
   result["latency_seconds"]
-    = good ? json(seconds(x.store.took)) : json(nullptr);
+    = good ? json(to_seconds(x.store.took)) : json(nullptr);
   result["clock_offset_seconds"]
-    = good ? json(seconds(x.store.clock_offset)) : json(nullptr);
+    = good ? json(to_seconds(x.store.clock_offset)) : json(nullptr);
   result["looked_at_seconds_ago"]
-    = x.store.known ? json(seconds(x.now - x.store.at)) : json(nullptr);
+    = x.store.known ? json(to_seconds(x.now - x.store.at)) : json(nullptr);
   return result;
 }
 
@@ -95,7 +87,7 @@ json to_json(const process_status& x) {
   result["holder_id"] = x.holder_id;
   result["pid"] = x.pid;
   result["started_at"] = rfc3339(x.started_us);
-  result["uptime_seconds"] = seconds(x.now - x.started);
+  result["uptime_seconds"] = to_seconds(x.now - x.started);
   result["ready"] = is_ready(checks);
   auto& reasons = result["not_ready_because"] = json::array();
   for (auto& check : checks)

@@ -2,6 +2,7 @@
 #include "leasehold/log/log.hpp"
 
 #include "leasehold/identifier.hpp"
+#include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
 
 #include <fcntl.h>
@@ -158,8 +159,7 @@ std::string logger::format(log_level level, std::string_view event,
     entry["event"] = event;
     for (auto& field : fields)
       entry[std::string{field.key}] = field.value;
-    line = visible(
-      entry.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+    line = to_json_text(entry, -1);
   } else {
     line = (journald_ ? "" : time_and_level(level)) + text_of(event, fields);
   }

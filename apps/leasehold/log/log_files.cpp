@@ -46,10 +46,12 @@ void log_files::reopen(logger& log) const {
            O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NOCTTY | O_CLOEXEC,
            info.st_mode & 0777)});
     if (!fresh || dup2(fresh.get(), each.fd) < 0)
-      log.write(log_level::warning, "output_lost",
-                {{"detail", fmt::format("{} cannot be begun anew: {}; lines go "
-                                        "where it was moved to",
-                                        each.path, std::strerror(errno))}});
+      log.write(
+        log_level::warning, "output_lost",
+        {{"detail",
+          fmt::format(
+            "{} cannot be reopened: {}; still writing to the moved file",
+            each.path, std::strerror(errno))}});
   }
 }
 

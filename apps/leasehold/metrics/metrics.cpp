@@ -3,6 +3,7 @@
 
 #include "leasehold/caf.hpp"
 #include "leasehold/metrics/process_stats.hpp"
+#include "leasehold/text/quantity.hpp"
 
 #include <prometheus/counter.h>
 #include <prometheus/histogram.h>
@@ -28,19 +29,11 @@ using buckets = pm::Histogram::BucketBoundaries;
 using counters = pm::Family<pm::Counter>;
 using histograms = pm::Family<pm::Histogram>;
 
-double seconds(duration x) {
-  return std::chrono::duration<double>(x).count();
-}
-
-double seconds(steady_clock::duration x) {
-  return std::chrono::duration<double>(x).count();
-}
-
 // Fractions of the ttl, so that "under a fifth" is a bucket of its own.
 buckets margin_buckets(duration ttl) {
   buckets result;
   for (auto percent : {1, 5, 10, 20, 30, 40, 50, 60, 80, 100})
-    result.push_back(seconds(ttl) * percent / 100);
+    result.push_back(to_seconds(ttl) * percent / 100);
   return result;
 }
 
@@ -92,21 +85,21 @@ double oldest_checkpoint(const pool_status& pool, steady_time now) {
   double result = 0;
   for (auto& unit : pool.units)
     if (unit.phase == unit_phase::running)
-      result
-        = std::max(result, seconds(now - unit.stored_at.value_or(unit.since)));
+      result = std::max(result,
+                        to_seconds(now - unit.stored_at.value_or(unit.since)));
   return result;
 }
 
 void add_pools(families& to, const process_status& now) {
-  auto wanted = family("leasehold_leases_wanted",
-                       "Units of work that are not done for good.");
+  auto wanted
+    = family("leasehold_leases_wanted", "Units of work that are not retired.");
   auto held
     = family("leasehold_leases_held", "Leases that this process holds.");
-  auto slots = family("leasehold_slots", "Units of work by what they do.");
+  auto slots = family("leasehold_slots", "Units of work by state.");
   auto ttl = family("leasehold_ttl_seconds", "How long a lease lasts.");
-  auto age = family("leasehold_checkpoint_age_seconds_max",
-                    "Of the work that runs, the longest time since a "
-                    "checkpoint, or since the start of a run without one.");
+  auto age = family(
+    "leasehold_checkpoint_age_seconds_max",
+    "Longest time that any running unit has gone without a checkpoint.");
   for (auto& pool : now.pools) {
     auto counts = count(pool);
     add(wanted,
@@ -117,7 +110,7 @@ void add_pools(families& to, const process_status& now) {
       add(
         slots, static_cast<double>(counts.phases.at(i)),
         {{"pool", pool.name}, {"state", std::string{unit_phase_names.at(i)}}});
-    add(ttl, seconds(pool.ttl), {{"pool", pool.name}});
+    add(ttl, to_seconds(pool.ttl), {{"pool", pool.name}});
     add(age, oldest_checkpoint(pool, now.now), {{"pool", pool.name}});
   }
   for (auto* each : {&wanted, &held, &slots, &ttl, &age})
@@ -130,7 +123,7 @@ void add_elections(families& to, const process_status& now) {
   auto leader
     = family("leasehold_leader", "1 while this process leads the election.");
   auto changes = family("leasehold_leader_changes_total",
-                        "Terms of this process that began and ended.",
+                        "Times this process gained or gave up leadership.",
                         pm::MetricType::Counter);
   for (auto& x : now.elections) {
     if (!x.over)
@@ -148,9 +141,10 @@ void add_elections(families& to, const process_status& now) {
 void add_store(families& to, const process_status& now) {
   auto good = now.store.known && now.store.code == ec::none && !now.outage;
   add_single(to, "leasehold_store_up",
-             "1 if the store answers and its table is right.", good ? 1 : 0);
-  auto sessions = family("leasehold_store_sessions",
-                         "Sessions of the store by what they do.");
+             "1 if the store responds and its schema is correct.",
+             good ? 1 : 0);
+  auto sessions
+    = family("leasehold_store_sessions", "Store sessions by state.");
   for (std::size_t i = 0; i < now.sessions.size(); ++i)
     add(sessions, static_cast<double>(now.sessions.at(i)),
         {{"state", std::string{session_state_names.at(i)}}});
@@ -158,21 +152,21 @@ void add_store(families& to, const process_status& now) {
   if (now.store.known && now.store.code == ec::none)
     add_single(to, "leasehold_clock_offset_seconds",
                "The store's clock minus the local one.",
-               seconds(now.store.clock_offset));
+               to_seconds(now.store.clock_offset));
 }
 
 void add_program(families& to, const process_status& now) {
-  auto build = family("leasehold_build_info", "What runs; always 1.");
+  auto build = family("leasehold_build_info", "Build information; always 1.");
   add(build, 1, {{"caf", caf_version()}, {"version", now.version}});
   to.push_back(std::move(build));
   add_single(to, "leasehold_draining",
-             "1 while the process stops and takes no more work.",
+             "1 while the process is stopping and accepts no new work.",
              now.draining ? 1 : 0);
   add_single(to, "leasehold_config_last_reload_successful",
-             "1 if the configuration file was good when it was last read.",
+             "1 if the configuration file was valid when it was last read.",
              now.last_reload_good ? 1 : 0);
   add_single(to, "leasehold_config_last_reload_success_timestamp_seconds",
-             "When the configuration file was last read and good.",
+             "When the configuration file was last loaded successfully.",
              static_cast<double>(now.last_good_reload_us) / 1e6);
 }
 
@@ -214,30 +208,29 @@ struct all_families {
     = count("leasehold_renewals_total", "Attempts to renew a lease.");
   histograms& margin
     = observe("leasehold_renewal_margin_seconds",
-              "What was left of the lease window when a renewal was "
-              "confirmed; buckets are fractions of the pool's ttl.");
+              "Time left in the lease window when a renewal was confirmed; "
+              "buckets are fractions of the pool's ttl.");
   counters& checkpoints
     = count("leasehold_checkpoints_total", "Attempts to store a checkpoint.");
   histograms& checkpoint_size
     = observe("leasehold_checkpoint_size_bytes", "Size of stored checkpoints.");
   counters& releases = count("leasehold_releases_total", "Released leases.");
   counters& losses
-    = count("leasehold_losses_total",
-            "Leases that ended against the will of this process.");
+    = count("leasehold_losses_total", "Leases that this process lost.");
   counters& takeovers
     = count("leasehold_takeovers_total", "Units of work that were taken over.");
   histograms& handoff_gaps
     = observe("leasehold_handoff_gap_seconds",
-              "How long a unit that was taken over had had no holder.");
+              "Time a unit spent without a holder before a takeover.");
   histograms& stops
     = observe("leasehold_stop_seconds",
-              "From a loss, or the wish to stop, until the work had ended.");
-  counters& exits = count("leasehold_process_exits_total",
-                          "Processes of commands that ended.");
+              "Time from a loss or stop request until the work ended.");
+  counters& exits
+    = count("leasehold_process_exits_total", "Command processes that exited.");
   histograms& requests
     = observe("leasehold_store_request_duration_seconds",
-              "How long the store took, as each lease operation saw it; "
-              "operations that share a statement count once each.");
+              "Store latency per lease operation; operations that share a "
+              "statement count once each.");
 };
 
 /// The series of one pool for each value of one label; made at the start, so
@@ -275,7 +268,7 @@ public:
     auto* outcome = info.code == ec::none   ? "ok"
                     : is_refusal(info.code) ? "refused"
                                             : "error";
-    all_.find({operation, outcome})->second->Observe(seconds(info.took));
+    all_.find({operation, outcome})->second->Observe(to_seconds(info.took));
   }
 
 private:
@@ -317,7 +310,7 @@ public:
                   const result_info& info) override {
     times_.note("acquire", info);
     if (auto* handoff = handoff_of(found); handoff && info.free_for)
-      handoff_gaps_[handoff].Observe(seconds(*info.free_for));
+      handoff_gaps_[handoff].Observe(to_seconds(*info.free_for));
     acquisitions_[info.code == ec::none         ? "granted"
                   : info.code == ec::lease_held ? "held"
                                                 : "error"]
@@ -337,7 +330,7 @@ public:
     times_.note("renew", info);
     renewals_[outcome_of(info)].Increment();
     if (info.code == ec::none)
-      margin_.Observe(std::max(seconds(left), 0.0));
+      margin_.Observe(std::max(to_seconds(left), 0.0));
   }
 
   void on_release(const token&, exit_mode mode,
@@ -371,8 +364,8 @@ public:
     // LEASE and slot tell of it on their own; where the work had ended before
     // the loss was told, it took no time.
     auto node = lost_at_.extract(tok.number());
-    stops_["loss"].Observe(node ? seconds(steady_clock::now() - node.mapped())
-                                : 0);
+    stops_["loss"].Observe(
+      node ? to_seconds(steady_clock::now() - node.mapped()) : 0);
   }
 
   void on_slot_backoff(std::string_view, const token& tok, ec, std::string_view,
@@ -407,8 +400,8 @@ private:
     lost_at_.erase(tok.number());
     auto began = stop_began_.load();
     if (running_.erase(tok.number()) > 0 && began != 0)
-      stops_["stop"].Observe(seconds(steady_clock::now().time_since_epoch()
-                                     - steady_clock::duration{began}));
+      stops_["stop"].Observe(to_seconds(steady_clock::now().time_since_epoch()
+                                        - steady_clock::duration{began}));
   }
 
   const request_times& times_;

@@ -54,10 +54,8 @@ pool_watch monitor::add_pool(const config::pool& pool) {
   std::lock_guard guard{mtx_};
   pools_.push_back({pool.name, board});
   return {
-    std::make_shared<lease_observers>(
-      std::vector<lease_observer_ptr>{board, counters}),
-    std::make_shared<pool_observers>(
-      std::vector<pool_observer_ptr>{board, counters}),
+    std::make_shared<lease_observers>(board, counters),
+    std::make_shared<pool_observers>(board, counters),
     [counters](const process::child_exit& how) {
       counters->note_exit(ending_of(how));
     },
@@ -167,7 +165,7 @@ std::string monitor::summary() const {
   if (now.draining)
     return fmt::format("stopping: {} of {} units still held", held, units);
   return fmt::format("{} of {} units held{}", held, units,
-                     now.outage ? "; the store does not answer" : "");
+                     now.outage ? "; the store is not responding" : "");
 }
 
 } // namespace leasehold::app

@@ -3,18 +3,36 @@
 
 #include "leasehold/observer.hpp"
 
+#include <functional>
+#include <memory>
 #include <utility>
-#include <vector>
 
 namespace leasehold::app {
 
-/// Tells several observers of the same leases, in their order.
-class lease_observers final : public lease_observer {
+/// Forwards each event to two observers, in order.
+template <class Observer>
+class fan_out : public Observer {
 public:
-  explicit lease_observers(std::vector<lease_observer_ptr> all)
-    : all_(std::move(all)) {
+  fan_out(std::shared_ptr<Observer> first, std::shared_ptr<Observer> second)
+    : first_(std::move(first)), second_(std::move(second)) {
     // nop
   }
+
+protected:
+  template <class Member, class... Ts>
+  void tell(Member event, const Ts&... xs) {
+    std::invoke(event, *first_, xs...);
+    std::invoke(event, *second_, xs...);
+  }
+
+private:
+  std::shared_ptr<Observer> first_;
+  std::shared_ptr<Observer> second_;
+};
+
+class lease_observers final : public fan_out<lease_observer> {
+public:
+  using fan_out::fan_out;
 
   void on_acquire(std::string_view work_id, const token& tok,
                   const prior& found, const result_info& info) override {
@@ -61,24 +79,11 @@ public:
   void on_lost(const token& tok, const loss_report& report) override {
     tell(&lease_observer::on_lost, tok, report);
   }
-
-private:
-  template <class Member, class... Ts>
-  void tell(Member what, const Ts&... xs) {
-    for (auto& each : all_)
-      ((*each).*what)(xs...);
-  }
-
-  std::vector<lease_observer_ptr> all_;
 };
 
-/// Tells several observers of the same pool, in their order.
-class pool_observers final : public pool_observer {
+class pool_observers final : public fan_out<pool_observer> {
 public:
-  explicit pool_observers(std::vector<pool_observer_ptr> all)
-    : all_(std::move(all)) {
-    // nop
-  }
+  using fan_out::fan_out;
 
   void on_slot_acquired(const token& tok, const prior& found) override {
     tell(&pool_observer::on_slot_acquired, tok, found);
@@ -110,42 +115,23 @@ public:
   void on_slot_stuck(const token& tok, duration since) override {
     tell(&pool_observer::on_slot_stuck, tok, since);
   }
-
-private:
-  template <class Member, class... Ts>
-  void tell(Member what, const Ts&... xs) {
-    for (auto& each : all_)
-      ((*each).*what)(xs...);
-  }
-
-  std::vector<pool_observer_ptr> all_;
 };
 
-/// Tells several observers of the same leader, in their order.
-class leader_observers final : public leader_observer {
+class leader_observers final : public fan_out<leader_observer> {
 public:
-  explicit leader_observers(std::vector<leader_observer_ptr> all)
-    : all_(std::move(all)) {
-    // nop
-  }
+  using fan_out::fan_out;
 
   void on_elected(const token& tok, const prior& found) override {
-    for (auto& each : all_)
-      each->on_elected(tok, found);
+    tell(&leader_observer::on_elected, tok, found);
   }
 
   void on_lost(const token& tok, ec cause, std::string_view detail) override {
-    for (auto& each : all_)
-      each->on_lost(tok, cause, detail);
+    tell(&leader_observer::on_lost, tok, cause, detail);
   }
 
   void on_relinquished(const token& tok, exit_mode mode) override {
-    for (auto& each : all_)
-      each->on_relinquished(tok, mode);
+    tell(&leader_observer::on_relinquished, tok, mode);
   }
-
-private:
-  std::vector<leader_observer_ptr> all_;
 };
 
 } // namespace leasehold::app

@@ -15,15 +15,15 @@ health_check check_store(const process_status& x) {
   auto& store = x.store;
   if (!store.known)
     return {"store", false,
-            x.outage ? "requests for leases fail; see the log"
-                     : "was not asked yet"};
+            x.outage ? "lease requests are failing; see the log"
+                     : "not checked yet"};
   // It answered; what it says is another check.
   if (store.code != ec::none && !is_schema_problem(store))
     return {"store", false,
             store.detail.empty() ? std::string{explain(store.code)}
                                  : store.detail};
   if (x.outage)
-    return {"store", false, "requests for leases fail; see the log"};
+    return {"store", false, "lease requests are failing; see the log"};
   auto age = std::chrono::duration_cast<duration>(x.now - store.at);
   return {"store", true, "answered " + approximate(age) + " ago"};
 }
@@ -35,8 +35,8 @@ health_check check_schema(const store_status& x) {
                                "schema check"
                              : x.detail};
   if (!x.known || x.code != ec::none)
-    return {"schema", true, "was right at the start"};
-  return {"schema", true, "the table is there"};
+    return {"schema", true, "was correct at startup"};
+  return {"schema", true, "the table exists"};
 }
 
 } // namespace
@@ -45,11 +45,11 @@ std::vector<health_check> check_health(const process_status& x) {
   return {
     {"configuration", true,
      x.last_reload_good ? "is in use"
-                        : "is the old one: the last reload failed"},
+                        : "the last reload failed; still using the old one"},
     check_store(x),
     check_schema(x.store),
     {"draining", !x.draining,
-     x.draining ? "the process is stopping and takes no more work" : "no"},
+     x.draining ? "the process is stopping and accepts no new work" : "no"},
   };
 }
 

@@ -11,7 +11,7 @@ namespace {
 
 class pool_keeper : public caf::event_based_actor {
 public:
-  pool_keeper(caf::actor_config& cfg, pool_actor pool, kept options)
+  pool_keeper(caf::actor_config& cfg, pool_actor pool, keeper_options options)
     : caf::event_based_actor(cfg), pool_(std::move(pool)),
       own_(std::move(options)) {
     // nop
@@ -69,7 +69,7 @@ private:
   void run() {
     running_ = true;
     if (std::exchange(has_failed_, false))
-      own_.count->forgive();
+      own_.count->clear_failure();
     // Each run has its count; add_work brings one, too.
     post(this, run_pool{})
       .request(pool_, caf::infinite)
@@ -114,7 +114,7 @@ private:
   }
 
   pool_actor pool_;
-  kept own_;
+  keeper_options own_;
   bool running_ = false;
   bool has_failed_ = false;
   bool stopped_ = false;
@@ -126,7 +126,7 @@ private:
 class election_keeper : public caf::event_based_actor {
 public:
   election_keeper(caf::actor_config& cfg, leader_actor leader,
-                  election_pauses pauses, kept options)
+                  election_pauses pauses, keeper_options options)
     : caf::event_based_actor(cfg), leader_(std::move(leader)), pauses_(pauses),
       own_(std::move(options)) {
     // nop
@@ -151,7 +151,7 @@ protected:
       [this](const add_work&) {
         if (is_dead_ && !stopping_) {
           ended_ = is_dead_ = false;
-          own_.count->forgive();
+          own_.count->clear_failure();
           elect_once();
         } else {
           own_.count->end(true);
@@ -235,7 +235,7 @@ private:
 
   leader_actor leader_;
   election_pauses pauses_;
-  kept own_;
+  keeper_options own_;
   bool pausing_ = false;
   bool stopping_ = false;
   bool leaving_ = false;
@@ -247,13 +247,14 @@ private:
 } // namespace
 
 caf::actor spawn_pool_keeper(caf::actor_system& sys, pool_actor pool,
-                             kept options) {
+                             keeper_options options) {
   return caf::actor{
     sys.spawn<pool_keeper>(std::move(pool), std::move(options))};
 }
 
 caf::actor spawn_election_keeper(caf::actor_system& sys, leader_actor leader,
-                                 election_pauses pauses, kept options) {
+                                 election_pauses pauses,
+                                 keeper_options options) {
   return caf::actor{
     sys.spawn<election_keeper>(std::move(leader), pauses, std::move(options))};
 }

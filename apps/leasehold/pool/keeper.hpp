@@ -17,10 +17,10 @@ class logger;
 
 /// Counts pools and elections that run, and calls back after the last.
 /// Thread-safe.
-class going {
+class activity {
 public:
   /// `all_ended` is called in any thread, each time that nothing runs any more.
-  explicit going(std::function<void()> all_ended)
+  explicit activity(std::function<void()> all_ended)
     : all_ended_(std::move(all_ended)) {
     // nop
   }
@@ -41,7 +41,7 @@ public:
   }
 
   /// What had failed is tried again.
-  void forgive() {
+  void clear_failure() {
     --failed_;
   }
 
@@ -56,27 +56,27 @@ private:
 };
 
 /// What a keeper is built from. Logger and count outlive it.
-struct kept {
+struct keeper_options {
   std::string name;
   lease_actor lease;
   logger* log = nullptr;
   /// @pre The spawner has called `begin` for it.
-  going* count = nullptr;
+  activity* count = nullptr;
   /// Units of a pool that were done for good before.
   std::size_t done = 0;
 };
 
 /// Runs a pool, and again if it gets work after it had ended. Takes
-///  - add_work, after a call of `going::begin`, and remove_work,
+///  - add_work, after a call of `activity::begin`, and remove_work,
 ///  - stop_pool: ends the run, if there is one,
 ///  - an exit message: the same as stop_mode::stop; ends POOL and LEASE after
 ///    the run.
 caf::actor spawn_pool_keeper(caf::actor_system& sys, pool_actor pool,
-                             kept options);
+                             keeper_options options);
 
 /// Takes part in an election until it is stopped, or the work retires or fails
 /// for good. Takes stop_pool, and an exit message as above; also add_work,
-/// after a call of `going::begin`: tries again what had failed for good.
+/// after a call of `activity::begin`: tries again what had failed for good.
 struct election_pauses {
   /// Between two looks at a lease that is held elsewhere.
   duration idle;
@@ -87,6 +87,7 @@ struct election_pauses {
 };
 
 caf::actor spawn_election_keeper(caf::actor_system& sys, leader_actor leader,
-                                 election_pauses pauses, kept options);
+                                 election_pauses pauses,
+                                 keeper_options options);
 
 } // namespace leasehold::app

@@ -10,11 +10,6 @@
 
 namespace leasehold::app {
 
-listed_work::listed_work(listed_work_options options)
-  : own_(std::move(options)) {
-  // nop
-}
-
 void listed_work::follow(caf::actor_system& sys, const config::pool& x) {
   auto* known = find(x.name);
   auto has_work = known != nullptr;
@@ -34,15 +29,15 @@ void listed_work::follow(caf::actor_system& sys, const config::pool& x) {
   options.source = x.source;
   options.has_work = has_work;
   options.run = x.run;
-  options.children = own_.children;
-  options.folder = own_.folder;
-  options.log = own_.log;
+  options.children = &context_.children;
+  options.folder = &context_.folder;
+  options.log = &context_.log;
   options.tell = [this, pool = x.name](std::vector<std::string> work_ids) {
     {
       std::lock_guard guard{mtx_};
       fresh_[pool] = std::move(work_ids);
     }
-    own_.changed();
+    context_.listed();
   };
   members_.push_back({x, spawn_work_lister(sys, std::move(options)), false});
   await(members_.back());
@@ -83,12 +78,12 @@ listed_work::member* listed_work::find(const std::string& pool) {
 
 void listed_work::await(member& x) {
   if (!std::exchange(x.awaited, true))
-    own_.count->begin();
+    count_.begin();
 }
 
 void listed_work::settle(member& x) {
   if (std::exchange(x.awaited, false))
-    own_.count->end(true);
+    count_.end(true);
 }
 
 } // namespace leasehold::app

@@ -3,8 +3,7 @@
 
 #include "leasehold/caf.hpp"
 #include "leasehold/config/options.hpp"
-#include "leasehold/process/runtime_folder.hpp"
-#include "leasehold/process/supervisor.hpp"
+#include "leasehold/pool/context.hpp"
 
 #include <functional>
 #include <map>
@@ -14,18 +13,7 @@
 
 namespace leasehold::app {
 
-class going;
-class logger;
-
-/// What listed work is built from; all of it outlives the object.
-struct listed_work_options {
-  process::supervisor* children = nullptr;
-  const process::runtime_folder* folder = nullptr;
-  logger* log = nullptr;
-  going* count = nullptr;
-  /// There is something to take. Called in any thread.
-  std::function<void()> changed;
-};
+class activity;
 
 /// Pools whose units of work are listed by commands. Belongs to one thread.
 class listed_work {
@@ -36,7 +24,10 @@ public:
     std::vector<std::string> work_ids;
   };
 
-  explicit listed_work(listed_work_options options);
+  listed_work(const pool_context& context, activity& count)
+    : context_(context), count_(count) {
+    // nop
+  }
 
   listed_work(const listed_work&) = delete;
   listed_work& operator=(const listed_work&) = delete;
@@ -64,7 +55,8 @@ private:
 
   void settle(member& x);
 
-  listed_work_options own_;
+  const pool_context& context_;
+  activity& count_;
   std::vector<member> members_;
   std::mutex mtx_;
   std::map<std::string, std::vector<std::string>> fresh_;

@@ -14,7 +14,7 @@ namespace leasehold::app {
 struct settings_source {
   /// What it is called in messages.
   std::string name;
-  /// Reads it anew.
+  /// Reads it again.
   std::function<config::load_result()> read;
 };
 
@@ -30,7 +30,7 @@ struct settings_source {
 ///    ends, and units that were given up are tried again; the rest goes on. Of
 ///    a file with errors nothing is taken over.
 ///
-/// Returns the exit code. @pre The process has one thread.
+/// Returns the exit code. @pre Any other thread blocks all signals.
 int run_pools(const config::file& settings, const settings_source& origin,
               const backend::store_source& store, logger& log);
 

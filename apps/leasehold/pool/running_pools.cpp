@@ -1,29 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/pool/running_pools.hpp"
 
-#include "leasehold/backend/open.hpp"
 #include "leasehold/backend_actor.hpp"
-#include "leasehold/config/effective.hpp"
 #include "leasehold/leader.hpp"
 #include "leasehold/lease_actor.hpp"
-#include "leasehold/log/held_leases.hpp"
-#include "leasehold/log/log_observer.hpp"
 #include "leasehold/metrics/monitor.hpp"
 #include "leasehold/metrics/observers.hpp"
 #include "leasehold/pool.hpp"
-#include "leasehold/text/escape.hpp"
+#include "leasehold/pool/event_log.hpp"
+#include "leasehold/pool/reload.hpp"
+#include "leasehold/pool/workers.hpp"
 #include "leasehold/vacuum.hpp"
-#include "leasehold/worker/child_environment.hpp"
-#include "leasehold/worker/crash_book.hpp"
 
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <chrono>
-#include <future>
 #include <stdexcept>
-#include <thread>
 #include <unordered_set>
 #include <utility>
 
@@ -31,21 +23,8 @@ namespace leasehold::app {
 
 namespace {
 
-using namespace std::chrono_literals;
-
-using std::chrono::steady_clock;
-
-// What stands for a pool in the log lines of leases of elections.
+// The `pool` field in log lines about the leases of elections.
 constexpr auto elections_label = "elections";
-
-void log_no_progress(logger& log, const config::pool& settings,
-                     const token& tok) {
-  log.write(log_level::error, "no_progress",
-            {{"pool", settings.name},
-             {"work", tok.work_id()},
-             {"token", std::to_string(tok.number())},
-             {"within", format_duration(settings.progress_within)}});
-}
 
 lease_options options_of(const config::file& settings, const config::pool& pool,
                          const std::string& holder) {
@@ -62,109 +41,6 @@ lease_options options_of(const config::file& settings, const config::pool& pool,
 
 slot_timing timing_of(const config::pool& pool) {
   return {pool.idle, pool.rerun, pool.backoff, pool.cleanup, pool.stop.grace};
-}
-
-/// `hear` gets the settings of the run, which the listener may keep.
-worker_factory run_with(
-  live_settings_ptr live, process::supervisor& children,
-  std::function<child_listener(std::shared_ptr<const config::pool>)> hear) {
-  return [live = std::move(live), &children,
-          hear = std::move(hear)](caf::actor_system& sys, assignment job) {
-    // A worker keeps its listener, and so its settings.
-    auto settings = live->get();
-    return run_child(*settings, children, hear(settings))(sys, std::move(job));
-  };
-}
-
-/// Tells the log what pools and elections have in common.
-child_listener basic_listener(std::shared_ptr<const config::pool> settings,
-                              const surroundings& own) {
-  child_listener result;
-  result.has_tokens = has_fencing_tokens(own.source);
-  result.on_stuck = [settings, &log = own.log](const assignment& job) {
-    log_no_progress(log, *settings, job.tok);
-  };
-  result.on_refused = [settings, &log = own.log, &outages = own.outages](
-                        const assignment& job, const caf::error& why) {
-    log_refusal(log, outages, settings->name, job.tok, why);
-  };
-  return result;
-}
-
-/// Decides about quarantine, and tells the log.
-child_listener listener_of(std::shared_ptr<const config::pool> settings,
-                           std::shared_ptr<crash_book> crashes,
-                           std::shared_ptr<lost_runs> lost,
-                           const pool_watch& watched, const surroundings& own) {
-  auto& log = own.log;
-  child_listener result = basic_listener(settings, own);
-  result.on_lost = [lost](const assignment& job) { lost->note(job.tok); };
-  // Keeps the settings, which the plan of the worker refers to.
-  result.on_exit = [settings, tell = watched.on_exit](
-                     const process::child_exit& how) { tell(how); };
-  result.keeps_idle
-    = [settings, crashes, tell = watched.on_quarantine,
-       &log](const assignment& job, const work_result& how, bool new_state) {
-        auto& tok = job.tok;
-        auto failures = crashes->note(tok.work_id(),
-                                      how.code == ec::work_failed, new_state);
-        auto limit = settings->quarantine_after;
-        if (limit == 0 || failures < limit)
-          return false;
-        // Whoever takes it up again has all attempts before it.
-        crashes->clear(tok.work_id());
-        tell(tok, failures, how.detail);
-        log.write(log_level::error, "quarantined",
-                  {{"pool", settings->name},
-                   {"work", tok.work_id()},
-                   {"token", std::to_string(tok.number())},
-                   {"failures", std::to_string(failures)},
-                   {"detail", how.detail},
-                   {"next", fmt::format("leasehold break {} --expect-token {} "
-                                        "--reason repaired",
-                                        shell_word(as_name(tok.work_id())),
-                                        tok.number())}});
-        return true;
-      };
-  return result;
-}
-
-std::string common_prefix(const std::string& a, const std::string& b) {
-  return {a.begin(), std::ranges::mismatch(a, b).in1};
-}
-
-/// The records of those units that are done for good; fewer if the store fails.
-std::vector<backend::row> find_retired(const backend::store_source& source,
-                                       const std::set<std::string>& wanted) {
-  constexpr std::uint32_t page = 1000;
-  constexpr std::size_t few = 100;
-  std::vector<backend::row> result;
-  auto session = source.open();
-  backend::list_query query;
-  query.limit = page;
-  auto look = [&] {
-    auto got = session->list(query);
-    for (auto& x : got.rows)
-      if (x.exit == exit_mode::retired && wanted.contains(x.work_id))
-        result.push_back(x);
-    return got;
-  };
-  if (wanted.size() <= few) {
-    for (auto& each : wanted) {
-      query.work_id = each;
-      if (look().code != ec::none)
-        return result;
-    }
-    return result;
-  }
-  // Others may have millions of records in between.
-  query.prefix = common_prefix(*wanted.begin(), *wanted.rbegin());
-  for (;;) {
-    auto got = look();
-    if (got.rows.size() < page || got.rows.back().work_id >= *wanted.rbegin())
-      return result;
-    query.after = got.rows.back().work_id;
-  }
 }
 
 std::vector<std::string> missing_in(const std::vector<std::string>& some,
@@ -191,23 +67,23 @@ config::pool with_work(config::pool x, std::vector<std::string> work_ids) {
 
 } // namespace
 
-running_pools::running_pools(const config::file& settings, surroundings own)
-  : settings_(settings), own_(std::move(own)), going_(own_.ended),
-    lists_({&own_.children, &own_.folder, &own_.log, &going_, own_.listed}) {
+running_pools::running_pools(const config::file& settings, pool_context context)
+  : settings_(settings), context_(std::move(context)),
+    activity_(context_.ended), lists_(context_, activity_) {
   if (auto err = cfg_.apply({"caf.scheduler.policy=sharing"}))
     throw std::runtime_error("cannot configure the actor system: "
                              + render(err));
   sys_ = std::make_unique<caf::actor_system>(cfg_);
-  auto open = [this] { return own_.watch.watch(own_.source.open()); };
-  store_ = own_.source.single_writer()
+  auto open = [this] { return context_.watch.watch(context_.source.open()); };
+  store_ = context_.source.single_writer()
              ? spawn_backend(*sys_, open())
              : spawn_backends(*sys_, open, settings.store.sessions);
-  own_.log.write(log_level::info, "starting",
-                 {{"holder", own_.watch.holder_id()},
-                  {"store", own_.source.display()},
-                  {"pools", std::to_string(settings.pools.size())},
-                  {"elections", std::to_string(settings.elections.size())},
-                  {"pid", std::to_string(getpid())}});
+  context_.log.write(log_level::info, "starting",
+                     {{"holder", context_.watch.holder_id()},
+                      {"store", context_.source.display()},
+                      {"pools", std::to_string(settings.pools.size())},
+                      {"elections", std::to_string(settings.elections.size())},
+                      {"pid", std::to_string(getpid())}});
   if (settings.sweep.older > duration::zero())
     begin_sweeps(settings.sweep);
 }
@@ -228,8 +104,8 @@ running_pools::~running_pools() {
 }
 
 void running_pools::start() {
-  // Not one after the other: the first may have ended before the last begins.
-  going_.begin();
+  // Counts as activity, as the first pool may end before the last one starts.
+  activity_.begin();
   for (auto& pool : settings_.pools)
     if (pool.source.command.empty())
       add_pool(pool);
@@ -237,7 +113,7 @@ void running_pools::start() {
       lists_.follow(*sys_, pool);
   for (auto& election : settings_.elections)
     add_election(election);
-  going_.end(true);
+  activity_.end(true);
 }
 
 void running_pools::stop(bool now) {
@@ -249,17 +125,9 @@ void running_pools::stop(bool now) {
 
 changes running_pools::apply(const config::file& fresh) {
   changes done;
-  // A unit may have moved to another pool: that finds it held until it is given
-  // back.
-  going_.begin();
-  for (auto& decl : config::all_options())
-    if (decl.path.find("[]") == std::string_view::npos)
-      compare(decl, {}, config::value_of(settings_, decl.path),
-              config::value_of(fresh, decl.path));
-  // The same file may hold another one.
-  if (!fresh.store.url_file.empty() && !settings_.store.url_file.empty())
-    compare(*config::find_option("store.url"), {}, settings_.store.url,
-            fresh.store.url);
+  // A unit that moves to another pool looks held to it until it is released.
+  activity_.begin();
+  warn_of_restart(settings_, fresh, context_.log);
   lists_.keep([&](auto& name) {
     return std::any_of(fresh.pools.begin(), fresh.pools.end(), [&](auto& x) {
       return x.name == name && !x.source.command.empty();
@@ -269,9 +137,12 @@ changes running_pools::apply(const config::file& fresh) {
     auto* known = find(pools_, pool.name);
     auto is_listed = !pool.source.command.empty();
     if (known != nullptr) {
-      // Until there is a new list, the old one counts.
-      auto work_ids = is_listed ? known->settings->get()->work : pool.work;
-      change(*known, with_work(pool, std::move(work_ids)), done);
+      // The old list applies until the command produces a new one.
+      auto old = known->settings->get();
+      auto& work_ids = is_listed ? old->work : pool.work;
+      reload_settings(*known->settings, with_work(pool, work_ids), "pools[].",
+                      context_.log);
+      change_work(*known, old->work, work_ids, dead_units(pool.name), done);
     } else if (!is_listed) {
       done.added += pool.work.size();
       add_pool(pool);
@@ -281,8 +152,8 @@ changes running_pools::apply(const config::file& fresh) {
   }
   for (auto& election : fresh.elections) {
     if (auto* known = find(elections_, election.name)) {
-      take_over(*known, election, "elections[].");
-      going_.begin();
+      reload_settings(*known->settings, election, "elections[].", context_.log);
+      activity_.begin();
       post_anon(known->keeper, add_work{});
     } else {
       ++done.added;
@@ -290,19 +161,19 @@ changes running_pools::apply(const config::file& fresh) {
     }
   }
   remove_others(pools_, fresh.pools, done,
-                [this](auto& name) { own_.watch.remove_pool(name); });
+                [this](auto& name) { context_.watch.remove_pool(name); });
   remove_others(elections_, fresh.elections, done,
-                [this](auto& name) { own_.watch.remove_election(name); });
-  going_.end(true);
+                [this](auto& name) { context_.watch.remove_election(name); });
+  activity_.end(true);
   return done;
 }
 
 void running_pools::take_lists() {
   // The first units may come when everything else has ended.
-  going_.begin();
+  activity_.begin();
   for (auto& [settings, work_ids] : lists_.take())
     take_list(settings, std::move(work_ids));
-  going_.end(true);
+  activity_.end(true);
 }
 
 running_pools::member* running_pools::find(members& all,
@@ -318,160 +189,75 @@ void running_pools::begin_sweeps(const config::sweep_options& x) {
   options.retention = x.older;
   options.include_expired = x.include_expired;
   options.every = x.every;
-  options.observer = std::make_shared<sweep_log>(own_.log);
+  options.observer = make_sweep_log(context_);
   vacuum_ = checked(spawn_vacuum(*sys_, options), "sweep");
-  // The first one would come after the first pause, which may be long.
+  // Do not wait a whole interval for the first sweep.
   post_anon(vacuum_, sweep_now{});
 }
 
 lease_actor running_pools::add_lease(const config::pool& x,
                                      const std::string& label,
-                                     lease_observer_ptr watcher) {
-  auto options = options_of(settings_, x, own_.watch.holder_id());
+                                     lease_observer_ptr observer) {
+  auto options = options_of(settings_, x, context_.watch.holder_id());
   options.max_state_bytes
-    = std::min(options.max_state_bytes, own_.max_state_bytes);
-  options.observer
-    = std::make_shared<lease_observers>(std::vector<lease_observer_ptr>{
-      // The log comes last, here and below: who reads of an event finds it in
-      // the metrics.
-      std::move(watcher), std::make_shared<lease_log>(
-                            own_.log, own_.outages, own_.held, label, x.ttl)});
+    = std::min(options.max_state_bytes, context_.max_state_bytes);
+  // The log comes last, here and below, so that the metrics already include an
+  // event when its line appears.
+  options.observer = std::make_shared<lease_observers>(
+    std::move(observer), make_lease_log(context_, label, x.ttl));
   return checked(spawn_lease(*sys_, store_, options), x.name);
 }
 
 void running_pools::add_pool(const config::pool& x) {
-  auto watched = own_.watch.add_pool(x);
+  auto watched = context_.watch.add_pool(x);
   auto live = std::make_shared<live_settings>(x);
   pool_options slots;
   slots.work_ids = x.work;
   auto lost = std::make_shared<lost_runs>();
-  slots.observer
-    = std::make_shared<pool_observers>(std::vector<pool_observer_ptr>{
-      watched.slots,
-      std::make_shared<pool_log>(own_.log, own_.outages, lost, x.name)});
-  auto done = take_done(slots.work_ids, *slots.observer);
+  slots.observer = std::make_shared<pool_observers>(
+    watched.slots, make_pool_log(context_, x.name, lost));
+  auto done = retired_.extract(slots.work_ids, *slots.observer);
   if (!done.empty() && slots.work_ids.empty()) {
     done_[x.name] = x.work;
-    own_.log.write(log_level::info, "pool_ended",
-                   {{"pool", x.name},
-                    {"retired", std::to_string(done.size())},
-                    {"dead", "0"}});
+    context_.log.write(log_level::info, "pool_ended",
+                       {{"pool", x.name},
+                        {"retired", std::to_string(done.size())},
+                        {"dead", "0"}});
     return;
   }
   slots.lease = add_lease(x, x.name, watched.leases);
-  slots.work = run_with(
-    live, own_.children,
-    [this, crashes = std::make_shared<crash_book>(), lost,
-     watched](std::shared_ptr<const config::pool> settings) {
-      return listener_of(std::move(settings), crashes, lost, watched, own_);
-    });
+  slots.work = pool_workers(context_, live, lost, watched);
   slots.timing = timing_of(x);
   slots.max_held = x.max_held;
   auto pool = checked(spawn_pool(*sys_, slots), x.name);
-  going_.begin();
-  kept keeping{x.name, slots.lease, &own_.log, &going_, done.size()};
+  activity_.begin();
+  keeper_options keeping{x.name, slots.lease, &context_.log, &activity_,
+                         done.size()};
   pools_.push_back({x.name, std::move(live),
                     spawn_pool_keeper(*sys_, pool, std::move(keeping)),
                     slots.observer, std::move(done)});
 }
 
 void running_pools::add_election(const config::pool& x) {
-  auto board = own_.watch.add_election(x.name);
+  auto board = context_.watch.add_election(x.name);
   auto live = std::make_shared<live_settings>(x);
   leader_options options;
   options.lease = add_lease(x, elections_label, board);
-  options.work = run_with(
-    live, own_.children, [this](std::shared_ptr<const config::pool> settings) {
-      auto result = basic_listener(settings, own_);
-      result.on_exit = [settings](const process::child_exit&) {};
-      return result;
-    });
+  options.work = election_workers(context_, live);
   options.idle = x.idle;
   options.cleanup = x.cleanup;
   options.grace = x.stop.grace;
-  options.observer
-    = std::make_shared<leader_observers>(std::vector<leader_observer_ptr>{
-      board, std::make_shared<leader_log>(own_.log, x.name)});
+  options.observer = std::make_shared<leader_observers>(
+    board, make_leader_log(context_, x.name));
   auto leader = checked(spawn_leader(*sys_, options), x.name);
-  going_.begin();
+  activity_.begin();
   elections_.push_back(
     {x.name,
      std::move(live),
      spawn_election_keeper(*sys_, leader, {x.idle, x.rerun, x.backoff},
-                           {x.name, options.lease, &own_.log, &going_}),
+                           {x.name, options.lease, &context_.log, &activity_}),
      {},
      {}});
-}
-
-void running_pools::compare(const config::option& decl, const std::string& name,
-                            const std::string& running,
-                            const std::string& fresh) {
-  if (!decl.restart || running == fresh)
-    return;
-  auto secret = decl.kind == config::option_kind::secret;
-  own_.log.write(log_level::warning, "restart_needed",
-                 {{"option", std::string{decl.path}},
-                  {"of", name.empty() ? "-" : name},
-                  {"running", secret ? "***" : running},
-                  {"file", secret ? "***" : fresh}});
-}
-
-void running_pools::take_over(member& known, const config::pool& fresh,
-                              std::string_view group) {
-  auto next = *known.settings->get();
-  for (auto& decl : config::all_options())
-    if (decl.path.starts_with(group)) {
-      auto key = config::key_of(decl.path);
-      compare(decl, known.name, config::value_of(next, key),
-              config::value_of(fresh, key));
-    }
-  next.work = fresh.work;
-  next.source = fresh.source;
-  next.run = fresh.run;
-  next.min_interval = fresh.min_interval;
-  next.progress_within = fresh.progress_within;
-  next.quarantine_after = fresh.quarantine_after;
-  next.stop.signal = fresh.stop.signal;
-  next.stop.command = fresh.stop.command;
-  known.settings->set(std::move(next));
-}
-
-void running_pools::change(member& known, const config::pool& fresh,
-                           changes& done) {
-  auto old = known.settings->get()->work;
-  take_over(known, fresh, "pools[].");
-  change_work(known, old, fresh.work, dead_units(known.name), done);
-}
-
-std::set<std::string>
-running_pools::take_done(std::vector<std::string>& work_ids,
-                         pool_observer& watcher) {
-  constexpr auto patience = 2s;
-  constexpr auto pause = 1min;
-  std::set<std::string> result;
-  if (work_ids.empty() || steady_clock::now() < next_look_)
-    return result;
-  // On a thread of its own, which a silent store may keep for longer than we
-  // wait, or live. What it does not find in time is claimed.
-  using rows = std::vector<backend::row>;
-  auto look = std::make_shared<std::packaged_task<rows()>>(
-    [source = own_.source,
-     wanted = std::set<std::string>{work_ids.begin(), work_ids.end()}] {
-      return find_retired(source, wanted);
-    });
-  auto found = look->get_future();
-  std::thread{[look] { (*look)(); }}.detach();
-  if (found.wait_for(patience) != std::future_status::ready) {
-    next_look_ = steady_clock::now() + pause;
-    return result;
-  }
-  for (auto& x : found.get()) {
-    result.insert(x.work_id);
-    watcher.on_slot_retired(internal::token_access::make(
-      x.work_id, x.holder_id, x.number, x.expires_us));
-  }
-  std::erase_if(work_ids, [&](auto& each) { return result.contains(each); });
-  return result;
 }
 
 void running_pools::change_work(member& known,
@@ -487,17 +273,17 @@ void running_pools::change_work(member& known,
                 [&](auto& each) { return known.done.erase(each) > 0; });
   auto again = missing_in(dead, removed);
   done.revived += again.size();
-  // Twice: those that are tried again have no past.
-  own_.watch.set_work(known.name, missing_in(fresh, again));
-  own_.watch.set_work(known.name, fresh);
+  // Removing the retried units first resets their status.
+  context_.watch.set_work(known.name, missing_in(fresh, again));
+  context_.watch.set_work(known.name, fresh);
   if (!again.empty())
     post_anon(known.keeper, remove_work{again});
   added.insert(added.end(), again.begin(), again.end());
   if (!added.empty())
-    known.done.merge(take_done(added, *known.watcher));
-  // First, so that the pool does not end in between.
+    known.done.merge(retired_.extract(added, *known.observer));
+  // Add before removing, so that the pool does not end in between.
   if (!added.empty()) {
-    going_.begin();
+    activity_.begin();
     post_anon(known.keeper, add_work{added});
   }
   if (!removed.empty())
@@ -507,7 +293,7 @@ void running_pools::change_work(member& known,
 std::vector<std::string>
 running_pools::dead_units(const std::string& pool) const {
   std::vector<std::string> result;
-  for (auto& each : own_.watch.status().pools)
+  for (auto& each : context_.watch.status().pools)
     if (each.name == pool)
       for (auto& unit : each.units)
         if (unit.phase == unit_phase::dead)
@@ -529,13 +315,13 @@ void running_pools::take_list(const config::pool& settings,
     add_pool(with_work(settings, std::move(work_ids)));
   }
   if (done.added + done.removed > 0)
-    own_.log.write(log_level::info, "work_listed",
-                   {{"pool", name},
-                    {"units_added", std::to_string(done.added)},
-                    {"units_removed", std::to_string(done.removed)}});
+    context_.log.write(log_level::info, "work_listed",
+                       {{"pool", name},
+                        {"units_added", std::to_string(done.added)},
+                        {"units_removed", std::to_string(done.removed)}});
 }
 
-// Two of our leases would each take the other's for its own.
+// Pools share the holder ID, so each would take the other's lease for its own.
 void running_pools::drop_foreign(const std::string& pool,
                                  std::vector<std::string>& work_ids) {
   std::unordered_set<std::string> others;
@@ -554,10 +340,10 @@ void running_pools::drop_foreign(const std::string& pool,
   // Once, not with every list.
   if (std::exchange(foreign_[pool], dropped) != dropped)
     for (auto& work_id : dropped)
-      own_.log.write(log_level::warning, "work_list_failed",
-                     {{"pool", pool},
-                      {"work", work_id},
-                      {"detail", "another pool has this work already"}});
+      context_.log.write(log_level::warning, "work_list_failed",
+                         {{"pool", pool},
+                          {"work", work_id},
+                          {"detail", "another pool already has this work ID"}});
 }
 
 template <class F>

@@ -6,9 +6,7 @@
 #include "leasehold/http/status_json.hpp"
 #include "leasehold/log/log.hpp"
 #include "leasehold/metrics/monitor.hpp"
-#include "leasehold/store/query.hpp"
-#include "leasehold/text/escape.hpp"
-#include "leasehold/text/records.hpp"
+#include "leasehold/text/document.hpp"
 
 #include <algorithm>
 #include <condition_variable>
@@ -115,7 +113,7 @@ private:
         [this](const caf::error& err) {
           store_status found;
           found.code = ec::unavailable;
-          found.detail = "it does not answer (" + render(err) + ")";
+          found.detail = "it is not responding (" + render(err) + ")";
           note(std::move(found));
         });
   }
@@ -158,7 +156,7 @@ struct service::impl {
     if (x.path == "/livez") {
       if (pings->beats(health))
         return {200, {}, "alive\n"};
-      return {503, {}, "the actor system does not answer\n"};
+      return {503, {}, "the actor system is not responding\n"};
     }
     if (x.path == "/readyz") {
       auto checks = check_health(watch.status());
@@ -171,13 +169,11 @@ struct service::impl {
               watch.render_metrics()};
     if (x.path == "/status.json")
       return {200, "application/json",
-              visible(http::to_json(watch.status())
-                        .dump(1, ' ', false,
-                              nlohmann::ordered_json::error_handler_t::replace))
-                + '\n'};
+              to_json_text(http::to_json(watch.status()), 1) + '\n'};
     if (x.path == "/" && options.page)
       return {200, "text/html; charset=utf-8", http::make_page(watch.status())};
-    return {404, {}, "there are /livez, /readyz, /metrics and /status.json\n"};
+    return {
+      404, {}, "not found; try /livez, /readyz, /metrics or /status.json\n"};
   }
 
   /// Tells the service manager how we are until it is stopped.

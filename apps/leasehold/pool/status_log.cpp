@@ -2,14 +2,11 @@
 #include "leasehold/pool/status_log.hpp"
 
 #include "leasehold/log/log.hpp"
+#include "leasehold/text/quantity.hpp"
 
 namespace leasehold::app {
 
 namespace {
-
-std::string elapsed(std::chrono::steady_clock::duration x) {
-  return approximate(std::chrono::duration_cast<duration>(x));
-}
 
 std::string number_or_dash(std::int64_t x) {
   return x == 0 ? "-" : std::to_string(x);

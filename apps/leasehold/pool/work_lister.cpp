@@ -143,17 +143,17 @@ private:
       tell_of_blank("there is no work for this pool");
     else if (is_new)
       tell_of_blank(
-        "if it does so again in 10s, all units of work of this pool "
-        "stop; a line \"# none\" would stop them at once");
+        "if it prints nothing again in 10s, all units of work in this pool "
+        "will stop; print \"# none\" to stop them immediately");
     else if (has_work_ && stays)
-      tell_of_blank("all units of work of this pool stop");
+      tell_of_blank("stopping all units of work in this pool");
     return has_work_ && !stays;
   }
 
   void tell_of_blank(const std::string& what) {
     own_.log->write(log_level::warning, "work_list_empty",
                     {{"pool", own_.pool},
-                     {"detail", "work.command has printed nothing: " + what}});
+                     {"detail", "work.command printed nothing: " + what}});
   }
 
   listing_options own_;

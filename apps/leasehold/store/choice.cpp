@@ -6,6 +6,7 @@
 #include "leasehold/store/config_file.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
+#include "leasehold/text/quantity.hpp"
 
 #include <fmt/format.h>
 
@@ -20,7 +21,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr duration default_timeout = 5s;
-// What a store takes.
+// The range that stores accept.
 constexpr duration shortest_timeout = 100ms;
 constexpr duration longest_timeout = 10min;
 constexpr std::size_t most_state_bytes = 512u * 1024 * 1024;
@@ -60,7 +61,7 @@ store_choice choose_store(const globals& flags) {
     backend::store_options options;
     options.table = settings.store.table;
     options.timeout = flags.timeout.empty() ? settings.store.timeout : *timeout;
-    // What its pools allow was not read.
+    // The limits of the file's pools were not read.
     options.max_state_bytes = most_state_bytes;
     auto choice = parse_store(settings.store.url, options);
     if (is_overruled && choice.source && !flags.quiet)
@@ -73,12 +74,12 @@ store_choice choose_store(const globals& flags) {
     return parse_store(flags.store, options);
   }
   if (std::getenv("LEASEHOLD_SOCKET") != nullptr)
-    complain("which store? Commands that run under a lease do not get "
-             "LEASEHOLD_STORE, which may hold a password; name the store with "
-             "--store URL or --config FILE");
+    complain("which store? Commands that run under a lease do not inherit "
+             "LEASEHOLD_STORE, which may contain a password; specify the store "
+             "with --store URL or --config FILE");
   else
-    complain("which store? Name it with --store URL, with LEASEHOLD_STORE, or "
-             "with --config FILE");
+    complain("which store? Specify it with --store URL, LEASEHOLD_STORE or "
+             "--config FILE");
   return {std::nullopt, exit_code::usage};
 }
 
@@ -86,28 +87,25 @@ store_choice open_store(const config::file& settings) {
   backend::store_options options;
   options.table = settings.store.table;
   options.timeout = settings.store.timeout;
-  // Each pool checks its own, smaller, limit.
+  options.max_state_bytes = largest_state(settings, options.max_state_bytes);
+  return parse_store(settings.store.url, options);
+}
+
+std::size_t largest_state(const config::file& settings, std::size_t at_least) {
   for (auto* group : {&settings.pools, &settings.elections})
     for (auto& each : *group)
-      options.max_state_bytes
-        = std::max(options.max_state_bytes,
-                   static_cast<std::size_t>(each.max_state_bytes));
-  return parse_store(settings.store.url, options);
+      at_least = std::max<std::size_t>(at_least, each.max_state_bytes);
+  return at_least;
 }
 
 std::optional<duration> timeout_of(const globals& flags, duration otherwise) {
   if (flags.timeout.empty())
     return otherwise;
-  auto result = parse_duration(flags.timeout);
-  if (result && *result >= shortest_timeout && *result <= longest_timeout)
-    return result;
-  complain(fmt::format(
-    "--timeout {}: expected {}, from {} to {}", flags.timeout, duration_hint,
-    format_duration(shortest_timeout), format_duration(longest_timeout)));
-  return std::nullopt;
+  return duration_flag("--timeout", flags.timeout, shortest_timeout,
+                       longest_timeout);
 }
 
-// The variable is gone from our environment when there was a flag.
+// main() unsets the variable if the flag was given.
 std::string_view giver_of_store(const globals& flags) {
   if (flags.store.empty())
     return {};
@@ -132,8 +130,8 @@ bool use_given_store(const globals& flags, config::file& settings) {
 }
 
 std::string explain_given_store(const globals& flags, std::string_view store) {
-  return fmt::format("LEASEHOLD_STORE names the store {}, which is used and "
-                     "not that of {}; unset it to use the file's",
+  return fmt::format("LEASEHOLD_STORE names the store {}, which overrides the "
+                     "one in {}; unset it to use the file's store",
                      store, flags.config);
 }
 

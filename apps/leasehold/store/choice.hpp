@@ -19,15 +19,18 @@ struct store_choice {
   int exit_code = 0;
 };
 
-/// The store of `--store` or LEASEHOLD_STORE, with what else the configuration
-/// file says of it, or the store of that file.
+/// The store for a one-off command. The file's other store options apply even
+/// if `--store` or LEASEHOLD_STORE overrides its URL.
 store_choice choose_store(const globals& flags);
 
 /// Opens the store that a configuration names.
 store_choice open_store(const config::file& settings);
 
-/// The value of `--timeout`, or `otherwise` if it was not given. Nothing if it
-/// is no good, which has been said.
+/// The highest state size limit in a file. Each pool enforces its own as well.
+std::size_t largest_state(const config::file& settings, std::size_t at_least);
+
+/// The value of `--timeout`, or `otherwise` by default. Prints an error and
+/// returns nothing if it is invalid.
 std::optional<duration> timeout_of(const globals& flags, duration otherwise);
 
 /// "--store" or "LEASEHOLD_STORE"; empty if neither names a store.
@@ -36,15 +39,15 @@ std::string_view giver_of_store(const globals& flags);
 /// Whether --config names the file, and not LEASEHOLD_CONFIG.
 bool is_file_given(const globals& flags);
 
-/// Puts the store that was given in the place of the file's. Returns whether
-/// the variable did that to another store: people forget what they exported.
+/// Overrides the file's store with the flag or variable. Returns whether the
+/// variable replaced a different store: people forget what they exported.
 bool use_given_store(const globals& flags, config::file& settings);
 
-/// What to warn of then; `store` is the one that is used, as it may be shown.
+/// The warning for that case; `store` is the display name of the one in use.
 std::string explain_given_store(const globals& flags, std::string_view store);
 
-/// " -c leasehold.yaml": what a command that a message proposes needs to find
-/// the same store. Empty if variables name it, or if there is a password in it.
+/// The flags that a suggested command needs to reach the same store, such as "
+/// -c leasehold.yaml". Empty if none are needed or they contain a password.
 std::string store_flags(const globals& flags);
 
 } // namespace leasehold::app

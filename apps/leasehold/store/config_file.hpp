@@ -18,8 +18,7 @@ config::load_result read_config(const globals& flags);
 bool report_problems(const config::load_result& loaded,
                      const std::string& name);
 
-/// Reads and checks a configuration file and prints its problems. Nothing if it
-/// has errors.
+/// Both of the above. Returns nothing if the file has errors.
 std::optional<config::file> load_config(const globals& flags);
 
 } // namespace leasehold::app

@@ -18,7 +18,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Rows per call: bounds what one answer of the store takes, in time and space.
+// Bounds the time and memory that one call takes.
 constexpr std::uint32_t page_rows = 5000;
 
 } // namespace
@@ -61,7 +61,8 @@ std::string clock_warning(const backend::store_source& source) {
   if (found.code != ec::none || off <= tolerated + found.tolerance)
     return {};
   return fmt::format(
-    "its clock is {} {} ours: leases do not mind, but one of the two is wrong",
+    "its clock is {} {} ours: leases are not affected, but one of the clocks "
+    "is wrong",
     format_duration(std::chrono::round<std::chrono::seconds>(off)),
     found.ahead > 0s ? "ahead of" : "behind");
 }
@@ -73,13 +74,26 @@ bool is_work_id(const std::string& text) {
   return problem.empty();
 }
 
+void complain(const backend::store_source& source, std::string_view text) {
+  complain(fmt::format("store {}: {}", source.display(), text));
+}
+
+void warn_about(const globals& flags, const backend::store_source& source,
+                const backend::listing& got) {
+  if (got.is_replica && !flags.quiet)
+    complain(source,
+             "it is a replica and may be out of date; query the primary");
+  if (!got.detail.empty() && !flags.quiet)
+    complain(source, got.detail);
+}
+
 int report(const backend::store_source& source, ec code, ec also,
            const std::string& detail) {
   constexpr std::string_view remedy = "leasehold schema apply";
   auto text = detail.empty() ? std::string{explain(code)} : detail;
   if (also == ec::schema_missing && text.find(remedy) == std::string::npos) {
     auto url = source.display();
-    // A password is not shown, so that it cannot be pasted either.
+    // A masked URL cannot be pasted.
     text
       += fmt::format("{}create it with: {}{}",
                      text.find('\n') == std::string::npos ? "; " : "\n", remedy,
@@ -87,15 +101,15 @@ int report(const backend::store_source& source, ec code, ec also,
                        ? " -s " + shell_word(url)
                        : ", with the URL in LEASEHOLD_STORE");
   }
-  complain(fmt::format("store {}: {}", source.display(), text));
+  complain(source, text);
   return exit_code_of(code, also);
 }
 
 int report_missing(const backend::store_source& source,
                    const std::string& work_id) {
-  complain(fmt::format("{} has no lease in {}; nobody ever acquired it, or its "
-                       "record was deleted",
-                       printable(work_id), source.display()));
+  complain(fmt::format(
+    "{} has no lease in {}; it was never acquired, or its record was deleted",
+    printable(work_id), source.display()));
   return exit_code::no;
 }
 
@@ -123,10 +137,11 @@ finding find_lease(const globals& flags, const std::string& work_id,
 
 int wrong_token(const globals& flags, const backend::row& x,
                 std::int64_t now_us, std::int64_t expected) {
-  complain(fmt::format("{} is {}; that is not what was expected (token {}), so "
-                       "nothing was changed\n  look with: leasehold show {}{}",
-                       printable(x.work_id), standing(x, now_us), expected,
-                       shell_word(as_name(x.work_id)), store_flags(flags)));
+  complain(
+    fmt::format("{} is {}; you expected token {}, so nothing was changed\n"
+                "  inspect it with: leasehold show {}{}",
+                printable(x.work_id), standing(x, now_us), expected,
+                shell_word(as_name(x.work_id)), store_flags(flags)));
   return exit_code::refused;
 }
 
@@ -139,7 +154,7 @@ int execute(finding& on, backend::operation op) {
     return exit_code::ok;
   if (got.code != ec::fenced && got.code != ec::lease_expired)
     return report(on.source(), got.code, got.also, got.detail);
-  complain(fmt::format("{} changed hands in this moment; nothing was changed",
+  complain(fmt::format("{} has just changed hands; nothing was changed",
                        printable(op.work_id)));
   return exit_code::refused;
 }

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 namespace leasehold::app {
 
@@ -15,7 +16,7 @@ struct finding {
   store_choice choice;
   backend::store_ptr session;
   backend::listing got;
-  /// Not `ok`: there is no lease, and that has been said.
+  /// If not `ok`, there is no lease and an error has been printed.
   int exit_code = 0;
 
   const backend::row& lease() const {
@@ -30,16 +31,23 @@ struct finding {
 /// All rows whose work IDs start with `prefix`, or the first failure.
 backend::listing list_all(backend::store& from, const std::string& prefix);
 
-/// One row, if it is there.
+/// The row of one work ID, if it exists.
 backend::listing list_one(backend::store& from, const std::string& work_id,
                           bool with_state = false);
 
-/// "its clock is 1m ahead of ours, ..." if a store's is so far off that people
-/// who compare times are misled; else nothing, also if the store cannot tell.
+/// A warning if the store's clock is far enough off to mislead people who
+/// compare times; otherwise empty.
 std::string clock_warning(const backend::store_source& source);
 
-/// Whether it can be a work ID; complains if not.
+/// Validates a work ID, printing an error if it is invalid.
 bool is_work_id(const std::string& text);
+
+/// Prints "leasehold: store URL: TEXT".
+void complain(const backend::store_source& source, std::string_view text);
+
+/// Warns if a listing may be stale or has skipped a record.
+void warn_about(const globals& flags, const backend::store_source& source,
+                const backend::listing& got);
 
 /// Prints a failure and returns its exit code.
 int report(const backend::store_source& source, ec code, ec also,
@@ -56,8 +64,8 @@ finding find_lease(const globals& flags, const std::string& work_id,
 int wrong_token(const globals& flags, const backend::row& x,
                 std::int64_t now_us, std::int64_t expected);
 
-/// Runs an operation under the token of the lease. Returns the exit code of
-/// what it complained about.
+/// Runs an operation with the token that was found, so it has no effect if the
+/// lease has changed since. Prints any error and returns the exit code.
 int execute(finding& on, backend::operation op);
 
 } // namespace leasehold::app

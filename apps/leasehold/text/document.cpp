@@ -9,14 +9,9 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-// Somebody may have written bytes by hand that are not UTF-8.
-std::string dump(const json& what, int indent) {
-  return visible(what.dump(indent, ' ', false, json::error_handler_t::replace));
-}
-
 std::string scalar(const json& x) {
   return x.is_string() ? to_json_string(x.get_ref<const std::string&>())
-                       : dump(x, -1);
+                       : to_json_text(x, -1);
 }
 
 bool is_block(const json& x) {
@@ -25,11 +20,11 @@ bool is_block(const json& x) {
 
 // The first line of an item of a list goes behind its dash.
 void append_yaml(std::string& out, const json& x, std::size_t indent,
-                 bool behind_dash = false) {
+                 bool after_dash = false) {
   auto start = [&] {
-    if (!behind_dash)
+    if (!after_dash)
       out.append(indent, ' ');
-    behind_dash = false;
+    after_dash = false;
   };
   if (!is_block(x)) {
     start();
@@ -72,7 +67,15 @@ std::string to_yaml(const json& what) {
 std::string to_document(const json& what, const std::string& output) {
   if (output == "yaml")
     return to_yaml(what);
-  return dump(what, output == "ndjson" ? -1 : 2) + '\n';
+  return to_json_text(what, output == "ndjson" ? -1 : 2) + '\n';
+}
+
+std::string to_json_text(const json& what, int indent) {
+  return visible(what.dump(indent, ' ', false, json::error_handler_t::replace));
+}
+
+json text_or_null(const std::string& text) {
+  return text.empty() ? json(nullptr) : json(text);
 }
 
 } // namespace leasehold::app

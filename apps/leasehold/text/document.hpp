@@ -22,4 +22,9 @@ std::string to_document(const nlohmann::ordered_json& what,
 /// Block style; strings are those of JSON, which YAML reads as well.
 std::string to_yaml(const nlohmann::ordered_json& what);
 
+/// JSON that is safe for a terminal; on one line if `indent` is -1.
+std::string to_json_text(const nlohmann::ordered_json& what, int indent);
+
+nlohmann::ordered_json text_or_null(const std::string& text);
+
 } // namespace leasehold::app

@@ -2,8 +2,8 @@
 #include "leasehold/text/escape.hpp"
 
 #include "leasehold/identifier.hpp"
+#include "leasehold/internal/text.hpp"
 
-#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
@@ -12,17 +12,33 @@ namespace leasehold::app {
 
 namespace {
 
-/// Of a blank that is not U+0020, though it looks so.
-hidden_character wide_blank_at(std::string_view text) {
-  if (text.starts_with("\xc2\xa0"))
-    return {0xA0, 2};
-  if (text.starts_with("\xe3\x80\x80"))
-    return {0x3000, 3};
-  if (text.size() < 3 || !text.starts_with("\xe2\x80"))
-    return {};
-  auto value = 0x2000u | (static_cast<unsigned char>(text[2]) & 0x3F);
-  return value <= 0x200A || value == 0x202F ? hidden_character{value, 3}
-                                            : hidden_character{};
+/// A leading character that looks like a space but is not U+0020.
+hidden_character unusual_space(std::string_view text) {
+  auto [value, size] = internal::decode_utf8(text);
+  auto matches = value == 0xA0 || (value >= 0x2000 && value <= 0x200A)
+                 || value == 0x202F || value == 0x3000;
+  return matches ? hidden_character{value, size} : hidden_character{};
+}
+
+hidden_character control_character(std::string_view text) {
+  auto byte = static_cast<unsigned char>(text.front());
+  if (byte < 0x20 && byte != '\n' && byte != '\t')
+    return {byte, 1};
+  return hidden_start(text);
+}
+
+template <class Matcher>
+std::string escape_matches(std::string_view text, Matcher match) {
+  std::string result;
+  while (!text.empty()) {
+    auto found = match(text);
+    if (found.size > 0)
+      result += internal::unicode_escape(found.value);
+    else
+      result += text.front();
+    text.remove_prefix(std::max<std::size_t>(found.size, 1));
+  }
+  return result;
 }
 
 } // namespace
@@ -33,20 +49,7 @@ std::string to_json_string(std::string_view text) {
 }
 
 std::string visible(std::string_view text) {
-  std::string result;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    auto hidden = hidden_start(text.substr(i));
-    if (auto byte = static_cast<unsigned char>(text[i]);
-        byte < 0x20 && byte != '\n' && byte != '\t')
-      hidden = {byte, 1};
-    if (hidden.size > 0) {
-      result += fmt::format("\\u{:04x}", hidden.value);
-      i += hidden.size - 1;
-    } else {
-      result += text[i];
-    }
-  }
-  return result;
+  return escape_matches(text, control_character);
 }
 
 std::string on_one_line(std::string_view text) {
@@ -66,17 +69,8 @@ std::string on_one_line(std::string_view text) {
 std::string shown_id(std::string_view id) {
   auto is_quoted
     = id.starts_with('"') || id.starts_with(' ') || id.ends_with(' ');
-  auto line = is_quoted ? to_json_string(id) : on_one_line(id);
-  std::string result;
-  for (std::size_t i = 0; i < line.size(); ++i)
-    if (auto blank = wide_blank_at(std::string_view{line}.substr(i));
-        blank.size > 0) {
-      result += fmt::format("\\u{:04x}", blank.value);
-      i += blank.size - 1;
-    } else {
-      result += line[i];
-    }
-  return result;
+  return escape_matches(is_quoted ? to_json_string(id) : on_one_line(id),
+                        unusual_space);
 }
 
 std::string as_name(const std::string& id) {
@@ -88,24 +82,21 @@ std::string shell_word(const std::string& word) {
                                      "PQRSTUVWXYZ0123456789_-+=@%:,./";
   if (!word.empty() && word.find_first_not_of(plain) == word.npos)
     return word;
-  std::string result{"'"};
-  for (auto c : word)
-    result += c == '\'' ? std::string{"'\\''"} : std::string{c};
-  return result + "'";
+  return "'" + internal::replace_all(word, "'", "'\\''") + "'";
 }
 
 std::string without_passwords(std::string text) {
-  constexpr std::string_view blanks = " \t\n";
+  constexpr std::string_view whitespace = " \t\n";
   for (auto at = text.find("://"); at != text.npos; at = text.find("://", at)) {
     at += 3;
-    auto end = std::min(text.find_first_of(blanks, at), text.size());
+    auto end = std::min(text.find_first_of(whitespace, at), text.size());
     auto colon = text.find(':', at);
     auto stop = text.rfind('@', end - 1);
     if (stop == text.npos || stop < at)
       stop = text.find("...\"", at);
     if (colon < stop && stop < end)
       text.replace(colon + 1, stop - colon - 1, "***");
-    // A user alone is a password whose colon was forgotten, as a rule.
+    // A lone user name is usually a password with the colon missing.
     else if (stop < end && stop > at
              && std::string_view{text}.substr(0, at).ends_with("redis://"))
       text.replace(at, stop - at, "***");
@@ -113,7 +104,7 @@ std::string without_passwords(std::string text) {
   constexpr std::string_view key = "password=";
   for (auto at = text.find(key); at != text.npos; at = text.find(key, at)) {
     at += key.size();
-    // There may be an & in it.
+    // The password may contain "&".
     auto end = std::min(text.find_first_of(" \t\n\"", at), text.size());
     if (end > at && text[end - 1] == ';')
       --end;

@@ -8,32 +8,30 @@
 
 namespace leasehold::app {
 
-/// A JSON string on one line, with all that a terminal would obey escaped.
+/// A JSON string on one line, with control characters escaped.
 std::string to_json_string(std::string_view text);
 
-/// Text, or JSON, with what terminals would obey behind a backslash, save for
-/// line ends and tabs.
+/// Escapes control characters other than newlines and tabs. Keeps JSON valid.
 std::string visible(std::string_view text);
 
 /// Text as one line that a terminal can show: control characters and bytes
 /// that are not UTF-8 are escaped.
 std::string on_one_line(std::string_view text);
 
-/// An ID for people: two that differ look different, also where one has a blank
-/// at its end, or one that is no U+0020.
+/// An ID for people: different IDs look different, even if they differ only in
+/// trailing or unusual spaces.
 std::string shown_id(std::string_view id);
 
-/// An ID as one line that can be read back: as it is, or, if that would not be
-/// one line that a terminal can show, as a JSON string in its quotes. So is an
-/// ID that starts with a quote.
+/// An ID as a line that scripts can read back: verbatim, or as a JSON string if
+/// it needs escaping or starts with a quote.
 std::string as_name(const std::string& id);
 
-/// A word as a shell reads it.
+/// Quotes a word for the shell if necessary.
 std::string shell_word(const std::string& word);
 
-/// Covers "PASSWORD" in SCHEME://USER:PASSWORD@HOST and in password=PASSWORD:
-/// arguments are repeated in messages, and a URL may stand where it does not
-/// belong. A long word may have been cut before its "@".
+/// Masks PASSWORD in SCHEME://USER:PASSWORD@HOST and in password=PASSWORD.
+/// Messages echo arguments, and any of them may be a misplaced URL, possibly
+/// truncated before its "@".
 std::string without_passwords(std::string text);
 
 } // namespace leasehold::app

@@ -17,7 +17,7 @@ namespace leasehold::app {
 
 namespace {
 
-// Of the first failure to write data; 0 for none.
+// The errno of the first failed write; 0 if none.
 int output_error = 0;
 
 void flush_output() {
@@ -55,10 +55,9 @@ void do_without_closed_streams() {
 }
 
 void tell(std::string_view text) {
-  // In the order in which it was said, where both streams end in one place.
+  // Keeps the order when both streams go to the same place.
   flush_output();
-  // A message may quote what others have written: a server, the file of a unit.
-  // None of it shall reach the terminal as a command.
+  // Messages may quote untrusted text, which must not control the terminal.
   auto line = visible(without_passwords(std::string{text})) + '\n';
   std::fwrite(line.data(), 1, line.size(), stderr);
 }
@@ -71,12 +70,13 @@ int confirm(const globals& flags, std::string_view what) {
   if (flags.yes)
     return exit_code::ok;
   if (isatty(STDIN_FILENO) == 0 || isatty(STDERR_FILENO) == 0) {
-    complain(fmt::format("{}: this cannot be taken back; say --yes", what));
+    complain(
+      fmt::format("{}: this cannot be undone; pass --yes to confirm", what));
     return exit_code::usage;
   }
   std::fflush(stdout);
   auto question
-    = fmt::format("{}; this cannot be taken back. Go on? [y/N] ", what);
+    = fmt::format("{}; this cannot be undone. Continue? [y/N] ", what);
   std::fwrite(question.data(), 1, question.size(), stderr);
   std::string answer;
   for (int c = std::getchar(); c != EOF && c != '\n'; c = std::getchar())

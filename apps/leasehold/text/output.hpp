@@ -9,27 +9,24 @@
 
 namespace leasehold::app {
 
-/// Data, on standard output. A failure is kept for `finish_output`.
+/// Writes data to standard output. `finish_output` reports any failure.
 void print(std::string_view text);
 
-/// Writes out what was printed. Returns `code`, or the code of a failure to
-/// print, which it has reported.
+/// Flushes the output. Returns `code`, or reports a write error and returns the
+/// exit code for that.
 int finish_output(int code);
 
-/// For a process that goes on without anybody who reads its output: what stands
-/// for a closed standard stream takes and gives nothing, without an error.
+/// Lets closed standard streams behave like /dev/null instead of failing.
 void do_without_closed_streams();
 
-/// A line on standard error. Whether anybody can read it makes no difference to
-/// what the program does, so failures are ignored.
+/// Writes a line to standard error, ignoring failures.
 void tell(std::string_view text);
 
 /// "leasehold: TEXT" on standard error.
 void complain(std::string_view text);
 
-/// Whether something may be done that cannot be taken back: with `--yes`, or if
-/// a person on a terminal says so. Returns `exit_code::ok`, or the code of what
-/// it complained about.
+/// Asks before an irreversible action, unless `--yes` was given. Returns
+/// `exit_code::ok`, or prints why not and returns another exit code.
 int confirm(const globals& flags, std::string_view what);
 
 } // namespace leasehold::app

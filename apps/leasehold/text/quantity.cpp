@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/text/quantity.hpp"
 
+#include "leasehold/text/output.hpp"
+
 #include <fmt/format.h>
 
 namespace leasehold::app {
@@ -18,6 +20,18 @@ std::string short_time(duration x) {
   if (x > -10ms && x < 10ms)
     return fmt::format("{:.1f}ms", static_cast<double>(x.count()) / 1000);
   return x < duration::zero() ? '-' + approximate(-x) : approximate(x);
+}
+
+std::optional<duration> duration_flag(std::string_view flag,
+                                      const std::string& value, duration low,
+                                      duration high) {
+  auto result = parse_duration(value);
+  if (result && *result >= low && *result <= high)
+    return result;
+  complain(fmt::format("{} {}: expected {}, from {} to {}", flag, value,
+                       duration_hint, format_duration(low),
+                       format_duration(high)));
+  return std::nullopt;
 }
 
 } // namespace leasehold::app

@@ -1,19 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Rounded sizes and times.
+// Sizes and durations, as people read and type them.
 #pragma once
 
 #include "leasehold/duration.hpp"
 
+#include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <string_view>
 
 namespace leasehold::app {
 
 /// "1 k", "17 M": for people.
 std::string short_size(std::uint64_t bytes);
 
-/// "0.3ms", "12ms", "1.5s": for people, of how long an answer took.
+/// A latency: "0.3ms", "12ms", "1.5s".
 std::string short_time(duration x);
+
+/// `approximate` for the difference of two time points.
+inline std::string elapsed(std::chrono::nanoseconds x) {
+  return approximate(std::chrono::duration_cast<duration>(x));
+}
+
+inline double to_seconds(std::chrono::duration<double> x) {
+  return x.count();
+}
+
+/// Parses the value of a flag. Prints an error and returns nothing unless it is
+/// a duration from `low` to `high`.
+std::optional<duration> duration_flag(std::string_view flag,
+                                      const std::string& value, duration low,
+                                      duration high);
 
 } // namespace leasehold::app

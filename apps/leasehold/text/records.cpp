@@ -3,7 +3,9 @@
 
 #include "leasehold/duration.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
+#include "leasehold/text/output.hpp"
 #include "leasehold/text/quantity.hpp"
 
 #include <fmt/format.h>
@@ -14,14 +16,8 @@ namespace leasehold::app {
 
 namespace {
 
-nlohmann::ordered_json text_or_null(const std::string& text) {
-  if (text.empty())
-    return nullptr;
-  return text;
-}
-
 std::string ago(std::int64_t when_us, std::int64_t now_us) {
-  // A table of locks does not know.
+  // Lock tables do not record times.
   if (when_us == 0)
     return "-";
   return approximate(duration{std::max<std::int64_t>(now_us - when_us, 0)})
@@ -127,43 +123,34 @@ cell exit_cell(exit_mode mode, const canvas& on) {
   return {fmt::format("{} {}", to_string(mode), on.symbol(color)), color};
 }
 
-std::string to_table(const std::vector<backend::row>& rows, std::int64_t now_us,
-                     const lease_table& style, const canvas& on) {
-  std::vector<std::vector<cell>> lines;
-  lines.reserve(rows.size() + 1);
-  if (style.headers) {
-    lines.push_back({{"WORK"},
-                     {"STATE"},
-                     {"HOLDER"},
-                     {"TOKEN"},
-                     {"LEFT"},
-                     {"STATE SIZE"},
-                     {"UPDATED"},
-                     {"LAST EXIT"}});
-    if (style.wide) {
-      lines.back().push_back({"ACQUIRED"});
-      lines.back().push_back({"PREVIOUS HOLDER"});
-    }
-  }
-  for (auto& x : rows)
-    lines.push_back(to_cells(x, now_us, style.wide, on));
-  // Of the names that of the work stays whole as long as it can.
+void print_records(const globals& flags, const std::vector<backend::row>& rows,
+                   std::int64_t now_us, const std::vector<std::string>& when) {
+  auto on = canvas_of(flags);
+  auto wide = flags.output == "wide";
+  // The work ID is neither dropped nor shortened.
   std::vector<std::size_t> minor{5, 6, 3, 7};
   std::vector<std::size_t> elastic{2};
-  if (style.wide)
-    minor.insert(minor.begin(), {9, 8});
-  if (!style.lead_name.empty()) {
-    for (std::size_t i = 0; i < rows.size(); ++i) {
-      auto& line = lines[i + (style.headers ? 1 : 0)];
-      line.insert(line.begin(), {style.lead[i]});
-    }
-    if (style.headers)
-      lines.front().insert(lines.front().begin(), {style.lead_name});
+  std::vector<std::vector<cell>> lines(1);
+  for (auto* name : {"WORK", "STATE", "HOLDER", "TOKEN", "LEFT", "STATE SIZE",
+                     "UPDATED", "LAST EXIT"})
+    lines[0].push_back({name});
+  if (wide) {
+    lines[0].push_back({"ACQUIRED"});
+    lines[0].push_back({"PREVIOUS HOLDER"});
+    minor = {9, 8, 5, 6, 3, 7};
+  }
+  for (auto& x : rows)
+    lines.push_back(to_cells(x, now_us, wide, on));
+  if (!when.empty()) {
+    for (std::size_t i = 0; i < lines.size(); ++i)
+      lines[i].insert(lines[i].begin(), cell{i == 0 ? "WHEN" : when[i - 1]});
     for (auto* columns : {&minor, &elastic})
       for (auto& i : *columns)
         ++i;
   }
-  return to_table(std::move(lines), minor, elastic, on);
+  if (flags.no_headers)
+    lines.erase(lines.begin());
+  print(to_table(lines, minor, elastic, on));
 }
 
 } // namespace leasehold::app

@@ -15,14 +15,6 @@
 
 namespace leasehold::app {
 
-/// As `list` shows rows. `lead` is a first column with a name, if there is one.
-struct lease_table {
-  bool wide = false;
-  bool headers = true;
-  std::string lead_name;
-  std::vector<std::string> lead;
-};
-
 /// "held", "lapsed" (expired, nobody released it), "free" or "retired".
 std::string_view state_of(const backend::row& x, std::int64_t now_us);
 
@@ -30,10 +22,10 @@ std::string_view state_of(const backend::row& x, std::int64_t now_us);
 /// null, never absent.
 nlohmann::ordered_json to_json(const backend::row& x, std::int64_t now_us);
 
-/// How long a lease goes on, for people; "-" after its release.
+/// The time left on a lease; "-" after its release.
 std::string left_of(const backend::row& x, std::int64_t now_us);
 
-/// Who has it, or lost it; empty after a release.
+/// The current or lapsed holder; empty after a release.
 const std::string& holder_of(const backend::row& x);
 
 /// "held by node-b (token 412) for another 18s, or longer if it is renewed"
@@ -44,7 +36,10 @@ cell state_cell(std::string_view state, const canvas& on);
 
 cell exit_cell(exit_mode mode, const canvas& on);
 
-std::string to_table(const std::vector<backend::row>& rows, std::int64_t now_us,
-                     const lease_table& style, const canvas& on);
+/// Prints the table of `list`. `when`, if not empty, labels each row in an
+/// extra first column.
+void print_records(const globals& flags, const std::vector<backend::row>& rows,
+                   std::int64_t now_us,
+                   const std::vector<std::string>& when = {});
 
 } // namespace leasehold::app

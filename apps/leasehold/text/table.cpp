@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/text/table.hpp"
 
+#include "leasehold/internal/text.hpp"
 #include "leasehold/text/output.hpp"
 
 #include <fmt/format.h>
@@ -10,7 +11,6 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <cstdio>
 #include <cstdlib>
 
 namespace leasehold::app {
@@ -44,9 +44,9 @@ bool wants_colors(const globals& flags, bool is_terminal) {
 
 std::size_t columns() {
   std::size_t result = 0;
-  auto wish = environment("COLUMNS");
-  auto end = wish.data() + wish.size();
-  if (auto got = std::from_chars(wish.data(), end, result);
+  auto text = environment("COLUMNS");
+  auto end = text.data() + text.size();
+  if (auto got = std::from_chars(text.data(), end, result);
       got.ec == std::errc{} && got.ptr == end && result > 0)
     return result;
   winsize size{};
@@ -59,20 +59,10 @@ std::string_view color_of(tone x) {
   return codes.at(static_cast<std::size_t>(x));
 }
 
-struct code_point {
-  std::uint32_t value = 0;
-  std::size_t size = 1;
-};
-
-code_point first_of(std::string_view text) {
-  auto lead = static_cast<unsigned char>(text.front());
-  std::size_t size = lead < 0x80 ? 1 : lead < 0xE0 ? 2 : lead < 0xF0 ? 3 : 4;
-  if (size == 1 || size > text.size())
-    return {lead, 1};
-  std::uint32_t value = lead & (0x7Fu >> size);
-  for (std::size_t i = 1; i < size; ++i)
-    value = value << 6 | (static_cast<unsigned char>(text[i]) & 0x3Fu);
-  return {value, size};
+// A malformed byte counts as one character.
+internal::utf8_character first_of(std::string_view text) {
+  auto result = internal::decode_utf8(text);
+  return result.size > 0 ? result : internal::utf8_character{U'?', 1};
 }
 
 // The C library's own tables need a locale that may not be installed.
@@ -90,8 +80,18 @@ std::size_t width_of(std::uint32_t x) {
   return 1;
 }
 
+std::size_t width_of(std::string_view text) {
+  std::size_t result = 0;
+  while (!text.empty()) {
+    auto next = first_of(text);
+    result += width_of(next.value);
+    text.remove_prefix(next.size);
+  }
+  return result;
+}
+
 std::string cut(std::string_view text, std::size_t width, bool utf8) {
-  if (leasehold::app::width_of(text) <= width)
+  if (width_of(text) <= width)
     return std::string{text};
   std::size_t used = 1;
   std::size_t end = 0;
@@ -155,23 +155,13 @@ canvas canvas_of(const globals& flags) {
   return result;
 }
 
-std::size_t width_of(std::string_view text) {
-  std::size_t result = 0;
-  while (!text.empty()) {
-    auto next = first_of(text);
-    result += width_of(next.value);
-    text.remove_prefix(next.size);
-  }
-  return result;
-}
-
 std::string to_text(const cell& x, const canvas& on) {
   if (!on.colors || x.color == tone::plain)
     return x.text;
   return fmt::format("{}{}\x1b[0m", color_of(x.color), x.text);
 }
 
-std::string to_table(std::vector<std::vector<cell>> lines,
+std::string to_table(const std::vector<std::vector<cell>>& lines,
                      std::span<const std::size_t> minor,
                      std::span<const std::size_t> elastic, const canvas& on) {
   if (lines.empty())
@@ -197,9 +187,9 @@ std::string to_table(std::vector<std::vector<cell>> lines,
       text += to_text({shown, line[i].color}, on);
       left -= std::min(left, used);
       if (i + 1 < line.size()) {
-        auto blanks = std::min(all[i] - used + gap, left);
-        text.append(blanks, ' ');
-        left -= blanks;
+        auto padding = std::min(all[i] - used + gap, left);
+        text.append(padding, ' ');
+        left -= padding;
       }
     }
     text += '\n';
@@ -208,20 +198,11 @@ std::string to_table(std::vector<std::vector<cell>> lines,
 }
 
 void print_table(const std::vector<std::vector<std::string>>& lines) {
-  std::vector<std::size_t> widths(lines.front().size());
-  for (auto& line : lines)
-    for (std::size_t i = 0; i < line.size(); ++i)
-      widths[i] = std::max(widths[i], width_of(line[i]));
-  std::string text;
-  for (auto& line : lines) {
-    for (std::size_t i = 0; i < line.size(); ++i) {
-      text += line[i];
-      if (i + 1 < line.size())
-        text.append(widths[i] - width_of(line[i]) + 2, ' ');
-    }
-    text += '\n';
-  }
-  print(text);
+  std::vector<std::vector<cell>> cells(lines.size());
+  for (std::size_t i = 0; i < lines.size(); ++i)
+    for (auto& text : lines[i])
+      cells[i].push_back({text});
+  print(to_table(cells, {}, {}, {}));
 }
 
 } // namespace leasehold::app

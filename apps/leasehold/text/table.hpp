@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What standard output may show, and questions to whoever sits in front of it.
+// Tables, with the colors, symbols and width that standard output supports.
 #pragma once
 
 #include "leasehold/globals.hpp"
@@ -14,16 +14,16 @@
 
 namespace leasehold::app {
 
-/// What a cell says at a glance. Colour only repeats what a symbol says.
+/// A cell's color, which only ever repeats what a symbol says.
 enum class tone : std::uint8_t { plain, good, quiet, attention, bad };
 
 /// What standard output can show.
 struct canvas {
-  /// Symbols stand in front of states: programs do not want them.
+  /// States get a symbol only on a terminal.
   bool is_terminal = false;
   bool colors = false;
   bool utf8 = false;
-  /// Columns that fit; 0 = as many as there are.
+  /// In columns; 0 means unlimited.
   std::size_t width = 0;
 
   /// "●", or "*" where UTF-8 cannot be shown.
@@ -38,21 +38,17 @@ struct cell {
   tone color = tone::plain;
 };
 
-/// With its colour, if there are colours.
+/// The text, colored if colors are on.
 std::string to_text(const cell& x, const canvas& on);
 
-/// Lines with aligned columns. Where they do not fit, the columns in `minor`
-/// are left out, the first before the others, then those in `elastic` are cut,
-/// the widest before the others, then the lines.
-std::string to_table(std::vector<std::vector<cell>> lines,
+/// Aligns columns. A table that is too wide first drops the columns in `minor`,
+/// in order, then shortens those in `elastic`, widest first, and finally
+/// truncates lines. @pre All lines have the same number of cells.
+std::string to_table(const std::vector<std::vector<cell>>& lines,
                      std::span<const std::size_t> minor,
                      std::span<const std::size_t> elastic, const canvas& on);
 
-/// Columns that text takes on a terminal; takes UTF-8.
-std::size_t width_of(std::string_view text);
-
-/// Prints aligned columns. @pre All lines have as many cells as the first, and
-/// there is one.
+/// Prints a table without colors or a width limit.
 void print_table(const std::vector<std::vector<std::string>>& lines);
 
 } // namespace leasehold::app

@@ -121,7 +121,7 @@ class Act(worlds.ProgramTest):
             got = self.world.run("break", "w", "--expect-token", "7",
                                  "--reason", "r", "--yes")
             self.assertEqual(got.code, 0, got.err)
-            self.assertEqual("may still be at work" in got.err, waits, got.err)
+            self.assertEqual("may still be running" in got.err, waits, got.err)
             other.kill()
             other.wait()
             self.world.sql(f"delete from {self.world.table}")
@@ -198,7 +198,7 @@ class Act(worlds.ProgramTest):
         self.row("held", number=8)
         for command in commands:
             got = self.refuses(64, ["--yes", "LEASEHOLD_STORE names the store",
-                                    f"not that of {other}"],
+                                    f"overrides the one in {other}"],
                                *command, "-c", other)
             # In the warning, and in what it would do.
             self.assertEqual(got.err.count("://"), 2, got.err)

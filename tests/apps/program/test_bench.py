@@ -57,7 +57,7 @@ class Bench(worlds.ProgramTest):
         others = self.put_lease("nightly")
         got = self.world.run("bench", "--prefix", "night", "--for", "50ms")
         self.assertEqual((got.code, got.out), (77, ""))
-        self.assertIn('has "nightly" already', got.err)
+        self.assertIn('already contains "nightly"', got.err)
         self.assertEqual(self.rows(), others)
 
     def test_stopped_early_it_cleans_up(self):

@@ -117,7 +117,7 @@ class Descendants(RunTest):
         got = self.world.run("break", "w", "--expect-token", "1", "--reason",
                              "test", "--yes")
         self.assertEqual(got.code, 0, got.err)
-        self.assertIn("waiting for its end", got.err)
+        self.assertIn("waiting for it to stop", got.err)
         heir = self.world.run("run", "w", "--", "pgrep", "-fa",
                               f"^{name} 1000$")
         self.assertEqual((heir.code, heir.out), (1, ""), heir.err)

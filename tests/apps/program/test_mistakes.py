@@ -43,7 +43,7 @@ class CommandLine(worlds.ProgramTest):
                              ("checkpoint save", "put")):
             self.refuses(64, [f'"{typed}"', f'did you mean "{meant}"?'],
                          *typed.split())
-        self.refuses(64, ["a signal stops a pool", "leasehold break WORK"],
+        self.refuses(64, ["a run with a signal", "leasehold break WORK"],
                      "stop", "nightly")
         self.refuses(64, ["leasehold show 'a b'"], "status", "a b")
         self.refuses(64, ["echo 5 | leasehold checkpoint put"],
@@ -167,7 +167,8 @@ class CommandLine(worlds.ProgramTest):
                      "--config", config, store=False)
 
     def test_stores(self):
-        self.refuses(78, ['"foo"', "redis://, sqlite: and memory:"],
+        self.refuses(78, ['"foo"', "sqlite:, postgresql://, mysql://, "
+                          "redis://, memory:"],
                      "list", "-s", "foo:bar", store=False)
         self.refuses(78, ["rediss", "not supported"], "list", "-s",
                      "rediss://h/1", store=False)
@@ -178,7 +179,7 @@ class CommandLine(worlds.ProgramTest):
                      store=False)
         self.refuses(78, ["65535"], "list", "-s", "postgresql://h:99999/d",
                      store=False)
-        self.refuses(78, ["keeps for itself"], "list", "-s",
+        self.refuses(78, ["reserves"], "list", "-s",
                      "sqlite:///x.db?table=sqlite_x", store=False)
 
     def test_paths_that_are_no_store(self):
@@ -352,7 +353,7 @@ pools:
             self.assertEqual(err.count("error: "), 1, err)
             return err
         run = 'command: ["true"]'
-        self.assertIn("is a folder", problem(
+        self.assertIn("is a directory", problem(
             run, run + ", output: {file: /tmp}"))
         self.assertIn("does not exist", problem(
             run, run + ", output: {file: /no/such/log}"))

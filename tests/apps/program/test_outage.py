@@ -57,7 +57,9 @@ class Outage(worlds.ProgramTest):
         config = self.world.config(
             command=self.worker("heartbeat", "put", *how), timeout="500ms",
             **timing)
-        pool = self.world.pool(config, holder="a")
+        # Otherwise a put would retry until the outage is over.
+        pool = self.world.pool(config, holder="a",
+                               env={"LEASEHOLD_TIMEOUT": "1s"})
         pool.await_event("acquired")
         wait_for(lambda: len(self.puts()) >= 2, 10, "checkpoints")
         # A busy machine may have had an outage of its own.
@@ -358,7 +360,7 @@ class Restart(Outage):
         # Once, not with every look.
         self.assertRegex(watch.stderr.readline(), b"; trying again\n$")
         self.end_silence()
-        self.assertRegex(watch.stderr.readline(), b": answers again\n$")
+        self.assertRegex(watch.stderr.readline(), b": reachable again\n$")
         self.assertEqual(self.world.run("forget", "w", "--expect-token", str(
             self.world.show()["token"]), "--yes").code, 0)
         self.assertEqual(json.loads(watch.stdout.readline())["event"],

@@ -125,7 +125,7 @@ class Output(worlds.ProgramTest):
         self.world.sql(f"update {self.world.table} set exit_mode = 'finished'")
         for answer, code in (("n\n", 1), ("\n", 1), ("\x04", 1), ("y\n", 0)):
             terminal = Terminal(self.world, *args)
-            terminal.read("Go on? [y/N] ")
+            terminal.read("Continue? [y/N] ")
             terminal.write(answer)
             got, text = terminal.end()
             self.assertEqual(got, code, text)
@@ -276,7 +276,7 @@ class Descriptions(worlds.ProgramTest):
             # ... and what is no flag or command is named.
             got = self.world.run(*command, "--frobnicate", store=False)
             self.assertEqual((got.code, got.out), (64, ""), command)
-            self.assertIn('there is no option "--frobnicate"', got.err)
+            self.assertIn('unknown option "--frobnicate"', got.err)
             got = self.world.run(*command, "--outptu", store=False)
             self.assertEqual((got.code, got.out), (64, ""), command)
             self.assertIn('did you mean "--output"?', got.err)

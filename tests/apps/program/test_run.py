@@ -348,7 +348,7 @@ class Run(RunTest):
             "leasehold run inner -- true; echo $?"))
         self.assertEqual(got.out, "0\n1\n1\n64\n", got.err)
         self.assertIn("token 999 is not current", got.err)
-        self.assertRegex(got.err, "do not get LEASEHOLD_STORE.*--store URL or "
+        self.assertRegex(got.err, "do not inherit LEASEHOLD_STORE.*--store URL or "
                                   "--config FILE")
 
     def test_state_goes_through_files(self):

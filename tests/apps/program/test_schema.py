@@ -25,7 +25,7 @@ class Schema(worlds.ProgramTest):
             self.assertIn("the schema is in place", got.err)
         after = self.world.run("schema", "check")
         self.assertEqual((after.code, after.out), (0, ""))
-        self.assertIn("the schema is right", after.err)
+        self.assertIn("the schema is correct", after.err)
         self.assertEqual(self.world.run("schema", "check", "-q").err, "")
         for command in "check", "apply":
             got = self.world.run("schema", command, "-o", "json").json()

@@ -104,7 +104,8 @@ class ListedWork(worlds.ProgramTest):
         path = self.configure(list_command=["touch", self.world.path("ran")])
         got = self.world.run("config", "check", "-c", path, store=False)
         self.assertEqual(got.code, 0, got.err)
-        self.assertIn("0 units of work and what 1 command will list", got.out)
+        self.assertIn("0 units of work plus those listed by 1 command",
+                      got.out)
         self.assertEqual(self.world.run("schema", "apply").code, 0)
         self.assertEqual(self.world.run("list", "-c", path).code, 0)
         self.assertFalse(os.path.exists(self.world.path("ran")))
@@ -161,7 +162,7 @@ class Connect(worlds.ProgramTest):
         self.assertEqual(self.world.run("schema", "apply").code, 0)
         got = check(schema="check")
         self.assertEqual((got.code, got.err), (0, ""))
-        self.assertIn("which answers", got.out)
+        self.assertIn("which is reachable", got.out)
         got = check(url="postgresql://u@127.0.0.1:1/x")
         self.assertEqual((got.code, got.out), (69, ""))
 

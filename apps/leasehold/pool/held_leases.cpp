@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/log/held_leases.hpp"
+#include "leasehold/pool/held_leases.hpp"
 
 #include <utility>
 

@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/command/command.hpp"
+#include "leasehold/exit_code.hpp"
+#include "leasehold/log/log.hpp"
+#include "leasehold/process/at_work.hpp"
+#include "leasehold/store/query.hpp"
+#include "leasehold/text/document.hpp"
+#include "leasehold/text/output.hpp"
+#include "leasehold/text/records.hpp"
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+#include <pwd.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <thread>
+#include <utility>
+#include <vector>
+
+namespace leasehold::app {
+
+namespace {
+
+struct break_options {
+  std::string work_id;
+  std::int64_t number = 0;
+  std::string reason;
+  /// Wait for the lease to expire even if no local process uses it.
+  bool waits = false;
+};
+
+std::string operator_name() {
+  std::array<char, 256> host{};
+  gethostname(host.data(), host.size() - 1);
+  auto* user = getpwuid(getuid());
+  return fmt::format("{}@{}",
+                     user == nullptr ? std::to_string(getuid())
+                                     : std::string{user->pw_name},
+                     host.data());
+}
+
+bool is_over(const backend::listing& got, std::int64_t number) {
+  return got.code == ec::none
+         && (got.rows.empty() || got.rows.front().number != number
+             || got.rows.front().exit != exit_mode::none
+             || got.rows.front().expires_us <= got.now_us);
+}
+
+/// Keeps a fenced lease unavailable until its work has stopped: until it
+/// expires or, without --wait, until no local process runs under it. Returns
+/// the record at that point, and sets `waited` if it had to wait.
+backend::listing await_end(finding& found, const globals& flags,
+                           const break_options& options, duration left,
+                           bool& waited) {
+  constexpr auto pause = std::chrono::milliseconds{200};
+  auto until = std::chrono::steady_clock::now() + left;
+  auto& before = found.lease();
+  auto got = list_one(*found.session, before.work_id);
+  auto number = got.rows.empty() ? 0 : got.rows.front().number;
+  while (!is_over(got, number)) {
+    auto at_work
+      = process::find_at_work(before.work_id, before.holder_id, before.number);
+    // A command that breaks its own lease must not wait for itself.
+    if (std::find(at_work.begin(), at_work.end(), getpid()) != at_work.end())
+      return got;
+    if (at_work.empty() && !options.waits) {
+      if (number != 0)
+        found.session->execute(
+          std::array{backend::operation::fence(internal::token_access::make(
+            before.work_id, before.holder_id, number, 0))});
+      return list_one(*found.session, before.work_id);
+    }
+    // While the store is unreachable, go by the last known expiry.
+    if (std::chrono::steady_clock::now() > until && got.code != ec::none)
+      return got;
+    if (!std::exchange(waited, true) && !flags.quiet)
+      complain(fmt::format(
+        "{} may still be running, for up to {}; waiting for it to stop",
+        printable(before.holder_id), approximate(left)));
+    std::this_thread::sleep_for(pause);
+    got = list_one(*found.session, before.work_id);
+  }
+  return got;
+}
+
+void print_break(const globals& flags, const backend::row& before,
+                 const backend::listing& later, const break_options& options,
+                 const std::string& by) {
+  auto now = later.now_us;
+  if (wants_document(flags)) {
+    nlohmann::ordered_json document;
+    document["work_id"] = before.work_id;
+    document["before"] = to_json(before, now);
+    document["after"] = later.rows.empty() ? nlohmann::ordered_json(nullptr)
+                                           : to_json(later.rows.front(), now);
+    document["by"] = by;
+    document["reason"] = options.reason;
+    print(to_document(document, flags.output));
+    return;
+  }
+  auto rows = later.rows;
+  rows.insert(rows.begin(), before);
+  print_records(flags, rows, now, {"before", "after"});
+}
+
+int break_lease(const globals& flags, const break_options& options) {
+  if (options.reason.empty()) {
+    complain("--reason is empty; give a reason for the audit line");
+    return exit_code::usage;
+  }
+  auto found = find_lease(flags, options.work_id);
+  if (found.exit_code != exit_code::ok)
+    return found.exit_code;
+  auto& x = found.lease();
+  auto now = found.got.now_us;
+  if (x.number != options.number)
+    return wrong_token(flags, x, now, options.number);
+  if (x.exit != exit_mode::none) {
+    complain(fmt::format("{} is {} in {}; there is nothing to break",
+                         printable(x.work_id), standing(x, now),
+                         found.source().display()));
+    return exit_code::no;
+  }
+  auto holder = printable(x.holder_id);
+  auto work = printable(x.work_id);
+  auto store = found.source().display();
+  if (auto code
+      = confirm(flags, fmt::format("{} in {} is {}; breaking it takes it away "
+                                   "from {}",
+                                   work, store, standing(x, now), holder));
+      code != exit_code::ok)
+    return code;
+  backend::operation fence;
+  fence.kind = backend::op_kind::fence;
+  auto left = std::max(duration{x.expires_us - now}, duration{0});
+  // A renewal may be in flight. The store caps this at the actual expiry.
+  fence.ttl = std::min<duration>(left + std::chrono::hours{1}, max_duration);
+  if (auto code = execute(found, std::move(fence)); code != exit_code::ok)
+    return code;
+  auto by = operator_name();
+  // The audit line ignores --quiet.
+  logger{log_level::info,
+         flags.log_format == "json" ? log_format::json : log_format::text}
+    .write(log_level::info, "broken",
+           {{"work", x.work_id},
+            {"holder", x.holder_id},
+            {"token", std::to_string(x.number)},
+            {"by", by},
+            {"reason", options.reason},
+            {"store", store}});
+  auto waited = false;
+  auto later = await_end(found, flags, options, left, waited);
+  if (later.code != ec::none)
+    later.now_us = now;
+  print_break(flags, x, later, options, by);
+  if (!flags.quiet)
+    tell(
+      fmt::format("{} {}; its writes under token {} are refused from now on.\n"
+                  "The next holder of {} sees the previous exit as expired and "
+                  "resumes from the last checkpoint.",
+                  holder, waited ? "has stopped" : "is not stopped by this",
+                  x.number, work));
+  return exit_code::ok;
+}
+
+} // namespace
+
+void add_break(CLI::App& app, globals& flags, chosen& run) {
+  auto* cmd = app.add_subcommand(
+    "break", "Take a lease away from a holder that is known to be dead");
+  cmd->group("Act");
+  cmd->footer(
+    "Example:\n"
+    "  leasehold break shard-7 --expect-token 412 --reason \"node-b died\" "
+    "--yes\n\n"
+    "The holder's writes are refused from now on, and the next holder can\n"
+    "acquire the lease immediately. If the work is still running on this\n"
+    "machine, break waits and keeps others out until it has stopped. A\n"
+    "live holder on another machine keeps running until its next call to\n"
+    "the store; with --wait, nobody gets the lease until it has expired,\n"
+    "by which time that work has stopped too.\n\n"
+    "The checkpoint is kept, and the next holder sees the previous exit as\n"
+    "expired. Exits 77 if the token does not match, 1 if the lease is not\n"
+    "held.");
+  auto& options = set_action(*cmd, flags, run, break_lease);
+  cmd->add_option("work", options.work_id, "The work ID")->required();
+  cmd
+    ->add_option("--expect-token", options.number,
+                 "Its current fencing token, from `leasehold show`")
+    ->required();
+  cmd
+    ->add_option("--reason", options.reason,
+                 "The reason, for the audit line on standard error")
+    ->required();
+  cmd->add_flag(
+    "--wait", options.waits,
+    "Keep others out until the lease expires, in case the holder is alive");
+}
+
+} // namespace leasehold::app

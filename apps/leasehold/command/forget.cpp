@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/command/command.hpp"
+#include "leasehold/exit_code.hpp"
+#include "leasehold/store/query.hpp"
+#include "leasehold/text/document.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/output.hpp"
+#include "leasehold/text/quantity.hpp"
+#include "leasehold/text/records.hpp"
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+namespace leasehold::app {
+
+namespace {
+
+struct forget_options {
+  std::string work_id;
+  std::int64_t number = 0;
+};
+
+int forget(const globals& flags, const forget_options& options) {
+  auto& [work_id, number] = options;
+  auto found = find_lease(flags, work_id);
+  if (found.exit_code != exit_code::ok)
+    return found.exit_code;
+  auto& x = found.lease();
+  auto now = found.got.now_us;
+  if (x.number != number)
+    return wrong_token(flags, x, now, number);
+  if (state_of(x, now) == "held") {
+    complain(fmt::format("{} is {}; stop it, or if it is known to be dead: "
+                         "leasehold break {} --expect-token {} --reason WHY{}",
+                         printable(work_id), standing(x, now),
+                         shell_word(as_name(work_id)), number,
+                         store_flags(flags)));
+    return exit_code::not_acquired;
+  }
+  if (auto code = confirm(
+        flags,
+        fmt::format("{} in {} is {}; forgetting it deletes its record "
+                    "and its checkpoint ({})",
+                    printable(work_id), found.source().display(),
+                    standing(x, now), short_size(x.state_bytes.value_or(0))));
+      code != exit_code::ok)
+    return code;
+  backend::operation op;
+  op.kind = backend::op_kind::forget;
+  if (auto code = execute(found, op); code != exit_code::ok)
+    return code;
+  if (wants_document(flags))
+    print(to_document({{"forgotten", to_json(x, now)}}, flags.output));
+  else if (!flags.quiet)
+    tell(fmt::format("{} was deleted from {}", printable(work_id),
+                     found.source().display()));
+  return exit_code::ok;
+}
+
+} // namespace
+
+void add_forget(CLI::App& app, globals& flags, chosen& run) {
+  auto* cmd = app.add_subcommand(
+    "forget", "Delete the record and checkpoint of one lease");
+  cmd->group("Act");
+  cmd->footer(
+    "Example:\n"
+    "  leasehold forget shard-7 --expect-token 412 --yes\n\n"
+    "Use this for work that must start over or no longer exists. Exits 75\n"
+    "if the lease is held, 77 if the token does not match.");
+  auto& options = set_action(*cmd, flags, run, forget);
+  cmd->add_option("work", options.work_id, "The work ID")->required();
+  cmd
+    ->add_option("--expect-token", options.number,
+                 "Its current fencing token, from `leasehold show`")
+    ->required();
+}
+
+} // namespace leasehold::app

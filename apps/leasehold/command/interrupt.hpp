@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Lets a command finish its current step after TERM, INT or HUP.
+#pragma once
+
+#include <atomic>
+#include <csignal>
+
+namespace leasehold::app {
+
+inline std::atomic<bool> interrupted{false};
+
+/// Makes the signals set `interrupted`, and returns them. A repeated signal has
+/// its default action.
+inline sigset_t catch_interrupts() {
+  struct sigaction action {};
+
+  action.sa_handler = [](int) { interrupted = true; };
+  action.sa_flags = static_cast<int>(SA_RESETHAND | SA_RESTART);
+  sigset_t caught;
+  sigemptyset(&caught);
+  for (auto number : {SIGTERM, SIGINT, SIGHUP}) {
+    sigaction(number, &action, nullptr);
+    sigaddset(&caught, number);
+  }
+  return caught;
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/command/command.hpp"
+#include "leasehold/exit_code.hpp"
+#include "leasehold/internal/text.hpp"
+#include "leasehold/process/base64.hpp"
+#include "leasehold/store/query.hpp"
+#include "leasehold/text/document.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/output.hpp"
+#include "leasehold/text/records.hpp"
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace leasehold::app {
+
+namespace {
+
+struct show_options {
+  std::string work_id;
+  bool whole_state = false;
+  bool hide_state = false;
+};
+
+void print_details(const backend::row& x, std::int64_t now_us, bool all,
+                   const canvas& on) {
+  auto line = [](std::string_view name, std::string_view value) {
+    print(fmt::format("{:<17}{}\n", name, value));
+  };
+  auto ago = [&](std::int64_t when) {
+    // Lock tables do not record times.
+    if (when == 0)
+      return std::string{"-"};
+    return fmt::format(
+      "{} ({} ago)", rfc3339(when),
+      approximate(duration{std::max<std::int64_t>(now_us - when, 0)}));
+  };
+  line("work", shown_id(x.work_id));
+  line("state", to_text(state_cell(state_of(x, now_us), on), on));
+  line(x.exit == exit_mode::none ? "holder" : "last holder",
+       shown_id(x.holder_id));
+  line("token", std::to_string(x.number));
+  line("left", left_of(x, now_us));
+  line("acquired", ago(x.acquired_us));
+  line("updated", ago(x.updated_us));
+  line("exit", x.exit == exit_mode::none ? "-" : to_string(x.exit));
+  line("previous exit", to_text(exit_cell(x.previous_exit, on), on));
+  line("previous holder",
+       x.previous_holder_id.empty() ? "-" : shown_id(x.previous_holder_id));
+  line("checkpoint", x.state_bytes ? fmt::format("{} bytes", *x.state_bytes)
+                                   : std::string{"none"});
+  if (x.state) {
+    auto shown = internal::utf8_prefix(*x.state, all ? x.state->size() : 200);
+    print(fmt::format(
+      "\n{}{}\n", on_one_line(shown),
+      shown.size() < x.state->size() ? " ... (--state shows all)" : ""));
+  }
+}
+
+int show_lease(const globals& flags, const show_options& options) {
+  auto found = find_lease(flags, options.work_id, !options.hide_state);
+  if (found.exit_code != exit_code::ok)
+    return found.exit_code;
+  warn_about(flags, found.source(), found.got);
+  auto& x = found.lease();
+  auto now = found.got.now_us;
+  if (wants_document(flags)) {
+    auto document = to_json(x, now);
+    document["state_base64"]
+      = x.state ? nlohmann::ordered_json(process::encode_base64(*x.state))
+                : nlohmann::ordered_json(nullptr);
+    print(to_document(document, flags.output));
+  } else if (flags.output == "name") {
+    print(as_name(x.work_id) + '\n');
+  } else {
+    print_details(x, now, options.whole_state, canvas_of(flags));
+  }
+  return exit_code::ok;
+}
+
+} // namespace
+
+void add_show(CLI::App& app, globals& flags, chosen& run) {
+  auto* cmd = app.add_subcommand("show", "Show one lease in full");
+  cmd->group("Look");
+  cmd->footer(
+    "Example:\n"
+    "  leasehold show shard-7 -c leasehold.yaml\n\n"
+    "Prints the first 200 bytes of the checkpoint by default. Exits 1 if\n"
+    "there is no such lease.");
+  auto& options = set_action(*cmd, flags, run, show_lease);
+  cmd->add_option("work", options.work_id, "The work ID")->required();
+  auto* state = cmd->add_flag("--state", options.whole_state,
+                              "Print the whole checkpoint");
+  cmd
+    ->add_flag("--hide-state", options.hide_state,
+               "Do not print the checkpoint")
+    ->excludes(state);
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/command/command.hpp"
+#include "leasehold/exit_code.hpp"
+#include "leasehold/store/query.hpp"
+#include "leasehold/text/document.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/output.hpp"
+#include "leasehold/text/records.hpp"
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+#include <unistd.h>
+
+namespace leasehold::app {
+
+namespace {
+
+struct sweep_options {
+  std::string older;
+  bool include_expired = false;
+  bool dry_run = false;
+};
+
+/// Mirrors the condition of store::sweep.
+bool is_swept(const backend::row& x, std::int64_t now_us, duration retention,
+              bool include_expired) {
+  auto state = state_of(x, now_us);
+  return now_us - x.updated_us > retention.count()
+         && (state == "retired" || (include_expired && state == "lapsed"));
+}
+
+int show_swept(const globals& flags, const backend::store_source& source,
+               duration retention, bool include_expired) {
+  auto got = list_all(*source.open(), "");
+  if (got.code != ec::none)
+    return report(source, got.code, got.also, got.detail);
+  std::erase_if(got.rows, [&](const backend::row& x) {
+    return !is_swept(x, got.now_us, retention, include_expired);
+  });
+  if (flags.output == "name") {
+    for (auto& x : got.rows)
+      print(as_name(x.work_id) + '\n');
+  } else if (wants_document(flags)) {
+    print(to_document({{"deleted", got.rows.size()}, {"dry_run", true}},
+                      flags.output));
+  } else {
+    print_records(flags, got.rows, got.now_us);
+    if (!flags.quiet)
+      tell(fmt::format("{} would be deleted from {}", got.rows.size(),
+                       source.display()));
+  }
+  return exit_code::ok;
+}
+
+/// Repeats a sweep that times out, for as long as it makes progress.
+backend::sweep_result sweep_all(const globals& flags,
+                                const backend::store_source& source,
+                                const backend::sweep_query& query) {
+  constexpr int max_stalls = 3;
+  auto session = source.open();
+  auto shows_progress = !flags.quiet && isatty(STDERR_FILENO) != 0;
+  std::uint64_t deleted = 0;
+  for (auto stalls = 0;;) {
+    auto got = session->sweep(query);
+    deleted += got.deleted;
+    stalls = got.deleted > 0 ? 0 : stalls + 1;
+    auto done = !is_outage(got.code) || deleted == 0 || stalls == max_stalls;
+    if (shows_progress && (!done || deleted > got.deleted))
+      fmt::print(stderr, "\r\x1b[K{}",
+                 done ? ""
+                      : fmt::format("leasehold: {} deleted so far", deleted));
+    if (!done)
+      continue;
+    got.deleted = deleted;
+    return got;
+  }
+}
+
+int sweep(const globals& flags, const sweep_options& options) {
+  auto retention = parse_duration(options.older);
+  if (!retention || *retention <= duration{0}) {
+    complain(fmt::format("--older {}: expected {}, above 0",
+                         options.older.empty() ? "\"\"" : options.older,
+                         duration_hint));
+    return exit_code::usage;
+  }
+  auto choice = choose_store(flags);
+  if (!choice.source)
+    return choice.exit_code;
+  auto& source = *choice.source;
+  if (options.dry_run)
+    return show_swept(flags, source, *retention, options.include_expired);
+  auto what = fmt::format(
+    "a sweep of {} deletes leases that have been retired{} for more than {}",
+    source.display(), options.include_expired ? " or lapsed" : "",
+    options.older);
+  if (auto code = confirm(flags, what); code != exit_code::ok)
+    return code;
+  auto got = sweep_all(flags, source, {*retention, options.include_expired});
+  if (got.code != ec::none) {
+    if (got.deleted > 0)
+      complain(
+        fmt::format("{} leases were deleted before the error", got.deleted));
+    return report(source, got.code, got.also, got.detail);
+  }
+  if (wants_document(flags))
+    print(to_document({{"deleted", got.deleted}, {"dry_run", false}},
+                      flags.output));
+  else if (!flags.quiet)
+    tell(fmt::format("{} lease{} deleted from {}", got.deleted,
+                     got.deleted == 1 ? "" : "s", source.display()));
+  return exit_code::ok;
+}
+
+} // namespace
+
+void add_sweep(CLI::App& app, globals& flags, chosen& run) {
+  auto* cmd = app.add_subcommand("sweep", "Delete old records of retired work");
+  cmd->group("Act");
+  cmd->footer(
+    "Examples:\n"
+    "  leasehold sweep --older 30d --dry-run\n"
+    "  leasehold sweep --older 30d --yes\n\n"
+    "Held leases are never deleted. Once swept, a retired work ID looks\n"
+    "new to its next holder.");
+  auto& options = set_action(*cmd, flags, run, sweep);
+  cmd
+    ->add_option("--older", options.older,
+                 "Only records unchanged for this long, such as 30d")
+    ->required();
+  cmd->add_flag("--include-expired", options.include_expired,
+                "Also delete lapsed leases and their checkpoints");
+  cmd->add_flag("--dry-run", options.dry_run,
+                "Show what would be deleted and change nothing");
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/command/command.hpp"
+#include "leasehold/exit_code.hpp"
+#include "leasehold/process/checkpoint/checkpoint_client.hpp"
+#include "leasehold/store/query.hpp"
+#include "leasehold/text/document.hpp"
+#include "leasehold/text/output.hpp"
+#include "leasehold/text/records.hpp"
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+#include <cstdlib>
+
+namespace leasehold::app {
+
+namespace {
+
+struct verify_options {
+  std::string work_id;
+  std::int64_t number = 0;
+};
+
+/// Whether the caller runs under this lease and has no store configured.
+/// Documents need the store, as the runner does not know all their fields.
+bool is_for_runner(const globals& flags, const std::string& work_id) {
+  auto* own = std::getenv("LEASEHOLD_WORK_ID");
+  return flags.store.empty() && flags.config.empty()
+         && (!wants_document(flags)
+             || is_exported("LEASEHOLD_OUTPUT", flags.output))
+         && std::getenv("LEASEHOLD_SOCKET") != nullptr && own != nullptr
+         && work_id == own;
+}
+
+int verify_with_runner(const globals& flags, const std::string& work_id,
+                       std::int64_t number) {
+  auto timeout = timeout_of(flags, std::chrono::seconds{30});
+  if (!timeout)
+    return exit_code::usage;
+  auto runner = process::checkpoint_client::from_environment(*timeout);
+  // Reading the state asks the store, which knows of a break before the runner
+  // does.
+  auto got = runner.get();
+  if (got.ok())
+    got = runner.window();
+  if (!got.ok() && got.exit_code != exit_code::lost) {
+    complain(fmt::format("verify: {}", got.message));
+    return got.exit_code;
+  }
+  auto* own = std::getenv("LEASEHOLD_TOKEN");
+  auto is_own = own != nullptr && std::to_string(number) == own;
+  if (got.ok() && is_own && got.window_left > duration{0})
+    return exit_code::ok;
+  if (!flags.quiet)
+    complain(fmt::format("token {} is not current: {}", number,
+                         !got.ok() ? got.message
+                         : is_own
+                           ? "the lease has lapsed"
+                           : fmt::format("{} is held under a different token",
+                                         printable(work_id))));
+  return exit_code::no;
+}
+
+int verify(const globals& flags, const verify_options& options) {
+  auto& [work_id, number] = options;
+  if (is_for_runner(flags, work_id))
+    return verify_with_runner(flags, work_id, number);
+  auto found = find_lease(flags, work_id);
+  if (found.exit_code != exit_code::ok)
+    return found.exit_code;
+  if (found.got.is_replica) {
+    complain(found.source(),
+             fmt::format("it is a replica, which may lag and cannot tell "
+                         "whether token {} is current; query the primary",
+                         number));
+    return exit_code::store_unavailable;
+  }
+  auto& x = found.lease();
+  auto now = found.got.now_us;
+  auto current = x.number == number && state_of(x, now) == "held";
+  if (wants_document(flags)) {
+    auto document = to_json(x, now);
+    document["verified_token"] = number;
+    document["current"] = current;
+    print(to_document(document, flags.output));
+  } else if (!current && !flags.quiet) {
+    complain(fmt::format("token {} is not current: {} is {}", number,
+                         printable(work_id), standing(x, now)));
+  }
+  return current ? exit_code::ok : exit_code::no;
+}
+
+} // namespace
+
+void add_verify(CLI::App& app, globals& flags, chosen& run) {
+  auto* cmd = app.add_subcommand(
+    "verify", "Check whether a fencing token is still current");
+  cmd->group("Act");
+  cmd->footer(
+    "Example, before a side effect outside the store:\n"
+    "  leasehold verify \"$LEASEHOLD_WORK_ID\" \"$LEASEHOLD_TOKEN\" && "
+    "send-report\n\n"
+    "Exits 0 if the lease is held under this token, 1 if it is not or has\n"
+    "lapsed. The lease can still be lost right after the check; to be\n"
+    "safe, the receiving system must check the token itself.\n\n"
+    "A command running under the lease needs no --store: its runner\n"
+    "queries the store.");
+  auto& options = set_action(*cmd, flags, run, verify);
+  cmd->add_option("work", options.work_id, "The work ID")->required();
+  cmd->add_option("token", options.number, "The fencing token")->required();
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/backend/open.hpp"
+#include "leasehold/log/log_observer.hpp"
+#include "leasehold/metrics/monitor.hpp"
+#include "leasehold/pool/held_leases.hpp"
+#include "leasehold/process/runtime_folder.hpp"
+#include "leasehold/process/supervisor.hpp"
+
+#include <cstddef>
+#include <functional>
+
+namespace leasehold::app {
+
+/// What all pools of a process share. Everything referenced outlives them.
+struct pool_context {
+  const backend::store_source& source;
+  process::supervisor& children;
+  const process::runtime_folder& folder;
+  /// The highest limit of any pool at startup.
+  std::size_t max_state_bytes;
+  held_leases& held;
+  outage_log& outages;
+  monitor& watch;
+  logger& log;
+  /// Nothing runs any more. Called in any thread, maybe more than once.
+  std::function<void()> ended;
+  /// `take_lists` has something to do. Called in any thread.
+  std::function<void()> listed;
+};
+
+} // namespace leasehold::app

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Which options a reload applies, and what it logs about the others.
+#pragma once
+
+#include "leasehold/config/load.hpp"
+#include "leasehold/log/log.hpp"
+#include "leasehold/pool/live_settings.hpp"
+
+#include <string>
+#include <string_view>
+
+namespace leasehold::app {
+
+/// Logs the errors and warnings of the file `name`.
+void log_problems(const config::load_result& got, const std::string& name,
+                  logger& log);
+
+/// Warns about changed process-wide options, which need a restart.
+void warn_of_restart(const config::file& running, const config::file& fresh,
+                     logger& log);
+
+/// Applies the reloadable options of a pool or election to its future runs, and
+/// warns about other changes. `group` is "pools[]." or "elections[].".
+void reload_settings(live_settings& live, const config::pool& fresh,
+                     std::string_view group, logger& log);
+
+} // namespace leasehold::app

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The child processes of pools and elections: their logging and quarantine.
+#pragma once
+
+#include "leasehold/pool/context.hpp"
+#include "leasehold/pool/event_log.hpp"
+#include "leasehold/pool/live_settings.hpp"
+#include "leasehold/work.hpp"
+
+#include <memory>
+
+namespace leasehold::app {
+
+worker_factory pool_workers(const pool_context& context, live_settings_ptr live,
+                            const std::shared_ptr<lost_runs>& lost,
+                            const pool_watch& watched);
+
+worker_factory election_workers(const pool_context& context,
+                                live_settings_ptr live);
+
+} // namespace leasehold::app
