@@ -499,8 +499,8 @@ BOOST_AUTO_TEST_CASE(a_store_that_cannot_be_opened_is_an_error_in_its_place) {
               "f:2:14: error: store URL postgresql: has a port that is not "
               "between 1 and 65535");
   check_store("{url: \"postgresql://h/d?sslmode=maybe\"}",
-              "f:2:14: error: store URL postgresql: has sslmode=\"maybe\"; it "
-              "may be one of disable allow");
+              "f:2:14: error: store URL postgresql: has sslmode=\"maybe\"; "
+              "use one of disable allow");
   check_store("{url: foo}", "f:2:14: error: the store URL does not start with");
   check_store("{url: \"sqlite:x.db\", table: sqlite_x}",
               "f:2:36: error: store.table \"sqlite_x\" is a name that SQLite "

@@ -3,7 +3,7 @@
 // What people and other programs write.
 #include "leasehold/backend/open.hpp"
 #include "leasehold/config/load.hpp"
-#include "leasehold/process/checkpoint_protocol.hpp"
+#include "leasehold/process/checkpoint/checkpoint_protocol.hpp"
 
 #include "fuzz/driver.hpp"
 #include "simulation/checker.hpp"
