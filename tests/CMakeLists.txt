@@ -9,7 +9,7 @@ endforeach()
 # The limits that benchmarks compare with.
 add_subdirectory(bench/limit)
 
-# The examples of the README, each on a store of its own.
+# The examples of the guides, each on a store of its own.
 foreach(name blocking lock quickstart worker)
   if(TARGET ${name})
     add_test(NAME examples.${name} COMMAND ${name} memory:)

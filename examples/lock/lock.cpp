@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// README, "A lock will do": one process at a time, and no progress to hand
+// docs/guides/locks.md: one process at a time, and no progress to hand
 // over.
 #include "leasehold/lock.hpp"
 

@@ -14,7 +14,7 @@ using namespace leasehold;
 
 namespace {
 
-// README.md shows this function.
+// docs/guides/embed.md shows this function.
 auto count_to_100(caf::event_based_actor* self, assignment job) {
   post(self, std::stoi(job.found.state.value_or("0"))).send(caf::actor{self});
   return caf::behavior{[=](int done) {

@@ -68,7 +68,10 @@ class Descendants(RunTest):
         """What is wrong with the change from one holder to the next."""
         how = (signal.SIGKILL, signal.SIGSTOP, signal.SIGTERM)[i % 3]
         run, name = self.begin(f"w{i}")
-        run.send_signal(how)
+        if how == signal.SIGSTOP:
+            self.world.freeze(run)
+        else:
+            run.send_signal(how)
         if how == signal.SIGTERM:
             # The steps ignore it. Another one kills them, but only a second
             # after leasehold saw the first, which a busy machine may delay.

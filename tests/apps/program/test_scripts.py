@@ -378,7 +378,7 @@ class Loss(RunTest):
     def test_a_pause_is_named(self):
         process = self.start("w", "--ttl", "1s", "--", "sleep", "60")
         wait_for(lambda: self.world.run("list").out.count("held"), 10, "lease")
-        process.send_signal(signal.SIGSTOP)
+        self.world.freeze(process)
         wait_for(lambda: self.world.show()["state"] == "lapsed", 10, "its end")
         process.send_signal(signal.SIGCONT)
         got = self.end_of(process)

@@ -403,6 +403,16 @@ class World:
                     self.path("leases.db"), timeout=5)) as db, db:
                 db.execute(text)
 
+    def freeze(self, process):
+        """SIGSTOP, but never in a write, which would keep SQLite locked."""
+        with contextlib.closing(sqlite3.connect(
+                self.path("leases.db"), timeout=60)) as db:
+            db.execute("begin immediate")
+            process.send_signal(signal.SIGSTOP)
+            if process.returncode is None:
+                os.waitid(os.P_PID, process.pid,
+                          os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
     def steal(self, work="w"):
         """Gives a lease to somebody else for an hour."""
         later = ("now() + interval '1 hour'" if STORE == "postgres" else
