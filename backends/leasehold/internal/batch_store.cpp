@@ -118,6 +118,7 @@ void batch_store::acquire(indexes chunk) {
     results_[i].code = ec::lease_held;
   for (auto i : incomplete)
     fetch_state(i);
+  after_claims();
 }
 
 void batch_store::read(const indexes& chunk) {

@@ -80,6 +80,12 @@ protected:
                                 indexes& incomplete)
     = 0;
 
+  /// Runs when a chunk of acquires has all its answers and states, which a
+  /// failure here can no longer spoil.
+  virtual void after_claims() {
+    // nop
+  }
+
   /// Answers renew, checkpoint, release, forget and fence.
   virtual statement_fault change(op_kind kind, const indexes& chunk) = 0;
 

@@ -277,9 +277,12 @@ private:
       if (is_single && !retakes && answers == 0)
         res = run(sql_.await_first, {ops_[chunk.front()].work_id});
     }
+    return res.ok() ? statement_fault{} : fault_of(res, op_kind::acquire);
+  }
+
+  void after_claims() override {
     if (std::exchange(is_behind_, false))
       catch_up(highest_);
-    return res.ok() ? statement_fault{} : fault_of(res, op_kind::acquire);
   }
 
   /// Returns the number of answers. There is none for a lease that someone else
