@@ -2,7 +2,6 @@
 #include "leasehold/error.hpp"
 
 #include <array>
-#include <utility>
 
 namespace leasehold {
 

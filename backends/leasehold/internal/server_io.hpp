@@ -39,10 +39,16 @@ struct server_reply {
 };
 
 template <class Reply>
-Reply ok_reply() {
+Reply make_reply(server_reply::status state, std::string_view message) {
   Reply result;
-  result.state = server_reply::status::ok;
+  result.state = state;
+  result.message = message;
   return result;
+}
+
+template <class Reply>
+Reply ok_reply() {
+  return make_reply<Reply>(server_reply::status::ok, {});
 }
 
 /// The first line of a server's message, with `secrets` replaced by ***.

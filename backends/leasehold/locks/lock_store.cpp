@@ -114,14 +114,10 @@ std::vector<outcome> lock_store::execute(std::span<const operation> ops) {
         if (results[i].ok() && kind != op_kind::read && verb_of(kind) == verb)
           by_ttl[ops[i].ttl].push_back(i);
       }
-      for (auto& [ttl, chosen] : by_ttl) {
-        std::sort(chosen.begin(), chosen.end(), [&](auto x, auto y) {
-          return ops[x].work_id < ops[y].work_id;
-        });
+      for (auto& [ttl, chosen] : by_ttl)
         for_each_chunk(
           ops, chosen, {max_rows, 1024 * 1024, 0},
           [&](const indexes& chunk) { run_all(verb, ops, chunk, results); });
-      }
     }
     for (auto i : part)
       if (results[i].ok() && ops[i].kind == op_kind::read)

@@ -32,6 +32,13 @@ struct lock_layout {
 std::string with_names(std::string_view sql, const table_name& table,
                        const lock_layout& names, char mark = '"');
 
+/// The table, for databases that can use `text` as a key.
+inline constexpr std::string_view create_locks_sql
+  = "create table if not exists <table> (\n"
+    "  <key> text not null primary key,\n"
+    "  <owner> text not null,\n"
+    "  <expires> bigint not null)";
+
 /// A source of plain locks. `create` runs `statements` if the table is missing.
 source_parts lock_source(const table_options& options,
                          const std::function<backend::store_ptr()>& open,

@@ -11,7 +11,6 @@
 #include <cerrno>
 #include <charconv>
 #include <csignal>
-#include <cstring>
 #include <iterator>
 #include <mutex>
 #include <optional>
@@ -57,6 +56,12 @@ void start_library(bool keep_ignoring) {
     if (!keep_ignoring)
       ::sigaction(SIGPIPE, &before, nullptr);
   });
+}
+
+mysql_reply refused_reply(unsigned number, std::string_view message) {
+  auto result = make_reply<mysql_reply>(mysql_reply::status::refused, message);
+  result.number = number;
+  return result;
 }
 
 } // namespace
@@ -115,16 +120,15 @@ std::string_view mysql_rows::bytes(unsigned column) const noexcept {
 }
 
 /// A SOCI session whose connection is ours to use.
-class mysql_connection::session {
-public:
+struct mysql_connection::session {
   explicit session(const std::string& parameters) {
     try {
-      soci_.emplace(soci::mysql, parameters);
+      sql.emplace(soci::mysql, parameters);
     } catch (const soci::mysql_soci_error& e) {
       if (!is_refused_login(e.err_num_))
         throw;
-      refused_ = e.err_num_;
-      problem_ = e.get_error_message();
+      refused = e.err_num_;
+      problem = e.get_error_message();
       return;
     }
     mysql_optionsv(conn(), MARIADB_OPT_IO_WAIT, on_io_wait);
@@ -141,32 +145,14 @@ public:
     wait_end = {};
   }
 
-  MYSQL* conn() const {
-    return static_cast<soci::mysql_session_backend*>(
-             const_cast<soci::session&>(*soci_).get_backend())
-      ->conn_;
+  MYSQL* conn() {
+    return static_cast<soci::mysql_session_backend*>(sql->get_backend())->conn_;
   }
 
-  /// Why the server let nobody in, as its error number; else 0. Then there is
-  /// no connection.
-  unsigned refused() const noexcept {
-    return refused_;
-  }
-
-  const std::string& problem() const noexcept {
-    return problem_;
-  }
-
-  /// Nothing that is sent or received after this reaches either end.
-  void shut() const noexcept {
-    if (soci_)
-      ::shutdown(mysql_get_socket(conn()), SHUT_RDWR);
-  }
-
-private:
-  std::optional<soci::session> soci_;
-  unsigned refused_ = 0;
-  std::string problem_;
+  /// Empty if the server refused the login, with this error number and message.
+  std::optional<soci::session> sql;
+  unsigned refused = 0;
+  std::string problem;
 };
 
 mysql_connection::mysql_connection(mysql_connection_options options)
@@ -190,10 +176,10 @@ st_mysql* mysql_connection::conn() const noexcept {
 }
 
 void mysql_connection::drop() noexcept {
-  if (session_) {
-    session_->shut();
-    session_.reset();
-  }
+  // Nothing that is sent or received after this reaches either end.
+  if (session_ && session_->sql)
+    ::shutdown(mysql_get_socket(conn()), SHUT_RDWR);
+  session_.reset();
 }
 
 // Two of these fit into a call, so that a lock that stays is waited for twice.
@@ -228,12 +214,9 @@ mysql_reply mysql_connection::failed(std::size_t position) {
     return lost(sent, limit_clock::now() >= wait_end ? too_late : message,
                 number);
   }
-  mysql_reply result;
-  result.state = mysql_reply::status::refused;
+  auto result = refused_reply(number, cleaned(message));
   result.sent = true;
   result.position = position;
-  result.number = number;
-  result.message = cleaned(message);
   // How Group Replication may say that a commit lost against that of another
   // server: a deadlock by another name.
   if (number == 1180 && result.message.find("149") != std::string::npos)
@@ -251,40 +234,30 @@ bool mysql_connection::is_alive() const noexcept {
 
 mysql_reply mysql_connection::connect(limit_clock::time_point end) {
   conversation whole{*this};
-  if (session_) {
-    if (is_alive())
-      return ok_reply<mysql_reply>();
-    drop();
-  }
+  if (session_ && is_alive())
+    return ok_reply<mysql_reply>();
+  drop();
   start_library(options_.encrypted);
   auto problem
     = opener_.connect(session_, end, [&] { return start_session(end); });
-  mysql_reply result;
-  if (!problem.empty() && problem == refusal_) {
-    result.state = mysql_reply::status::refused;
-    result.number = refusal_number_;
-    result.message = refusal_;
-    return result;
-  }
+  if (!problem.empty() && problem == refusal_)
+    return refused_reply(refusal_number_, refusal_);
   if (!problem.empty())
     return lost(false, problem);
   ++sessions_;
-  result.state = mysql_reply::status::ok;
-  return result;
+  return ok_reply<mysql_reply>();
 }
 
 mysql_reply mysql_connection::refuse(unsigned number, std::string why) {
   refusal_number_ = number;
   refusal_ = std::move(why);
-  mysql_reply result;
-  result.message = refusal_;
-  return result;
+  return refused_reply(number, refusal_);
 }
 
 // Whatever the server's defaults are, a session has what the statements need.
 mysql_reply mysql_connection::start_session(limit_clock::time_point end) {
-  if (session_->refused() != 0)
-    return refuse(session_->refused(), cleaned(session_->problem()));
+  if (session_->refused != 0)
+    return refuse(session_->refused, cleaned(session_->problem));
   if (options_.encrypted && mysql_get_ssl_cipher(conn()) == nullptr)
     return lost(false, "the server does not encrypt the connection");
   wait_end = end;
@@ -295,7 +268,7 @@ mysql_reply mysql_connection::start_session(limit_clock::time_point end) {
     return looked;
   auto lock_seconds = std::to_string(
     std::chrono::duration_cast<std::chrono::seconds>(lock_limit()).count());
-  auto result = exchange(
+  return exchange(
     "set session transaction isolation level read committed, read write;"
     "set session autocommit = 1, completion_type = 0, sql_safe_updates = 0,"
     " sql_big_selects = 1, sql_select_limit = 18446744073709551615,"
@@ -303,9 +276,6 @@ mysql_reply mysql_connection::start_session(limit_clock::time_point end) {
       + std::string{longest_aggregate} + ", innodb_lock_wait_timeout = "
       + lock_seconds + ", lock_wait_timeout = " + lock_seconds + limits,
     end);
-  if (!result.ok())
-    result.state = mysql_reply::status::lost;
-  return result;
 }
 
 // What a server does not have, or does not tell, does not matter. A proxy
@@ -438,26 +408,15 @@ mysql_reply mysql_connection::upload(std::string_view bytes,
   constexpr std::string_view sql = "set @lh_state = ?";
   constexpr std::size_t piece = 512 * 1024;
   wait_end = end;
-
-  struct closer {
-    void operator()(MYSQL_STMT* ptr) const noexcept {
-      mysql_stmt_close(ptr);
-    }
-  };
-
-  std::unique_ptr<MYSQL_STMT, closer> stmt{mysql_stmt_init(conn())};
+  std::unique_ptr<MYSQL_STMT, decltype(&mysql_stmt_close)> stmt{
+    mysql_stmt_init(conn()), mysql_stmt_close};
   if (!stmt)
     return lost(false, "out of memory");
   auto problem = [&] {
     auto number = mysql_stmt_errno(stmt.get());
     std::string message = mysql_stmt_error(stmt.get());
-    mysql_reply result;
-    result.number = number;
-    result.message = cleaned(message);
-    if (!is_client_error(number)) {
-      result.state = mysql_reply::status::refused;
-      return result;
-    }
+    if (!is_client_error(number))
+      return refused_reply(number, cleaned(message));
     stmt.reset();
     return lost(false, limit_clock::now() >= end ? too_late : message, number);
   };

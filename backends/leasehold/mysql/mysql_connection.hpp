@@ -144,7 +144,7 @@ public:
   duration lock_limit() const noexcept;
 
 private:
-  class session;
+  struct session;
 
   st_mysql* conn() const noexcept;
 

@@ -2,8 +2,6 @@
 #include "leasehold/internal/text.hpp"
 #include "leasehold/mysql/mysql_store.hpp"
 
-#include <utility>
-
 namespace leasehold::internal {
 
 namespace {

@@ -5,9 +5,7 @@
 #include <array>
 #include <chrono>
 #include <cstdio>
-#include <optional>
 #include <span>
-#include <utility>
 
 namespace leasehold::internal {
 

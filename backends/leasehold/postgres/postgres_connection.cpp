@@ -72,14 +72,10 @@ void postgres_connection::drop() noexcept {
   }
 }
 
-std::string postgres_connection::cleaned(std::string_view text) const {
-  return safe_message(text, options_.secrets);
-}
-
 reply postgres_connection::lost(bool sent, std::string_view what) {
   reply result;
   result.sent = sent;
-  result.message = cleaned(what);
+  result.message = safe_message(what, options_.secrets);
   drop();
   return result;
 }
@@ -129,25 +125,20 @@ std::vector<std::string> postgres_connection::take_notes() {
 
 reply postgres_connection::connect(limit_clock::time_point end) {
   conversation whole{*this};
-  if (session_) {
-    if (is_alive())
-      return ok_reply<reply>();
-    drop();
-  }
+  if (session_ && is_alive())
+    return ok_reply<reply>();
+  drop();
   auto problem
     = opener_.connect(session_, end, [&] { return start_session(end); });
-  reply result;
   if (!problem.empty() && problem == refusal_.message) {
-    result.state = reply::status::refused;
+    auto result = make_reply<reply>(reply::status::refused, problem);
     result.sqlstate = refusal_.sqlstate;
-    result.message = refusal_.message;
     return result;
   }
   if (!problem.empty())
     return lost(false, problem);
   ++sessions_;
-  result.state = reply::status::ok;
-  return result;
+  return ok_reply<reply>();
 }
 
 std::string postgres_connection::settings(duration left) {
@@ -190,21 +181,17 @@ duration postgres_connection::left_until(limit_clock::time_point end) const {
 
 // Most calls find the server told already: only one that has spent a part of
 // its time, and the first one after it, has to.
-reply postgres_connection::fit_limits(limit_clock::time_point end) {
-  reply result;
-  result.state = reply::status::ok;
-  if (is_pooled_)
-    return result;
+reply postgres_connection::begin_call(limit_clock::time_point end) {
+  if (auto state = connect(end); !state.ok() || is_pooled_)
+    return state;
   auto left = left_until(end);
   auto tolerance = options_.timeout / 10;
   auto is_too_long = left < told_ - told_ / 10;
   auto is_too_short
     = told_ < options_.timeout - tolerance && left > told_ + tolerance;
   if (!is_too_long && !is_too_short)
-    return result;
-  if (PQsendQuery(conn(), settings(left).c_str()) == 0)
-    return lost(false, PQerrorMessage(conn()));
-  result = finish(end);
+    return ok_reply<reply>();
+  auto result = exchange(settings(left), end);
   result.sent = false;
   return result;
 }
@@ -226,58 +213,54 @@ reply postgres_connection::look_at_server(limit_clock::time_point end) {
         "   and p.polpermissive and p.polcmd in ('*', x.command)"
         "   and exists (select from unnest(p.polroles) r"
         "    where r = 0 or pg_has_role(r, 'usage')))))";
-  if (PQsendQuery(conn(), sql.c_str()) == 0)
-    return lost(false, PQerrorMessage(conn()));
-  auto result = finish(end);
+  auto result = exchange(sql, end);
   if (!result.ok())
     return result;
   result_view found{result.result.get()};
   is_pooled_ = found.bytes(0, 0) != std::to_string(PQbackendPID(conn()));
   if (options_.durable && found.bytes(0, 1) == "off"
-      && found.bytes(0, 2) != "none") {
-    refusal_
-      = {std::string{unfit_state},
-         "the server has fsync = off: if its machine crashes, it loses leases "
-         "and issues the same token twice; run `alter system set "
-         "fsync = on` and `select pg_reload_conf()` on it, or accept that with "
-         "?durability=none in the URL"};
-    result.state = reply::status::lost;
-    result.message = refusal_.message;
-  } else if (!found.is_null(0, 3)) {
+      && found.bytes(0, 2) != "none")
+    return refuse(
+      unfit_state,
+      "the server has fsync = off: if its machine crashes, it loses leases "
+      "and issues the same token twice; run `alter system set "
+      "fsync = on` and `select pg_reload_conf()` on it, or accept that with "
+      "?durability=none in the URL");
+  if (!found.is_null(0, 3)) {
     auto table = options_.table.quoted();
-    refusal_ = {
-      std::string{hidden_state},
+    return refuse(
+      hidden_state,
       "row level security hides the rows of table " + options_.table.plain()
         + " from this user; run `alter table " + table
         + " disable row level security` as its owner, or `create "
           "policy leasehold on "
-        + table + " to " + std::string{found.bytes(0, 3)} + " using (true)`"};
-    result.state = reply::status::lost;
-    result.message = refusal_.message;
+        + table + " to " + std::string{found.bytes(0, 3)} + " using (true)`");
   }
   return result;
 }
 
 reply postgres_connection::start_session(limit_clock::time_point end) {
-  if (auto& why = session_->why_refused(); !why.sqlstate.empty()) {
-    refusal_ = {why.sqlstate, cleaned(why.message)};
-    reply result;
-    result.message = refusal_.message;
-    return result;
-  }
+  if (auto& why = session_->why_refused(); !why.sqlstate.empty())
+    return refuse(why.sqlstate, safe_message(why.message, options_.secrets));
   if (auto found = look_at_server(end); !found.ok() || is_pooled_)
     return found;
   auto sql = settings(options_.timeout)
              + "; set default_transaction_isolation = 'read committed'"
                "; set default_transaction_deferrable = off"
                "; set client_min_messages = warning";
+  return exchange(sql, end);
+}
+
+reply postgres_connection::refuse(std::string_view sqlstate, std::string why) {
+  refusal_ = {std::string{sqlstate}, std::move(why)};
+  return make_reply<reply>(reply::status::refused, refusal_.message);
+}
+
+reply postgres_connection::exchange(const std::string& sql,
+                                    limit_clock::time_point end) {
   if (PQsendQuery(conn(), sql.c_str()) == 0)
     return lost(false, PQerrorMessage(conn()));
-  auto result = finish(end);
-  if (result.ok())
-    return result;
-  result.state = reply::status::lost;
-  return result;
+  return finish(end);
 }
 
 // Sends what is queued and collects the results of the statement.
@@ -321,7 +304,8 @@ reply postgres_connection::finish(limit_clock::time_point end) {
         && result.state == reply::status::ok) {
       result.state = reply::status::refused;
       result.sqlstate = field(next.get(), PG_DIAG_SQLSTATE);
-      result.message = cleaned(field(next.get(), PG_DIAG_MESSAGE_PRIMARY));
+      result.message = safe_message(field(next.get(), PG_DIAG_MESSAGE_PRIMARY),
+                                    options_.secrets);
     }
     if (status == PGRES_COPY_IN || status == PGRES_COPY_OUT)
       return lost(true, "unexpected copy");
@@ -362,15 +346,11 @@ reply postgres_connection::run(const prepared_statement& stmt,
                                std::span<const parameter> params,
                                limit_clock::time_point end) {
   conversation whole{*this};
-  if (auto state = connect(end); !state.ok())
+  if (auto state = begin_call(end); !state.ok())
     return state;
-  if (auto state = fit_limits(end); !state.ok())
-    return state;
-  if (!is_pooled_ && !prepared_.contains(stmt.name)) {
-    auto state = prepare(stmt, end);
-    if (!state.ok())
+  if (!is_pooled_ && !prepared_.contains(stmt.name))
+    if (auto state = prepare(stmt, end); !state.ok())
       return state;
-  }
   std::vector<const char*> values;
   std::vector<int> lengths;
   std::vector<int> formats(params.size(), 1);
@@ -405,13 +385,9 @@ reply postgres_connection::run(const prepared_statement& stmt,
 reply postgres_connection::run_text(const std::string& sql,
                                     limit_clock::time_point end) {
   conversation whole{*this};
-  if (auto state = connect(end); !state.ok())
+  if (auto state = begin_call(end); !state.ok())
     return state;
-  if (auto state = fit_limits(end); !state.ok())
-    return state;
-  if (PQsendQuery(conn(), sql.c_str()) == 0)
-    return lost(false, PQerrorMessage(conn()));
-  return finish(end);
+  return exchange(sql, end);
 }
 
 } // namespace leasehold::internal

@@ -174,14 +174,17 @@ private:
 
   duration left_until(limit_clock::time_point end) const;
 
-  /// Sets them anew if what is left of the call asks for it.
-  reply fit_limits(limit_clock::time_point end);
+  /// Connects, and sets them anew if what is left of the call asks for it.
+  reply begin_call(limit_clock::time_point end);
+
+  /// The server is unusable: this stays the answer until the next attempt.
+  reply refuse(std::string_view sqlstate, std::string why);
+
+  reply exchange(const std::string& sql, limit_clock::time_point end);
 
   reply finish(limit_clock::time_point end);
 
   reply prepare(const prepared_statement& stmt, limit_clock::time_point end);
-
-  std::string cleaned(std::string_view text) const;
 
   connection_options options_;
 

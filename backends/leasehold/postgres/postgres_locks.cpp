@@ -2,8 +2,6 @@
 #include "leasehold/postgres/binary.hpp"
 #include "leasehold/postgres/postgres_store.hpp"
 
-#include <utility>
-
 namespace leasehold::internal {
 
 namespace {
@@ -58,24 +56,15 @@ constexpr std::string_view remove_sql = R"(
 with x as (
   delete from <table> l
   using unnest($1::text[], $2::text[], $3::bigint[]) as i(name, owner, ttl)
-  where l.<key> between i.name and i.name and l.<owner> = i.owner
+  where l.<key> between i.name and i.name and l.<owner> = i.owner<only>
   returning l.<key> as name, l.<owner> as owner, l.<expires> as expires
 )
 select null::text, null::text, <now>
 union all select x.name, x.owner, x.expires from x
 )";
 
-constexpr std::string_view lock_sweep_sql = R"(
-with x as (
-  delete from <table> l
-  using unnest($1::text[], $2::text[], $3::bigint[]) as i(name, owner, ttl)
-  where l.<key> between i.name and i.name and l.<owner> = i.owner
-    and l.<expires> < <now> - i.ttl
-  returning l.<key> as name, l.<owner> as owner, l.<expires> as expires
-)
-select null::text, null::text, <now>
-union all select x.name, x.owner, x.expires from x
-)";
+// Makes a sweep of it.
+constexpr std::string_view only_old = "\n    and l.<expires> < <now> - i.ttl";
 
 constexpr std::string_view look_sql = R"(
 select null::text, null::text, <now>
@@ -97,8 +86,8 @@ public:
     };
     claim_ = make("lh_claim", claim_sql);
     extend_ = make("lh_extend", extend_sql);
-    remove_ = make("lh_remove", remove_sql);
-    sweep_ = make("lh_sweep", lock_sweep_sql);
+    remove_ = make("lh_remove", substitute(remove_sql, {{"<only>", ""}}));
+    sweep_ = make("lh_sweep", substitute(remove_sql, {{"<only>", only_old}}));
     look_ = make("lh_look", look_sql);
     look_at_
       = make("lh_look_at", std::string{look_sql} + " where l.<key> = $1::text");
@@ -182,11 +171,7 @@ failure migrate(postgres_options options, const std::string& create) {
 
 source_parts postgres_locks(const postgres_options& options,
                             const lock_layout& names) {
-  auto create = with_names("create table if not exists <table> (\n"
-                           "  <key> text not null primary key,\n"
-                           "  <owner> text not null,\n"
-                           "  <expires> bigint not null)",
-                           options.table, names);
+  auto create = with_names(create_locks_sql, options.table, names);
   return lock_source(
     options,
     [=] { return std::make_unique<postgres_lock_store>(options, names); },

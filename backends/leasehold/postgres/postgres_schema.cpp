@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <span>
 #include <thread>
 #include <utility>
 

@@ -8,7 +8,6 @@
 #include <array>
 #include <cerrno>
 #include <charconv>
-#include <cstdlib>
 #include <cstring>
 #include <stdexcept>
 #include <utility>
@@ -19,14 +18,6 @@ namespace {
 
 /// Our own word for a server that answers but must not be used.
 constexpr std::string_view unfit = "UNFIT";
-
-struct context_deleter {
-  void operator()(redisContext* ptr) const noexcept {
-    redisFree(ptr);
-  }
-};
-
-using context_ptr = std::unique_ptr<redisContext, context_deleter>;
 
 std::string_view first_line(std::string_view text) {
   return text.substr(0, text.find_first_of("\r\n"));
@@ -163,9 +154,7 @@ backend::failure classify(std::string_view code, std::string_view message) {
   auto is_one_of = [&](std::initializer_list<std::string_view> all) {
     return std::find(all.begin(), all.end(), code) != all.end();
   };
-  backend::failure result;
-  result.code = ec::store_failed;
-  result.detail = "Redis: " + std::string{message};
+  failure result{ec::store_failed, ec::none, "Redis: " + std::string{message}};
   if (is_one_of({"LOADING", "BUSY", "MASTERDOWN", "NOREPLICAS", "MISCONF",
                  "OOM", "READONLY", "UNKILLABLE"})) {
     result.code = ec::unavailable;
@@ -197,10 +186,8 @@ backend::failure classify(std::string_view code, std::string_view message) {
 backend::failure explain(const redis_answer& got, bool is_write) {
   if (got.state == redis_answer::status::refused)
     return classify(got.code, got.message);
-  backend::failure result;
-  result.code = got.sent && is_write ? ec::unknown_outcome : ec::unavailable;
-  result.detail = "Redis: " + got.message;
-  return result;
+  return {got.sent && is_write ? ec::unknown_outcome : ec::unavailable,
+          ec::none, "Redis: " + got.message};
 }
 
 backend::failure explain_error(std::string_view error) {
@@ -213,7 +200,8 @@ backend::failure explain_error(std::string_view error) {
 // -- the connection -----------------------------------------------------------
 
 struct redis_connection::session {
-  context_ptr context;
+  std::unique_ptr<redisContext, decltype(&redisFree)> context{nullptr,
+                                                              redisFree};
 
   /// Whether scripts may write where commands may not.
   bool asks_first = false;
@@ -327,22 +315,17 @@ redis_answer redis_connection::connect(limit_clock::time_point end) {
       return ok_reply<redis_answer>();
     drop();
   }
-  redis_answer result;
   auto problem = opener_.connect(session_, end, [this] {
-    redis_answer started;
-    started.message = session_->refusal;
-    if (started.message.empty())
-      started.state = redis_answer::status::ok;
-    else
-      refusal_ = started.message;
-    return started;
+    if (session_->refusal.empty())
+      return ok_reply<redis_answer>();
+    refusal_ = session_->refusal;
+    return make_reply<redis_answer>(redis_answer::status::refused, refusal_);
   });
-  if (problem.empty()) {
-    result.state = redis_answer::status::ok;
-    return result;
-  }
+  if (problem.empty())
+    return ok_reply<redis_answer>();
   if (problem != refusal_)
     return lost(false, problem);
+  redis_answer result;
   result.state = redis_answer::status::refused;
   take_error(problem, result.code, result.message);
   return result;
@@ -352,7 +335,6 @@ redis_answer redis_connection::run(std::size_t script, const redis_words& keys,
                                    const redis_words& arguments,
                                    limit_clock::time_point end) {
   conversation whole{*this};
-  redis_answer result;
   // Once more if the server's clock was set meanwhile.
   for (int i = 0; i < 2; ++i) {
     if (auto state = connect(end); !state.ok())
@@ -366,7 +348,7 @@ redis_answer redis_connection::run(std::size_t script, const redis_words& keys,
       if (auto why = ask_to_write(keys.first(), end); !why.ok())
         return why;
     auto left = limit_clock::now();
-    result = evaluate(script, rest, end);
+    auto result = evaluate(script, rest, end);
     if (!result.ok())
       return result;
     // Seen from when the call left, the server is ahead by at most this:
@@ -375,9 +357,7 @@ redis_answer redis_connection::run(std::size_t script, const redis_words& keys,
     if (result.view()[1].text() != "late")
       return result;
   }
-  result = {};
-  result.message = too_late;
-  return result;
+  return make_reply<redis_answer>(redis_answer::status::lost, too_late);
 }
 
 redis_answer redis_connection::ask_to_write(const redis_words& key,
@@ -479,8 +459,7 @@ redis_answer redis_connection::next_message(limit_clock::time_point end,
   conversation whole{*this};
   if (!session_)
     return lost(false, "no connection");
-  redis_answer result;
-  result.state = redis_answer::status::ok;
+  auto result = ok_reply<redis_answer>();
   void* found = nullptr;
   // What came together with another message is here already.
   if (redisReaderGetReply(session_->context->reader, &found) != REDIS_OK)

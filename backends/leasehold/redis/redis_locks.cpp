@@ -97,11 +97,9 @@ protected:
       words.add(call.owner);
     }
     auto got = connection_.run(run_script, keys, words, end);
+    if (!got.ok())
+      return lock_failure({explain(got, true)});
     lock_answer result;
-    if (!got.ok()) {
-      result.why = explain(got, true);
-      return result;
-    }
     auto view = got.view();
     result.now_us = view[0].integer();
     for (std::size_t i = 0; i < calls.size(); ++i) {

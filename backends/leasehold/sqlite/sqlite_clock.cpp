@@ -63,11 +63,12 @@ bool sqlite_clock::time_base::fits(const machine_time& now) const noexcept {
 
 sqlite_clock::select_time_base::select_time_base(soci::session& sql,
                                                  std::string name)
-  : table(std::move(name)) {
-  using namespace soci;
-  prepare((sql.prepare << "select run, started_at from leasehold_clock"
+  : table(std::move(name)),
+    query((sql.prepare << "select run, started_at from leasehold_clock"
                           " where lease_table = :name",
-           into(out.run), into(out.started_us), use(table, "name")));
+           soci::into(out.run), soci::into(out.started_us),
+           soci::use(table, "name"))) {
+  // nop
 }
 
 std::int64_t sqlite_clock::now() {
@@ -75,7 +76,7 @@ std::int64_t sqlite_clock::now() {
     return options_.clock();
   auto time = options_.machine();
   // The base may belong to another machine, or to an earlier boot.
-  if (time.run.empty() || !select_ || !select_->run()
+  if (time.run.empty() || !select_ || !select_->query.run()
       || select_->out.run != time.run)
     return time.wall_us;
   return select_->out.started_us + time.running_us;
@@ -115,7 +116,7 @@ void sqlite_clock::rebase(soci::session& sql) const {
          " lease_table text not null collate nocase primary key,"
          " run text not null, started_at bigint not null) without rowid";
   select_time_base found{sql, table.base};
-  auto old = found.run() ? found.out : time_base{};
+  auto old = found.query.run() ? found.out : time_base{};
   auto now = options_.machine();
   if (old.fits(now))
     return;
@@ -138,7 +139,7 @@ void sqlite_clock::reset() noexcept {
 bool sqlite_clock::read_base(soci::session& sql) {
   if (!select_ && has_time_bases(sql))
     select_.emplace(sql, options_.table.base);
-  if (!select_ || !select_->run())
+  if (!select_ || !select_->query.run())
     return false;
   last_base_ = select_->out;
   return last_base_.fits(options_.machine());

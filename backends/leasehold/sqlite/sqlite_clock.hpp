@@ -43,9 +43,10 @@ private:
     bool fits(const machine_time& now) const noexcept;
   };
 
-  struct select_time_base : sqlite_sql::prepared {
+  struct select_time_base {
     std::string table;
     time_base out;
+    sqlite_sql::prepared query;
 
     select_time_base(soci::session& sql, std::string name);
   };

@@ -171,11 +171,7 @@ private:
 
 source_parts sqlite_locks(const sqlite_options& options,
                           const lock_layout& names) {
-  auto create = with_names("create table if not exists <table> (\n"
-                           "  <key> text not null primary key,\n"
-                           "  <owner> text not null,\n"
-                           "  <expires> bigint not null)",
-                           options.table, names);
+  auto create = with_names(create_locks_sql, options.table, names);
   auto migrate = [=] {
     return sqlite_file{options}.run(
       true, limit_clock::now() + apply_timeout(options.timeout),

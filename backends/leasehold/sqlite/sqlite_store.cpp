@@ -81,13 +81,13 @@ private:
     if (!connection_)
       connection_.emplace(options_, false, end_);
     connection_->limit(end_);
-    if (!statements_)
-      statements_.emplace(connection_->sql(), options_);
+    if (!sql_)
+      sql_.emplace(connection_->sql(), options_);
     clock_.synchronize(*connection_, end_);
   }
 
   void close() noexcept {
-    statements_.reset();
+    sql_.reset();
     clock_.reset();
     connection_.reset();
   }
@@ -114,7 +114,7 @@ private:
 
   void commit() {
     in_commit_ = true;
-    statements_->commit.run();
+    sql_->commit.run();
   }
 
   void run(std::span<const operation> ops, std::span<const std::size_t> chunk,
@@ -124,7 +124,7 @@ private:
     auto why = guarded([&] {
       if (only_reads(ops, chunk, results))
         return;
-      statements_->begin_write.run();
+      sql_->begin_write.run();
       // Read under the lock, so that all earlier writes are in the past.
       auto now = clock_.now();
       for (auto i : chunk)
@@ -157,16 +157,17 @@ private:
     for (auto i : chunk)
       if (ops[i].kind != op_kind::acquire && ops[i].kind != op_kind::read)
         return false;
-    statements_->begin.run();
+    sql_->begin.run();
     // The snapshot starts at the first statement. An earlier time can make a
     // lapsed lease look held, which is harmless, but never the reverse.
     auto now = clock_.now();
     auto complete = true;
     for (auto i : chunk) {
       if (ops[i].kind == op_kind::read) {
-        results[i] = read(ops[i], now);
+        results[i] = apply(ops[i], now);
         continue;
       }
+      bind(ops[i], now);
       auto found = refusal(ops[i], now);
       if (!found) {
         complete = false;
@@ -174,47 +175,43 @@ private:
       }
       results[i] = std::move(*found);
     }
-    statements_->commit.run();
+    sql_->commit.run();
     return complete;
   }
 
-  const fields* find(const std::string& work_id) {
-    auto& stmt = statements_->row;
-    stmt.work_id = work_id;
-    if (!stmt.run())
+  /// Selects the record and the time for the statements that follow.
+  void bind(const operation& op, std::int64_t now) {
+    sql_->work_id = op.work_id;
+    sql_->holder_id = op.holder_id;
+    sql_->number = op.number;
+    sql_->now_us = now;
+  }
+
+  const fields* find() {
+    if (!sql_->select_row.run())
       return nullptr;
-    stmt.out.expires_us = within_calendar(stmt.out.expires_us);
-    return &stmt.out;
+    sql_->out.expires_us = within_calendar(sql_->out.expires_us);
+    return &sql_->out;
   }
 
-  const fields* find_matching(const operation& op) {
-    auto row = find(op.work_id);
-    return row != nullptr && row->number == op.number
-               && row->holder_id == op.holder_id
-             ? row
-             : nullptr;
-  }
-
-  prior prior_of(const std::string& work_id, const fields& row) {
-    prior result;
-    result.exit = exit_mode_from_store(row.previous_exit);
-    result.holder_id = row.previous_holder_id;
-    result.state = state_of(work_id);
-    return result;
-  }
-
-  std::optional<std::string> state_of(const std::string& work_id) {
-    auto& stmt = statements_->state;
-    stmt.work_id = work_id;
-    if (!stmt.run())
+  std::optional<std::string> read_state() {
+    if (!sql_->select_state.run())
       return std::nullopt;
-    return std::exchange(stmt.state, {});
+    return std::exchange(sql_->state, {});
+  }
+
+  outcome read(const fields& row, std::int64_t now) {
+    auto result = answer(ec::none, now, row.number, row.expires_us);
+    result.previous.exit = exit_mode_from_store(row.previous_exit);
+    result.previous.holder_id = row.previous_holder_id;
+    result.previous.state = read_state();
+    return result;
   }
 
   /// The answer to an acquire that needs no write; nothing if the lease is
   /// free.
   std::optional<outcome> refusal(const operation& op, std::int64_t now) {
-    auto row = find(op.work_id);
+    auto row = find();
     if (row == nullptr || row->released())
       return std::nullopt;
     if (row->missing != "expires_at" && row->expires_us < now)
@@ -223,11 +220,8 @@ private:
       return result_of(
         incomplete_record("SQLite", options_.table, op.work_id, row->missing));
     if (op.request != 0 && row->request == op.request
-        && row->holder_id == op.holder_id) {
-      auto result = answer(ec::none, now, row->number, row->expires_us);
-      result.previous = prior_of(op.work_id, *row);
-      return result;
-    }
+        && row->holder_id == op.holder_id)
+      return read(*row, now);
     auto result = answer(ec::lease_held, now, row->number, row->expires_us);
     result.holder_id = row->holder_id;
     return result;
@@ -236,45 +230,34 @@ private:
   outcome acquire(const operation& op, std::int64_t now) {
     if (auto result = refusal(op, now))
       return std::move(*result);
-    auto number = draw_number(now);
-    if (number == 0)
+    if (!draw_number())
       return exhausted();
-    outcome result;
-    if (auto row = find(op.work_id)) {
+    auto result = answer(ec::none, now, sql_->number, now + op.ttl.count());
+    if (auto row = find()) {
       result.previous.exit = row->released() ? exit_mode_from_store(row->exit)
                                              : exit_mode::expired;
       result.previous.holder_id = row->holder_id;
-      result.previous.state = state_of(op.work_id);
+      result.previous.state = read_state();
       result.free_since_us = row->expires_us;
     }
-    auto& stmt = statements_->claim;
-    stmt.work_id = op.work_id;
-    stmt.holder_id = op.holder_id;
-    stmt.number = number;
-    stmt.expires_us = now + op.ttl.count();
-    stmt.now_us = now;
-    stmt.request = op.request;
-    stmt.previous_exit = to_string(result.previous.exit);
-    stmt.previous_holder_id = result.previous.holder_id;
-    stmt.run();
-    result.number = stmt.number;
-    result.now_us = now;
-    result.expires_us = stmt.expires_us;
+    sql_->expires_us = result.expires_us;
+    sql_->request = op.request;
+    sql_->previous_exit = to_string(result.previous.exit);
+    sql_->previous_holder_id = result.previous.holder_id;
+    sql_->claim.run();
     return result;
   }
 
-  /// The next token; 0 if there is none left.
-  long long draw_number(std::int64_t now) {
-    auto& stmt = statements_->number;
-    stmt.now_us = now;
-    if (stmt.run())
-      return stmt.number;
+  /// Binds the next token as `number`. Returns false if there is none left.
+  bool draw_number() {
+    if (sql_->next_number.run())
+      return sql_->number != 0;
     auto rows = 0;
     connection_->sql() << "select count(*) from "
                             + options_.table.quoted_sequence(),
       soci::into(rows);
     if (rows != 0)
-      return 0;
+      return false;
     throw sqlite_refusal{ec::schema_missing,
                          "table " + options_.table.quoted_sequence()
                            + " is empty; run "
@@ -291,129 +274,75 @@ private:
                           "`table:`, or with ?table= in the URL"});
   }
 
-  outcome read(const operation& op, std::int64_t now) {
-    auto row = find_matching(op);
-    if (row == nullptr)
-      return answer(ec::fenced, now, 0, 0);
-    auto result = answer(ec::none, now, row->number, row->expires_us);
-    result.previous = prior_of(op.work_id, *row);
-    return result;
-  }
-
-  outcome checkpoint(const operation& op, std::int64_t now) {
-    auto row = find_matching(op);
-    if (row == nullptr)
-      return answer(ec::fenced, now, 0, 0);
-    if (row->released())
-      return answer(ec::lease_expired, now, row->number, row->expires_us);
-    auto expires
-      = std::max<std::int64_t>(row->expires_us, now + op.ttl.count());
-    if (op.sequence == 0 || op.sequence > row->sequence) {
-      auto& stmt = statements_->checkpoint;
-      stmt.work_id = op.work_id;
-      stmt.expires_us = expires;
-      stmt.now_us = now;
-      stmt.sequence = std::max<long long>(row->sequence, op.sequence);
-      stmt.state = op.state.value_or(std::string{});
-      stmt.run();
-      stmt.state = std::string{};
+  outcome checkpoint(const operation& op, const fields& row, std::int64_t now) {
+    sql_->expires_us
+      = std::max<std::int64_t>(row.expires_us, now + op.ttl.count());
+    if (op.sequence == 0 || op.sequence > row.sequence) {
+      sql_->sequence = std::max<long long>(row.sequence, op.sequence);
+      sql_->state = op.state.value_or(std::string{});
+      sql_->checkpoint.run();
+      // Frees its memory.
+      std::string{}.swap(sql_->state);
     } else {
-      write(op, expires, now, {});
+      sql_->exit.clear();
+      sql_->expiry.run();
     }
-    return answer(ec::none, now, op.number, expires);
+    return answer(ec::none, now, op.number, sql_->expires_us);
   }
 
-  outcome renew(const operation& op, std::int64_t now) {
-    auto& stmt = statements_->renewal;
-    stmt.work_id = op.work_id;
-    stmt.holder_id = op.holder_id;
-    stmt.number = op.number;
-    stmt.now_us = now;
-    stmt.expires_us = now + op.ttl.count();
-    if (stmt.run())
-      return answer(ec::none, now, op.number, stmt.extended_us);
-    auto row = find_matching(op);
-    if (row == nullptr)
-      return answer(ec::fenced, now, 0, 0);
-    return answer(ec::lease_expired, now, row->number, row->expires_us);
+  outcome release(const operation& op, const fields& row, std::int64_t now) {
+    if (op.repeat && row.exit == to_string(op.exit))
+      return answer(ec::none, now, row.number, row.expires_us);
+    if (row.released() || row.expires_us <= now)
+      return answer(ec::lease_expired, now, row.number, row.expires_us);
+    sql_->expires_us = now - 1000;
+    sql_->exit = to_string(op.exit);
+    sql_->expiry.run();
+    return answer(ec::none, now, op.number, sql_->expires_us);
   }
 
-  outcome release(const operation& op, std::int64_t now) {
-    auto row = find_matching(op);
-    if (row == nullptr)
-      return answer(ec::fenced, now, 0, 0);
-    if (op.repeat && row->exit == to_string(op.exit))
-      return answer(ec::none, now, row->number, row->expires_us);
-    if (row->released() || row->expires_us <= now)
-      return answer(ec::lease_expired, now, row->number, row->expires_us);
-    auto expires = now - 1000;
-    write(op, expires, now, to_string(op.exit));
-    return answer(ec::none, now, op.number, expires);
-  }
-
-  outcome forget(const operation& op, std::int64_t now) {
-    auto row = find_matching(op);
-    if (row == nullptr)
-      return answer(ec::fenced, now, 0, 0);
-    auto result = answer(ec::none, now, row->number, row->expires_us);
-    statements_->erase.work_id = op.work_id;
-    statements_->erase.run();
-    return result;
-  }
-
-  outcome fence(const operation& op, std::int64_t now) {
-    auto row = find_matching(op);
-    if (row == nullptr)
-      return answer(ec::fenced, now, 0, 0);
-    if (row->released())
-      return answer(ec::lease_expired, now, row->number, row->expires_us);
-    auto number = draw_number(now);
-    if (number == 0)
+  outcome fence(const operation& op, const fields& row, std::int64_t now) {
+    if (!draw_number())
       return exhausted();
-    auto& stmt = statements_->fence;
-    stmt.work_id = op.work_id;
-    stmt.number = number;
-    stmt.expires_us = std::min<std::int64_t>(row->expires_us,
-                                             now + reach_of_fence(op).count());
-    stmt.now_us = now;
-    stmt.run();
-    return answer(ec::none, now, op.number, stmt.expires_us);
-  }
-
-  void write(const operation& op, std::int64_t expires, std::int64_t now,
-             std::string exit) {
-    auto& stmt = statements_->expiry;
-    stmt.work_id = op.work_id;
-    stmt.expires_us = expires;
-    stmt.now_us = now;
-    stmt.exit = std::move(exit);
-    stmt.run();
+    sql_->expires_us = std::min<std::int64_t>(row.expires_us,
+                                              now + reach_of_fence(op).count());
+    sql_->fence.run();
+    return answer(ec::none, now, op.number, sql_->expires_us);
   }
 
   outcome apply(const operation& op, std::int64_t now) {
-    switch (op.kind) {
-      case op_kind::acquire:
-        return acquire(op, now);
-      case op_kind::read:
-        return read(op, now);
-      case op_kind::checkpoint:
-        return checkpoint(op, now);
-      case op_kind::renew:
-        return renew(op, now);
-      case op_kind::release:
-        return release(op, now);
-      case op_kind::fence:
-        return fence(op, now);
-      default:
-        return forget(op, now);
+    bind(op, now);
+    if (op.kind == op_kind::acquire)
+      return acquire(op, now);
+    // A renewal reads its record only to tell why it failed.
+    if (op.kind == op_kind::renew) {
+      sql_->expires_us = now + op.ttl.count();
+      if (sql_->renewal.run())
+        return answer(ec::none, now, op.number, sql_->extended_us);
     }
+    auto row = find();
+    if (row == nullptr || row->number != op.number
+        || row->holder_id != op.holder_id)
+      return answer(ec::fenced, now, 0, 0);
+    if (op.kind == op_kind::read)
+      return read(*row, now);
+    if (op.kind == op_kind::release)
+      return release(op, *row, now);
+    if (op.kind == op_kind::forget) {
+      sql_->erase.run();
+      return answer(ec::none, now, row->number, row->expires_us);
+    }
+    if (op.kind == op_kind::renew || row->released())
+      return answer(ec::lease_expired, now, row->number, row->expires_us);
+    return op.kind == op_kind::fence ? fence(op, *row, now)
+                                     : checkpoint(op, *row, now);
   }
 
   const sqlite_options options_;
 
   // In this order: statements must not outlive their connection.
   std::optional<sqlite_connection> connection_;
-  std::optional<sqlite_sql::statements> statements_;
+  std::optional<sqlite_sql::statements> sql_;
   sqlite_clock clock_;
 
   // The call in progress.
@@ -475,9 +404,9 @@ listing sqlite_store::list(const list_query& query) {
   listing result;
   auto why = guarded([&] {
     // One transaction, so that the rows and the time base belong together.
-    statements_->begin.run();
+    sql_->begin.run();
     read_rows(query, result);
-    statements_->commit.run();
+    sql_->commit.run();
   });
   if (!why.ok())
     return result_of<listing>(why);
@@ -493,7 +422,7 @@ sweep_result sqlite_store::sweep(const sweep_query& query) {
     std::uint64_t deleted = 0;
     auto why = guarded([&] {
       using namespace soci;
-      statements_->begin_write.run();
+      sql_->begin_write.run();
       long long before = clock_.now();
       long long oldest = before - query.retention.count();
       long long expired = query.include_expired ? 1 : 0;
