@@ -199,6 +199,23 @@ BOOST_AUTO_TEST_CASE(no_line_is_lost_when_a_file_is_rotated) {
     BOOST_REQUIRE(lines[i] == (i + 1) % lines.size());
 }
 
+// A pipe would have no reader once the supervisor's process is killed.
+BOOST_AUTO_TEST_CASE(the_stop_command_writes_to_the_file_directly) {
+  world x;
+  child_spec what;
+  what.argv = {"sleep", "60"};
+  what.output = output_mode::file;
+  what.output_file = x.folder.file("log");
+  what.stop_command = {"sh", "-c", "[ -f /dev/stdout ] && echo direct"};
+  auto sleeper = x.start(what);
+  sleeper->pid();
+  x.aut->stop(sleeper->id);
+  BOOST_TEST(!sleeper->result().is_uncertain);
+  std::string word;
+  std::ifstream{what.output_file} >> word;
+  BOOST_TEST(word == "direct");
+}
+
 BOOST_AUTO_TEST_CASE(discarded_output_goes_nowhere) {
   world x;
   auto what = world::spec({"lines", "1000"});

@@ -107,6 +107,7 @@ void child::start() {
   prepared_.input.reset();
   prepared_.output.reset();
   prepared_.error_output.reset();
+  prepared_.stop_output.reset();
   spec_.passed.reset();
   line_watch_
     = context_.loop.add(line_.get(), EPOLLIN, [this](auto) { read_guard(); });

@@ -30,6 +30,7 @@ struct prepared_child {
   std::vector<descriptor> pipes;
   /// The child's end of the second pipe.
   descriptor error_output;
+  descriptor stop_output;
   /// For mode file; null if the child writes to the file directly.
   file_relay::stream_ptr log;
   /// Why it cannot be started.

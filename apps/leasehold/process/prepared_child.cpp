@@ -64,6 +64,14 @@ std::optional<child_exit> open_output_file(prepared_child& x) {
   if (!x.output)
     return failed(errno, fmt::format("output file '{}'", path));
   if (is_rotatable(x.output)) {
+    // The stop command also runs after we were killed, when the relay is gone.
+    if (!x.spec.stop_command.empty()) {
+      x.plan.stop_output
+        = ::fcntl(x.output.get(), F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+      x.stop_output.reset(x.plan.stop_output);
+      if (!x.stop_output)
+        return failed(errno, fmt::format("output file '{}'", path));
+    }
     auto ends = make_output_pipe(x.plan.user);
     if (!ends)
       return failed(errno, "pipe");

@@ -175,8 +175,9 @@ struct launch_words {
   if (!plan.user)
     ::setpgid(command, command);
   if (!plan.stop_command.empty()) {
-    ::dup2(plan.output, STDOUT_FILENO);
-    ::dup2(plan.error, STDERR_FILENO);
+    auto has_own = plan.stop_output >= 0;
+    ::dup2(has_own ? plan.stop_output : plan.output, STDOUT_FILENO);
+    ::dup2(has_own ? plan.stop_output : plan.error, STDERR_FILENO);
     if (!plan.directory.empty() && ::chdir(plan.directory.c_str()) != 0)
       x.task.stop_command = nullptr;
   }

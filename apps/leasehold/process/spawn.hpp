@@ -53,6 +53,8 @@ struct launch_plan {
   /// Run by the guard when nothing of the command is left, unless that has
   /// ended with 0; empty: none.
   std::vector<std::string> stop_command;
+  /// Takes both output streams of the stop command; -1: as for the child.
+  int stop_output = -1;
   /// From the moment in which the guard kills to the end of the lease.
   window_time reserve{0};
 };
