@@ -27,6 +27,11 @@ inline constexpr int lost = 79;
 
 } // namespace exit_code
 
+/// Thrown to end a command whose error has been printed; main() catches it.
+struct command_failed {
+  int exit_code;
+};
+
 /// The exit code for a failed store call or operation.
 int exit_code_of(ec code, ec also = ec::none) noexcept;
 

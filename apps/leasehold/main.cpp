@@ -159,7 +159,11 @@ int run_program(int argc, char** argv) {
     print(introduction);
     return exit_code::ok;
   }
-  return run();
+  try {
+    return run();
+  } catch (const command_failed& x) {
+    return x.exit_code;
+  }
 }
 
 } // namespace

@@ -8,7 +8,6 @@
 
 #include <algorithm>
 #include <future>
-#include <memory>
 #include <random>
 #include <stdexcept>
 #include <thread>

@@ -33,32 +33,27 @@ struct bench_options {
   load_options load;
 };
 
-/// Checks that no existing record has the prefix; returns the exit code.
-int check_prefix(const backend::store_source& source,
-                 const std::string& prefix) {
+/// Fails if an existing record has the prefix.
+void check_prefix(const backend::store_source& source,
+                  const std::string& prefix) {
   // Numbers are appended to it.
-  if (!is_work_id(prefix + std::string(20, '0')))
-    return exit_code::usage;
+  require_work_id(prefix + std::string(20, '0'));
   backend::list_query query;
   query.prefix = prefix;
   query.limit = 1;
   auto got = source.open()->list(query);
-  if (got.code != ec::none)
-    return report(source, got.code, got.also, got.detail);
-  if (got.rows.empty())
-    return exit_code::ok;
-  complain(fmt::format("{} already contains {}, which bench must not touch; "
-                       "choose another --prefix or omit it",
-                       source.display(), printable(got.rows.front().work_id)));
-  return exit_code::refused;
+  require_ok(source, got);
+  if (!got.rows.empty())
+    fail(exit_code::refused,
+         fmt::format("{} already contains {}, which bench must not touch; "
+                     "choose another --prefix or omit it",
+                     source.display(), printable(got.rows.front().work_id)));
 }
 
 std::vector<load_kind> kinds_of(const std::vector<std::string>& operations) {
   std::vector<load_kind> result;
   auto wanted = [&](std::string_view name) {
-    return operations.empty()
-           || std::find(operations.begin(), operations.end(), name)
-                != operations.end();
+    return operations.empty() || std::ranges::count(operations, name) > 0;
   };
   if (wanted("acquire") || wanted("release"))
     result.push_back(load_kind::cycle);
@@ -127,25 +122,18 @@ void print_figures(const std::vector<load_figures>& all,
 
 int bench(const globals& flags, const bench_options& options) {
   auto span = duration_flag("--for", options.span, 10ms, 1h);
-  if (!span)
-    return exit_code::usage;
-  auto choice = choose_store(flags);
-  if (!choice.source)
-    return choice.exit_code;
-  auto& source = *choice.source;
+  auto source = choose_store(flags);
   auto load = options.load;
-  load.span = *span;
+  load.span = span;
   load.leases = std::max(load.leases, load.callers * load.batch);
-  if (load.leases > most_leases) {
-    complain(fmt::format("--callers {} times --batch {} is more than {} leases",
-                         load.callers, load.batch, most_leases));
-    return exit_code::usage;
-  }
+  if (load.leases > most_leases)
+    fail(exit_code::usage,
+         fmt::format("--callers {} times --batch {} is more than {} leases",
+                     load.callers, load.batch, most_leases));
   load.holder_id = default_holder();
   if (load.prefix.empty())
     load.prefix = "leasehold-bench/" + load.holder_id + '/';
-  if (auto code = check_prefix(source, load.prefix); code != exit_code::ok)
-    return code;
+  check_prefix(source, load.prefix);
   catch_interrupts();
   std::vector<load_figures> all;
   auto code = exit_code::ok;

@@ -17,7 +17,6 @@
 #include <array>
 #include <thread>
 #include <utility>
-#include <vector>
 
 namespace leasehold::app {
 
@@ -106,39 +105,29 @@ void print_break(const globals& flags, const backend::row& before,
 }
 
 int break_lease(const globals& flags, const break_options& options) {
-  if (options.reason.empty()) {
-    complain("--reason is empty; give a reason for the audit line");
-    return exit_code::usage;
-  }
+  if (options.reason.empty())
+    fail(exit_code::usage,
+         "--reason is empty; give a reason for the audit line");
   auto found = find_lease(flags, options.work_id);
-  if (found.exit_code != exit_code::ok)
-    return found.exit_code;
   auto& x = found.lease();
   auto now = found.got.now_us;
-  if (x.number != options.number)
-    return wrong_token(flags, x, now, options.number);
-  if (x.exit != exit_mode::none) {
-    complain(fmt::format("{} is {} in {}; there is nothing to break",
-                         printable(x.work_id), standing(x, now),
-                         found.source().display()));
-    return exit_code::no;
-  }
+  require_token(flags, found, options.number);
+  if (x.exit != exit_mode::none)
+    fail(exit_code::no, fmt::format("{} is {} in {}; there is nothing to break",
+                                    printable(x.work_id), standing(x, now),
+                                    found.source.display()));
   auto holder = printable(x.holder_id);
   auto work = printable(x.work_id);
-  auto store = found.source().display();
-  if (auto code
-      = confirm(flags, fmt::format("{} in {} is {}; breaking it takes it away "
-                                   "from {}",
-                                   work, store, standing(x, now), holder));
-      code != exit_code::ok)
-    return code;
+  auto store = found.source.display();
+  confirm(flags, fmt::format("{} in {} is {}; breaking it takes it away "
+                             "from {}",
+                             work, store, standing(x, now), holder));
   backend::operation fence;
   fence.kind = backend::op_kind::fence;
   auto left = std::max(duration{x.expires_us - now}, duration{0});
   // A renewal may be in flight. The store caps this at the actual expiry.
   fence.ttl = std::min<duration>(left + std::chrono::hours{1}, max_duration);
-  if (auto code = execute(found, std::move(fence)); code != exit_code::ok)
-    return code;
+  execute(found, std::move(fence));
   auto by = operator_name();
   // The audit line ignores --quiet.
   logger{log_level::info,

@@ -10,6 +10,7 @@
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
+#include "leasehold/text/quantity.hpp"
 #include "leasehold/text/records.hpp"
 
 #include <CLI/CLI.hpp>
@@ -48,32 +49,32 @@ int refused(const checkpoint_result& got) {
   return got.exit_code;
 }
 
-int too_large(std::size_t limit) {
-  complain(
-    fmt::format("checkpoint: the state on standard input is larger than {} "
-                "bytes, which is the limit; store less, or a reference to it",
-                limit));
-  return exit_code::bad_data;
-}
-
-/// Reads the state to put from standard input. Returns the exit code.
-int read_input(std::size_t limit, bool may_be_empty, std::string& state) {
+/// Reads the state to put from standard input. A `runner` is sent a state that
+/// is too large all the same, so that it logs the refusal.
+std::string read_input(std::size_t limit, bool may_be_empty,
+                       const checkpoint_client* runner = nullptr) {
+  std::string state;
   auto end = process::read_state(STDIN_FILENO, limit, state);
-  if (end == read_result::failed) {
-    complain(fmt::format("checkpoint: standard input cannot be read: {}; the "
-                         "previous checkpoint is unchanged",
-                         std::strerror(errno)));
-    return exit_code::io_failed;
+  if (end == read_result::failed)
+    fail(exit_code::io_failed,
+         fmt::format("checkpoint: standard input cannot be read: {}; the "
+                     "previous checkpoint is unchanged",
+                     std::strerror(errno)));
+  if (end == read_result::over_limit) {
+    complain(
+      fmt::format("checkpoint: the state on standard input is larger than {} "
+                  "bytes, which is the limit; store less, or a reference to it",
+                  limit));
+    if (runner != nullptr)
+      runner->put(std::move(state));
+    throw command_failed{exit_code::bad_data};
   }
-  if (end == read_result::over_limit)
-    return too_large(limit);
   // More often than not whoever should have written it has failed.
-  if (state.empty() && !may_be_empty) {
-    complain("checkpoint: standard input is empty; the previous checkpoint is "
-             "unchanged (to clear it: leasehold checkpoint put --empty)");
-    return exit_code::bad_data;
-  }
-  return exit_code::ok;
+  if (state.empty() && !may_be_empty)
+    fail(exit_code::bad_data,
+         "checkpoint: standard input is empty; the previous checkpoint is "
+         "unchanged (to clear it: leasehold checkpoint put --empty)");
+  return state;
 }
 
 /// The variable speaks to all commands; scripts read a state as it is.
@@ -107,18 +108,10 @@ int put(const checkpoint_client& runner, bool may_be_empty) {
   auto found = runner.window();
   if (!found.ok())
     return refused(found);
-  std::string state;
   // A runner that was started before an upgrade does not say it.
   auto limit
     = found.max_state_bytes > 0 ? found.max_state_bytes : largest_state;
-  if (auto code = read_input(limit, may_be_empty, state);
-      code != exit_code::ok) {
-    // Refused there as well, for its log.
-    if (state.size() > limit)
-      runner.put(std::move(state));
-    return code;
-  }
-  auto got = runner.put_with_retry(state);
+  auto got = runner.put_with_retry(read_input(limit, may_be_empty, &runner));
   return got.ok() ? exit_code::ok : refused(got);
 }
 
@@ -132,24 +125,17 @@ int window(const globals& flags, const checkpoint_client& runner) {
   if (!got.ok())
     return refused(got);
   if (asks_for_document(flags))
-    print(to_document(
-      {{"window_seconds", static_cast<double>(got.window_left.count()) / 1e6},
-       {"stop_requested", got.stop_requested}},
-      flags.output));
+    print(to_document({{"window_seconds", to_seconds(got.window_left)},
+                       {"stop_requested", got.stop_requested}},
+                      flags.output));
   else
-    print(fmt::format("{:.3f}\n",
-                      static_cast<double>(got.window_left.count()) / 1e6));
+    print(fmt::format("{:.3f}\n", to_seconds(got.window_left)));
   return got.stop_requested ? exit_code::no : exit_code::ok;
 }
 
-using action = std::function<int(const checkpoint_client&)>;
-
-chosen with_runner(const globals& flags, action what) {
-  return [&flags, what = std::move(what)]() -> int {
-    auto timeout = timeout_of(flags, default_put_timeout);
-    return timeout ? what(checkpoint_client::from_environment(*timeout))
-                   : exit_code::usage;
-  };
+checkpoint_client runner_of(const globals& flags) {
+  return checkpoint_client::from_environment(
+    timeout_of(flags, default_put_timeout));
 }
 
 // ---------------------------------------------------------------------------
@@ -157,9 +143,7 @@ chosen with_runner(const globals& flags, action what) {
 
 int get_stored(const globals& flags, const std::string& work_id) {
   auto found = find_lease(flags, work_id, true);
-  return found.exit_code == exit_code::ok
-           ? print_state(flags, found.lease().state)
-           : found.exit_code;
+  return print_state(flags, found.lease().state);
 }
 
 struct put_options {
@@ -169,47 +153,38 @@ struct put_options {
   bool may_be_empty = false;
 };
 
-/// Whether the state of a lease may be replaced behind its holder's back; says
-/// why if not. A holder that lives goes on from what it has in memory, and
-/// stores that.
-int check_put(const globals& flags, const finding& found,
-              const put_options& options) {
+/// Fails unless the state may be replaced behind its holder's back. A live
+/// holder goes on from what it has in memory, and stores that.
+void check_put(const globals& flags, const finding& found,
+               const put_options& options) {
   auto& x = found.lease();
   auto now = found.got.now_us;
-  if (x.number != options.number
-      || (!options.holder.empty() && x.holder_id != options.holder))
-    return wrong_token(flags, x, now, options.number);
+  require_token(flags, found, options.number, options.holder);
   auto state = state_of(x, now);
   if (state == "lapsed" || (state == "held" && !options.holder.empty()))
-    return exit_code::ok;
+    return;
   if (state == "held")
-    complain(fmt::format(
-      "{} is {}, and its next checkpoint would overwrite this\n  stop the "
-      "holder first, break the lease, or override with --holder {}",
-      printable(x.work_id), standing(x, now), as_name(x.holder_id)));
-  else
-    complain(
-      fmt::format("{} is {}, so nothing can be stored under that token any "
-                  "more\n  store it from a command that runs under the lease",
-                  printable(x.work_id), standing(x, now)));
-  return exit_code::refused;
+    fail(exit_code::refused,
+         fmt::format(
+           "{} is {}, and its next checkpoint would overwrite this\n  stop the "
+           "holder first, break the lease, or override with --holder {}",
+           printable(x.work_id), standing(x, now), as_name(x.holder_id)));
+  fail(exit_code::refused,
+       fmt::format("{} is {}, so nothing can be stored under that token any "
+                   "more\n  store it from a command that runs under the lease",
+                   printable(x.work_id), standing(x, now)));
 }
 
 int put_stored(const globals& flags, const put_options& options) {
   auto found = find_lease(flags, options.work_id);
-  if (found.exit_code != exit_code::ok)
-    return found.exit_code;
-  if (auto code = check_put(flags, found, options); code != exit_code::ok)
-    return code;
+  check_put(flags, found, options);
   backend::operation op;
-  if (auto code
-      = read_input(largest_state, options.may_be_empty, op.state.emplace());
-      code != exit_code::ok)
-    return code;
+  op.state = read_input(largest_state, options.may_be_empty);
   op.kind = backend::op_kind::checkpoint;
   // A time in the past: the state changes, and the expiry stays as it is.
   op.ttl = -max_duration;
-  return execute(found, std::move(op));
+  execute(found, std::move(op));
+  return exit_code::ok;
 }
 
 // ---------------------------------------------------------------------------
@@ -234,13 +209,9 @@ void add_put(CLI::App& cmd, globals& flags, chosen& run) {
     ->needs(work);
   put_cmd->add_flag("--empty", options->may_be_empty,
                     "Accept empty input, which clears the checkpoint");
-  put_cmd->callback([&flags, &run, options, work] {
-    if (work->count() > 0)
-      run = [&flags, options] { return put_stored(flags, *options); };
-    else
-      run = with_runner(flags, [options](auto& runner) {
-        return put(runner, options->may_be_empty);
-      });
+  set_action(*put_cmd, run, [&flags, options, work] {
+    return work->count() > 0 ? put_stored(flags, *options)
+                             : put(runner_of(flags), options->may_be_empty);
   });
 }
 
@@ -250,12 +221,9 @@ void add_get(CLI::App& cmd, globals& flags, chosen& run) {
   auto work_id = std::make_shared<std::string>();
   auto* work = get_cmd->add_option(
     "work", *work_id, "Outside a run: print the checkpoint of this work ID");
-  get_cmd->callback([&flags, &run, work_id, work] {
-    if (work->count() > 0)
-      run = [&flags, work_id] { return get_stored(flags, *work_id); };
-    else
-      run = with_runner(flags,
-                        [&flags](auto& runner) { return get(flags, runner); });
+  set_action(*get_cmd, run, [&flags, work_id, work] {
+    return work->count() > 0 ? get_stored(flags, *work_id)
+                             : get(flags, runner_of(flags));
   });
 }
 
@@ -284,13 +252,11 @@ void add_checkpoint(CLI::App& app, globals& flags, chosen& run) {
     "be safe, write to a file first and put the file once it is complete.");
   add_put(*cmd, flags, run);
   add_get(*cmd, flags, run);
-  cmd
-    ->add_subcommand("window", "Print the seconds left in the lease window; "
-                               "exits 1 if the work should stop")
-    ->callback([&flags, &run] {
-      run = with_runner(
-        flags, [&flags](auto& runner) { return window(flags, runner); });
-    });
+  auto* window_cmd = cmd->add_subcommand(
+    "window", "Print the seconds left in the lease window; "
+              "exits 1 if the work should stop");
+  set_action(*window_cmd, run,
+             [&flags] { return window(flags, runner_of(flags)); });
 }
 
 } // namespace leasehold::app

@@ -14,7 +14,6 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <cstdlib>
 #include <memory>
 #include <string_view>
 
@@ -123,8 +122,7 @@ std::string given(const reading& at, const std::string& short_name,
   for (auto& name : {short_name, long_name})
     if (auto pos = at.values.find(name); pos != at.values.end())
       return pos->second;
-  auto* value = std::getenv(variable);
-  return value == nullptr ? "" : value;
+  return from_environment(variable).value_or("");
 }
 
 void add_work_ids(candidates& to, const reading& at, const std::string& typed) {
@@ -135,13 +133,15 @@ void add_work_ids(candidates& to, const reading& at, const std::string& typed) {
   flags.quiet = true;
   if (flags.store.empty() && flags.config.empty())
     return;
-  auto choice = choose_store(flags);
-  if (!choice.source)
-    return;
   backend::list_query query;
   query.prefix = typed;
   query.limit = most_work_ids;
-  auto got = choice.source->open()->list(query);
+  backend::listing got;
+  try {
+    got = choose_store(flags).open()->list(query);
+  } catch (const command_failed&) {
+    return;
+  }
   for (auto& x : got.rows)
     if (auto name = as_name(x.work_id); name == x.work_id)
       to.add(name, state_of(x, got.now_us));

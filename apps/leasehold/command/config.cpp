@@ -16,9 +16,7 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
-#include <cstdlib>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 
@@ -26,32 +24,22 @@ namespace leasehold::app {
 
 namespace {
 
-std::optional<std::string> variable(const char* name) {
-  auto* value = std::getenv(name);
-  return value == nullptr || *value == '\0' ? std::nullopt
-                                            : std::optional<std::string>{value};
-}
-
 int show(const globals& flags) {
-  auto loaded = read_config(flags);
-  if (!report_problems(loaded, flags.config))
-    return exit_code::bad_config;
+  auto loaded = require_valid(flags, read_config(flags));
   auto& settings = loaded.value;
   use_given_store(flags, settings);
-  auto choice = open_store(settings);
-  if (!choice.source)
-    return choice.exit_code;
-  auto holder = variable("LEASEHOLD_HOLDER");
+  auto source = open_store(settings);
+  auto holder = from_environment("LEASEHOLD_HOLDER").value_or("");
   auto override
     = [&](std::string_view path) -> std::pair<std::string, std::string> {
-    if (path == "node.holder" && holder)
-      return {config::yaml_text(*holder), "from LEASEHOLD_HOLDER"};
+    if (path == "node.holder" && !holder.empty())
+      return {config::yaml_text(holder), "from LEASEHOLD_HOLDER"};
     // Without its password. With a file for it, that is shown instead.
     if (path == "store.url" && !flags.store.empty())
-      return {config::yaml_text(choice.source->display()),
+      return {config::yaml_text(source.display()),
               fmt::format("from {}", giver_of_store(flags))};
     if (path == "store.url" && settings.store.url_file.empty())
-      return {config::yaml_text(choice.source->display()),
+      return {config::yaml_text(source.display()),
               fmt::format("{}:{}", flags.config, loaded.lines["store.url"])};
     return {};
   };
@@ -60,14 +48,13 @@ int show(const globals& flags) {
 }
 
 /// Checks the store as a pool does at startup, but changes nothing.
-int check_store(const backend::store_source& source,
-                config::schema_policy policy) {
+void check_store(const backend::store_source& source,
+                 config::schema_policy policy) {
   auto found = source.prepare_schema(backend::schema_policy::check);
   auto will_be_created = found.also == ec::schema_missing
                          && policy == config::schema_policy::apply;
-  return found.ok() || will_be_created
-           ? exit_code::ok
-           : report(source, found.code, found.also, found.detail);
+  if (!will_be_created)
+    require_ok(source, found);
 }
 
 /// "f.yaml:3", or "LEASEHOLD_STORE, not f.yaml:3".
@@ -83,36 +70,29 @@ std::string origin_of_store(const globals& flags,
   return giver.empty() ? in_file : fmt::format("{}, not {}", giver, in_file);
 }
 
-/// Complains unless there is a file, and `--output` is a format of `command`.
-bool check_config_flags(const globals& flags, std::string_view command,
+/// Fails unless there is a file, and `--output` is a format of `command`.
+void check_config_flags(const globals& flags, std::string_view command,
                         std::string_view also = "table") {
-  if (flags.config.empty()) {
-    complain("no configuration file; name one with --config FILE");
-    return false;
-  }
+  if (flags.config.empty())
+    fail(exit_code::usage,
+         "no configuration file; name one with --config FILE");
   auto& format = flags.output;
   if (format == "table" || format == "wide" || format == also
       || is_exported("LEASEHOLD_OUTPUT", format))
-    return true;
-  complain(fmt::format(
-    "--output {}: config {} does not support this format; omit the option",
-    format, command));
-  return false;
+    return;
+  fail(exit_code::usage,
+       fmt::format(
+         "--output {}: config {} does not support this format; omit the option",
+         format, command));
 }
 
 int check(const globals& flags, bool connect) {
-  auto loaded = read_config(flags);
-  if (!report_problems(loaded, flags.config))
-    return exit_code::bad_config;
+  auto loaded = require_valid(flags, read_config(flags));
   auto* settings = &loaded.value;
   use_given_store(flags, *settings);
-  auto choice = open_store(*settings);
-  if (!choice.source)
-    return choice.exit_code;
+  auto source = open_store(*settings);
   if (connect)
-    if (auto code = check_store(*choice.source, settings->store.schema);
-        code != exit_code::ok)
-      return code;
+    check_store(source, settings->store.schema);
   if (flags.quiet)
     return exit_code::ok;
   using config::internal::counted;
@@ -129,7 +109,7 @@ int check(const globals& flags, bool connect) {
     text += " plus those listed by " + counted(commands, "command");
   if (!settings->elections.empty())
     text += ", " + counted(settings->elections.size(), "election");
-  print(fmt::format("{}, store {} ({}){}\n", text, choice.source->display(),
+  print(fmt::format("{}, store {} ({}){}\n", text, source.display(),
                     origin_of_store(flags, loaded),
                     connect ? ", which is reachable" : ""));
   return exit_code::ok;
@@ -165,11 +145,9 @@ void add_config_show(CLI::App& cmd, globals& flags, chosen& run) {
   auto* show_cmd = cmd.add_subcommand(
     "show", "Print the effective configuration and the origin of each value");
   show_cmd->footer("Example:\n  leasehold config show --config leasehold.yaml");
-  show_cmd->callback([&flags, &run] {
-    run = [&flags] {
-      return check_config_flags(flags, "show", "yaml") ? show(flags)
-                                                       : exit_code::usage;
-    };
+  set_action(*show_cmd, run, [&flags] {
+    check_config_flags(flags, "show", "yaml");
+    return show(flags);
   });
 }
 
@@ -194,27 +172,24 @@ void add_config_explain(CLI::App& cmd, chosen& run) {
                         "Print the full reference as Markdown");
   explain_cmd->add_flag("--sample", what->sample,
                         "Print a sample file that explains every option");
-  explain_cmd->callback([&run, what] {
-    run = [what] {
-      if (what->schema + what->reference + what->sample
-            + (what->option.empty() ? 0 : 1)
-          > 1) {
-        complain("config explain takes only one of OPTION, --json-schema, "
-                 "--reference and --sample");
-        return exit_code::usage;
-      }
-      if (!what->option.empty())
-        return explain_option(what->option);
-      if (what->schema)
-        print(configuration_schema());
-      else if (what->reference)
-        print(configuration_reference());
-      else if (what->sample)
-        print(sample_file());
-      else
-        print_table(option_table());
-      return exit_code::ok;
-    };
+  set_action(*explain_cmd, run, [what] {
+    if (what->schema + what->reference + what->sample
+          + (what->option.empty() ? 0 : 1)
+        > 1)
+      fail(exit_code::usage,
+           "config explain takes only one of OPTION, --json-schema, "
+           "--reference and --sample");
+    if (!what->option.empty())
+      return explain_option(what->option);
+    if (what->schema)
+      print(configuration_schema());
+    else if (what->reference)
+      print(configuration_reference());
+    else if (what->sample)
+      print(sample_file());
+    else
+      print_table(option_table());
+    return exit_code::ok;
   });
 }
 
@@ -234,11 +209,9 @@ void add_config(CLI::App& app, globals& flags, chosen& run) {
   auto connect = std::make_shared<bool>(false);
   check_cmd->add_flag("--connect", *connect,
                       "Also connect to the store and check its table");
-  check_cmd->callback([&flags, &run, connect] {
-    run = [&flags, connect] {
-      return check_config_flags(flags, "check") ? check(flags, *connect)
-                                                : exit_code::usage;
-    };
+  set_action(*check_cmd, run, [&flags, connect] {
+    check_config_flags(flags, "check");
+    return check(flags, *connect);
   });
   add_config_show(*cmd, flags, run);
   add_config_explain(*cmd, run);

@@ -23,13 +23,11 @@ void add_detach(CLI::App& app, globals& flags, chosen& run) {
     "lease. detach waits for it and exits with its exit code.\n\n"
     "Redirect its output to a file: a pipe to leasehold does not stay open.\n"
     "Services started by systemctl do not need detach.");
-  cmd->callback([&flags, &run] {
-    run = [&flags] {
-      if (!flags.command.empty())
-        return process::run_detached(flags.command);
-      complain("missing command; usage: leasehold detach -- COMMAND...");
-      return exit_code::usage;
-    };
+  set_action(*cmd, run, [&flags] {
+    if (flags.command.empty())
+      fail(exit_code::usage,
+           "missing command; usage: leasehold detach -- COMMAND...");
+    return process::run_detached(flags.command);
   });
 }
 

@@ -23,37 +23,28 @@ struct forget_options {
 int forget(const globals& flags, const forget_options& options) {
   auto& [work_id, number] = options;
   auto found = find_lease(flags, work_id);
-  if (found.exit_code != exit_code::ok)
-    return found.exit_code;
   auto& x = found.lease();
   auto now = found.got.now_us;
-  if (x.number != number)
-    return wrong_token(flags, x, now, number);
-  if (state_of(x, now) == "held") {
-    complain(fmt::format("{} is {}; stop it, or if it is known to be dead: "
-                         "leasehold break {} --expect-token {} --reason WHY{}",
-                         printable(work_id), standing(x, now),
-                         shell_word(as_name(work_id)), number,
-                         store_flags(flags)));
-    return exit_code::not_acquired;
-  }
-  if (auto code = confirm(
-        flags,
-        fmt::format("{} in {} is {}; forgetting it deletes its record "
-                    "and its checkpoint ({})",
-                    printable(work_id), found.source().display(),
-                    standing(x, now), short_size(x.state_bytes.value_or(0))));
-      code != exit_code::ok)
-    return code;
+  require_token(flags, found, number);
+  if (state_of(x, now) == "held")
+    fail(exit_code::not_acquired,
+         fmt::format("{} is {}; stop it, or if it is known to be dead: "
+                     "leasehold break {} --expect-token {} --reason WHY{}",
+                     printable(work_id), standing(x, now),
+                     shell_word(as_name(work_id)), number, store_flags(flags)));
+  confirm(flags,
+          fmt::format("{} in {} is {}; forgetting it deletes its record "
+                      "and its checkpoint ({})",
+                      printable(work_id), found.source.display(),
+                      standing(x, now), short_size(x.state_bytes.value_or(0))));
   backend::operation op;
   op.kind = backend::op_kind::forget;
-  if (auto code = execute(found, op); code != exit_code::ok)
-    return code;
+  execute(found, op);
   if (wants_document(flags))
     print(to_document({{"forgotten", to_json(x, now)}}, flags.output));
   else if (!flags.quiet)
     tell(fmt::format("{} was deleted from {}", printable(work_id),
-                     found.source().display()));
+                     found.source.display()));
   return exit_code::ok;
 }
 

@@ -30,16 +30,6 @@ struct list_options {
   std::string sort = "work";
 };
 
-/// Prints an error and returns false if `--print0` conflicts with `--output`.
-bool check_print0(bool nul, const globals& flags) {
-  if (!nul || flags.output == "table" || flags.output == "name"
-      || is_exported("LEASEHOLD_OUTPUT", flags.output))
-    return true;
-  complain("--print0 prints names; it cannot be combined with --output "
-           + flags.output);
-  return false;
-}
-
 void print_totals(const std::vector<backend::row>& rows, std::int64_t now_us) {
   std::map<std::string_view, int> counts;
   for (auto& x : rows)
@@ -76,9 +66,7 @@ void filter_rows(std::vector<backend::row>& rows, std::int64_t now_us,
   std::erase_if(rows, [&](const backend::row& x) {
     auto& states = options.states;
     auto wanted
-      = states.empty()
-        || std::find(states.begin(), states.end(), state_of(x, now_us))
-             != states.end();
+      = states.empty() || std::ranges::count(states, state_of(x, now_us)) > 0;
     return !wanted
            || (!options.holder.empty() && holder_of(x) != options.holder);
   });
@@ -87,24 +75,19 @@ void filter_rows(std::vector<backend::row>& rows, std::int64_t now_us,
 // Rows arrive sorted by work ID, which breaks ties.
 void sort(std::vector<backend::row>& rows, const std::string& by) {
   using row = backend::row;
-  auto order
-    = [&rows](auto less) { std::stable_sort(rows.begin(), rows.end(), less); };
+  auto order = [&rows](auto key) { std::ranges::stable_sort(rows, {}, key); };
   if (by == "left")
-    order([](const row& x, const row& y) {
-      auto released = [](const row& z) { return z.exit != exit_mode::none; };
-      return std::pair{released(x), x.expires_us}
-             < std::pair{released(y), y.expires_us};
+    order([](const row& x) {
+      return std::pair{x.exit != exit_mode::none, x.expires_us};
     });
   else if (by == "holder")
-    order([](const row& x, const row& y) {
-      return std::pair{holder_of(x).empty(), holder_of(x)}
-             < std::pair{holder_of(y).empty(), holder_of(y)};
+    order([](const row& x) {
+      return std::pair{holder_of(x).empty(), holder_of(x)};
     });
   else if (by == "token")
-    order([](const row& x, const row& y) { return x.number < y.number; });
+    order(&row::number);
   else if (by == "updated")
-    order(
-      [](const row& x, const row& y) { return x.updated_us < y.updated_us; });
+    order(&row::updated_us);
 }
 
 /// A store without a table has no leases, which is not an error.
@@ -120,17 +103,17 @@ int print_nothing(const globals& flags, const backend::store_source& source,
 }
 
 int list(const globals& flags, const list_options& options) {
-  if (!check_print0(options.nul, flags))
-    return exit_code::usage;
-  auto choice = choose_store(flags);
-  if (!choice.source)
-    return choice.exit_code;
-  auto got = list_all(*choice.source->open(), options.prefix);
+  if (options.nul && flags.output != "table" && flags.output != "name"
+      && !is_exported("LEASEHOLD_OUTPUT", flags.output))
+    fail(exit_code::usage,
+         "--print0 prints names; it cannot be combined with --output "
+           + flags.output);
+  auto source = choose_store(flags);
+  auto got = list_all(*source.open(), options.prefix);
   if (got.also == ec::schema_missing)
-    return print_nothing(flags, *choice.source, options.nul);
-  if (got.code != ec::none)
-    return report(*choice.source, got.code, got.also, got.detail);
-  warn_about(flags, *choice.source, got);
+    return print_nothing(flags, source, options.nul);
+  require_ok(source, got);
+  warn_about(flags, source, got);
   filter_rows(got.rows, got.now_us, options);
   sort(got.rows, options.sort);
   print_rows(got.rows, got.now_us, flags, options.nul);

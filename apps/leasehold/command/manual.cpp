@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/config_text.hpp"
 #include "leasehold/command/help.hpp"
-#include "leasehold/config/effective.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -236,10 +235,7 @@ std::string make_configuration_manual() {
       + ".fi\n.SH OPTIONS\n";
   for (auto& decl : config::all_options())
     // Those that pools and elections share stand under defaults.
-    if (decl.path.find("[].") == std::string_view::npos
-        || config::find_option("defaults."
-                               + std::string{config::key_of(decl.path)})
-             == nullptr)
+    if (!overrides_default(decl.path))
       result += fmt::format(".TP\n\\fB{}\\fR{}\n{}\n.br\n{}\n",
                             escaped(decl.path), decl.restart ? " *" : "",
                             escaped(decl.help), escaped(facts_of(decl)));

@@ -63,21 +63,18 @@ auto run_interruptibly(F call) {
 int run_pool_command(const globals& flags,
                      const std::optional<std::string>& holder,
                      bool log_format_given) {
-  if (flags.config.empty()) {
-    complain("which pools? Specify their file with --config FILE");
-    return exit_code::usage;
-  }
+  if (flags.config.empty())
+    fail(exit_code::usage,
+         "which pools? Specify their file with --config FILE");
   if (!flags.timeout.empty()
-      && !is_exported("LEASEHOLD_TIMEOUT", flags.timeout)) {
-    complain("--timeout: pools take it from their file; set store.timeout in "
-             + flags.config);
-    return exit_code::usage;
-  }
+      && !is_exported("LEASEHOLD_TIMEOUT", flags.timeout))
+    fail(exit_code::usage,
+         "--timeout: pools take it from their file; set store.timeout in "
+           + flags.config);
   if (holder) {
-    if (auto problem = identifier_problem(*holder); !problem.empty()) {
-      complain("--holder " + printable(*holder) + " " + std::string{problem});
-      return exit_code::usage;
-    }
+    if (auto problem = identifier_problem(*holder); !problem.empty())
+      fail(exit_code::usage,
+           "--holder " + printable(*holder) + " " + std::string{problem});
   }
   // Command-line overrides also apply after a reload.
   auto amend = [holder, &flags](config::file& settings) {
@@ -85,10 +82,8 @@ int run_pool_command(const globals& flags,
       settings.node_holder = *holder;
     return use_given_store(flags, settings);
   };
-  auto settings = load_config(flags);
-  if (!settings)
-    return exit_code::bad_config;
-  auto is_overruled = amend(*settings);
+  auto settings = require_valid(flags, read_config(flags)).value;
+  auto is_overruled = amend(settings);
   settings_source origin;
   origin.name = flags.config;
   origin.read = [amend, &flags] {
@@ -96,11 +91,8 @@ int run_pool_command(const globals& flags,
     amend(got.value);
     return got;
   };
-  auto choice = open_store(*settings);
-  if (!choice.source)
-    return choice.exit_code;
-  auto& source = *choice.source;
-  auto policy = policy_of(settings->store.schema);
+  auto source = open_store(settings);
+  auto policy = policy_of(settings.store.schema);
   std::string clock_problem;
   auto ready = run_interruptibly([&] {
     auto result = source.prepare_schema(policy);
@@ -109,14 +101,13 @@ int run_pool_command(const globals& flags,
       clock_problem = clock_warning(source);
     return result;
   });
-  if (!ready.ok())
-    return report(source, ready.code, ready.also, ready.detail);
-  auto level = static_cast<log_level>(settings->log.level);
+  require_ok(source, ready);
+  auto level = static_cast<log_level>(settings.log.level);
   if (flags.verbose > 0)
     level = log_level::debug;
   if (flags.quiet)
     level = log_level::warning;
-  auto format = format_of(*settings);
+  auto format = format_of(settings);
   if (log_format_given)
     format = flags.log_format == "json" ? log_format::json : log_format::text;
   do_without_closed_streams();
@@ -128,7 +119,7 @@ int run_pool_command(const globals& flags,
   if (!clock_problem.empty())
     log.write(log_level::warning, "clock_differs",
               {{"store", source.display()}, {"detail", clock_problem}});
-  return run_pools(*settings, origin, source, log);
+  return run_pools(settings, origin, source, log);
 }
 
 } // namespace

@@ -178,26 +178,20 @@ std::string explain_usage(const globals& flags, const run_words& words) {
   return {};
 }
 
-bool check_words(const globals& flags, const run_words& words) {
-  if (auto error = explain_usage(flags, words); !error.empty()) {
-    complain(error);
-    return false;
-  }
-  if (!is_work_id(words.settings.work_id))
-    return false;
+void check_words(const globals& flags, const run_words& words) {
+  if (auto error = explain_usage(flags, words); !error.empty())
+    fail(exit_code::usage, error);
+  require_work_id(words.settings.work_id);
   if (auto problem = identifier_problem(words.settings.holder);
-      !words.settings.holder.empty() && !problem.empty()) {
-    complain(
+      !words.settings.holder.empty() && !problem.empty())
+    fail(
+      exit_code::usage,
       fmt::format("--holder {} {}", printable(words.settings.holder), problem));
-    return false;
-  }
-  if (signal_of(words.stop_signal) == 0) {
-    complain(fmt::format(
-      "--stop-signal {}: expected a signal such as TERM, INT or USR1",
-      words.stop_signal));
-    return false;
-  }
-  return true;
+  if (signal_of(words.stop_signal) == 0)
+    fail(exit_code::usage,
+         fmt::format(
+           "--stop-signal {}: expected a signal such as TERM, INT or USR1",
+           words.stop_signal));
 }
 
 std::vector<std::string> argv_of(const globals& flags, bool shell) {
@@ -206,11 +200,9 @@ std::vector<std::string> argv_of(const globals& flags, bool shell) {
   return {"/bin/sh", "-c", fmt::format("{}", fmt::join(flags.command, " "))};
 }
 
-/// Reports the error and returns nothing if an option is invalid.
-std::optional<run_settings> check(const globals& flags,
-                                  const run_words& words) {
-  if (!check_words(flags, words))
-    return std::nullopt;
+/// Fails if an option is invalid.
+run_settings check(const globals& flags, const run_words& words) {
+  check_words(flags, words);
   auto result = words.settings;
   result.argv = argv_of(flags, words.shell);
   if (result.holder.empty())
@@ -234,7 +226,7 @@ std::optional<run_settings> check(const globals& flags,
       result.wait = reader.read("--wait", with_unit(words), 0ms);
   }
   if (!reader.good())
-    return std::nullopt;
+    throw command_failed{exit_code::usage};
   result.stop_signal = signal_of(words.stop_signal);
   result.quiet = flags.quiet;
   result.store_flags = store_flags(flags);
@@ -249,29 +241,24 @@ duration timeout_for(const run_settings& settings) {
 
 /// The store, with its timeout in `settings`, and what is to be done about its
 /// table.
-store_choice open_for(const globals& flags, run_settings& settings,
-                      std::optional<config::schema_policy>& policy) {
-  auto timeout = timeout_of(flags, timeout_for(settings));
-  if (!timeout)
-    return {std::nullopt, exit_code::usage};
-  settings.store_timeout = *timeout;
+backend::store_source open_for(const globals& flags, run_settings& settings,
+                               std::optional<config::schema_policy>& policy) {
+  settings.store_timeout = timeout_of(flags, timeout_for(settings));
   if (flags.config.empty()) {
     auto mine = flags;
-    mine.timeout = format_duration(*timeout);
+    mine.timeout = format_duration(settings.store_timeout);
     return choose_store(mine);
   }
   auto loaded
     = config::load_store(flags.config, from_environment, !flags.store.empty());
-  if (!report_problems(loaded, flags.config))
-    return {std::nullopt, exit_code::bad_config};
-  auto& file = loaded.value;
+  auto file = require_valid(flags, std::move(loaded)).value;
   policy = file.store.schema;
   auto is_overruled = use_given_store(flags, file);
   file.store.timeout = settings.store_timeout;
-  auto choice = open_store(file);
-  if (is_overruled && choice.source && !flags.quiet)
-    complain(explain_given_store(flags, choice.source->display()));
-  return choice;
+  auto source = open_store(file);
+  if (is_overruled && !flags.quiet)
+    complain(explain_given_store(flags, source.display()));
+  return source;
 }
 
 /// A SQLite table is created on first use, like flock's file. On a shared
@@ -316,26 +303,19 @@ backend::failure prepare_in_time(const backend::store_source& source,
 int run_words_of(const globals& flags, const run_words& words) {
   auto passed = process::take_inherited();
   auto settings = check(flags, words);
-  if (!settings)
-    return exit_code::usage;
   std::optional<config::schema_policy> policy;
-  auto choice = open_for(flags, *settings, policy);
-  if (!choice.source)
-    return choice.exit_code;
-  auto& source = *choice.source;
+  auto source = open_for(flags, settings, policy);
   if (source.kind() == "memory" && !flags.quiet)
     complain("a memory: store is private to this process and does not keep "
              "others from running the same work");
   auto is_told_to_wait = words.wait_option->count() > 0;
-  if (auto ready = is_told_to_wait ? prepare_in_time(source, policy, *settings)
-                                   : prepare(source, policy);
-      !ready.ok())
-    return report(source, ready.code, ready.also, ready.detail);
+  require_ok(source, is_told_to_wait ? prepare_in_time(source, policy, settings)
+                                     : prepare(source, policy));
   logger log{flags.verbose > 1   ? log_level::debug
              : flags.verbose > 0 ? log_level::info
                                  : log_level::warning,
              flags.log_format == "json" ? log_format::json : log_format::text};
-  return run_command(*settings, source, log, std::move(passed));
+  return run_command(settings, source, log, std::move(passed));
 }
 
 /// The options that `run`, `lead` and `lock` have in common. The result lives

@@ -40,46 +40,35 @@ void print_statements(const globals& flags,
 }
 
 int print_schema(const globals& flags) {
-  auto choice = choose_store(flags);
-  if (!choice.source)
-    return choice.exit_code;
-  print_statements(flags, *choice.source);
+  auto source = choose_store(flags);
+  print_statements(flags, source);
   return exit_code::ok;
 }
 
 int check_schema(const globals& flags) {
-  auto choice = choose_store(flags);
-  if (!choice.source)
-    return choice.exit_code;
-  auto got = choice.source->check_schema();
-  if (!got.ok())
-    return report(*choice.source, got.code, got.also, got.detail);
-  tell_good(flags, *choice.source, "the schema is correct");
-  if (list_one(*choice.source->open(), "-").is_replica)
-    complain(*choice.source,
+  auto source = choose_store(flags);
+  require_ok(source, source.check_schema());
+  tell_good(flags, source, "the schema is correct");
+  if (list_one(*source.open(), "-").is_replica)
+    complain(source,
              "it is a replica, so no lease can be acquired; use the primary");
-  if (auto warning = clock_warning(*choice.source); !warning.empty())
-    complain(*choice.source, warning);
+  if (auto warning = clock_warning(source); !warning.empty())
+    complain(source, warning);
   return exit_code::ok;
 }
 
 int apply_schema(const globals& flags, const apply_options& options) {
   auto [dry_run, show_sql] = options;
-  auto choice = choose_store(flags);
-  if (!choice.source)
-    return choice.exit_code;
+  auto source = choose_store(flags);
   if (dry_run || show_sql)
-    print_statements(flags, *choice.source);
+    print_statements(flags, source);
   if (dry_run)
     return exit_code::ok;
-  auto got = choice.source->apply_schema();
-  if (!got.ok())
-    return report(*choice.source, got.code, got.also, got.detail);
+  require_ok(source, source.apply_schema());
   if (!show_sql)
-    tell_good(flags, *choice.source, "the schema is in place");
+    tell_good(flags, source, "the schema is in place");
   else if (!flags.quiet)
-    tell(fmt::format("store {}: the schema is in place",
-                     choice.source->display()));
+    tell(fmt::format("store {}: the schema is in place", source.display()));
   return exit_code::ok;
 }
 

@@ -61,9 +61,7 @@ void print_details(const backend::row& x, std::int64_t now_us, bool all,
 
 int show_lease(const globals& flags, const show_options& options) {
   auto found = find_lease(flags, options.work_id, !options.hide_state);
-  if (found.exit_code != exit_code::ok)
-    return found.exit_code;
-  warn_about(flags, found.source(), found.got);
+  warn_about(flags, found.source, found.got);
   auto& x = found.lease();
   auto now = found.got.now_us;
   if (wants_document(flags)) {

@@ -17,9 +17,9 @@
 #include <nlohmann/json.hpp>
 #include <unistd.h>
 
-#include <cstdio>
 #include <string>
 #include <thread>
+#include <utility>
 
 namespace leasehold::app {
 
@@ -39,44 +39,34 @@ struct status_options {
   bool follow = false;
 };
 
-/// Where the pool answers, or the exit code of the message that was printed.
-struct target {
-  std::optional<http::endpoint> where;
-  int exit_code = 0;
-};
-
-target choose_target(const globals& flags, const status_options& options) {
+http::endpoint choose_target(const globals& flags,
+                             const status_options& options) {
   auto url = options.via;
   if (url.empty()) {
-    if (flags.config.empty()) {
-      complain("which pool? Specify its address with --via "
-               "http://ADDRESS:PORT, or its file with --config FILE");
-      return {std::nullopt, exit_code::usage};
-    }
+    if (flags.config.empty())
+      fail(exit_code::usage,
+           "which pool? Specify its address with --via "
+           "http://ADDRESS:PORT, or its file with --config FILE");
     auto settings = config::load_part(flags.config, from_environment, {"http"});
-    if (!report_problems(settings, flags.config))
-      return {std::nullopt, exit_code::bad_config};
-    url = settings.value.http.listen;
-    if (url.empty()) {
-      complain(flags.config
-               + " has no http.listen, so the pool cannot be queried; set it, "
-                 "for example to 127.0.0.1:9470, and restart the pool");
-      return {std::nullopt, exit_code::bad_config};
-    }
+    url = require_valid(flags, std::move(settings)).value.http.listen;
+    if (url.empty())
+      fail(exit_code::bad_config,
+           flags.config
+             + " has no http.listen, so the pool cannot be queried; set it, "
+               "for example to 127.0.0.1:9470, and restart the pool");
   }
   auto where = http::parse_endpoint(url);
-  if (!where) {
-    complain(fmt::format("{}: expected http://ADDRESS:PORT, with the port from "
-                         "the http_listening log line",
-                         printable(url)));
-    return {std::nullopt, exit_code::usage};
-  }
+  if (!where)
+    fail(exit_code::usage,
+         fmt::format("{}: expected http://ADDRESS:PORT, with the port from "
+                     "the http_listening log line",
+                     printable(url)));
   // What a pool that listens everywhere answers to.
   if (where->host == "0.0.0.0")
     where->host = "127.0.0.1";
   if (where->host == "::")
     where->host = "::1";
-  return {where, 0};
+  return *where;
 }
 
 // Whoever answers may be anybody.
@@ -176,18 +166,17 @@ void print_status(const json& x, bool headers) {
     print_elections(x.at("elections"), headers);
 }
 
-int show_status(const globals& flags, const http::endpoint& where,
-                duration timeout) {
+void show_status(const globals& flags, const http::endpoint& where,
+                 duration timeout) {
   auto got = http::get(where, "/status.json", timeout);
-  if (got.status != 200) {
-    complain(fmt::format(
-      "{}:{}: {}", where.host, where.port,
-      got.status == 0 ? got.body + "; is the pool running?"
-      : got.status == wrong_name
-        ? got.body.substr(0, got.body.find('\n'))
-        : fmt::format("this is not a leasehold pool (HTTP {})", got.status)));
-    return exit_code::store_unavailable;
-  }
+  if (got.status != 200)
+    fail(exit_code::store_unavailable,
+         fmt::format("{}:{}: {}", where.host, where.port,
+                     got.status == 0 ? got.body + "; is the pool running?"
+                     : got.status == wrong_name
+                       ? got.body.substr(0, got.body.find('\n'))
+                       : fmt::format("this is not a leasehold pool (HTTP {})",
+                                     got.status)));
   try {
     auto parsed = json::parse(got.body);
     if (wants_document(flags))
@@ -195,12 +184,11 @@ int show_status(const globals& flags, const http::endpoint& where,
     else
       print_status(parsed, !flags.no_headers);
   } catch (const json::exception&) {
-    complain(
+    fail(
+      exit_code::store_unavailable,
       fmt::format("{}:{}: the response is not from this version of leasehold",
                   where.host, where.port));
-    return exit_code::store_unavailable;
   }
-  return exit_code::ok;
 }
 
 int check(const globals& flags, const http::endpoint& where,
@@ -221,9 +209,10 @@ int follow(const globals& flags, const http::endpoint& where,
   for (;;) {
     if (on_terminal)
       print("\x1b[H\x1b[2J");
-    auto code = show_status(flags, where, timeout);
-    if (code != exit_code::ok || finish_output(0) != 0)
-      return code;
+    show_status(flags, where, timeout);
+    // main() turns the write error into the exit code.
+    if (finish_output(0) != 0)
+      return exit_code::ok;
     std::this_thread::sleep_for(follow_interval);
     if (flags.output == "yaml")
       print("---\n");
@@ -234,16 +223,13 @@ int follow(const globals& flags, const http::endpoint& where,
 
 int status(const globals& flags, const status_options& options) {
   auto timeout = timeout_of(flags, 5s);
-  if (!timeout)
-    return exit_code::usage;
-  auto chosen = choose_target(flags, options);
-  if (!chosen.where)
-    return chosen.exit_code;
+  auto where = choose_target(flags, options);
   if (!options.check.empty())
-    return check(flags, *chosen.where, options.check, *timeout);
+    return check(flags, where, options.check, timeout);
   if (options.follow)
-    return follow(flags, *chosen.where, *timeout);
-  return show_status(flags, *chosen.where, *timeout);
+    return follow(flags, where, timeout);
+  show_status(flags, where, timeout);
+  return exit_code::ok;
 }
 
 } // namespace

@@ -32,8 +32,7 @@ bool is_swept(const backend::row& x, std::int64_t now_us, duration retention,
 int show_swept(const globals& flags, const backend::store_source& source,
                duration retention, bool include_expired) {
   auto got = list_all(*source.open(), "");
-  if (got.code != ec::none)
-    return report(source, got.code, got.also, got.detail);
+  require_ok(source, got);
   std::erase_if(got.rows, [&](const backend::row& x) {
     return !is_swept(x, got.now_us, retention, include_expired);
   });
@@ -78,24 +77,19 @@ backend::sweep_result sweep_all(const globals& flags,
 
 int sweep(const globals& flags, const sweep_options& options) {
   auto retention = parse_duration(options.older);
-  if (!retention || *retention <= duration{0}) {
-    complain(fmt::format("--older {}: expected {}, above 0",
-                         options.older.empty() ? "\"\"" : options.older,
-                         duration_hint));
-    return exit_code::usage;
-  }
-  auto choice = choose_store(flags);
-  if (!choice.source)
-    return choice.exit_code;
-  auto& source = *choice.source;
+  if (!retention || *retention <= duration{0})
+    fail(exit_code::usage,
+         fmt::format("--older {}: expected {}, above 0",
+                     options.older.empty() ? "\"\"" : options.older,
+                     duration_hint));
+  auto source = choose_store(flags);
   if (options.dry_run)
     return show_swept(flags, source, *retention, options.include_expired);
   auto what = fmt::format(
     "a sweep of {} deletes leases that have been retired{} for more than {}",
     source.display(), options.include_expired ? " or lapsed" : "",
     options.older);
-  if (auto code = confirm(flags, what); code != exit_code::ok)
-    return code;
+  confirm(flags, what);
   auto got = sweep_all(flags, source, {*retention, options.include_expired});
   if (got.code != ec::none) {
     if (got.deleted > 0)

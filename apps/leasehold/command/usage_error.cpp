@@ -76,8 +76,7 @@ std::string explain_unknown_command(const reading& at,
                                     const std::string& otherwise) {
   auto& typed = at.unknown_command;
   constexpr std::string_view ends[] = {"stop", "kill", "end", "down", "cancel"};
-  if (at.path.empty()
-      && std::find(std::begin(ends), std::end(ends), typed) != std::end(ends))
+  if (at.path.empty() && std::ranges::count(ends, typed) > 0)
     return "stop a pool or a run with a signal, as in kill PID; leasehold "
            "break WORK ends the lease of a holder that is gone";
   for (auto& [path, meant, names] : synonyms)
@@ -109,8 +108,7 @@ std::string explain_positional(const reading& at,
 bool is_flock_option(const std::string& option) {
   constexpr std::string_view names[]
     = {"--exclusive", "--unlock", "--shared", "--close", "--no-fork"};
-  return std::find(std::begin(names), std::end(names), option)
-           != std::end(names)
+  return std::ranges::count(names, option) > 0
          || option.find_first_not_of("xeuoFn", 1) == std::string::npos;
 }
 

@@ -24,31 +24,25 @@ struct verify_options {
 /// Whether the caller runs under this lease and has no store configured.
 /// Documents need the store, as the runner does not know all their fields.
 bool is_for_runner(const globals& flags, const std::string& work_id) {
-  auto* own = std::getenv("LEASEHOLD_WORK_ID");
   return flags.store.empty() && flags.config.empty()
          && (!wants_document(flags)
              || is_exported("LEASEHOLD_OUTPUT", flags.output))
-         && std::getenv("LEASEHOLD_SOCKET") != nullptr && own != nullptr
-         && work_id == own;
+         && std::getenv("LEASEHOLD_SOCKET") != nullptr
+         && is_exported("LEASEHOLD_WORK_ID", work_id);
 }
 
 int verify_with_runner(const globals& flags, const std::string& work_id,
                        std::int64_t number) {
   auto timeout = timeout_of(flags, std::chrono::seconds{30});
-  if (!timeout)
-    return exit_code::usage;
-  auto runner = process::checkpoint_client::from_environment(*timeout);
+  auto runner = process::checkpoint_client::from_environment(timeout);
   // Reading the state asks the store, which knows of a break before the runner
   // does.
   auto got = runner.get();
   if (got.ok())
     got = runner.window();
-  if (!got.ok() && got.exit_code != exit_code::lost) {
-    complain(fmt::format("verify: {}", got.message));
-    return got.exit_code;
-  }
-  auto* own = std::getenv("LEASEHOLD_TOKEN");
-  auto is_own = own != nullptr && std::to_string(number) == own;
+  if (!got.ok() && got.exit_code != exit_code::lost)
+    fail(got.exit_code, fmt::format("verify: {}", got.message));
+  auto is_own = is_exported("LEASEHOLD_TOKEN", std::to_string(number));
   if (got.ok() && is_own && got.window_left > duration{0})
     return exit_code::ok;
   if (!flags.quiet)
@@ -66,10 +60,8 @@ int verify(const globals& flags, const verify_options& options) {
   if (is_for_runner(flags, work_id))
     return verify_with_runner(flags, work_id, number);
   auto found = find_lease(flags, work_id);
-  if (found.exit_code != exit_code::ok)
-    return found.exit_code;
   if (found.got.is_replica) {
-    complain(found.source(),
+    complain(found.source,
              fmt::format("it is a replica, which may lag and cannot tell "
                          "whether token {} is current; query the primary",
                          number));

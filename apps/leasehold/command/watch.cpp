@@ -19,7 +19,6 @@
 
 #include <csignal>
 #include <unordered_map>
-#include <vector>
 
 namespace leasehold::app {
 
@@ -142,16 +141,12 @@ bool pause_for(duration time, const sigset_t& open) {
 
 int watch(const globals& flags, const watch_options& options) {
   auto interval = duration_flag("--interval", options.interval, 50ms, 1h);
-  if (!interval)
-    return exit_code::usage;
-  auto choice = choose_store(flags);
-  if (!choice.source)
-    return choice.exit_code;
+  auto source = choose_store(flags);
   // Signals are delivered only during the pause, so none is missed before it.
   auto caught = catch_interrupts();
   sigset_t open;
   pthread_sigmask(SIG_BLOCK, &caught, &open);
-  auto session = choice.source->open();
+  auto session = source.open();
   watcher what{flags, options.changes_only};
   auto reached = false;
   auto down = false;
@@ -161,21 +156,20 @@ int watch(const globals& flags, const watch_options& options) {
       // Retry only if the store has been reachable before.
       if (!reached
           || exit_code_of(got.code, got.also) != exit_code::store_unavailable)
-        return report(*choice.source, got.code, got.also, got.detail);
+        return report(source, got.code, got.also, got.detail);
       if (!down)
-        report(*choice.source, got.code, got.also,
-               got.detail + "; trying again");
+        report(source, got.code, got.also, got.detail + "; trying again");
       down = true;
       continue;
     }
     if (down)
-      complain(*choice.source, "reachable again");
+      complain(source, "reachable again");
     reached = true;
     down = false;
     what.take(std::move(got));
     if (finish_output(exit_code::ok) != exit_code::ok)
       return exit_code::io_failed;
-  } while (pause_for(*interval, open));
+  } while (pause_for(interval, open));
   return exit_code::ok;
 }
 

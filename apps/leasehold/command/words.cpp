@@ -72,10 +72,7 @@ reading read_words(CLI::App& app, const std::vector<std::string>& words) {
         result.first_positional = i;
       continue;
     }
-    auto next
-      = std::find_if(commands.begin(), commands.end(), [&](auto* command) {
-          return command->get_name() == word;
-        });
+    auto next = std::ranges::find(commands, word, &CLI::App::get_name);
     if (next == commands.end()) {
       result.unknown_command = word;
       break;

@@ -72,30 +72,31 @@ font-size:13px}
 )css";
 
 std::string span_of(std::chrono::steady_clock::duration x) {
-  return approximate(std::chrono::duration_cast<duration>(
-    std::max(x, std::chrono::steady_clock::duration::zero())));
+  return elapsed(std::max(x, std::chrono::steady_clock::duration::zero()));
 }
 
 struct look {
   std::string_view kind;
   std::string_view mark;
+  /// The order: what needs attention, then what runs, then the rest.
+  int rank;
 };
 
 // Never by colour alone.
 look look_of(const unit_status& x) {
   switch (x.phase) {
     case unit_phase::running:
-      return {"good", "●"};
+      return {"good", "●", 2};
     case unit_phase::backoff:
     case unit_phase::stopping:
-      return {"warn", "▲"};
+      return {"warn", "▲", 1};
     case unit_phase::dead:
     case unit_phase::quarantined:
-      return {"bad", "✗"};
+      return {"bad", "✗", 0};
     case unit_phase::retired:
-      return {"soft", "✓"};
+      return {"soft", "✓", 4};
     default:
-      return {"soft", "○"};
+      return {"soft", "○", 3};
   }
 }
 
@@ -167,30 +168,12 @@ void add_unit(std::string& to, const unit_status& x, const pool_status& pool,
     remark_cell(x, now));
 }
 
-// What needs attention, then what runs, then the rest.
-int rank_of(const unit_status& x) {
-  switch (x.phase) {
-    case unit_phase::dead:
-    case unit_phase::quarantined:
-      return 0;
-    case unit_phase::stopping:
-    case unit_phase::backoff:
-      return 1;
-    case unit_phase::running:
-      return 2;
-    case unit_phase::retired:
-      return 4;
-    default:
-      return 3;
-  }
-}
-
 std::vector<const unit_status*> sorted(const pool_status& pool) {
   std::vector<const unit_status*> result;
   for (auto& unit : pool.units)
     result.push_back(&unit);
-  std::stable_sort(result.begin(), result.end(),
-                   [](auto* a, auto* b) { return rank_of(*a) < rank_of(*b); });
+  std::ranges::stable_sort(result, {},
+                           [](auto* x) { return look_of(*x).rank; });
   return result;
 }
 

@@ -46,8 +46,6 @@ constexpr int piece_bytes = 64 * 1024;
 // How old a copy may be that others are still being sent.
 constexpr std::chrono::seconds freshness{1};
 
-constexpr const char* plain_text = "text/plain; charset=utf-8";
-
 /// What all who ask for the same at the same time are sent.
 struct copy {
   std::string target{};

@@ -15,9 +15,11 @@ struct request {
   std::string query;
 };
 
+inline constexpr const char* plain_text = "text/plain; charset=utf-8";
+
 struct response {
   int status = 200;
-  std::string content_type = "text/plain; charset=utf-8";
+  std::string content_type = plain_text;
   std::string body;
 };
 

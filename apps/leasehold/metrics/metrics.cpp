@@ -301,9 +301,13 @@ public:
     // nop
   }
 
-  void note_exit(child_ending how) override {
-    constexpr std::string_view names[] = {"ok", "error", "signal", "killed"};
-    exits_[names[static_cast<std::size_t>(how)]].Increment();
+  void note_exit(const process::child_exit& how) override {
+    using kind = process::child_exit::kind;
+    auto* ending = how.killed                                 ? "killed"
+                   : how.how == kind::signalled               ? "signal"
+                   : how.how == kind::exited && how.code == 0 ? "ok"
+                                                              : "error";
+    exits_[ending].Increment();
   }
 
   void on_acquire(std::string_view, const token&, const prior& found,

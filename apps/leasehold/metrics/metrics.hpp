@@ -3,19 +3,17 @@
 
 #include "leasehold/metrics/status.hpp"
 #include "leasehold/observer.hpp"
+#include "leasehold/process/supervisor.hpp"
 
 #include <memory>
 #include <string>
 
 namespace leasehold::app {
 
-/// How a child process ended, in metrics.
-enum class child_ending : std::uint8_t { ok, error, signal, killed };
-
 /// Counts what the leases and slots of one pool do. Thread-safe.
 class pool_metrics : public lease_observer, public pool_observer {
 public:
-  virtual void note_exit(child_ending how) = 0;
+  virtual void note_exit(const process::child_exit& how) = 0;
 };
 
 /// All metrics of the process: docs/reference/metrics.md. No label has values

@@ -22,16 +22,6 @@ std::int64_t wall_us() {
     .count();
 }
 
-child_ending ending_of(const process::child_exit& how) {
-  using kind = process::child_exit::kind;
-  if (how.killed)
-    return child_ending::killed;
-  if (how.how == kind::signalled)
-    return child_ending::signal;
-  return how.how == kind::exited && how.code == 0 ? child_ending::ok
-                                                  : child_ending::error;
-}
-
 } // namespace
 
 monitor::monitor(std::string holder_id, std::string store_name,
@@ -53,15 +43,10 @@ pool_watch monitor::add_pool(const config::pool& pool) {
   remove_pool(pool.name);
   std::lock_guard guard{mtx_};
   pools_.push_back({pool.name, board});
-  return {
-    std::make_shared<lease_observers>(board, counters),
-    std::make_shared<pool_observers>(board, counters),
-    [counters](const process::child_exit& how) {
-      counters->note_exit(ending_of(how));
-    },
-    [board](const token& tok, std::uint32_t failures, std::string_view detail) {
-      board->note_quarantine(tok, failures, detail);
-    }};
+  return {std::make_shared<lease_observers>(board, counters),
+          std::make_shared<pool_observers>(board, counters),
+          std::bind_front(&pool_metrics::note_exit, counters),
+          std::bind_front(&pool_board::note_quarantine, board)};
 }
 
 std::shared_ptr<election_board> monitor::add_election(const std::string& name) {

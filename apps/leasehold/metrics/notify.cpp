@@ -39,14 +39,9 @@ service_manager::service_manager() : address_(take_variable("NOTIFY_SOCKET")) {
   if (address_.empty() || address_.size() >= sizeof(sockaddr_un::sun_path)
       || (address_.front() != '/' && address_.front() != '@'))
     return;
-  fd_ = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  fd_.reset(socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
   if (every && (whose.empty() || whose == std::to_string(getpid())))
     watchdog_ = duration{*every};
-}
-
-service_manager::~service_manager() {
-  if (fd_ >= 0)
-    close(fd_);
 }
 
 void service_manager::ready() const {
@@ -73,7 +68,7 @@ void service_manager::status(std::string_view text) const {
 }
 
 void service_manager::send(const std::string& text) const {
-  if (fd_ < 0)
+  if (!fd_)
     return;
   sockaddr_un to{};
   to.sun_family = AF_UNIX;
@@ -83,7 +78,7 @@ void service_manager::send(const std::string& text) const {
     to.sun_path[0] = '\0';
   auto size = offsetof(sockaddr_un, sun_path) + address_.size();
   // A manager that does not listen must not hold us up.
-  sendto(fd_, text.data(), text.size(), MSG_NOSIGNAL | MSG_DONTWAIT,
+  sendto(fd_.get(), text.data(), text.size(), MSG_NOSIGNAL | MSG_DONTWAIT,
          reinterpret_cast<const sockaddr*>(&to), static_cast<socklen_t>(size));
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/duration.hpp"
+#include "leasehold/process/descriptor.hpp"
 
 #include <optional>
 #include <string>
@@ -18,13 +19,8 @@ public:
   /// they are for us, not for our children. @pre There is one thread.
   service_manager();
 
-  ~service_manager();
-
-  service_manager(const service_manager&) = delete;
-  service_manager& operator=(const service_manager&) = delete;
-
   bool present() const noexcept {
-    return fd_ >= 0;
+    return static_cast<bool>(fd_);
   }
 
   /// How often the watchdog wants to hear of us; nothing if it does not.
@@ -48,7 +44,7 @@ private:
   void send(const std::string& text) const;
 
   std::string address_;
-  int fd_ = -1;
+  process::descriptor fd_;
   std::optional<duration> watchdog_;
 };
 

@@ -46,7 +46,7 @@ void pool_board::on_acquire(std::string_view work_id, const token& tok,
   if (unit == nullptr)
     return;
   if (info.code == ec::lease_held) {
-    let_go(*unit);
+    unit->number = 0;
     if (unit->phase != unit_phase::elsewhere)
       enter(*unit, unit_phase::elsewhere);
   } else if (info.code == ec::none) {
@@ -78,7 +78,7 @@ void pool_board::on_release(const token& tok, exit_mode,
   std::lock_guard guard{mtx_};
   if (auto* unit = find(tok);
       unit != nullptr && internal::is_released(info.code))
-    let_go(*unit);
+    unit->number = 0;
 }
 
 void pool_board::on_lost(const token& tok, const loss_report& report) {
@@ -86,7 +86,7 @@ void pool_board::on_lost(const token& tok, const loss_report& report) {
   auto* unit = find(tok);
   if (unit == nullptr)
     return;
-  let_go(*unit);
+  unit->number = 0;
   unit->problem = to_string(report.cause);
   if (unit->phase == unit_phase::running)
     enter(*unit, unit_phase::stopping);
@@ -185,10 +185,6 @@ void pool_board::extend(unit_status& unit, duration took) const {
 void pool_board::enter(unit_status& unit, unit_phase phase) {
   unit.phase = phase;
   unit.since = steady_clock::now();
-}
-
-void pool_board::let_go(unit_status& unit) {
-  unit.number = 0;
 }
 
 } // namespace leasehold::app

@@ -68,9 +68,6 @@ private:
 
   static void enter(unit_status& unit, unit_phase phase);
 
-  /// It is not ours any more.
-  static void let_go(unit_status& unit);
-
   std::string name_;
   std::uint32_t max_held_;
   duration ttl_;

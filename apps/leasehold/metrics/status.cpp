@@ -54,8 +54,7 @@ std::vector<health_check> check_health(const process_status& x) {
 }
 
 bool is_ready(const std::vector<health_check>& checks) {
-  return std::all_of(checks.begin(), checks.end(),
-                     [](auto& x) { return x.good; });
+  return std::ranges::all_of(checks, &health_check::good);
 }
 
 } // namespace leasehold::app

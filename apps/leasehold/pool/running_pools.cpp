@@ -178,8 +178,7 @@ void running_pools::take_lists() {
 
 running_pools::member* running_pools::find(members& all,
                                            const std::string& name) {
-  auto pos = std::find_if(all.begin(), all.end(),
-                          [&](auto& x) { return x.name == name; });
+  auto pos = std::ranges::find(all, name, &member::name);
   return pos == all.end() ? nullptr : &*pos;
 }
 
@@ -351,9 +350,7 @@ void running_pools::remove_others(members& all,
                                   const std::vector<config::pool>& wanted,
                                   changes& done, F forget) {
   std::erase_if(all, [&](auto& each) {
-    auto stays = std::any_of(wanted.begin(), wanted.end(),
-                             [&](auto& x) { return x.name == each.name; });
-    if (stays)
+    if (std::ranges::count(wanted, each.name, &config::pool::name) > 0)
       return false;
     done.removed += each.settings->get()->work.size();
     forget(each.name);

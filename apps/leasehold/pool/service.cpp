@@ -148,20 +148,19 @@ struct service::impl {
   monitor& watch;
   config::http_options options;
   std::shared_ptr<pulse> pings = std::make_shared<pulse>();
-  caf::actor health;
-  std::optional<http::server> server;
-  std::jthread reporter;
+  caf::actor health{};
+  std::optional<http::server> server{};
+  std::jthread reporter{};
 
   http::response answer(const http::request& x) {
     if (x.path == "/livez") {
       if (pings->beats(health))
-        return {200, {}, "alive\n"};
-      return {503, {}, "the actor system is not responding\n"};
+        return {200, http::plain_text, "alive\n"};
+      return {503, http::plain_text, "the actor system is not responding\n"};
     }
     if (x.path == "/readyz") {
       auto checks = check_health(watch.status());
-      return {is_ready(checks) ? 200 : 503,
-              {},
+      return {is_ready(checks) ? 200 : 503, http::plain_text,
               describe(checks, x.query.find("verbose") != std::string::npos)};
     }
     if (x.path == "/metrics")
@@ -172,8 +171,8 @@ struct service::impl {
               to_json_text(http::to_json(watch.status()), 1) + '\n'};
     if (x.path == "/" && options.page)
       return {200, "text/html; charset=utf-8", http::make_page(watch.status())};
-    return {
-      404, {}, "not found; try /livez, /readyz, /metrics or /status.json\n"};
+    return {404, http::plain_text,
+            "not found; try /livez, /readyz, /metrics or /status.json\n"};
   }
 
   /// Tells the service manager how we are until it is stopped.
@@ -197,11 +196,10 @@ struct service::impl {
 
 service::service(monitor& watch, caf::actor_system& sys, backend_actor store,
                  const config::file& settings, logger& log)
-  : impl_(new impl{watch, settings.http, {}, {}, {}, {}}) {
+  : impl_(new impl{watch, settings.http}) {
   auto serves = !settings.http.listen.empty();
   if (!serves && !watch.manager().present())
     return;
-  impl_->pings = std::make_shared<pulse>();
   impl_->health = sys.spawn<health_actor>(
     &watch, impl_->pings, std::move(store), settings.store.timeout);
   if (serves) {
@@ -211,10 +209,7 @@ service::service(monitor& watch, caf::actor_system& sys, backend_actor store,
       options.hosts = settings.http.hosts;
       options.probes = {"/livez", "/readyz"};
       impl_->server.emplace(std::move(options), [this](auto& request) {
-        auto result = impl_->answer(request);
-        if (result.content_type.empty())
-          result.content_type = "text/plain; charset=utf-8";
-        return result;
+        return impl_->answer(request);
       });
     } catch (...) {
       caf::anon_send_exit(impl_->health, caf::exit_reason::user_shutdown);

@@ -246,9 +246,7 @@ void run_driver::refresh_display() {
   auto next = [this] {
     refreshing_ = false;
     next_refresh_ = clock().now() + poll_interval;
-    post(this, internal::wake{})
-      .delay(std::chrono::duration_cast<duration>(poll_interval))
-      .send(caf::actor{this});
+    post(this, internal::wake{}).delay(poll_interval).send(caf::actor{this});
   };
   post(this, std::move(request))
     .request(store_, 2 * settings_.store_timeout)

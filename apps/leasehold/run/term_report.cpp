@@ -4,6 +4,7 @@
 #include "leasehold/exit_code.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/store/query.hpp"
+#include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
 
@@ -143,9 +144,7 @@ std::string to_json_line(const term_report& x, const run_settings& settings,
   line["error"] = to_string(x.code);
   line["detail"] = x.detail;
   // Valid JSON on one line, whatever bytes a message contains.
-  return visible(
-           line.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace))
-         + '\n';
+  return to_json_text(line, -1) + '\n';
 }
 
 } // namespace leasehold::app

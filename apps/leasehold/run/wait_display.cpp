@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/run/wait_display.hpp"
 
-#include "leasehold/duration.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/text/output.hpp"
+#include "leasehold/text/quantity.hpp"
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -62,9 +62,7 @@ void wait_display::end() {
     put("\r\x1b[K");
   else
     complain(
-      fmt::format("waited {} for {}",
-                  approximate(std::chrono::duration_cast<duration>(took)),
-                  printable(work_id_)));
+      fmt::format("waited {} for {}", elapsed(took), printable(work_id_)));
 }
 
 void wait_display::show(const std::string& what) const {

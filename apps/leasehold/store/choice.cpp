@@ -26,14 +26,12 @@ constexpr duration shortest_timeout = 100ms;
 constexpr duration longest_timeout = 10min;
 constexpr std::size_t most_state_bytes = 512u * 1024 * 1024;
 
-store_choice parse_store(const std::string& url,
-                         const backend::store_options& options) {
+backend::store_source parse_store(const std::string& url,
+                                  const backend::store_options& options) {
   auto parsed = backend::store_source::parse(url, options);
-  if (auto* bad = std::get_if<backend::failure>(&parsed)) {
-    complain(bad->detail);
-    return {std::nullopt, exit_code::bad_config};
-  }
-  return {std::get<backend::store_source>(std::move(parsed)), 0};
+  if (auto* bad = std::get_if<backend::failure>(&parsed))
+    fail(exit_code::bad_config, bad->detail);
+  return std::get<backend::store_source>(std::move(parsed));
 }
 
 bool has_password(std::string_view url) {
@@ -47,43 +45,39 @@ bool has_password(std::string_view url) {
 
 } // namespace
 
-store_choice choose_store(const globals& flags) {
+backend::store_source choose_store(const globals& flags) {
   auto timeout = timeout_of(flags, default_timeout);
-  if (!timeout)
-    return {std::nullopt, exit_code::usage};
   if (!flags.config.empty()) {
     auto loaded = config::load_store(flags.config, from_environment,
                                      !flags.store.empty());
-    if (!report_problems(loaded, flags.config))
-      return {std::nullopt, exit_code::bad_config};
-    auto& settings = loaded.value;
+    auto settings = require_valid(flags, std::move(loaded)).value;
     auto is_overruled = use_given_store(flags, settings);
     backend::store_options options;
     options.table = settings.store.table;
-    options.timeout = flags.timeout.empty() ? settings.store.timeout : *timeout;
+    options.timeout = flags.timeout.empty() ? settings.store.timeout : timeout;
     // The limits of the file's pools were not read.
     options.max_state_bytes = most_state_bytes;
-    auto choice = parse_store(settings.store.url, options);
-    if (is_overruled && choice.source && !flags.quiet)
-      complain(explain_given_store(flags, choice.source->display()));
-    return choice;
+    auto source = parse_store(settings.store.url, options);
+    if (is_overruled && !flags.quiet)
+      complain(explain_given_store(flags, source.display()));
+    return source;
   }
   if (!flags.store.empty()) {
     backend::store_options options;
-    options.timeout = *timeout;
+    options.timeout = timeout;
     return parse_store(flags.store, options);
   }
   if (std::getenv("LEASEHOLD_SOCKET") != nullptr)
-    complain("which store? Commands that run under a lease do not inherit "
-             "LEASEHOLD_STORE, which may contain a password; specify the store "
-             "with --store URL or --config FILE");
-  else
-    complain("which store? Specify it with --store URL, LEASEHOLD_STORE or "
-             "--config FILE");
-  return {std::nullopt, exit_code::usage};
+    fail(exit_code::usage,
+         "which store? Commands that run under a lease do not inherit "
+         "LEASEHOLD_STORE, which may contain a password; specify the store "
+         "with --store URL or --config FILE");
+  fail(exit_code::usage,
+       "which store? Specify it with --store URL, LEASEHOLD_STORE or "
+       "--config FILE");
 }
 
-store_choice open_store(const config::file& settings) {
+backend::store_source open_store(const config::file& settings) {
   backend::store_options options;
   options.table = settings.store.table;
   options.timeout = settings.store.timeout;
@@ -98,7 +92,7 @@ std::size_t largest_state(const config::file& settings, std::size_t at_least) {
   return at_least;
 }
 
-std::optional<duration> timeout_of(const globals& flags, duration otherwise) {
+duration timeout_of(const globals& flags, duration otherwise) {
   if (flags.timeout.empty())
     return otherwise;
   return duration_flag("--timeout", flags.timeout, shortest_timeout,
@@ -114,9 +108,8 @@ std::string_view giver_of_store(const globals& flags) {
 }
 
 bool is_file_given(const globals& flags) {
-  auto* variable = std::getenv("LEASEHOLD_CONFIG");
   return !flags.config.empty()
-         && (variable == nullptr || flags.config != variable);
+         && !is_exported("LEASEHOLD_CONFIG", flags.config);
 }
 
 bool use_given_store(const globals& flags, config::file& settings) {

@@ -7,31 +7,23 @@
 #include "leasehold/config/load.hpp"
 #include "leasehold/globals.hpp"
 
-#include <optional>
 #include <string>
 #include <string_view>
 
 namespace leasehold::app {
 
-/// A store, or the exit code of the message that was printed.
-struct store_choice {
-  std::optional<backend::store_source> source;
-  int exit_code = 0;
-};
-
 /// The store for a one-off command. The file's other store options apply even
-/// if `--store` or LEASEHOLD_STORE overrides its URL.
-store_choice choose_store(const globals& flags);
+/// if `--store` or LEASEHOLD_STORE overrides its URL. Fails if there is none.
+backend::store_source choose_store(const globals& flags);
 
 /// Opens the store that a configuration names.
-store_choice open_store(const config::file& settings);
+backend::store_source open_store(const config::file& settings);
 
 /// The highest state size limit in a file. Each pool enforces its own as well.
 std::size_t largest_state(const config::file& settings, std::size_t at_least);
 
-/// The value of `--timeout`, or `otherwise` by default. Prints an error and
-/// returns nothing if it is invalid.
-std::optional<duration> timeout_of(const globals& flags, duration otherwise);
+/// The value of `--timeout`, or `otherwise` by default. Fails if it is invalid.
+duration timeout_of(const globals& flags, duration otherwise);
 
 /// "--store" or "LEASEHOLD_STORE"; empty if neither names a store.
 std::string_view giver_of_store(const globals& flags);

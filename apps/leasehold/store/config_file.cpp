@@ -2,9 +2,8 @@
 #include "leasehold/store/config_file.hpp"
 
 #include "leasehold/config/load_part.hpp"
+#include "leasehold/exit_code.hpp"
 #include "leasehold/text/output.hpp"
-
-#include <utility>
 
 namespace leasehold::app {
 
@@ -17,20 +16,15 @@ config::load_result read_config(const globals& flags) {
   return result;
 }
 
-bool report_problems(const config::load_result& loaded,
-                     const std::string& name) {
+config::load_result require_valid(const globals& flags,
+                                  config::load_result loaded) {
   for (auto& problem : loaded.problems)
-    tell(config::to_string(problem, name));
+    tell(config::to_string(problem, flags.config));
   if (!loaded.problems.empty())
     tell(config::summary(loaded.problems));
-  return loaded.ok();
-}
-
-std::optional<config::file> load_config(const globals& flags) {
-  auto loaded = read_config(flags);
-  if (!report_problems(loaded, flags.config))
-    return std::nullopt;
-  return std::move(loaded.value);
+  if (!loaded.ok())
+    throw command_failed{exit_code::bad_config};
+  return loaded;
 }
 
 } // namespace leasehold::app

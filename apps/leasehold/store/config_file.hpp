@@ -6,19 +6,13 @@
 #include "leasehold/config/load.hpp"
 #include "leasehold/globals.hpp"
 
-#include <optional>
-#include <string>
-
 namespace leasehold::app {
 
 /// Reads and checks a configuration file, with this process's environment.
 config::load_result read_config(const globals& flags);
 
-/// Prints the problems of a file; returns whether it can be used.
-bool report_problems(const config::load_result& loaded,
-                     const std::string& name);
-
-/// Both of the above. Returns nothing if the file has errors.
-std::optional<config::file> load_config(const globals& flags);
+/// Prints the problems of the file, and fails if it cannot be used.
+config::load_result require_valid(const globals& flags,
+                                  config::load_result loaded);
 
 } // namespace leasehold::app

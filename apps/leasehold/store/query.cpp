@@ -67,11 +67,10 @@ std::string clock_warning(const backend::store_source& source) {
     found.ahead > 0s ? "ahead of" : "behind");
 }
 
-bool is_work_id(const std::string& text) {
-  auto problem = identifier_problem(text);
-  if (!problem.empty())
-    complain(fmt::format("work ID {} {}", printable(text), problem));
-  return problem.empty();
+void require_work_id(const std::string& text) {
+  if (auto problem = identifier_problem(text); !problem.empty())
+    fail(exit_code::usage,
+         fmt::format("work ID {} {}", printable(text), problem));
 }
 
 void complain(const backend::store_source& source, std::string_view text) {
@@ -105,58 +104,44 @@ int report(const backend::store_source& source, ec code, ec also,
   return exit_code_of(code, also);
 }
 
-int report_missing(const backend::store_source& source,
-                   const std::string& work_id) {
-  complain(fmt::format(
-    "{} has no lease in {}; it was never acquired, or its record was deleted",
-    printable(work_id), source.display()));
-  return exit_code::no;
-}
-
 finding find_lease(const globals& flags, const std::string& work_id,
                    bool with_state) {
-  finding result;
-  if (!is_work_id(work_id)) {
-    result.exit_code = exit_code::usage;
-    return result;
-  }
-  result.choice = choose_store(flags);
-  if (!result.choice.source) {
-    result.exit_code = result.choice.exit_code;
-    return result;
-  }
-  result.session = result.source().open();
+  require_work_id(work_id);
+  finding result{choose_store(flags), {}, {}};
+  result.session = result.source.open();
   result.got = list_one(*result.session, work_id, with_state);
-  if (result.got.code != ec::none)
-    result.exit_code = report(result.source(), result.got.code, result.got.also,
-                              result.got.detail);
-  else if (result.got.rows.empty())
-    result.exit_code = report_missing(result.source(), work_id);
+  require_ok(result.source, result.got);
+  if (result.got.rows.empty())
+    fail(exit_code::no,
+         fmt::format("{} has no lease in {}; it was never acquired, or its "
+                     "record was deleted",
+                     printable(work_id), result.source.display()));
   return result;
 }
 
-int wrong_token(const globals& flags, const backend::row& x,
-                std::int64_t now_us, std::int64_t expected) {
-  complain(
-    fmt::format("{} is {}; you expected token {}, so nothing was changed\n"
-                "  inspect it with: leasehold show {}{}",
-                printable(x.work_id), standing(x, now_us), expected,
-                shell_word(as_name(x.work_id)), store_flags(flags)));
-  return exit_code::refused;
+void require_token(const globals& flags, const finding& found,
+                   std::int64_t expected, const std::string& holder) {
+  auto& x = found.lease();
+  if (x.number == expected && (holder.empty() || x.holder_id == holder))
+    return;
+  fail(exit_code::refused,
+       fmt::format("{} is {}; you expected token {}, so nothing was changed\n"
+                   "  inspect it with: leasehold show {}{}",
+                   printable(x.work_id), standing(x, found.got.now_us),
+                   expected, shell_word(as_name(x.work_id)),
+                   store_flags(flags)));
 }
 
-int execute(finding& on, backend::operation op) {
+void execute(finding& on, backend::operation op) {
   op.work_id = on.lease().work_id;
   op.holder_id = on.lease().holder_id;
   op.number = on.lease().number;
   auto got = on.session->execute({&op, 1}).front();
-  if (got.ok())
-    return exit_code::ok;
-  if (got.code != ec::fenced && got.code != ec::lease_expired)
-    return report(on.source(), got.code, got.also, got.detail);
-  complain(fmt::format("{} has just changed hands; nothing was changed",
-                       printable(op.work_id)));
-  return exit_code::refused;
+  if (got.code == ec::fenced || got.code == ec::lease_expired)
+    fail(exit_code::refused,
+         fmt::format("{} has just changed hands; nothing was changed",
+                     printable(op.work_id)));
+  require_ok(on.source, got);
 }
 
 } // namespace leasehold::app

@@ -3,6 +3,7 @@
 // Blocking calls to the store, and the messages for their failures.
 #pragma once
 
+#include "leasehold/exit_code.hpp"
 #include "leasehold/store/choice.hpp"
 
 #include <cstdint>
@@ -13,18 +14,12 @@ namespace leasehold::app {
 
 /// A lease as it was found, with the session that found it.
 struct finding {
-  store_choice choice;
+  backend::store_source source;
   backend::store_ptr session;
   backend::listing got;
-  /// If not `ok`, there is no lease and an error has been printed.
-  int exit_code = 0;
 
   const backend::row& lease() const {
     return got.rows.front();
-  }
-
-  const backend::store_source& source() const {
-    return *choice.source;
   }
 };
 
@@ -39,8 +34,8 @@ backend::listing list_one(backend::store& from, const std::string& work_id,
 /// compare times; otherwise empty.
 std::string clock_warning(const backend::store_source& source);
 
-/// Validates a work ID, printing an error if it is invalid.
-bool is_work_id(const std::string& text);
+/// Fails unless `text` is a valid work ID.
+void require_work_id(const std::string& text);
 
 /// Prints "leasehold: store URL: TEXT".
 void complain(const backend::store_source& source, std::string_view text);
@@ -53,19 +48,23 @@ void warn_about(const globals& flags, const backend::store_source& source,
 int report(const backend::store_source& source, ec code, ec also,
            const std::string& detail);
 
-/// "WORK has no lease in STORE ..."; returns the exit code for it.
-int report_missing(const backend::store_source& source,
-                   const std::string& work_id);
+/// Reports the error and fails unless a store call has succeeded.
+template <class Result>
+void require_ok(const backend::store_source& source, const Result& got) {
+  if (got.code != ec::none)
+    throw command_failed{report(source, got.code, got.also, got.detail)};
+}
 
+/// Fails if there is no such lease.
 finding find_lease(const globals& flags, const std::string& work_id,
                    bool with_state = false);
 
-/// Complains that the lease is not the expected one; returns the exit code.
-int wrong_token(const globals& flags, const backend::row& x,
-                std::int64_t now_us, std::int64_t expected);
+/// Fails unless the lease has this token and, if one is given, this holder.
+void require_token(const globals& flags, const finding& found,
+                   std::int64_t expected, const std::string& holder = {});
 
 /// Runs an operation with the token that was found, so it has no effect if the
-/// lease has changed since. Prints any error and returns the exit code.
-int execute(finding& on, backend::operation op);
+/// lease has changed since. Fails on any error.
+void execute(finding& on, backend::operation op);
 
 } // namespace leasehold::app

@@ -66,14 +66,17 @@ void complain(std::string_view text) {
   tell(fmt::format("leasehold: {}", text));
 }
 
-int confirm(const globals& flags, std::string_view what) {
+void fail(int code, std::string_view text) {
+  complain(text);
+  throw command_failed{code};
+}
+
+void confirm(const globals& flags, std::string_view what) {
   if (flags.yes)
-    return exit_code::ok;
-  if (isatty(STDIN_FILENO) == 0 || isatty(STDERR_FILENO) == 0) {
-    complain(
-      fmt::format("{}: this cannot be undone; pass --yes to confirm", what));
-    return exit_code::usage;
-  }
+    return;
+  if (isatty(STDIN_FILENO) == 0 || isatty(STDERR_FILENO) == 0)
+    fail(exit_code::usage,
+         fmt::format("{}: this cannot be undone; pass --yes to confirm", what));
   std::fflush(stdout);
   auto question
     = fmt::format("{}; this cannot be undone. Continue? [y/N] ", what);
@@ -81,10 +84,8 @@ int confirm(const globals& flags, std::string_view what) {
   std::string answer;
   for (int c = std::getchar(); c != EOF && c != '\n'; c = std::getchar())
     answer += static_cast<char>(c);
-  if (answer == "y" || answer == "Y" || answer == "yes")
-    return exit_code::ok;
-  complain("nothing was changed");
-  return exit_code::no;
+  if (answer != "y" && answer != "Y" && answer != "yes")
+    fail(exit_code::no, "nothing was changed");
 }
 
 } // namespace leasehold::app

@@ -25,8 +25,12 @@ void tell(std::string_view text);
 /// "leasehold: TEXT" on standard error.
 void complain(std::string_view text);
 
-/// Asks before an irreversible action, unless `--yes` was given. Returns
-/// `exit_code::ok`, or prints why not and returns another exit code.
-int confirm(const globals& flags, std::string_view what);
+/// Complains, and ends the command with `code` by throwing `command_failed`.
+/// For the main thread, while no lease is held.
+[[noreturn]] void fail(int code, std::string_view text);
+
+/// Asks before an irreversible action, unless `--yes` was given. Fails unless
+/// the answer is yes.
+void confirm(const globals& flags, std::string_view what);
 
 } // namespace leasehold::app

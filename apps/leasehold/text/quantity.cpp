@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/text/quantity.hpp"
 
+#include "leasehold/exit_code.hpp"
 #include "leasehold/text/output.hpp"
 
 #include <fmt/format.h>
@@ -22,16 +23,14 @@ std::string short_time(duration x) {
   return x < duration::zero() ? '-' + approximate(-x) : approximate(x);
 }
 
-std::optional<duration> duration_flag(std::string_view flag,
-                                      const std::string& value, duration low,
-                                      duration high) {
+duration duration_flag(std::string_view flag, const std::string& value,
+                       duration low, duration high) {
   auto result = parse_duration(value);
   if (result && *result >= low && *result <= high)
-    return result;
-  complain(fmt::format("{} {}: expected {}, from {} to {}", flag, value,
-                       duration_hint, format_duration(low),
-                       format_duration(high)));
-  return std::nullopt;
+    return *result;
+  fail(exit_code::usage,
+       fmt::format("{} {}: expected {}, from {} to {}", flag, value,
+                   duration_hint, format_duration(low), format_duration(high)));
 }
 
 } // namespace leasehold::app

@@ -7,7 +7,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -28,10 +27,8 @@ inline double to_seconds(std::chrono::duration<double> x) {
   return x.count();
 }
 
-/// Parses the value of a flag. Prints an error and returns nothing unless it is
-/// a duration from `low` to `high`.
-std::optional<duration> duration_flag(std::string_view flag,
-                                      const std::string& value, duration low,
-                                      duration high);
+/// Parses the value of a flag. Fails unless it is from `low` to `high`.
+duration duration_flag(std::string_view flag, const std::string& value,
+                       duration low, duration high);
 
 } // namespace leasehold::app

@@ -6,7 +6,6 @@
 #include "leasehold/work.hpp"
 
 #include <functional>
-#include <memory>
 #include <string>
 
 namespace leasehold::app {

@@ -2,11 +2,9 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <mutex>
 #include <string>
-#include <string_view>
 
 namespace leasehold::app {
 
@@ -16,29 +14,23 @@ class crash_book {
 public:
   /// Notes the end of a run. Returns how many runs in a row have failed by now
   /// without new state; 0 after any other run.
-  std::uint32_t note(std::string_view work_id, bool failed, bool new_state) {
+  std::uint32_t note(const std::string& work_id, bool failed, bool new_state) {
     std::lock_guard guard{mtx_};
-    auto pos = crashes_.find(work_id);
-    if (!failed || new_state) {
-      if (pos != crashes_.end())
-        crashes_.erase(pos);
-      return 0;
-    }
-    if (pos == crashes_.end())
-      pos = crashes_.emplace(work_id, 0).first;
-    return ++pos->second;
+    if (failed && !new_state)
+      return ++crashes_[work_id];
+    crashes_.erase(work_id);
+    return 0;
   }
 
   /// The unit starts with a clean sheet.
-  void clear(std::string_view work_id) {
+  void clear(const std::string& work_id) {
     std::lock_guard guard{mtx_};
-    if (auto pos = crashes_.find(work_id); pos != crashes_.end())
-      crashes_.erase(pos);
+    crashes_.erase(work_id);
   }
 
 private:
   std::mutex mtx_;
-  std::map<std::string, std::uint32_t, std::less<>> crashes_;
+  std::map<std::string, std::uint32_t> crashes_;
 };
 
 } // namespace leasehold::app
