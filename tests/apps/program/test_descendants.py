@@ -186,6 +186,16 @@ class Descendants(RunTest):
         run.kill()
         self.assertEqual(self.await_file("stopped"), b"ended\n")
 
+    def test_a_stop_command_may_print_after_the_pool_was_killed(self):
+        stop = self.world.script('echo bye && echo ended >"$OUT/stopped"',
+                                 "stop.sh")
+        pool = self.world.pool(self.world.config(
+            command=[self.world.script('echo here >"$OUT/at-work"; sleep 99')],
+            ttl="60s", stop={"command": [stop]}, run={"output": "prefix"}))
+        self.await_file("at-work")
+        pool.kill()
+        self.assertEqual(self.await_file("stopped"), b"ended\n")
+
     def test_detach_has_the_code_of_the_program(self):
         for command, code in ((["sh", "-c", "exit 7"], 7),
                               (["no-such-program"], 127),

@@ -17,6 +17,7 @@
 #include <csignal>
 #include <cstring>
 #include <ctime>
+#include <initializer_list>
 
 namespace leasehold::process {
 
@@ -360,6 +361,14 @@ private:
     ::_exit(0);
   }
 
+  /// Writing to such a pipe would kill the stop command before it has acted. An
+  /// owner that is dying may not have closed its end yet.
+  bool may_lack_reader(int fd) const noexcept {
+    pollfd stream{fd, 0, 0};
+    return ::fcntl(fd, F_GETPIPE_SZ) > 0
+           && (!has_owner() || ::poll(&stream, 1, 0) > 0);
+  }
+
   void start_stopper() noexcept {
     is_killing_ = false;
     stop_by_ = now() + longest_stop;
@@ -368,8 +377,11 @@ private:
       return;
     ::setpgid(0, 0);
     ::prctl(PR_SET_PDEATHSIG, 0);
-    auto nothing = ::open("/dev/null", O_RDONLY);
+    auto nothing = ::open("/dev/null", O_RDWR);
     ::dup2(nothing, STDIN_FILENO);
+    for (auto fd : {STDOUT_FILENO, STDERR_FILENO})
+      if (may_lack_reader(fd))
+        ::dup2(nothing, fd);
     if (task_.user != nullptr && !become(*task_.user))
       ::_exit(126);
     sigset_t none;
