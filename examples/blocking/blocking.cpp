@@ -16,6 +16,6 @@ int main(int argc, char** argv) {
         break; // fenced: somebody else has it now
     return done == 100 ? retired() : failed("at " + std::to_string(done));
   });
-  if (!got.matches(leasehold::ec::lease_held)) // else it is done elsewhere
+  if (!got.matches(leasehold::ec::lease_held)) // held: running elsewhere
     got.value();                               // throws if something went wrong
 }

@@ -14,7 +14,7 @@ using namespace leasehold;
 int main(int argc, char** argv) {
   config_base<caf::id_block::leasehold> cfg;
   caf::actor_system sys{cfg};
-  // What cannot work throws, here and below.
+  // These calls throw on failure.
   backend::store_source source{argc > 1 ? argv[1]
                                         : "sqlite:///var/tmp/leases.db"};
   source.apply_schema().or_throw();

@@ -38,5 +38,6 @@ add_test(NAME program.postgres
 add_test(NAME program.mysql84
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/mysql_server" run
           ${run_program_tests} mysql)
+# COST: the longest tests start first.
 set_tests_properties(program.sqlite program.postgres program.mysql84 PROPERTIES
-  LABELS "program;realtime" TIMEOUT 900 SKIP_RETURN_CODE 77)
+  LABELS "program;realtime" COST 200 TIMEOUT 900 SKIP_RETURN_CODE 77)

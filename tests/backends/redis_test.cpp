@@ -578,6 +578,22 @@ BOOST_AUTO_TEST_CASE(a_server_that_took_over_with_a_slow_clock_goes_on_above) {
   BOOST_TEST(take("one more").number() == next + 1);
 }
 
+BOOST_AUTO_TEST_CASE(clock_tokens_survive_a_process_without_the_option) {
+  const std::string key = "leasehold_leases:number";
+  auto url = test::environment("LEASEHOLD_TEST_REDIS") + "?tokens=clock";
+  auto clocked = source(20s, url).open();
+  auto draw = [&](const char* work_id) {
+    return run(*clocked, operation::acquire(work_id, "ann", 60s)).number;
+  };
+  draw("first");
+  side.run({"SET", key + ":server", "another"});
+  take("without the option");
+  auto backup = side.run({"GET", key});
+  auto lost = draw("lost");
+  side.run({"SET", key, backup});
+  BOOST_TEST(draw("next") > lost);
+}
+
 BOOST_AUTO_TEST_CASE(a_unix_socket_will_do) {
   auto path = test::environment("LEASEHOLD_TEST_REDIS_FOLDER") + "/socket";
   auto local = source(20s, "redis://:lease@/1?socket=" + path).open();

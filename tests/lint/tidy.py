@@ -13,6 +13,9 @@ import shlex
 import subprocess
 from pathlib import Path
 
+#: Steps per function. The default spends minutes per unit inside std::string.
+ANALYZER_BUDGET = ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000"]
+
 
 def compiled(build):
     """Yields the sources and the flags of each translation unit."""
@@ -58,7 +61,7 @@ def check(root, build, unit, flags, files):
     config = root / ".clang-tidy"
     command = ["clang-tidy", "--quiet", "--warnings-as-errors=*",
                f"--config-file={config}", f"--header-filter=/({seen})$",
-               str(source), "--", *flags]
+               str(source), "--", *flags, *ANALYZER_BUDGET]
     key = hashlib.sha256(expanded + config.read_bytes()
                          + repr(command).encode()).hexdigest()
     passed = source.with_suffix(".passed")

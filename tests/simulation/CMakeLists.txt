@@ -19,7 +19,7 @@ leasehold_add_test(checker
 
 # The simulator, over the real actors.
 add_library(simulator STATIC
-  environment.cpp faulty_store.cpp node.cpp simulation.cpp users.cpp)
+  environment.cpp buggy_store.cpp node.cpp simulation.cpp users.cpp)
 target_link_libraries(simulator
   PUBLIC proof_checker leasehold::actors $<TARGET_NAME_IF_EXISTS:CAF::test>
   PRIVATE Boost::unit_test_framework leasehold_warnings)

@@ -3,8 +3,8 @@
 
 #include "leasehold/duration.hpp"
 
+#include "simulation/buggy_store.hpp"
 #include "simulation/bugs.hpp"
-#include "simulation/faulty_store.hpp"
 
 #include <algorithm>
 #include <array>
@@ -55,7 +55,7 @@ std::string to_string(const fault& x) {
 
 environment::environment(dice luck, options how)
   : luck_(luck), how_(std::move(how)) {
-  how_.store = std::make_unique<faulty_store>(std::move(how_.store));
+  how_.store = std::make_unique<buggy_store>(std::move(how_.store));
 }
 
 // -- time ---------------------------------------------------------------------
@@ -341,7 +341,7 @@ void environment::begin(const fault& x) {
       store_offset_ -= x.lasts / microsecond;
       return;
     case fault_kind::down:
-      static_cast<faulty_store&>(*how_.store).restart();
+      static_cast<buggy_store&>(*how_.store).restart();
       break;
     default:
       break;

@@ -84,14 +84,15 @@ backend::listing await_end(finding& found, const globals& flags,
   return got;
 }
 
-void print_break(const globals& flags, const backend::row& before,
+void print_break(const globals& flags, const finding& found,
                  const backend::listing& later, const break_options& options,
                  const std::string& by) {
+  auto before = found.lease();
   auto now = later.now_us;
   if (wants_document(flags)) {
     nlohmann::ordered_json document;
     document["work_id"] = before.work_id;
-    document["before"] = to_json(before, now);
+    document["before"] = to_json(before, found.got.now_us);
     document["after"] = later.rows.empty() ? nlohmann::ordered_json(nullptr)
                                            : to_json(later.rows.front(), now);
     document["by"] = by;
@@ -99,6 +100,8 @@ void print_break(const globals& flags, const backend::row& before,
     print(to_document(document, flags.output));
     return;
   }
+  // The table has one clock; show the time that was left back then.
+  before.expires_us += now - found.got.now_us;
   auto rows = later.rows;
   rows.insert(rows.begin(), before);
   print_records(flags, rows, now, {"before", "after"});
@@ -119,8 +122,7 @@ int break_lease(const globals& flags, const break_options& options) {
   auto holder = printable(x.holder_id);
   auto work = printable(x.work_id);
   auto store = found.source.display();
-  confirm(flags, fmt::format("{} in {} is {}; breaking it takes it away "
-                             "from {}",
+  confirm(flags, fmt::format("{} in {} is {}; this will revoke the lease of {}",
                              work, store, standing(x, now), holder));
   backend::operation fence;
   fence.kind = backend::op_kind::fence;
@@ -143,14 +145,13 @@ int break_lease(const globals& flags, const break_options& options) {
   auto later = await_end(found, flags, options, left, waited);
   if (later.code != ec::none)
     later.now_us = now;
-  print_break(flags, x, later, options, by);
+  print_break(flags, found, later, options, by);
   if (!flags.quiet)
-    tell(
-      fmt::format("{} {}; its writes under token {} are refused from now on.\n"
-                  "The next holder of {} sees the previous exit as expired and "
-                  "resumes from the last checkpoint.",
-                  holder, waited ? "has stopped" : "is not stopped by this",
-                  x.number, work));
+    tell(fmt::format(
+      "{} {}; its writes under token {} are refused from now on.\n"
+      "The next holder of {} sees the previous exit as expired and "
+      "resumes from the last checkpoint.",
+      holder, waited ? "has stopped" : "may still be running", x.number, work));
   return exit_code::ok;
 }
 

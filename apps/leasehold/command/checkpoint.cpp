@@ -40,12 +40,12 @@ constexpr std::size_t largest_state = 512u * 1024 * 1024;
 int refused(const checkpoint_result& got) {
   auto is_outside = got.exit_code == exit_code::usage
                     && std::getenv("LEASEHOLD_SOCKET") == nullptr;
-  complain(fmt::format("checkpoint: {}{}", got.message,
-                       is_outside
-                         ? "\n  if it already is, something like sudo has "
-                           "cleared the environment; keep the variable with: "
-                           "sudo --preserve-env=LEASEHOLD_SOCKET"
-                         : ""));
+  complain(fmt::format(
+    "checkpoint: {}{}", got.message,
+    is_outside ? "\n  if leasehold did start it, something like sudo has "
+                 "cleared the environment; keep the variable with: "
+                 "sudo --preserve-env=LEASEHOLD_SOCKET"
+               : ""));
   return got.exit_code;
 }
 
@@ -238,11 +238,11 @@ void add_checkpoint(CLI::App& app, globals& flags, chosen& run) {
     "Examples, inside and outside a run:\n"
     "  echo \"$line $count\" | leasehold checkpoint put\n"
     "  leasehold checkpoint get shard-7 -c leasehold.yaml\n\n"
-    "Inside a run, this talks to the runner through LEASEHOLD_SOCKET. While\n"
+    "Inside a run, this talks to leasehold through LEASEHOLD_SOCKET. While\n"
     "the store is unavailable, put retries until --timeout (default: 30s)\n"
     "or the end of the lease window.\n\n"
     "Exits with 0 on success, 79 if the lease is lost or the run is over,\n"
-    "69 if the store or the runner is unavailable, 65 if the state is too\n"
+    "69 if the store or leasehold is unavailable, 65 if the state is too\n"
     "large or empty, 74 if standard input is unreadable, 64 outside a run.\n\n"
     "With a work ID, it accesses the store directly, to inspect or repair a\n"
     "checkpoint. put then needs the lease's token, and fails with 77 if the\n"

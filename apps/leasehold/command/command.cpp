@@ -27,7 +27,7 @@ void add_options(CLI::App& app, globals& flags) {
   app
     .add_option("--timeout", flags.timeout,
                 "Store timeout (default: from the file, or 5s); for "
-                "checkpoint, the timeout for its runner (default: 30s)")
+                "checkpoint, how long to wait for a reply (default: 30s)")
     ->envname("LEASEHOLD_TIMEOUT");
   app
     .add_option(

@@ -131,10 +131,10 @@ int explain_option(const std::string& name) {
   }
   if (found == nullptr) {
     auto near = nearest(known, name);
-    complain(fmt::format("there is no option {}{}; `leasehold config explain` "
+    complain(fmt::format("unknown option {}.{}\n  `leasehold config explain` "
                          "lists them all",
                          printable(name),
-                         near.empty() ? "" : ". Did you mean " + near + "?"));
+                         near.empty() ? "" : " Did you mean " + near + "?"));
     return exit_code::usage;
   }
   print(explain(*found));
@@ -199,6 +199,7 @@ void add_config(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand("config", "Check and explain a configuration");
   cmd->group("Set up");
   cmd->require_subcommand(1);
+  cmd->footer("Example:\n  leasehold config check --config leasehold.yaml");
   auto* check_cmd = cmd->add_subcommand(
     "check", "Report every problem in a file, without connecting");
   check_cmd->footer(

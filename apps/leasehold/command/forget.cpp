@@ -28,7 +28,7 @@ int forget(const globals& flags, const forget_options& options) {
   require_token(flags, found, number);
   if (state_of(x, now) == "held")
     fail(exit_code::not_acquired,
-         fmt::format("{} is {}; stop it, or if it is known to be dead: "
+         fmt::format("{} is {}; stop the holder or, if it is dead, run: "
                      "leasehold break {} --expect-token {} --reason WHY{}",
                      printable(work_id), standing(x, now),
                      shell_word(as_name(work_id)), number, store_flags(flags)));

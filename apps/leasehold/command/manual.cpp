@@ -22,7 +22,8 @@ constexpr std::array<entry, 12> exit_codes{{
   {"64", "Usage error."},
   {"65", "The table is missing or differs, the database is invalid or corrupt, "
          "or the state is too large or empty."},
-  {"69", "The store or the runner did not respond; the outcome may be unknown. "
+  {"69", "The store or the parent leasehold process did not respond; the "
+         "outcome may be unknown. "
          "Try again later."},
   {"70", "A bug in leasehold. Please report it."},
   {"74", "Reading the input or writing the output failed."},

@@ -64,8 +64,7 @@ int run_pool_command(const globals& flags,
                      const std::optional<std::string>& holder,
                      bool log_format_given) {
   if (flags.config.empty())
-    fail(exit_code::usage,
-         "which pools? Specify their file with --config FILE");
+    fail(exit_code::usage, "no configuration file given; use --config FILE");
   if (!flags.timeout.empty()
       && !is_exported("LEASEHOLD_TIMEOUT", flags.timeout))
     fail(exit_code::usage,

@@ -330,7 +330,8 @@ run_words& add_shared_options(CLI::App& cmd, globals& flags, chosen& run,
                  "After --: the command and its arguments, passed unchanged");
   cmd.add_flag("--shell", words->shell,
                "Join the command's words with spaces and run them with sh -c");
-  cmd.add_option("--ttl", words->ttl, "How long a crash may go unnoticed")
+  cmd
+    .add_option("--ttl", words->ttl, "How long the lease lasts without renewal")
     ->capture_default_str();
   cmd.callback([&flags, &run, words] {
     take_more_codes(*words);

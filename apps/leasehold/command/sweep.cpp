@@ -86,7 +86,7 @@ int sweep(const globals& flags, const sweep_options& options) {
   if (options.dry_run)
     return show_swept(flags, source, *retention, options.include_expired);
   auto what = fmt::format(
-    "a sweep of {} deletes leases that have been retired{} for more than {}",
+    "sweeping {} will delete leases that have been retired{} for more than {}",
     source.display(), options.include_expired ? " or lapsed" : "",
     options.older);
   confirm(flags, what);

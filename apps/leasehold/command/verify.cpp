@@ -95,7 +95,7 @@ void add_verify(CLI::App& app, globals& flags, chosen& run) {
     "Exits 0 if the lease is held under this token, 1 if it is not or has\n"
     "lapsed. The lease can still be lost right after the check; to be\n"
     "safe, the receiving system must check the token itself.\n\n"
-    "A command running under the lease needs no --store: its runner\n"
+    "A command running under the lease needs no --store: its parent\n"
     "queries the store.");
   auto& options = set_action(*cmd, flags, run, verify);
   cmd->add_option("work", options.work_id, "The work ID")->required();

@@ -53,7 +53,7 @@ void write_status(const process_status& x, logger& log) {
   log.write(log_level::info, "status",
             {{"holder", x.holder_id},
              {"up", elapsed(x.now - x.started)},
-             {"detail", problems.empty() ? "all is well" : problems}});
+             {"detail", problems.empty() ? "healthy" : problems}});
   for (auto& pool : x.pools) {
     auto counts = count(pool);
     auto in = [&counts](unit_phase phase) {

@@ -69,11 +69,11 @@ backend::store_source choose_store(const globals& flags) {
   }
   if (std::getenv("LEASEHOLD_SOCKET") != nullptr)
     fail(exit_code::usage,
-         "which store? Commands that run under a lease do not inherit "
+         "no store given; commands that run under a lease do not inherit "
          "LEASEHOLD_STORE, which may contain a password; specify the store "
          "with --store URL or --config FILE");
   fail(exit_code::usage,
-       "which store? Specify it with --store URL, LEASEHOLD_STORE or "
+       "no store given; specify one with --store URL, LEASEHOLD_STORE or "
        "--config FILE");
 }
 

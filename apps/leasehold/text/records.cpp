@@ -103,8 +103,7 @@ std::string standing(const backend::row& x, std::int64_t now_us) {
                        "is renewed",
                        holder, x.number, left_of(x, now_us));
   if (state == "lapsed")
-    return fmt::format("lapsed: {} (token {}) has not renewed it", holder,
-                       x.number);
+    return fmt::format("lapsed: last held by {} (token {})", holder, x.number);
   return fmt::format("{}: {} (token {}) released it as {}", state, holder,
                      x.number, to_string(x.exit));
 }

@@ -90,7 +90,11 @@ local function draw()
   end
   if last >= 9223372036854775807 then return nil end
   local other = is_other_server()
+  -- A jump would take the counter off the clock that others rely on.
+  local mark = KEYS[1] .. ':clock'
+  if other then lead = tonumber(redis.call('GET', mark) or lead) end
   if last < now + lead then
+    if lead > 0 then redis.call('SET', mark, text(lead)) end
     redis.call('SET', KEYS[1], text(now + lead))
   else
     redis.call('INCR', KEYS[1])

@@ -77,7 +77,7 @@ failure classify(int code, std::string_view message, bool in_commit,
     case SQLITE_NOTADB:
       result.code = ec::store_failed;
       result.also = ec::not_a_store;
-      result.detail += "; choose a path that no other file uses";
+      result.detail += "; check the path, or choose a new file name";
       return result;
     case SQLITE_CORRUPT:
       result.code = ec::store_failed;

@@ -126,6 +126,12 @@ class Descendants(RunTest):
         self.assertEqual((heir.code, heir.out), (1, ""), heir.err)
         self.assertEqual(self.end_of(run).code, 79)
 
+    def test_a_break_that_waits_shows_the_lease_as_it_found_it(self):
+        self.begin("w", "6s", "--renew", "1s")
+        got = self.world.run("break", "w", "--expect-token", "1", "--reason",
+                             "test", "--yes", "--wait")
+        self.assertRegex(got.out, r"before +w +held")
+
     def test_a_run_inside_of_a_run_is_told_once_to_stop(self):
         inner = self.world.script(
             'trap \'echo term >>"$OUT/terms"\' TERM\n'

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "simulation/faulty_store.hpp"
+#include "simulation/buggy_store.hpp"
 
 #include "simulation/bugs.hpp"
 
@@ -11,7 +11,7 @@ namespace leasehold::proof {
 using backend::op_kind;
 
 std::vector<backend::outcome>
-faulty_store::execute(std::span<const backend::operation> ops) {
+buggy_store::execute(std::span<const backend::operation> ops) {
   if (planted == bug::none)
     return real_->execute(ops);
   std::vector<backend::outcome> result;
@@ -20,11 +20,11 @@ faulty_store::execute(std::span<const backend::operation> ops) {
   return result;
 }
 
-backend::listing faulty_store::list(const backend::list_query& query) {
+backend::listing buggy_store::list(const backend::list_query& query) {
   return real_->list(query);
 }
 
-backend::sweep_result faulty_store::sweep(const backend::sweep_query& query) {
+backend::sweep_result buggy_store::sweep(const backend::sweep_query& query) {
   if (planted == bug::sweep_deletes_held) {
     for (auto& x : real_->list({}).rows)
       ask(backend::operation::forget(internal::token_access::make(
@@ -41,16 +41,16 @@ backend::sweep_result faulty_store::sweep(const backend::sweep_query& query) {
   return real_->sweep(query);
 }
 
-void faulty_store::restart() {
+void buggy_store::restart() {
   for (auto& [work_id, state] : std::exchange(unsaved_, {}))
     overwrite(work_id, state);
 }
 
-backend::outcome faulty_store::ask(const backend::operation& op) {
+backend::outcome buggy_store::ask(const backend::operation& op) {
   return real_->execute({&op, 1}).front();
 }
 
-std::optional<backend::row> faulty_store::row_of(const std::string& work_id) {
+std::optional<backend::row> buggy_store::row_of(const std::string& work_id) {
   backend::list_query query;
   query.work_id = work_id;
   query.with_state = true;
@@ -60,15 +60,15 @@ std::optional<backend::row> faulty_store::row_of(const std::string& work_id) {
   return got.rows.front();
 }
 
-void faulty_store::overwrite(const std::string& work_id,
-                             std::optional<std::string> state) {
+void buggy_store::overwrite(const std::string& work_id,
+                            std::optional<std::string> state) {
   if (auto x = row_of(work_id))
     ask(backend::operation::checkpoint(
       internal::token_access::make(work_id, x->holder_id, x->number, 0),
       duration{1}, std::move(state)));
 }
 
-backend::outcome faulty_store::one(backend::operation op) {
+backend::outcome buggy_store::one(backend::operation op) {
   auto is = [&](bug which, op_kind kind) {
     return planted == which && op.kind == kind;
   };

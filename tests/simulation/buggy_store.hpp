@@ -14,9 +14,9 @@
 namespace leasehold::proof {
 
 /// Without a planted bug it is the store behind it.
-class faulty_store : public backend::store {
+class buggy_store : public backend::store {
 public:
-  explicit faulty_store(backend::store_ptr real) : real_(std::move(real)) {
+  explicit buggy_store(backend::store_ptr real) : real_(std::move(real)) {
     // nop
   }
 
