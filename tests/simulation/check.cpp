@@ -51,7 +51,7 @@ int main(int argc, char** argv) {
       continue;
     }
     if (arg.size() > 1 && arg.front() == '-')
-      return refuse(64, "there is no option " + arg + "; try --help");
+      return refuse(64, "unknown option " + arg + "; try --help");
     ++files;
     std::ifstream file;
     if (arg != "-") {

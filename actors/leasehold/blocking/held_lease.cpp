@@ -299,6 +299,7 @@ result<held_lease> client::acquire(std::string_view work_id,
     }};
   std::optional<grant> won;
   failure why;
+  // NOLINTNEXTLINE(performance-move-const-arg): CAF 1.x needs an rvalue.
   std::move(answer).receive(
     [&](grant& x) { won = std::move(x); },
     [&](const caf::error& err) { why = owner->translate(err); });

@@ -371,6 +371,7 @@ result<pool_outcome> client::run_pool(std::vector<std::string> work_ids,
                                post_anon(pool, stop_pool{});
                              }};
   result<pool_outcome> got{failure{}};
+  // NOLINTNEXTLINE(performance-move-const-arg): CAF 1.x needs an rvalue.
   std::move(answer).receive(
     [&](const pool_result& x) {
       got = pool_outcome{x.retired, x.dead};

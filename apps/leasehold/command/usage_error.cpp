@@ -15,6 +15,7 @@ namespace {
 
 std::vector<std::string> names_of(const std::vector<CLI::App*>& commands) {
   std::vector<std::string> result;
+  result.reserve(commands.size());
   for (auto* cmd : commands)
     result.push_back(cmd->get_name());
   return result;

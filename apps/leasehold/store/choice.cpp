@@ -24,7 +24,7 @@ constexpr duration default_timeout = 5s;
 // The range that stores accept.
 constexpr duration shortest_timeout = 100ms;
 constexpr duration longest_timeout = 10min;
-constexpr std::size_t most_state_bytes = 512u * 1024 * 1024;
+constexpr std::size_t most_state_bytes = std::size_t{512} * 1024 * 1024;
 
 backend::store_source parse_store(const std::string& url,
                                   const backend::store_options& options) {

@@ -331,7 +331,8 @@ void fill_rows(std::string& sql, bool is_single) {
     }
     auto rows = is_single ? "(select " + values + ", 1::bigint)"
                           : "unnest(" + values + ") with ordinality";
-    sql.replace(pos, end + 1 - pos, rows + " as i(" + names + "ord)");
+    rows.append(" as i(").append(names).append("ord)");
+    sql.replace(pos, end + 1 - pos, rows);
   }
 }
 

@@ -94,7 +94,7 @@ class Act(worlds.ProgramTest):
         self.assertRegex(after, r"^after +w +lapsed +node-b +\d+ ")
         self.assertRegex(got.err, r"(?m)^\S+ info +broken work=w "
                          r'holder=node-b token=7 by=\S+ reason="node-b burnt"')
-        self.assertIn('"node-b" is not stopped by this; its writes under token '
+        self.assertIn('"node-b" may still be running; its writes under token '
                       "7 are refused from now on", got.err)
         shown = self.world.show("w")
         self.assertGreater(shown["token"], 8)

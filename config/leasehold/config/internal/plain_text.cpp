@@ -104,7 +104,7 @@ std::string read_text(const std::string& path, std::size_t limit,
     return printable(path) + ": " + std::strerror(errno);
   // A device may have no end.
   std::string text;
-  std::array<char, 64 * 1024> block;
+  std::array<char, 65536> block;
   while (in && text.size() <= limit) {
     auto most = std::min(block.size(), limit + 1 - text.size());
     in.read(block.data(), static_cast<std::streamsize>(most));
@@ -114,7 +114,7 @@ std::string read_text(const std::string& path, std::size_t limit,
     return printable(path) + ": " + std::strerror(errno);
   if (text.size() > limit)
     return printable(path) + " is larger than "
-           + std::to_string(limit / (1024 * 1024)) + " MiB";
+           + std::to_string(limit / 1024 / 1024) + " MiB";
   into = std::move(text);
   return {};
 }
