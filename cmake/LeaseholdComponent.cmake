@@ -71,7 +71,8 @@ endfunction()
 # One executable; CTest gets one entry per Boost.Test suite it contains. WRAPPER
 # is a command that runs the executable, for example one that starts a server.
 function(leasehold_add_test name)
-  cmake_parse_arguments(arg "" "" "SOURCES;LINK;LABELS;WRAPPER;ENVIRONMENT" ${ARGN})
+  cmake_parse_arguments(arg "" ""
+    "SOURCES;LINK;LABELS;WRAPPER;ENVIRONMENT;ARGS" ${ARGN})
   set(target ${name}_test)
   add_executable(${target} ${arg_SOURCES}
     "${PROJECT_SOURCE_DIR}/tests/support/main.cpp")
@@ -92,7 +93,7 @@ function(leasehold_add_test name)
   foreach(suite IN LISTS suites)
     add_test(NAME ${name}.${suite}
       COMMAND ${arg_WRAPPER} $<TARGET_FILE:${target}> --run_test=${suite}
-              --report_level=short --color_output=no)
+              --report_level=short --color_output=no ${arg_ARGS})
     set_tests_properties(${name}.${suite} PROPERTIES
       LABELS "${arg_LABELS}"
       TIMEOUT 600

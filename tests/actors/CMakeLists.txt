@@ -20,7 +20,15 @@ leasehold_add_test(actors
   LINK leasehold::actors $<TARGET_NAME_IF_EXISTS:CAF::test>
   LABELS unit)
 
+# Callers run actors only on CAF 0.17. These cases disable themselves elsewhere,
+# but naming their suite on the command line enables them again.
+if(CAF_VERSION VERSION_GREATER_EQUAL 1)
+  set_tests_properties(actors.caller_runs_suite PROPERTIES DISABLED ON)
+  set(unsupported "--run_test=!lock_suite/a_free_lock_is_taken_without_*")
+endif()
+
 leasehold_add_test(actors_threads
+  ARGS ${unsupported}
   SOURCES blocking_test.cpp function_worker_test.cpp lock_test.cpp
   LINK leasehold::actors leasehold::sql
   LABELS threads realtime)
