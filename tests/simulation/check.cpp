@@ -19,11 +19,12 @@ constexpr const char* usage
     "Reads what the users of one store did and saw, as JSON lines (see\n"
     "docs/reference/history.md), from all files together; - is standard "
     "input.\n"
-    "Prints each promise that was broken.\n"
+    "Prints each violation.\n"
     "\n"
-    "  --slack TIME  how late processes may be to stop (100ms)\n"
+    "  --slack TIME  how long a process may take to stop (100ms)\n"
     "\n"
-    "Exit codes: 0 no violation, 1 violations, 64 wrong call, 65 bad history\n";
+    "Exit codes: 0 no violation, 1 violations, 64 usage error, 65 bad "
+    "history\n";
 
 int refuse(int code, const std::string& why) {
   std::cerr << "leasehold-check: " << why << '\n';
@@ -64,10 +65,10 @@ int main(int argc, char** argv) {
       return refuse(65, problem);
   }
   if (files == 0)
-    return refuse(64, "which file? Try --help");
+    return refuse(64, "no file given; try --help");
   auto what = reader.take();
   if (what.calls.empty())
-    return refuse(65, "there is no call in it");
+    return refuse(65, "the history contains no calls");
   std::set<std::string_view> units;
   std::set<std::string_view> processes;
   for (auto& x : what.calls) {

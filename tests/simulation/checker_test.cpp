@@ -314,19 +314,19 @@ BOOST_AUTO_TEST_CASE(a_bad_line_is_named) {
                      R"("op":"acquire","work":"eu"})"
                      "\n";
   BOOST_TEST(problem(call) == "");
-  BOOST_TEST(problem("7\n") == "h.jsonl:1: this is no JSON object");
+  BOOST_TEST(problem("7\n") == "h.jsonl:1: not a JSON object");
   BOOST_TEST(problem(call + call)
-             == "h.jsonl:2: call 1 of a stands there twice");
+             == "h.jsonl:2: call 1 of a is a duplicate");
   BOOST_TEST(problem(R"({"by":"a","event":"gone"})"
                      "\n")
              == "h.jsonl:1: \"at\" is missing");
   BOOST_TEST(problem(R"({"at":-5,"by":"a","event":"gone"})"
                      "\n")
-               .find("\"at\" is no whole number")
+               .find("\"at\" is not an integer")
              != std::string::npos);
   BOOST_TEST(problem(R"({"at":5,"by":"a","event":"gon"})"
                      "\n")
-             == "h.jsonl:1: there is no event \"gon\"");
+             == "h.jsonl:1: unknown event \"gon\"");
   BOOST_TEST(problem(call
                      + R"({"at":6,"by":"a","event":"ok","id":2})"
                        "\n")

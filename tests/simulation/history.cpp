@@ -42,7 +42,7 @@ public:
     }
     if (pos->is_string())
       return pos->get<std::string>();
-    complain(name, "is no string");
+    complain(name, "is not a string");
     return {};
   }
 
@@ -58,7 +58,7 @@ public:
     if (pos->is_number_unsigned()
         && pos->get<std::uint64_t>() <= static_cast<std::uint64_t>(most))
       return pos->get<std::int64_t>();
-    complain(name, "is no whole number from 0 to " + std::to_string(most));
+    complain(name, "is not an integer from 0 to " + std::to_string(most));
     return 0;
   }
 
@@ -103,7 +103,7 @@ std::string history_reader::read(std::istream& in, const std::string& name) {
 std::string history_reader::add(std::string_view line) {
   auto doc = json::parse(line, nullptr, false);
   if (!doc.is_object())
-    return "this is no JSON object";
+    return "not a JSON object";
   reader in{doc};
   auto at = in.number("at", true);
   auto by = in.text("by", true);
@@ -127,7 +127,7 @@ std::string history_reader::add(std::string_view line) {
     if (!in.problem.empty())
       return in.problem;
     if (!calls_.emplace(key_of(by, id), out_.calls.size()).second)
-      return "call " + std::to_string(id) + " of " + by + " stands there twice";
+      return "call " + std::to_string(id) + " of " + by + " is a duplicate";
     out_.calls.push_back(std::move(x));
     return {};
   }
@@ -143,7 +143,7 @@ std::string history_reader::add(std::string_view line) {
     if (x.end != never)
       return "a second answer to call " + std::to_string(id) + " of " + by;
     if (at < x.begin)
-      return "an answer from before its call";
+      return "an answer that precedes its call";
     x.end = at;
     x.effect = in.number("effect");
     x.now = in.number("now");
@@ -166,7 +166,7 @@ std::string history_reader::add(std::string_view line) {
   }
   auto pos = std::find(mark_names.begin(), mark_names.end(), event);
   if (pos == mark_names.end())
-    return "there is no event \"" + event + "\"";
+    return "unknown event \"" + event + "\"";
   mark x;
   x.kind = static_cast<mark_kind>(pos - mark_names.begin());
   x.at = at;
