@@ -163,7 +163,7 @@ BOOST_AUTO_TEST_CASE(what_is_no_database_says_what_to_do) {
   for (auto& found : {src.apply_schema(), src.check_schema()}) {
     BOOST_TEST((found.code == ec::store_failed));
     BOOST_TEST((found.also == ec::not_a_store));
-    BOOST_TEST(has(found.detail, "choose a path"));
+    BOOST_TEST(has(found.detail, "check the path"));
   }
   BOOST_TEST((src.open()->list({}).also == ec::not_a_store));
 }

@@ -121,7 +121,7 @@ class Act(worlds.ProgramTest):
             got = self.world.run("break", "w", "--expect-token", "7",
                                  "--reason", "r", "--yes")
             self.assertEqual(got.code, 0, got.err)
-            self.assertEqual("may still be running" in got.err, waits, got.err)
+            self.assertEqual("waiting" in got.err, waits, got.err)
             other.kill()
             other.wait()
             self.world.sql(f"delete from {self.world.table}")

@@ -191,7 +191,7 @@ class CommandLine(worlds.ProgramTest):
         path = self.world.write("text", "no database " * 1000)
         for command in ("list",), ("show", "w"), ("schema", "check"), (
                 "schema", "apply"):
-            self.refuses(65, ["file is not a database", "choose a path"],
+            self.refuses(65, ["file is not a database", "check the path"],
                          *command, "-s", f"sqlite://{path}", store=False)
 
     def test_work_ids(self):
