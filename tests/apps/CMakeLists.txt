@@ -38,6 +38,8 @@ add_test(NAME program.postgres
 add_test(NAME program.mysql84
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/mysql_server" run
           ${run_program_tests} mysql)
-# COST: the longest tests start first.
+# These take longest, so they start first. They run one after another, because
+# `break` would take the commands of the same test on another store for its own.
 set_tests_properties(program.sqlite program.postgres program.mysql84 PROPERTIES
-  LABELS "program;realtime" COST 200 TIMEOUT 900 SKIP_RETURN_CODE 77)
+  LABELS "program;realtime" COST 200 RESOURCE_LOCK program
+  TIMEOUT 900 SKIP_RETURN_CODE 77)

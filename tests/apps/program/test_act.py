@@ -2,6 +2,7 @@
 """verify, break, forget, sweep, watch, and checkpoint from outside of a run."""
 
 import json
+import os
 import select
 import signal
 import subprocess
@@ -111,14 +112,16 @@ class Act(worlds.ProgramTest):
         self.assertEqual(json.loads(got.err)["event"], "broken")
 
     def test_break_does_not_wait_for_work_of_another_store(self):
+        # break looks at the whole machine, where other tests run.
+        work = os.path.basename(self.world.folder)
         for holder, waits in ("node-a", False), ("node-b", True):
-            self.row("w", left=2)
+            self.row(work, left=2)
             other = self.world.spawn(
                 ["sleep", "60"], env=self.world.environment({
-                    "LEASEHOLD_WORK_ID": "w", "LEASEHOLD_TOKEN": "7",
+                    "LEASEHOLD_WORK_ID": work, "LEASEHOLD_TOKEN": "7",
                     "LEASEHOLD_HOLDER_ID": holder,
                     "LEASEHOLD_PRIOR_EXIT": "none"}))
-            got = self.world.run("break", "w", "--expect-token", "7",
+            got = self.world.run("break", work, "--expect-token", "7",
                                  "--reason", "r", "--yes")
             self.assertEqual(got.code, 0, got.err)
             self.assertEqual("waiting" in got.err, waits, got.err)
