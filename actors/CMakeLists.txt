@@ -1,4 +1,5 @@
 leasehold_sources(sources leasehold)
+list(FILTER sources EXCLUDE REGEX "/network/")
 leasehold_add_component(actors
   HEADERS
     leasehold/alarms.hpp
@@ -52,3 +53,5 @@ leasehold_add_component(actors
 set_source_files_properties(${sources} PROPERTIES UNITY_GROUP actors_all)
 set_source_files_properties(leasehold/internal/type_ids.cpp PROPERTIES
   SKIP_UNITY_BUILD_INCLUSION ON)
+
+include(leasehold/network/network.cmake OPTIONAL)

@@ -65,6 +65,11 @@ constexpr std::array entries{
   entry{"released", "the lock was released while it was waiting"},
   entry{"closed", "the lock manager is closed"},
   entry{"lost", "the lock was lost without having been released"},
+  entry{"not_due", "the work is not due yet"},
+  entry{"paused", "the work is paused"},
+  entry{"handover", "the work is handed over to another holder"},
+  entry{"schema_outdated", "the table is from an older version; run "
+                           "`leasehold schema apply`"},
 };
 
 static_assert(entries.size() == static_cast<std::size_t>(last_ec) + 1);

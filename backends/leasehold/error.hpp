@@ -118,10 +118,23 @@ enum class ec : std::uint8_t {
   /// Secondary to fenced and lease_window_exhausted: a lock was lost without
   /// having been released. Stop what it protects.
   lost,
+
+  // -- fleets -----------------------------------------------------------------
+
+  /// The lease is free, but its work is not due yet. Try again when it is.
+  not_due,
+  /// An operator has paused the work. Try again after it is resumed.
+  paused,
+  /// The work is asked to stop so that another holder can continue it. Store a
+  /// checkpoint and return.
+  handover,
+  /// Secondary to store_failed: the table lacks the columns for this call. Run
+  /// `leasehold schema apply`, or repeat the call without its due rule.
+  schema_outdated,
 };
 
 /// The highest code, for walking all of them.
-inline constexpr auto last_ec = ec::lost;
+inline constexpr auto last_ec = ec::schema_outdated;
 
 /// Name of a code as it is spelled in print, for example "lease_held".
 std::string to_string(ec code);

@@ -36,4 +36,24 @@ exit_mode exit_mode_from_store(std::string_view name);
 /// Whether a holder may declare `mode` in a release.
 bool is_declarable(exit_mode mode) noexcept;
 
+/// Why a holder released its lease before the work had ended by itself. Such a
+/// run is neither a success nor a failure, whatever its exit mode.
+enum class release_reason : std::uint8_t {
+  none,
+  /// To let another holder continue.
+  handover,
+  /// An operator paused the work.
+  pause,
+  /// The holder was told to stop.
+  stop,
+  /// The work never started. The exit mode repeats that of the predecessor.
+  unused,
+};
+
+std::string to_string(release_reason reason);
+
+bool from_string(std::string_view name, release_reason& reason);
+
+bool from_integer(std::uint8_t raw, release_reason& reason);
+
 } // namespace leasehold

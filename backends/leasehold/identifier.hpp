@@ -13,6 +13,12 @@ inline constexpr std::size_t max_identifier_bytes = 512;
 /// Default limit for the bytes of one checkpoint.
 inline constexpr std::size_t default_max_state_bytes = 16u * 1024 * 1024;
 
+/// Work IDs that begin with this are records of the fleet, not units of work.
+inline constexpr std::string_view reserved_prefix = "leasehold:";
+
+/// The leases that pools hold as members of a fleet.
+inline constexpr std::string_view member_prefix = "leasehold:member/";
+
 /// Says what is wrong with a work ID or holder ID, or returns an empty view if
 /// it is good: valid UTF-8 without NUL, 1 to 512 bytes. IDs are compared byte
 /// by byte on every store: no case folding, no normalisation, no trimming.

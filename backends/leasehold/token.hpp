@@ -94,6 +94,9 @@ struct prior {
   /// Who it was; empty if there was none.
   std::string holder_id;
 
+  /// Why the predecessor released the lease, if its run did not end by itself.
+  release_reason reason = release_reason::none;
+
   friend bool operator==(const prior&, const prior&) = default;
 };
 

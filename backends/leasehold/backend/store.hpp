@@ -62,6 +62,30 @@ bool from_string(std::string_view name, op_kind& kind);
 
 bool from_integer(std::uint8_t raw, op_kind& kind);
 
+/// When a free lease may be acquired. All conditions that are set must hold, by
+/// the store's clock. A *success* is a release as finished or retired whose
+/// reason is `none`.
+struct due_rule {
+  /// The last success ended at least this long ago.
+  duration since_end{0};
+
+  /// The last success began at least this long ago.
+  duration since_begin{0};
+
+  /// A time of a schedule, in microseconds since the Unix epoch: it has come,
+  /// and no success began at or after it.
+  std::int64_t at_us = 0;
+
+  /// After this time `at_us` is missed. It is then due only if the last grant
+  /// began at or after it, or had the same nonzero `schedule`. 0 = never.
+  std::int64_t missed_us = 0;
+
+  /// Identifies the schedule; stored with the grant.
+  std::int64_t schedule = 0;
+
+  friend bool operator==(const due_rule&, const due_rule&) = default;
+};
+
 /// One operation on one work ID. Which fields count depends on `kind`.
 struct operation {
   op_kind kind = op_kind::acquire;
@@ -101,6 +125,17 @@ struct operation {
   /// that the first one took effect with the same mode, the answer is ok.
   bool repeat = false;
 
+  /// release: why the run ended, if not by itself.
+  release_reason reason = release_reason::none;
+
+  /// acquire: where the holder can be reached while this grant lasts. Empty, or
+  /// text that follows the rules of identifiers.
+  std::string contact = {};
+
+  /// acquire: a free lease that is not due is refused with `not_due`, and
+  /// nothing is written.
+  due_rule due = {};
+
   static operation acquire(std::string work_id, std::string holder_id,
                            duration ttl, std::int64_t request = 0);
   static operation read(const token& tok);
@@ -132,7 +167,8 @@ struct outcome {
 
   /// Expiry by the store's clock: of the lease granted or extended, or, with
   /// lease_held, of the lease that is in the way. `expires_us - now_us` is the
-  /// time left.
+  /// time left. With not_due: when it will be due, or 0 if `due.at_us` is done
+  /// or missed.
   std::int64_t expires_us = 0;
 
   /// acquire and read: what the holder finds.
@@ -183,7 +219,25 @@ struct list_query {
   /// Whether rows carry the state itself and not only its size.
   bool with_state = false;
 
+  /// Whether rows carry their `details`.
+  bool with_details = false;
+
   friend bool operator==(const list_query&, const list_query&) = default;
+};
+
+/// What format version 2 adds to a row. Empty on a table of version 1.
+struct row_details {
+  /// Of the present grant, and only while it is held.
+  std::string contact = {};
+
+  /// Why the present holder released the lease.
+  release_reason reason = release_reason::none;
+
+  /// When the last success began and ended; 0 if none is known.
+  std::int64_t success_began_us = 0;
+  std::int64_t success_ended_us = 0;
+
+  friend bool operator==(const row_details&, const row_details&) = default;
 };
 
 /// One lease as it stands in the store.
@@ -206,6 +260,9 @@ struct row {
 
   /// The state, if the query asked for it.
   std::optional<std::string> state;
+
+  /// If the query asked for them.
+  row_details details = {};
 
   friend bool operator==(const row&, const row&) = default;
 };
