@@ -30,7 +30,18 @@ source_parts configure_memory(const std::string& text,
           no_schema};
 }
 
+source_parts configure_node(const std::string& text,
+                            const backend::store_options& options) {
+  if (auto read = node_url_reader.load())
+    return read(text, options);
+  throw invalid_url{
+    "store URL leasehold: is not enabled in this program; link "
+    "leasehold::network and call leasehold::enable_node_urls()"};
+}
+
 } // namespace
+
+std::atomic<decltype(store_driver::configure)> node_url_reader{nullptr};
 
 std::span<const store_driver> store_drivers() {
   static const std::array all{
@@ -39,6 +50,7 @@ std::span<const store_driver> store_drivers() {
     mysql_driver(),
     redis_driver(),
     store_driver{"memory", {}, "", configure_memory, "", nullptr},
+    store_driver{"leasehold", {}, "4800", configure_node, "", nullptr},
   };
   return all;
 }

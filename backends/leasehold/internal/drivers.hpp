@@ -5,6 +5,7 @@
 
 #include "leasehold/internal/store_call.hpp"
 
+#include <atomic>
 #include <functional>
 #include <span>
 #include <string>
@@ -42,6 +43,10 @@ struct store_driver {
   std::string_view library;
   std::string (*library_version)();
 };
+
+/// Reads `leasehold://` URLs. Nodes are reached through CAF, which is a layer
+/// above this one, so `enable_node_urls` sets it.
+extern std::atomic<decltype(store_driver::configure)> node_url_reader;
 
 std::span<const store_driver> store_drivers();
 
