@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/memory.hpp"
 
+#include "leasehold/internal/due.hpp"
+
 #include <algorithm>
 #include <map>
 #include <mutex>
@@ -22,9 +24,16 @@ struct record {
   exit_mode exit = exit_mode::none;
   exit_mode previous_exit = exit_mode::none;
   std::string previous_holder_id;
+  release_reason previous_reason = release_reason::none;
+  std::int64_t schedule = 0;
+  row_details details;
 
   bool released() const noexcept {
     return exit != exit_mode::none;
+  }
+
+  bool is_held(std::int64_t now) const noexcept {
+    return !released() && expires_us >= now;
   }
 };
 
@@ -42,7 +51,8 @@ outcome answer(ec code, std::int64_t now, const record& rec) {
 }
 
 prior prior_of(const record& rec) {
-  return {rec.state, rec.previous_exit, rec.previous_holder_id};
+  return {rec.state, rec.previous_exit, rec.previous_holder_id,
+          rec.previous_reason};
 }
 
 outcome acquire(table& rows, std::int64_t& last_number, const operation& op,
@@ -50,21 +60,34 @@ outcome acquire(table& rows, std::int64_t& last_number, const operation& op,
   auto [pos, fresh] = rows.try_emplace(op.work_id);
   auto& rec = pos->second;
   auto free_since = rec.expires_us;
-  if (!fresh) {
-    if (!rec.released() && rec.expires_us >= now) {
-      if (op.request != 0 && rec.request == op.request
-          && rec.holder_id == op.holder_id) {
-        auto result = answer(ec::none, now, rec);
-        result.previous = prior_of(rec);
-        return result;
-      }
-      auto result = answer(ec::lease_held, now, rec);
-      result.holder_id = rec.holder_id;
+  if (!fresh && rec.is_held(now)) {
+    if (op.request != 0 && rec.request == op.request
+        && rec.holder_id == op.holder_id) {
+      auto result = answer(ec::none, now, rec);
+      result.previous = prior_of(rec);
       return result;
     }
+    auto result = answer(ec::lease_held, now, rec);
+    result.holder_id = rec.holder_id;
+    return result;
+  }
+  auto& details = rec.details;
+  internal::past_runs past{details.success_began_us, details.success_ended_us,
+                           rec.acquired_us, rec.schedule};
+  if (auto refusal = internal::refuse_unless_due(op.due, past, now)) {
+    if (fresh)
+      rows.erase(pos);
+    return std::move(*refusal);
+  }
+  // An unused grant hands on the predecessor that it found.
+  if (!fresh && details.reason != release_reason::unused) {
     rec.previous_exit = rec.released() ? rec.exit : exit_mode::expired;
     rec.previous_holder_id = rec.holder_id;
+    rec.previous_reason = details.reason;
   }
+  details.reason = release_reason::none;
+  details.contact = op.contact;
+  rec.schedule = op.due.schedule;
   rec.holder_id = op.holder_id;
   rec.number = ++last_number;
   rec.request = op.request;
@@ -105,6 +128,11 @@ outcome release(record& rec, const operation& op, std::int64_t now) {
   if (rec.released() || rec.expires_us <= now)
     return answer(ec::lease_expired, now, rec);
   rec.exit = op.exit;
+  rec.details.reason = op.reason;
+  if (internal::is_success(op.exit, op.reason)) {
+    rec.details.success_began_us = rec.acquired_us;
+    rec.details.success_ended_us = now;
+  }
   rec.expires_us = now - 1000;
   rec.updated_us = now;
   return answer(ec::none, now, rec);
@@ -115,6 +143,7 @@ outcome fence(record& rec, std::int64_t& last_number, const operation& op,
   if (rec.released())
     return answer(ec::lease_expired, now, rec);
   rec.number = ++last_number;
+  rec.details.contact.clear();
   rec.request = 0;
   rec.sequence = 0;
   rec.expires_us = std::min(rec.expires_us, now + reach_of_fence(op).count());
@@ -159,7 +188,8 @@ outcome apply(table& rows, std::int64_t& last_number, const operation& op,
   }
 }
 
-row to_row(const std::string& work_id, const record& rec, bool with_state) {
+row to_row(const std::string& work_id, const record& rec,
+           const list_query& query, std::int64_t now) {
   row result;
   result.work_id = work_id;
   result.holder_id = rec.holder_id;
@@ -172,8 +202,13 @@ row to_row(const std::string& work_id, const record& rec, bool with_state) {
   result.previous_holder_id = rec.previous_holder_id;
   if (rec.state) {
     result.state_bytes = rec.state->size();
-    if (with_state)
+    if (query.with_state)
       result.state = rec.state;
+  }
+  if (query.with_details) {
+    result.details = rec.details;
+    if (!rec.is_held(now))
+      result.details.contact.clear();
   }
   return result;
 }
@@ -242,7 +277,7 @@ listing memory_store::list(const list_query& query) {
                                           : work_id == query.work_id;
     if (!selected || (query.limit != 0 && result.rows.size() == query.limit))
       break;
-    result.rows.push_back(to_row(work_id, rec, query.with_state));
+    result.rows.push_back(to_row(work_id, rec, query, result.now_us));
   }
   return result;
 }

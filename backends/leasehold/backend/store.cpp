@@ -32,6 +32,13 @@ outcome refused(ec code, std::string detail) {
   return result;
 }
 
+bool is_in_range(const due_rule& rule) {
+  auto is_span = [](duration x) { return x.count() >= 0 && x <= max_duration; };
+  constexpr std::int64_t year_10000 = 253'402'300'800'000'000;
+  return is_span(rule.since_end) && is_span(rule.since_begin) && rule.at_us >= 0
+         && rule.at_us < year_10000 && rule.missed_us >= 0;
+}
+
 } // namespace
 
 std::string to_string(op_kind kind) {
@@ -111,6 +118,20 @@ outcome check(const operation& op, std::size_t max_state_bytes) {
                                            + " " + std::string{problem});
   if (op.ttl > max_duration || op.ttl < -max_duration)
     return refused(ec::invalid_argument, "the ttl is more than 100 years");
+  if (!op.contact.empty())
+    if (auto problem = identifier_problem(op.contact); !problem.empty())
+      return refused(ec::invalid_argument, "contact " + printable(op.contact)
+                                             + " " + std::string{problem});
+  if (!is_in_range(op.due))
+    return refused(ec::invalid_argument,
+                   "the due rule of " + printable(op.work_id)
+                     + " is out of range; use intervals from 0 to 100 years, "
+                       "and times from 1970 to 9999");
+  if (op.reason > release_reason::unused)
+    return refused(
+      ec::invalid_argument,
+      "a release cannot give " + to_string(op.reason)
+        + " as its reason; use none, handover, pause, stop or unused");
   if (op.state && op.state->size() > max_state_bytes)
     return refused(ec::state_too_large,
                    "state of " + std::to_string(op.state->size())

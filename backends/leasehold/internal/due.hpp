@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Decides whether a free lease is due. Redis has the same in Lua.
+#pragma once
+
+#include "leasehold/backend/store.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+
+namespace leasehold::internal {
+
+/// What a due rule asks of a record. All 0 if there is none.
+struct past_runs {
+  std::int64_t success_began_us = 0;
+  std::int64_t success_ended_us = 0;
+
+  // Of the last grant.
+  std::int64_t acquired_us = 0;
+  std::int64_t schedule = 0;
+};
+
+inline bool has_due_rule(const backend::operation& op) noexcept {
+  return op.kind == backend::op_kind::acquire && op.due != backend::due_rule{};
+}
+
+inline bool is_success(exit_mode exit, release_reason reason) noexcept {
+  return (exit == exit_mode::finished || exit == exit_mode::retired)
+         && reason == release_reason::none;
+}
+
+/// The answer to an acquire that is not due; nothing if it is.
+inline std::optional<backend::outcome>
+refuse_unless_due(const backend::due_rule& rule, const past_runs& past,
+                  std::int64_t now_us) {
+  auto due_us = rule.at_us;
+  if (past.success_ended_us != 0 && rule.since_end.count() != 0)
+    due_us = std::max(due_us, past.success_ended_us + rule.since_end.count());
+  if (past.success_ended_us != 0 && rule.since_begin.count() != 0)
+    due_us = std::max(due_us, past.success_began_us + rule.since_begin.count());
+  auto is_missed = rule.missed_us != 0 && now_us > rule.missed_us
+                   && past.acquired_us < rule.at_us
+                   && (rule.schedule == 0 || rule.schedule != past.schedule);
+  auto is_over
+    = rule.at_us != 0 && (is_missed || past.success_began_us >= rule.at_us);
+  if (!is_over && (due_us == 0 || due_us <= now_us))
+    return std::nullopt;
+  backend::outcome result;
+  result.code = ec::not_due;
+  result.now_us = now_us;
+  result.expires_us = is_over ? 0 : due_us;
+  return result;
+}
+
+} // namespace leasehold::internal
