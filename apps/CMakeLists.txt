@@ -41,7 +41,7 @@ target_compile_definitions(leasehold_app PUBLIC
 target_include_directories(leasehold_app SYSTEM PRIVATE
   "${MICROHTTPD_INCLUDE_DIR}")
 target_link_libraries(leasehold_app
-  PUBLIC leasehold_process leasehold::actors leasehold::sql leasehold::config
+  PUBLIC leasehold_process leasehold::network leasehold::config
   PRIVATE CLI11::CLI11 fmt::fmt nlohmann_json::nlohmann_json
           prometheus-cpp::core "${MICROHTTPD_LIBRARY}" leasehold_warnings)
 

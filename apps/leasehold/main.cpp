@@ -4,6 +4,7 @@
 #include "leasehold/command/help.hpp"
 #include "leasehold/command/words.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/network/options.hpp"
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/text/output.hpp"
 
@@ -173,6 +174,7 @@ int run_program(int argc, char** argv) {
 int main(int argc, char** argv) {
   using namespace leasehold::app;
   open_standard_streams();
+  leasehold::enable_node_urls();
   // A reader that went away (| head) ends the output, not with a message.
   std::signal(SIGPIPE, SIG_DFL);
   // What "ulimit -f" refuses is an error of write().

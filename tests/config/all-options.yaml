@@ -49,6 +49,13 @@ pools:
 
 sweep: {older: 30d, every: 1h, include-expired: false}   # left out: off
 
+network:
+  listen: 127.0.0.1:4800         # left out: the store is not served
+  holder-prefix: billing-
+  work-prefixes: [billing/]
+  max-connections: 500
+  max-checkpoint-size: 1MiB
+
 http:
   listen: 127.0.0.1:9470         # left out: no metrics, health checks and page
   hosts: [leases.example.com]    # names of this machine that it does not know

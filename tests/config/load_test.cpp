@@ -155,10 +155,10 @@ BOOST_AUTO_TEST_CASE(addresses_to_listen_on_are_checked) {
 
 BOOST_AUTO_TEST_CASE(keys_of_other_versions_are_refused_as_such) {
   auto got = load_pool("    spread: true\n"
-                       "network: {}\n");
+                       "log: {events: all}\n");
   check_problems(got, {"f:7:5: error: key \"spread\" is not available in this "
                        "version; remove it",
-                       "f:8:1: error: key \"network\" is not available in "
+                       "f:8:7: error: key \"events\" is not available in "
                        "this version; remove it"});
 }
 

@@ -25,6 +25,7 @@ THIRD_PARTY = {
     "prometheus/": (["apps"], False),
     "fmt/": (["apps"], True),
     "nlohmann/": (["apps", "backends"], True),
+    "openssl/": (["actors"], False),
     "caf/": (["actors"], True),
 }
 
@@ -33,7 +34,7 @@ THIRD_PARTY = {
 EXCEPTIONS = {"backends": {"nlohmann/": ["backends/leasehold/codec/json.hpp"]}}
 
 # Folders whose headers are not installed.
-PRIVATE = r"/internal/|^backends/leasehold/(?!backend/|codec/)\w+/"
+PRIVATE = r"/internal/|/network/tls|^backends/leasehold/(?!backend/|codec/)\w+/"
 
 # The one folder that knows CAF's version.
 COMPAT = "actors/leasehold/compat/"

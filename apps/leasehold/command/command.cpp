@@ -14,7 +14,8 @@ void set_action(CLI::App& cmd, chosen& run, chosen action) {
 void add_options(CLI::App& app, globals& flags) {
   app
     .add_option("-s,--store", flags.store,
-                "postgresql://..., mysql://..., redis://..., sqlite:///... or "
+                "postgresql://..., mysql://..., redis://..., sqlite:///..., "
+                "leasehold://... or "
                 "memory:")
     ->envname("LEASEHOLD_STORE");
   app.add_option("-c,--config", flags.config, "Configuration file (YAML)")
@@ -55,6 +56,7 @@ void add_commands(CLI::App& app, globals& flags, chosen& run) {
   add_lock(app, flags, run);
   add_lead(app, flags, run);
   add_pool(app, flags, run);
+  add_node(app, flags, run);
   add_detach(app, flags, run);
   add_checkpoint(app, flags, run);
   add_list(app, flags, run);

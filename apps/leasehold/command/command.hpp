@@ -45,6 +45,7 @@ void add_run(CLI::App& app, globals& flags, chosen& run);
 void add_lock(CLI::App& app, globals& flags, chosen& run);
 void add_lead(CLI::App& app, globals& flags, chosen& run);
 void add_pool(CLI::App& app, globals& flags, chosen& run);
+void add_node(CLI::App& app, globals& flags, chosen& run);
 void add_detach(CLI::App& app, globals& flags, chosen& run);
 void add_list(CLI::App& app, globals& flags, chosen& run);
 void add_show(CLI::App& app, globals& flags, chosen& run);

@@ -222,7 +222,7 @@ effective_yaml(const config::load_result& loaded, const std::string& name,
     put(group);
   put_items(out, loaded, name, "pools", loaded.value.pools);
   put_items(out, loaded, name, "elections", loaded.value.elections);
-  for (auto group : {"sweep.", "http.", "log."})
+  for (auto group : {"sweep.", "network.", "http.", "log."})
     put(group);
   return out.take();
 }
@@ -261,7 +261,7 @@ std::string sample_file() {
     for_each_of(fmt::format("{}[].", list), put);
     out.end_list();
   }
-  for (auto group : {"sweep.", "http.", "log."})
+  for (auto group : {"sweep.", "network.", "http.", "log."})
     for_each_of(group, put);
   return out.take();
 }

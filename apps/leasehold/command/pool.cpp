@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// `pool`, and `node`, which is the same process without pools.
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/globals.hpp"
+#include "leasehold/network/options.hpp"
 #include "leasehold/pool/pool_program.hpp"
 #include "leasehold/process/blocked_signals.hpp"
 #include "leasehold/store/choice.hpp"
@@ -60,34 +63,23 @@ auto run_interruptibly(F call) {
   return result.get();
 }
 
-int run_pool_command(const globals& flags,
-                     const std::optional<std::string>& holder,
-                     bool log_format_given) {
-  if (flags.config.empty())
-    fail(exit_code::usage, "no configuration file given; use --config FILE");
-  if (!flags.timeout.empty()
+/// What `pool` and `node` share. `read` is called again for each reload, so
+/// that command-line overrides still apply.
+int run_service(const globals& flags,
+                const std::function<config::load_result()>& read,
+                bool log_format_given) {
+  if (!flags.config.empty() && !flags.timeout.empty()
       && !is_exported("LEASEHOLD_TIMEOUT", flags.timeout))
     fail(exit_code::usage,
          "--timeout: pools take it from their file; set store.timeout in "
            + flags.config);
-  if (holder) {
-    if (auto problem = identifier_problem(*holder); !problem.empty())
-      fail(exit_code::usage,
-           "--holder " + printable(*holder) + " " + std::string{problem});
-  }
-  // Command-line overrides also apply after a reload.
-  auto amend = [holder, &flags](config::file& settings) {
-    if (holder)
-      settings.node_holder = *holder;
-    return use_given_store(flags, settings);
-  };
-  auto settings = require_valid(flags, read_config(flags)).value;
-  auto is_overruled = amend(settings);
+  auto settings = require_valid(flags, read()).value;
+  auto is_overruled = use_given_store(flags, settings);
   settings_source origin;
   origin.name = flags.config;
-  origin.read = [amend, &flags] {
-    auto got = read_config(flags);
-    amend(got.value);
+  origin.read = [&] {
+    auto got = read();
+    use_given_store(flags, got.value);
     return got;
   };
   auto source = open_store(settings);
@@ -121,6 +113,54 @@ int run_pool_command(const globals& flags,
   return run_pools(settings, origin, source, log);
 }
 
+int run_pool_command(const globals& flags,
+                     const std::optional<std::string>& holder,
+                     bool log_format_given) {
+  if (flags.config.empty())
+    fail(exit_code::usage, "no configuration file given; use --config FILE");
+  if (holder) {
+    if (auto problem = identifier_problem(*holder); !problem.empty())
+      fail(exit_code::usage,
+           "--holder " + printable(*holder) + " " + std::string{problem});
+  }
+  auto read = [&] {
+    auto got = read_config(flags);
+    if (holder)
+      got.value.node_holder = *holder;
+    return got;
+  };
+  return run_service(flags, read, log_format_given);
+}
+
+config::load_result node_settings(const globals& flags,
+                                  const std::string& listen) {
+  config::load_result got;
+  auto& x = got.value;
+  if (!flags.config.empty()) {
+    // The whole file is read, so that a misplaced restriction is an error.
+    got = read_config(flags);
+    x.pools.clear();
+    x.elections.clear();
+  } else {
+    x.store.timeout = timeout_of(flags, x.store.timeout);
+    x.network.listen = node_options{}.listen;
+    // As for `run`, a SQLite file is created on first use.
+    if (choose_store(flags).single_writer())
+      x.store.schema = config::schema_policy::apply;
+  }
+  if (!listen.empty())
+    x.network.listen = listen;
+  // A node has something to do without pools.
+  std::erase_if(got.problems, [](auto& problem) {
+    return problem.text.starts_with(config::nothing_to_do);
+  });
+  if (got.ok() && x.network.listen.empty())
+    got.problems.push_back({config::severity::error, 0, 0,
+                            "network.listen is missing; add network: {listen: "
+                            "127.0.0.1:4800}, or use --listen"});
+  return got;
+}
+
 } // namespace
 
 void add_pool(CLI::App& app, globals& flags, chosen& run) {
@@ -147,6 +187,28 @@ void add_pool(CLI::App& app, globals& flags, chosen& run) {
     auto format_given = app.count("--log-format") > 0;
     auto name = option->count() > 0 ? std::optional{*holder} : std::nullopt;
     return run_pool_command(flags, name, format_given);
+  });
+}
+
+void add_node(CLI::App& app, globals& flags, chosen& run) {
+  auto* cmd = app.add_subcommand("node", "Serve a store to other processes");
+  cmd->group("Work");
+  cmd->footer(
+    "Examples:\n"
+    "  leasehold node --config node.yaml\n"
+    "  leasehold node --store sqlite:///var/tmp/leases.db\n\n"
+    "Clients use the store URL leasehold://HOST:PORT and need no access to\n"
+    "the database. To serve other machines, set up mutual TLS in the file's\n"
+    "network section. Pools and elections in the file are not run; `pool`\n"
+    "does both.");
+  auto listen = std::make_shared<std::string>();
+  cmd->add_option("--listen", *listen,
+                  "ADDRESS:PORT to listen on (default: network.listen, or "
+                  "127.0.0.1:4800 without a file)");
+  set_action(*cmd, run, [&app, &flags, listen] {
+    return run_service(
+      flags, [&] { return node_settings(flags, *listen); },
+      app.count("--log-format") > 0);
   });
 }
 

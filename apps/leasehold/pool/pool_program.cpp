@@ -6,6 +6,7 @@
 #include "leasehold/pool/reload.hpp"
 #include "leasehold/pool/running_pools.hpp"
 #include "leasehold/pool/service.hpp"
+#include "leasehold/pool/serving.hpp"
 #include "leasehold/pool/status_log.hpp"
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/signals.hpp"
@@ -121,9 +122,16 @@ public:
       log_.write(log_level::error, "http_failed", {{"detail", x.what()}});
       return exit_code::bad_config;
     }
+    if (!settings_.network.listen.empty()) {
+      node_ = start_serving(pools_.system(), pools_.store(), settings_.network,
+                            log_);
+      if (!node_)
+        return exit_code::bad_config;
+    }
     pools_.start();
     monitor_.running();
     loop_.run();
+    node_.reset();
     auto unreleased = report_unreleased(
       held_, stops_ > 0 ? first_stop_ : steady_clock::now(), log_);
     log_.write(log_level::info, "stopped", {});
@@ -141,8 +149,9 @@ private:
   }
 
   void on_ended() {
-    // A reload may have started something in the meantime.
-    if (pools_.running())
+    // A reload may have started something in the meantime, and clients still
+    // need a node whose own work is done.
+    if (pools_.running() || (node_ && stops_ == 0))
       return;
     // The loop still finishes its round, which must not start anything.
     ended_ = true;
@@ -182,6 +191,8 @@ private:
                {{"signal", signal}});
     monitor_.stopping();
     pools_.stop(stops_ > 1);
+    if (node_)
+      on_ended();
   }
 
   void reload() {
@@ -220,6 +231,7 @@ private:
   process::supervisor children_{folder_, options_};
   running_pools pools_;
   std::optional<service> service_;
+  std::unique_ptr<node> node_;
 };
 
 } // namespace

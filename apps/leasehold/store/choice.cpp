@@ -81,7 +81,9 @@ backend::store_source open_store(const config::file& settings) {
   backend::store_options options;
   options.table = settings.store.table;
   options.timeout = settings.store.timeout;
-  options.max_state_bytes = largest_state(settings, options.max_state_bytes);
+  options.max_state_bytes = largest_state(
+    settings, std::max<std::size_t>(options.max_state_bytes,
+                                    settings.network.max_state_bytes));
   return parse_store(settings.store.url, options);
 }
 

@@ -65,6 +65,10 @@ using environment
 /// How the problem begins that a file names no store.
 inline constexpr std::string_view no_store_url = "store.url is missing";
 
+/// The same for a file without any work.
+inline constexpr std::string_view nothing_to_do
+  = "pools and elections are missing or empty";
+
 /// Reads and checks a file, and the files it names. Does not throw.
 load_result load_file(const std::string& path, const environment& env);
 

@@ -125,9 +125,9 @@ constexpr std::array options{
     "name, the process ID and a random suffix.",
     "node-a"},
   option{"store.url", secret, "", "",
-    "Where leases are kept: postgresql://, mysql://, redis://, sqlite:/// or "
-    "memory:. SQLite is for one machine and a local disk; several machines "
-    "need one of the first three.",
+    "Where leases are kept: postgresql://, mysql://, redis://, sqlite:///, "
+    "memory:, or leasehold:// for a node. SQLite is for one machine and a "
+    "local disk; several machines need a server or a node.",
     "sqlite:///var/lib/leasehold/leases.db"},
   option{"store.url-file", text, "", "",
     "A file that contains the URL. Use it if the URL has a password.",
@@ -200,6 +200,32 @@ constexpr std::array options{
     "Whether to also delete expired leases that nobody took over, along with "
     "their checkpoints.",
     "true"},
+  option{"network.listen", text, "", "",
+    "The ADDRESS:PORT on which to serve the store to processes with a "
+    "leasehold:// URL; port 0 picks a free port. Any address other than "
+    "loopback needs TLS. Off by default.",
+    "127.0.0.1:4800"},
+  option{"network.tls.ca", text, "", "",
+    "The PEM file of the authority that signs the certificates of clients.",
+    "/etc/leasehold/ca.pem"},
+  option{"network.tls.certificate", text, "", "",
+    "The node's certificate in PEM format, for the names that clients use.",
+    "/etc/leasehold/node.pem"},
+  option{"network.tls.key", text, "", "",
+    "The node's private key in PEM format, without a passphrase.",
+    "/etc/leasehold/node.key"},
+  option{"network.holder-prefix", text, "", "",
+    "Clients can act only as holders whose ID starts with this.",
+    "billing-"},
+  option{"network.work-prefixes", words, "", "",
+    "Clients can see and change only work whose ID starts with one of these.",
+    "[billing/]"},
+  option{"network.max-connections", count, "4096", "8 1000000",
+    "How many connections the node accepts. A client uses up to five.",
+    "500"},
+  option{"network.max-checkpoint-size", size, "16MiB", "1 512MiB",
+    "Size limit for the checkpoints of clients.",
+    "1MiB"},
   option{"http.listen", text, "", "",
     "The ADDRESS:PORT for metrics, health checks and the status page; port 0 "
     "picks a free port. There is no authentication. Off by default.",
@@ -224,11 +250,11 @@ constexpr std::array options{
 #undef LEASEHOLD_SHARED
 #undef LEASEHOLD_RUN
 
-constexpr std::array<std::string_view, 11> unavailable_keys{
-  "network",           "http.show-state", "http.work-labels",
-  "node.labels",       "log.events",      "pools[].spread",
-  "pools[].prefer",    "pools[].require", "pools[].work.query",
-  "pools[].run.shell", "store.partitions"};
+constexpr std::array<std::string_view, 10> unavailable_keys{
+  "http.show-state", "http.work-labels",   "node.labels",
+  "log.events",      "pools[].spread",     "pools[].prefer",
+  "pools[].require", "pools[].work.query", "pools[].run.shell",
+  "store.partitions"};
 
 } // namespace
 

@@ -131,6 +131,20 @@ struct http_options {
   bool page = true;
 };
 
+/// Serves the store to processes that have no access to it.
+struct network_options {
+  /// "127.0.0.1:4800"; empty: off.
+  std::string listen;
+  /// The files for mutual TLS: all three, or none.
+  std::string ca;
+  std::string certificate;
+  std::string key;
+  std::string holder_prefix;
+  std::vector<std::string> work_prefixes;
+  std::uint32_t max_connections = 4096;
+  std::uint64_t max_state_bytes = 16u * 1024 * 1024;
+};
+
 /// A whole file, checked.
 struct file {
   /// Empty: the program makes one of host, process and chance.
@@ -142,6 +156,7 @@ struct file {
   sweep_options sweep;
   log_options log;
   http_options http;
+  network_options network = {};
 };
 
 /// What an option's value looks like.

@@ -104,11 +104,11 @@ file check(check_context context) {
     root.error("node.holder", "node.holder ", reason);
   check_store(root, result.store);
   check_http(root, result.http);
-  if (doc.pools.empty() && doc.elections.empty() && !root.is_invalid("pools")
+  check_network(root, result.network);
+  if (doc.pools.empty() && doc.elections.empty()
+      && root.is_missing("network.listen") && !root.is_invalid("pools")
       && !root.is_invalid("elections") && context.wanted.includes("pools"))
-    root.error(
-      "pools",
-      "pools and elections are missing or empty; there is nothing to do");
+    root.error("pools", nothing_to_do, "; there is nothing to do");
   std::set<std::string> names;
   for (auto& each : doc.pools) {
     scope options{context, each};

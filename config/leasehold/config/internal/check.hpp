@@ -83,6 +83,8 @@ void check_store(const scope& root, store_options& store);
 
 void check_http(const scope& root, http_options& http);
 
+void check_network(const scope& root, network_options& network);
+
 void check_work(const scope& options, pool& x);
 
 /// An election has one unit of work: its name.

@@ -26,21 +26,35 @@ void read_url_file(const scope& root, store_options& store) {
     root.error(key, key, " is empty");
 }
 
-/// A relative SQLite path starts at `directory`, like any other.
+/// Relative paths of SQLite files and of a node's TLS files start at
+/// `directory`, like any other.
 std::string resolve_url(const std::string& given,
                         const std::string& directory) {
-  constexpr std::string_view scheme = "sqlite:";
+  auto base = [&](std::string_view reserved) {
+    std::string result;
+    auto path = std::filesystem::absolute(directory + "/").lexically_normal();
+    for (auto c : path.string())
+      result += contains(reserved, c) ? leasehold::internal::percent_escape(c)
+                                      : std::string{c};
+    return result;
+  };
   auto url = leasehold::internal::tidy_url(given);
+  if (url.starts_with("leasehold:")) {
+    for (std::string_view key : {"ssl-ca=", "ssl-cert=", "ssl-key="}) {
+      auto at = url.find(key);
+      auto value = at == npos ? "" : url.substr(at + key.size(), 3);
+      if (!value.empty() && !contains("/&", value[0]) && value != "%2F"
+          && value != "%2f")
+        url.insert(at + key.size(), base("%?#&=@+"));
+    }
+    return url;
+  }
+  constexpr std::string_view scheme = "sqlite:";
   if (!url.starts_with(scheme))
     return given;
   if (url == scheme || contains("/:?#", url[scheme.size()]))
     return url;
-  std::string result = "sqlite://";
-  auto base = std::filesystem::absolute(directory + "/").lexically_normal();
-  for (auto c : base.string())
-    result += contains("%?#", c) ? leasehold::internal::percent_escape(c)
-                                 : std::string{c};
-  return result + url.substr(scheme.size());
+  return "sqlite://" + base("%?#") + url.substr(scheme.size());
 }
 
 /// Reports what opening the store would reject. Parses the URL alone first, so

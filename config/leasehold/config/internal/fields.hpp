@@ -23,6 +23,14 @@ void for_each_file_field(File& x, Visitor visit) {
   visit("sweep.older", x.sweep.older);
   visit("sweep.every", x.sweep.every);
   visit("sweep.include-expired", x.sweep.include_expired);
+  visit("network.listen", x.network.listen);
+  visit("network.tls.ca", x.network.ca);
+  visit("network.tls.certificate", x.network.certificate);
+  visit("network.tls.key", x.network.key);
+  visit("network.holder-prefix", x.network.holder_prefix);
+  visit("network.work-prefixes", x.network.work_prefixes);
+  visit("network.max-connections", x.network.max_connections);
+  visit("network.max-checkpoint-size", x.network.max_state_bytes);
   visit("http.listen", x.http.listen);
   visit("http.hosts", x.http.hosts);
   visit("http.page", x.http.page);

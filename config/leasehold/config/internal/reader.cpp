@@ -20,7 +20,8 @@ namespace {
 constexpr std::pair<std::string_view, std::string_view> shorthands[]
   = {{"node", "holder"},      {"store", "url"},   {"http", "listen"},
      {"log", "level"},        {"stop", "signal"}, {"progress", "within"},
-     {"quarantine", "after"}, {"work", "list"},   {"run", "command"}};
+     {"quarantine", "after"}, {"work", "list"},   {"run", "command"},
+     {"network", "listen"}};
 
 /// Null if `node` cannot stand in for the group.
 const option* shorthand_option(const std::string& group,

@@ -1,0 +1,385 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/compat/network/basp.hpp"
+
+#include "leasehold/compat/network/inbox.hpp"
+#include "leasehold/internal/store_threads.hpp"
+#include "leasehold/messages.hpp"
+
+#include <caf/io/basp/instance.hpp>
+#include <caf/io/basp_broker.hpp>
+#include <caf/io/middleman.hpp>
+
+#include <algorithm>
+#include <future>
+#include <set>
+#include <stdexcept>
+#include <utility>
+#include <vector>
+
+namespace leasehold::network {
+
+namespace {
+
+namespace basp = caf::io::basp;
+
+#if LEASEHOLD_CAF_017
+using wire_buffer = std::vector<char>;
+#else
+using wire_buffer = caf::byte_buffer;
+#endif
+
+// For every frame that is not a message to the connection's actor.
+constexpr std::size_t max_control_bytes = 4096;
+
+// A node ID ends with a process ID and a hash. What precedes them says so.
+constexpr std::size_t node_id_value_bytes = 24;
+
+std::string text_of(const wire_buffer& x) {
+  return {reinterpret_cast<const char*>(x.data()), x.size()};
+}
+
+[[noreturn]] void violation(const char* what) {
+  throw std::runtime_error{what};
+}
+
+struct wire_config : config_base<caf::id_block::leasehold> {
+  wire_config() {
+#if !LEASEHOLD_CAF_017
+    caf::io::middleman::init_global_meta_objects();
+#endif
+    load<caf::io::middleman>();
+    // Without workers, the engine delivers a message before it returns.
+    if (auto err = apply(
+          {"caf.middleman.workers=0", "caf.middleman.heartbeat-interval=0s",
+           "caf.scheduler.max-threads=1", "caf.scheduler.policy=sharing"}))
+      throw std::runtime_error{"cannot configure CAF: " + render(err)};
+  }
+};
+
+/// The actor system that engines belong to. It has none of the application's
+/// actors and no port, and its threads stay idle.
+struct wire_system {
+  wire_config cfg;
+  caf::actor_system sys{cfg};
+#if LEASEHOLD_CAF_017
+  caf::actor broker
+    = sys.middleman().named_broker<caf::io::basp_broker>(caf::atom("BASP"));
+#else
+  caf::actor broker = sys.middleman().get_named_broker("BASP");
+#endif
+  std::string node_id = bytes_of(sys.node());
+  std::set<std::string> signatures = sys.message_types<backend_actor>();
+  std::string subscription = prefix_of<watch_freed>();
+  std::vector<std::string> requests{prefix_of<store_request>(),
+                                    prefix_of<list_request>(),
+                                    prefix_of<sweep_request>()};
+  std::vector<std::string> replies{
+    prefix_of<store_reply>(), prefix_of<backend::listing>(),
+    prefix_of<backend::sweep_result>(), prefix_of<backend::outcome>(),
+    prefix_of<freed>()};
+
+  template <class T>
+  std::string bytes_of(T x) {
+    wire_buffer result;
+    caf::binary_serializer sink{sys, result};
+#if LEASEHOLD_CAF_017
+    auto ok = !sink(x);
+#else
+    auto ok = sink.apply(x);
+#endif
+    if (!ok)
+      throw std::logic_error{"CAF cannot serialize a message of leasehold"};
+    return text_of(result);
+  }
+
+  /// How the payload of a message with a single `T` starts.
+  template <class T>
+  std::string prefix_of() {
+    auto result = bytes_of(caf::make_message(T{}));
+    result.resize(result.size() - bytes_of(T{}).size());
+    // CAF 0.17 first lists the actors to forward the reply to: none.
+    return std::string(LEASEHOLD_CAF_017, '\0') + result;
+  }
+
+  /// Lives until the process ends. Built on a thread of its own, so that CAF's
+  /// threads block all signals and the caller keeps its own actor system.
+  static wire_system& get() {
+    static auto* const shared = [] {
+      std::packaged_task<wire_system*()> make{[] { return new wire_system; }};
+      auto result = make.get_future();
+      internal::start_store_thread(std::move(make)).join();
+      return result.get();
+    }();
+    return *shared;
+  }
+};
+
+} // namespace
+
+class basp_session::engine : caf::proxy_registry::backend,
+                             basp::instance::callee {
+public:
+  engine(wire_system& shared, side ours)
+    : basp::instance::callee(shared.sys, *this), shared_(shared), side_(ours),
+      self_(inbox::make(shared.sys,
+                        [this](std::uint64_t, caf::message what) {
+                          delivered_ = std::move(what);
+                        })),
+      instance_(static_cast<caf::io::abstract_broker*>(
+                  caf::actor_cast<caf::abstract_actor*>(shared.broker)),
+                *this) {
+    shared.sys.registry().put(self_->id(), self_);
+    if (ours == side::client) {
+      instance_.write_client_handshake(context(), output_);
+    } else {
+      constexpr std::uint16_t any_port = 1;
+      instance_.add_published_actor(any_port, self_, shared.signatures);
+      instance_.write_server_handshake(context(), output_, any_port);
+    }
+  }
+
+  ~engine() override {
+    shared_.sys.registry().erase(self_->id());
+  }
+
+  bool is_ready() const noexcept {
+    return !peer_id_.empty();
+  }
+
+  bool is_for_us(const basp::header& hdr) const {
+    return hdr.operation == basp::message_type::direct_message && hdr.flags == 0
+           && hdr.dest_actor == self_->id();
+  }
+
+  void shake_hands(const basp::header& hdr, std::string payload) {
+    auto& ours = shared_.node_id;
+    auto theirs = payload.substr(0, ours.size());
+    if (theirs.size() != ours.size()
+        || !theirs.starts_with(
+          ours.substr(0, ours.size() - node_id_value_bytes)))
+      violation("it uses another version of CAF");
+    // CAF refuses to talk to itself, and containers can have equal IDs.
+    if (theirs == ours)
+      payload[ours.size() - 2] = static_cast<char>(~ours[ours.size() - 2]);
+    run(hdr, payload);
+    if (side_ == side::client && published_ == 0)
+      violation("it is a CAF program, but not a leasehold node");
+    peer_id_ = std::move(theirs);
+  }
+
+  packet decode(basp::header hdr, std::string_view payload) {
+    packet result{{},
+                  hdr.source_actor,
+                  caf::make_message_id(hdr.operation_data),
+                  payload.size()};
+    if (side_ == side::server && payload.starts_with(shared_.subscription)) {
+      // Its handle must name an actor of the client itself.
+      payload.remove_prefix(shared_.subscription.size());
+      if (!payload.ends_with(peer_id_)
+          || !from_binary(payload.substr(0, payload.size() - peer_id_.size()),
+                          result.sender))
+        violation("it subscribed an actor of another process");
+      result.content = caf::make_message(watch_freed{});
+      return result;
+    }
+    auto& known = side_ == side::server ? shared_.requests : shared_.replies;
+    if (std::none_of(known.begin(), known.end(),
+                     [&](auto& x) { return payload.starts_with(x); }))
+      violation("it sent a message of an unknown type");
+    // CAF would keep a proxy for each sender, and 1.1 crashes without a sender.
+    hdr.source_actor = 1;
+    run(hdr, payload);
+    result.content = std::exchange(delivered_, {});
+    if (result.content.empty() || result.content.match_elements<caf::error>())
+      violation("it sent a malformed message");
+    return result;
+  }
+
+  void send(caf::actor_id to, caf::message_id id, const caf::message& what) {
+#if LEASEHOLD_CAF_017
+    instance_.dispatch(context(), self_, {}, peer_, to, 0, id, what);
+#else
+    instance_.dispatch(context(), self_, peer_, to, 0, id, what);
+#endif
+  }
+
+  void request(std::uint64_t id, const caf::message& what) {
+    send(published_, caf::make_message_id(id), what);
+  }
+
+  void subscribe() {
+    request(0,
+            caf::make_message(watch_freed{caf::actor_cast<freed_sink>(self_)}));
+  }
+
+  void send_heartbeat() {
+    instance_.write_heartbeat(context(), output_);
+  }
+
+  std::string take_output() {
+    return text_of(std::exchange(output_, {}));
+  }
+
+private:
+  void run(basp::header hdr, std::string_view payload) {
+    auto* first
+      = reinterpret_cast<const wire_buffer::value_type*>(payload.data());
+    wire_buffer bytes{first, first + payload.size()};
+    if (instance_.handle(context(), caf::io::connection_handle::from_int(1),
+                         hdr, &bytes)
+        != basp::await_header)
+      violation("it sent a malformed handshake");
+  }
+
+  // -- what CAF's engine calls ------------------------------------------------
+
+  void learned_new_node_directly(const caf::node_id& who, bool) override {
+    peer_ = who;
+  }
+
+  void finalize_handshake(const caf::node_id&, caf::actor_id id,
+                          std::set<std::string>& offered) override {
+    auto& needed = shared_.signatures;
+    if (std::includes(offered.begin(), offered.end(), needed.begin(),
+                      needed.end()))
+      published_ = id;
+  }
+
+  wire_buffer& get_buffer(caf::io::connection_handle) override {
+    return output_;
+  }
+
+  caf::strong_actor_ptr this_actor() override {
+    return self_;
+  }
+
+  caf::strong_actor_ptr make_proxy(caf::node_id, caf::actor_id) override {
+    return self_;
+  }
+
+  // There is one peer, and nothing is routed or monitored.
+  // clang-format off
+  void flush(caf::io::connection_handle) override {}
+  void handle_heartbeat() override {}
+  void learned_new_node_indirectly(const caf::node_id&) override {}
+  void proxy_announced(const caf::node_id&, caf::actor_id) override {}
+  void purge_state(const caf::node_id&) override {}
+  void set_last_hop(caf::node_id*) override {}
+
+  // clang-format on
+
+  wire_system& shared_;
+
+#if LEASEHOLD_CAF_017
+  caf::execution_unit* context() {
+    return shared_.sys.dummy_execution_unit();
+  }
+
+  caf::execution_unit* current_execution_unit() override {
+    return context();
+  }
+#else
+  caf::scheduler* context() {
+    return &shared_.sys.scheduler();
+  }
+
+  caf::scheduler* current_scheduler() override {
+    return context();
+  }
+#endif
+
+  side side_;
+  caf::strong_actor_ptr self_;
+  basp::instance instance_;
+  wire_buffer output_;
+  caf::message delivered_;
+  caf::node_id peer_;
+  /// As the peer serializes it.
+  std::string peer_id_;
+  caf::actor_id published_ = 0;
+};
+
+void basp_session::prepare() {
+  wire_system::get();
+}
+
+basp_session::basp_session(side ours, std::size_t max_message_bytes)
+  : side_(ours), max_message_bytes_(max_message_bytes) {
+  if (ours == side::client)
+    engine_ = std::make_unique<engine>(wire_system::get(), ours);
+}
+
+basp_session::~basp_session() = default;
+
+std::optional<packet> basp_session::read(std::string_view& input) {
+  for (;;) {
+    auto skipped = std::min(skipping_, input.size());
+    input.remove_prefix(skipped);
+    skipping_ -= skipped;
+    if (input.size() < basp::header_size)
+      return std::nullopt;
+    auto greeting = side_ == side::server
+                      ? basp::message_type::client_handshake
+                      : basp::message_type::server_handshake;
+    basp::header hdr{};
+    if (!from_binary(input.substr(0, basp::header_size), hdr)
+        || !basp::valid(hdr) || (!is_ready() && hdr.operation != greeting))
+      violation("it does not speak CAF's protocol, or only one side uses TLS");
+    auto is_message = is_ready() && engine_->is_for_us(hdr);
+    if (!is_message && hdr.payload_len > max_control_bytes)
+      violation("it sent an oversized frame");
+    if (hdr.payload_len > max_message_bytes_) {
+      input.remove_prefix(basp::header_size);
+      skipping_ = hdr.payload_len;
+      return packet{{},
+                    hdr.source_actor,
+                    caf::make_message_id(hdr.operation_data),
+                    skipping_};
+    }
+    if (input.size() - basp::header_size < hdr.payload_len)
+      return std::nullopt;
+    auto payload = input.substr(basp::header_size, hdr.payload_len);
+    input.remove_prefix(basp::header_size + payload.size());
+    if (is_message)
+      return engine_->decode(hdr, payload);
+    if (!is_ready()) {
+      if (!engine_)
+        engine_ = std::make_unique<engine>(wire_system::get(), side_);
+      engine_->shake_hands(hdr, std::string{payload});
+    } else if (hdr.operation == basp::message_type::routed_message
+               || (hdr.operation == basp::message_type::direct_message
+                   && !hdr.has(basp::header::named_receiver_flag))) {
+      violation("it addressed an actor that is not published");
+    }
+    // The rest is CAF's own housekeeping, which needs no answer: heartbeats,
+    // monitors, and a question to its spawn service.
+  }
+}
+
+bool basp_session::is_ready() const noexcept {
+  return engine_ && engine_->is_ready();
+}
+
+void basp_session::request(std::uint64_t id, const caf::message& what) {
+  engine_->request(id, what);
+}
+
+void basp_session::subscribe() {
+  engine_->subscribe();
+}
+
+void basp_session::send(caf::actor_id to, caf::message_id id,
+                        const caf::message& what) {
+  if (to != 0)
+    engine_->send(to, id, what);
+}
+
+void basp_session::send_heartbeat() {
+  engine_->send_heartbeat();
+}
+
+std::string basp_session::take_output() {
+  return engine_ ? engine_->take_output() : std::string{};
+}
+
+} // namespace leasehold::network

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// CAF's network protocol, BASP, for one connection and without any I/O.
+#pragma once
+
+#include "leasehold/compat/version.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace leasehold::network {
+
+enum class side : std::uint8_t { client, server };
+
+/// A message from the other side.
+struct packet {
+  /// Empty if it was too large to be read.
+  caf::message content;
+  /// The actor to reply to; for `watch_freed`, the actor to notify.
+  caf::actor_id sender = 0;
+  caf::message_id id;
+  std::size_t bytes = 0;
+};
+
+/// CAF's protocol engine behind a gate. The engine trusts its input, so the
+/// gate passes only the messages of `backend_actor`, addressed to the one actor
+/// of this connection. Not thread-safe.
+class basp_session {
+public:
+  /// Starts what all sessions share. The first session does so otherwise.
+  static void prepare();
+
+  basp_session(side ours, std::size_t max_message_bytes);
+  ~basp_session();
+
+  /// Reads frames from the front of `input` up to the next message.
+  /// @throws std::runtime_error if the other side breaks the protocol.
+  std::optional<packet> read(std::string_view& input);
+
+  /// Whether the handshake is complete. Nothing can be sent before.
+  bool is_ready() const noexcept;
+
+  /// For a client: sends request number `id` to the published actor.
+  void request(std::uint64_t id, const caf::message& what);
+
+  /// For a client: asks for `freed` messages.
+  void subscribe();
+
+  void send(caf::actor_id to, caf::message_id id, const caf::message& what);
+
+  void send_heartbeat();
+
+  /// The bytes to be sent since the last call.
+  std::string take_output();
+
+private:
+  class engine;
+
+  side side_;
+  std::size_t max_message_bytes_;
+  /// What is left of a message that is being discarded.
+  std::size_t skipping_ = 0;
+  /// A server has none until the client has introduced itself.
+  std::unique_ptr<engine> engine_;
+};
+
+} // namespace leasehold::network

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The two ways to a node: `connect`, and `leasehold://` URLs.
+#include "leasehold/network/connect.hpp"
+
+#include "leasehold/backend_actor.hpp"
+#include "leasehold/internal/drivers.hpp"
+#include "leasehold/internal/url_reader.hpp"
+#include "leasehold/network/remote_store.hpp"
+
+#include <sstream>
+#include <utility>
+
+namespace leasehold {
+
+namespace {
+
+connect_options take_parameters(internal::url_reader& in) {
+  auto take = [&](const std::string& key) {
+    auto is_given = in.has(key);
+    auto value = in.take(key, "");
+    if (in.has(key))
+      in.refuse("has " + key + " twice; keep one");
+    if (is_given && (value.empty() || value.find("-----") != value.npos))
+      in.refuse("needs a name after " + key + "=");
+    if (is_given)
+      in.show(key, value);
+    return value;
+  };
+  connect_options result;
+  auto& tls = result.tls;
+  tls = {take("ssl-ca"), take("ssl-cert"), take("ssl-key")};
+  result.server_name = take("ssl-name");
+  if (!in.query.empty())
+    in.refuse("has an unknown parameter " + printable(in.query.front().first)
+              + "; use ssl-ca, ssl-cert, ssl-key and ssl-name, and set "
+                "everything else on the node");
+  if (!tls.empty()
+      && (tls.ca.empty() || tls.certificate.empty() || tls.key.empty()))
+    in.refuse("needs all of ssl-ca, ssl-cert and ssl-key for mutual TLS");
+  return result;
+}
+
+internal::source_parts read_node_url(const std::string& text,
+                                     const backend::store_options& options) {
+  internal::url_reader in{text, options, true};
+  auto path = in.database("leasehold://node-a:4800,node-b:4800");
+  if (in.user || in.has("password"))
+    in.refuse("has a user or password, but nodes accept only certificates; use "
+              "ssl-ca, ssl-cert and ssl-key");
+  if (!path.empty())
+    in.refuse("has a path, but the node chooses the database; remove it");
+  if (options.table != backend::store_options{}.table)
+    throw internal::invalid_url{"table " + printable(options.table)
+                                + " cannot be chosen by a client of a node; "
+                                  "set it on the node"};
+  auto settings = take_parameters(in);
+  settings.timeout = options.timeout;
+  settings.max_state_bytes = options.max_state_bytes;
+  std::vector<std::string> names;
+  std::istringstream hosts{in.hosts};
+  for (std::string name; std::getline(hosts, name, ',');)
+    names.push_back(name);
+  std::shared_ptr<network::node_list> nodes;
+  try {
+    nodes = std::make_shared<network::node_list>(names, std::move(settings));
+  } catch (const std::runtime_error& error) {
+    in.refuse(error.what());
+  }
+  auto open = [nodes] { return network::open_remote_store(nodes); };
+  // The table is the node's business. A client can only see whether it works.
+  auto probe = [open] {
+    backend::list_query query;
+    query.work_id = reserved_prefix;
+    auto got = open()->list(query);
+    return backend::failure{got.code, got.also, got.detail};
+  };
+  return {in.display("leasehold://" + in.hosts), "", open, probe, probe};
+}
+
+} // namespace
+
+void enable_node_urls() noexcept {
+  internal::node_url_reader = read_node_url;
+}
+
+spawned<backend_actor> connect(caf::actor_system& sys,
+                               const std::vector<std::string>& endpoints,
+                               connect_options options) {
+  std::shared_ptr<network::node_list> nodes;
+  try {
+    nodes = std::make_shared<network::node_list>(endpoints, std::move(options));
+    // Reports unusable files now.
+    nodes->start_tls(nodes->endpoints.front());
+  } catch (const std::runtime_error& error) {
+    return fail(ec::config_invalid, error.what());
+  }
+  return spawn_backends(
+    sys, [&] { return network::open_remote_store(nodes); }, 2);
+}
+
+} // namespace leasehold

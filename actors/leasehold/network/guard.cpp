@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/network/guard.hpp"
+
+#include "leasehold/compat/network/inbox.hpp"
+#include "leasehold/internal/store_call.hpp"
+#include "leasehold/network/socket.hpp"
+
+#include <sys/eventfd.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <iterator>
+#include <mutex>
+#include <utility>
+
+namespace leasehold::network {
+
+namespace {
+
+using backend::listing;
+using backend::op_kind;
+using backend::sweep_result;
+using internal::result_of;
+
+template <class Result>
+Result unanswered(ec code) {
+  return result_of<Result>({code, ec::none, "the node's store has shut down"});
+}
+
+/// A point on the client's clock means nothing here.
+actor_time relative_only(actor_time limit) {
+  return limit >= within(max_duration) ? limit : 0;
+}
+
+} // namespace
+
+/// Filled by the store's threads, which may outlive the guard.
+struct guard::mail {
+  unique_fd event{or_errno(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK))};
+  std::mutex mtx;
+  std::vector<std::pair<std::uint64_t, caf::message>> items;
+
+  void push(std::uint64_t id, caf::message what) {
+    std::unique_lock lock{mtx};
+    items.emplace_back(id, std::move(what));
+    lock.unlock();
+    ::eventfd_write(event.get(), 1);
+  }
+
+  auto take() {
+    eventfd_t ignored = 0;
+    ::eventfd_read(event.get(), &ignored);
+    std::lock_guard lock{mtx};
+    return std::exchange(items, {});
+  }
+};
+
+/// A list that is put together from the prefixes that the client may see.
+struct guard::partial_list {
+  list_request request;
+  std::vector<std::string> prefixes;
+  on_reply reply;
+  std::size_t next = 0;
+  std::vector<backend::row> rows = {};
+};
+
+guard::guard(caf::actor_system& sys, const backend_actor& store,
+             const node_options& options,
+             std::function<void(const freed&)> announce)
+  : rules_(options.rights), max_state_bytes_(options.max_state_bytes),
+    announce_(std::move(announce)), mail_(std::make_shared<mail>()),
+    store_(caf::actor_cast<caf::strong_actor_ptr>(store)),
+    self_(inbox::make(sys, std::bind_front(&mail::push, mail_))) {
+  if (!store)
+    throw std::runtime_error{std::string{explain(ec::nil_backend)}};
+}
+
+caf::message guard::refusal(caf::message& request, ec code,
+                            const std::string& detail) {
+  backend::failure why{code, ec::none, detail};
+  if (request.match_elements<list_request>())
+    return caf::make_message(result_of<listing>(why));
+  if (request.match_elements<sweep_request>())
+    return caf::make_message(result_of<sweep_result>(why));
+  auto* batch = content_as<store_request>(request);
+  // One outcome stands for all operations of a request that is too large.
+  if (batch == nullptr || batch->ops.size() > max_batch)
+    return caf::make_message(result_of(why));
+  store_reply reply;
+  reply.outcomes.assign(batch->ops.size(), result_of(why));
+  return caf::make_message(std::move(reply));
+}
+
+void guard::handle(packet request, const on_reply& reply) {
+  auto& content = request.content;
+  auto refuse = [&](ec code, const std::string& detail) {
+    reply(refusal(content, code, detail));
+  };
+  if (auto* batch = content_as<store_request>(content)) {
+    if (batch_length(batch->ops, SIZE_MAX) == batch->ops.size())
+      return execute(std::move(*batch), reply);
+    refuse(ec::invalid_argument,
+           "a request may have " + std::to_string(max_batch)
+             + " operations, and " + std::to_string(max_state_copies)
+             + " acquires or reads of one work ID; split it");
+  } else if (auto* wanted = content_as<list_request>(content)) {
+    list(std::move(*wanted), reply);
+  } else if (auto* sweep = content_as<sweep_request>(content)) {
+    if (rules_.is_restricted())
+      return refuse(ec::store_failed,
+                    "this node's clients cannot sweep; use the database, or a "
+                    "node without prefixes");
+    auto& retention = sweep->query.retention;
+    retention = std::clamp(retention, -max_duration, max_duration);
+    sweep->not_after = relative_only(sweep->not_after);
+    ask(caf::make_message(*sweep), [reply](caf::message got) {
+      if (!got.match_elements<sweep_result>())
+        got = caf::make_message(unanswered<sweep_result>(ec::unknown_outcome));
+      reply(std::move(got));
+    });
+  } else {
+    refuse(ec::state_too_large,
+           "a request of " + std::to_string(request.bytes)
+             + " bytes is too large for this node, whose limit for a state is "
+             + std::to_string(max_state_bytes_)
+             + "; store less, or raise the node's limit");
+  }
+}
+
+void guard::execute(store_request request, const on_reply& reply) {
+  store_request allowed{{}, relative_only(request.not_after)};
+  auto result = std::make_shared<store_reply>();
+  // The position of each allowed operation, and the lease that it would free.
+  std::vector<std::pair<std::size_t, std::string>> places;
+  for (auto& op : request.ops) {
+    auto verdict = backend::check(op, max_state_bytes_);
+    if (auto why = rules_.objection(op); verdict.ok() && !why.empty())
+      verdict = result_of({ec::store_failed, ec::none, std::move(why)});
+    if (verdict.ok()) {
+      // A BACKEND releases a grant that comes after the deadline. By then the
+      // client may have recovered it through another node, and be working.
+      if (op.kind == op_kind::acquire && op.request != 0)
+        allowed.not_after = 0;
+      auto frees = op.kind == op_kind::release || op.kind == op_kind::forget
+                   || op.kind == op_kind::fence;
+      places.emplace_back(result->outcomes.size(), frees ? op.work_id : "");
+      allowed.ops.push_back(std::move(op));
+      verdict = unanswered<backend::outcome>(ec::unknown_outcome);
+    }
+    result->outcomes.push_back(std::move(verdict));
+  }
+  ask(caf::make_message(std::move(allowed)),
+      [this, reply, result, at = std::move(places)](caf::message got) {
+        freed notice;
+        auto* answer = content_as<store_reply>(got);
+        if (answer != nullptr && answer->outcomes.size() == at.size())
+          for (std::size_t i = 0; i < at.size(); ++i) {
+            if (answer->outcomes[i].ok() && !at[i].second.empty())
+              notice.work_ids.push_back(at[i].second);
+            result->outcomes[at[i].first] = std::move(answer->outcomes[i]);
+          }
+        reply(caf::make_message(std::move(*result)));
+        if (!store_announces_ && !notice.work_ids.empty())
+          announce_(notice);
+      });
+}
+
+void guard::list(list_request request, const on_reply& reply) {
+  auto& query = request.query;
+  auto prefixes = rules_.visible_parts(query.prefix);
+  if (query.work_id.empty() ? prefixes.empty() : !rules_.may_see(query.work_id))
+    // No record has this name, but the reply has the store's time.
+    query.work_id = reserved_prefix;
+  if (!query.work_id.empty())
+    prefixes = {""};
+  // One more row shows whether the answer would be incomplete.
+  if (query.limit == 0 || query.limit > max_batch)
+    query.limit = max_batch + 1;
+  request.not_after = relative_only(request.not_after);
+  list_next(std::make_shared<partial_list>(
+    partial_list{std::move(request), std::move(prefixes), reply}));
+}
+
+void guard::list_next(const std::shared_ptr<partial_list>& job) {
+  auto part = job->request;
+  part.query.prefix = job->prefixes[job->next++];
+  part.query.limit -= static_cast<std::uint32_t>(job->rows.size());
+  ask(caf::make_message(std::move(part)), [this, job](caf::message got) {
+    auto* answer = content_as<listing>(got);
+    auto result = answer != nullptr ? std::move(*answer)
+                                    : unanswered<listing>(ec::unavailable);
+    // The client would take stale rows for current ones.
+    if (result.is_replica)
+      result = result_of<listing>({ec::unavailable, ec::none,
+                                   "the node's database is a replica; point "
+                                   "the node at the primary"});
+    if (result.code == ec::none) {
+      auto& rows = job->rows;
+      std::move(result.rows.begin(), result.rows.end(),
+                std::back_inserter(rows));
+      if (job->next < job->prefixes.size()
+          && rows.size() < job->request.query.limit)
+        return list_next(job);
+      result.rows = std::move(rows);
+    }
+    if (result.rows.size() > max_batch)
+      result = result_of<listing>({ec::invalid_argument, ec::none,
+                                   "the list has more than "
+                                     + std::to_string(max_batch)
+                                     + " rows; read it in pages"});
+    job->reply(caf::make_message(std::move(result)));
+  });
+}
+
+void guard::ask(caf::message request, on_reply then) {
+  waiting_.emplace(++last_id_, std::move(then));
+  inbox::send(self_, store_, last_id_, std::move(request));
+}
+
+void guard::watch_releases() {
+  if (!std::exchange(is_watching_, true))
+    inbox::send(
+      nullptr, store_, 0,
+      caf::make_message(watch_freed{caf::actor_cast<freed_sink>(self_)}));
+}
+
+int guard::fd() const noexcept {
+  return mail_->event.get();
+}
+
+void guard::deliver() {
+  for (auto& [id, what] : mail_->take()) {
+    if (auto entry = waiting_.extract(id)) {
+      entry.mapped()(std::move(what));
+    } else if (auto* notice = content_as<freed>(what)) {
+      store_announces_ = true;
+      auto hidden = std::erase_if(
+        notice->work_ids, [this](auto& x) { return !rules_.may_see(x); });
+      if (hidden == 0 || !notice->work_ids.empty())
+        announce_(*notice);
+    }
+  }
+}
+
+} // namespace leasehold::network

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/compat/network/basp.hpp"
+#include "leasehold/messages.hpp"
+#include "leasehold/network/rules.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+namespace leasehold::network {
+
+/// Stands between a node's clients and its backend_actor: checks each request,
+/// passes on what is allowed, and filters what comes back. Used by one thread.
+class guard {
+public:
+  using on_reply = std::function<void(caf::message)>;
+
+  guard(caf::actor_system& sys, const backend_actor& store,
+        const node_options& options,
+        std::function<void(const freed&)> announce);
+
+  /// Calls `reply` exactly once, now or from `deliver`.
+  void handle(packet request, const on_reply& reply);
+
+  /// The reply that fails all of `request`, whatever its type.
+  static caf::message refusal(caf::message& request, ec code,
+                              const std::string& detail);
+
+  /// Asks the store for release notifications, once.
+  void watch_releases();
+
+  /// Readable when `deliver` has something to do.
+  int fd() const noexcept;
+
+  /// Handles what the store has sent.
+  void deliver();
+
+  bool is_idle() const noexcept {
+    return waiting_.empty();
+  }
+
+private:
+  struct mail;
+  struct partial_list;
+
+  void ask(caf::message request, on_reply then);
+
+  void execute(store_request request, const on_reply& reply);
+
+  void list(list_request request, const on_reply& reply);
+
+  void list_next(const std::shared_ptr<partial_list>& job);
+
+  access_rules rules_;
+  std::size_t max_state_bytes_;
+  std::function<void(const freed&)> announce_;
+  std::shared_ptr<mail> mail_;
+  caf::strong_actor_ptr store_;
+  caf::strong_actor_ptr self_;
+  std::uint64_t last_id_ = 0;
+  std::unordered_map<std::uint64_t, on_reply> waiting_;
+  bool is_watching_ = false;
+  bool store_announces_ = false;
+};
+
+} // namespace leasehold::network

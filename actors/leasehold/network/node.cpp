@@ -1,0 +1,403 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The thread of a node: accepts connections and bounds what they cost.
+#include "leasehold/network/node.hpp"
+
+#include "leasehold/compat/network/inbox.hpp"
+#include "leasehold/internal/store_threads.hpp"
+#include "leasehold/network/connection.hpp"
+#include "leasehold/network/guard.hpp"
+
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <sys/resource.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <map>
+#include <set>
+#include <thread>
+#include <utility>
+
+namespace leasehold {
+
+namespace network {
+
+namespace {
+
+constexpr std::chrono::seconds max_handshake_time{5};
+constexpr std::chrono::milliseconds max_drain_time{300};
+
+/// Connections that have not sent a request yet.
+constexpr std::size_t max_newcomers = 512;
+
+/// Subscribed actors of one connection.
+constexpr std::size_t max_sinks = 256;
+
+/// For the buffers of all connections, and again for requests in flight.
+constexpr std::size_t memory_budget = 256 * mebibyte;
+
+using peer_id = std::uint64_t;
+
+// What epoll reports besides peers.
+enum : peer_id { listener_event, store_event, stop_event };
+
+struct peer {
+  peer(unique_fd fd, std::optional<tls_session> tls, std::size_t max_bytes)
+    : link(std::move(fd), std::move(tls), side::server, max_bytes) {
+    // nop
+  }
+
+  connection link;
+  std::string address;
+  deadline accepted = limit_clock::now();
+  std::size_t outstanding = 0;
+  /// Its part of the node's `buffered_`.
+  std::size_t buffered = 0;
+  bool waits_to_write = false;
+  bool is_closed = false;
+  std::set<caf::actor_id> sinks;
+};
+
+std::size_t half_of_open_files() {
+  rlimit limit{};
+  ::getrlimit(RLIMIT_NOFILE, &limit);
+  return limit.rlim_cur / 2;
+}
+
+} // namespace
+
+class server {
+public:
+  server(caf::actor_system& sys, const backend_actor& store,
+         node_options options)
+    : options_(std::move(options)), where_(parse_endpoint(options_.listen)),
+      guard_(sys, store, options_, [this](const freed& x) { announce(x); }) {
+    options_.max_connections = std::clamp<std::size_t>(options_.max_connections,
+                                                       1, half_of_open_files());
+    options_.max_state_bytes
+      = std::min(options_.max_state_bytes, 512 * mebibyte);
+    options_.max_silence = std::min(options_.max_silence, max_duration);
+    if (!options_.tls.empty())
+      tls_.emplace(options_.tls);
+    basp_session::prepare();
+    listener_ = listen_on(where_, tls_.has_value());
+    or_errno(watch(EPOLL_CTL_ADD, listener_.get(), listener_event, EPOLLIN));
+    or_errno(watch(EPOLL_CTL_ADD, guard_.fd(), store_event, EPOLLIN));
+    or_errno(watch(EPOLL_CTL_ADD, stop_.get(), stop_event, EPOLLIN | EPOLLET));
+    thread_ = internal::start_store_thread([this] { run(); });
+  }
+
+  ~server() {
+    ::eventfd_write(stop_.get(), 1);
+    thread_.join();
+  }
+
+  const endpoint& where() const noexcept {
+    return where_;
+  }
+
+private:
+  int watch(int how, int fd, peer_id id, std::uint32_t events) {
+    epoll_event event{};
+    event.events = events;
+    event.data.u64 = id;
+    return ::epoll_ctl(epoll_.get(), how, fd, &event);
+  }
+
+  void run() {
+    constexpr int max_events = 256;
+    std::array<epoll_event, max_events> events{};
+    auto next_tick = limit_clock::now();
+    while (!end_ || (!guard_.is_idle() && limit_clock::now() < *end_)) {
+      auto pause = std::chrono::ceil<std::chrono::milliseconds>(
+        end_.value_or(next_tick) - limit_clock::now());
+      auto count = ::epoll_wait(epoll_.get(), events.data(), max_events,
+                                std::max(static_cast<int>(pause.count()), 0));
+      for (int i = 0; i < count; ++i)
+        handle(events[static_cast<std::size_t>(i)].data.u64);
+      if (!end_ && limit_clock::now() >= next_tick) {
+        tick();
+        next_tick = limit_clock::now() + heartbeat_interval / 2;
+      }
+      keep_budget();
+      reap();
+    }
+  }
+
+  void handle(peer_id id) {
+    if (id == listener_event) {
+      accept_some();
+    } else if (id == store_event) {
+      guard_.deliver();
+    } else if (id == stop_event) {
+      end_ = limit_clock::now() + max_drain_time;
+      listener_ = unique_fd{};
+    } else {
+      read_from(id);
+    }
+  }
+
+  /// Runs `action` unless the connection is gone, and sends what it produced.
+  template <class F>
+  void with_peer(peer_id id, F action) {
+    auto pos = peers_.find(id);
+    if (pos == peers_.end() || pos->second.is_closed)
+      return;
+    auto& x = pos->second;
+    try {
+      action(x);
+      x.link.flush();
+      if (x.waits_to_write != (x.link.unsent_bytes() != 0)) {
+        x.waits_to_write = !x.waits_to_write;
+        or_errno(watch(EPOLL_CTL_MOD, x.link.fd(), id,
+                       x.waits_to_write ? EPOLLIN | EPOLLOUT : +EPOLLIN));
+      }
+    } catch (const connection_closed&) {
+      close(id, {});
+    } catch (const std::exception& error) {
+      close(id, error.what());
+    }
+    buffered_ -= std::exchange(x.buffered, x.link.buffered_bytes());
+    buffered_ += x.buffered;
+  }
+
+  /// Callers may still refer to the peer, so `reap` destroys it later.
+  void close(peer_id id, const std::string& why) {
+    auto& x = peers_.at(id);
+    if (std::exchange(x.is_closed, true))
+      return;
+    closed_.push_back(id);
+    if (!why.empty())
+      report(x.address, why);
+  }
+
+  void reap() {
+    for (auto id : std::exchange(closed_, {})) {
+      auto& x = peers_.at(id);
+      // A child process may still share the socket.
+      watch(EPOLL_CTL_DEL, x.link.fd(), id, 0);
+      buffered_ -= x.buffered;
+      for (auto* group : {&silent_, &newcomers_, &subscribers_})
+        group->erase(id);
+      peers_.erase(id);
+    }
+  }
+
+  void report(const std::string& address, const std::string& why) {
+    if (!options_.on_refused || limit_clock::now() < next_report_)
+      return;
+    next_report_ = limit_clock::now() + std::chrono::seconds{1};
+    options_.on_refused(address, why);
+  }
+
+  // Only a few at a time, so that a flood cannot starve the others.
+  void accept_some() {
+    for (int i = 0; i < 16; ++i) {
+      endpoint from;
+      auto fd = accept_from(listener_.get(), from);
+      if (fd.get() < 0) {
+        // Out of descriptors or memory: wait for the next tick.
+        if (errno != EAGAIN && errno != ECONNABORTED)
+          watch(EPOLL_CTL_MOD, listener_.get(), listener_event, 0);
+        return;
+      }
+      try {
+        make_room();
+        admit(std::move(fd), from);
+      } catch (const std::exception& error) {
+        report(to_string(from), error.what());
+      }
+    }
+  }
+
+  /// Drops the oldest newcomer if need be, preferably one that sent nothing.
+  void make_room() {
+    reap();
+    if (peers_.size() < options_.max_connections
+        && newcomers_.size() < max_newcomers)
+      return;
+    if (newcomers_.empty())
+      throw std::runtime_error{"the node has reached its limit of "
+                               + std::to_string(options_.max_connections)
+                               + " connections"};
+    // A real client is silent for a moment as well.
+    auto& group = silent_.size() > newcomers_.size() / 2 ? silent_ : newcomers_;
+    close(*group.begin(), "it sent no request while others were waiting");
+  }
+
+  void admit(unique_fd fd, const endpoint& from) {
+    std::optional<tls_session> tls;
+    if (tls_) {
+      refresh_certificates();
+      tls.emplace(*tls_, "");
+    }
+    auto id = ++last_peer_;
+    or_errno(watch(EPOLL_CTL_ADD, fd.get(), id, EPOLLIN));
+    auto added = peers_.try_emplace(id, std::move(fd), std::move(tls),
+                                    max_message_bytes());
+    added.first->second.address = to_string(from);
+    silent_.insert(id);
+    newcomers_.insert(id);
+  }
+
+  void refresh_certificates() {
+    if (limit_clock::now() < next_refresh_)
+      return;
+    try {
+      tls_->refresh();
+    } catch (const certificate_error& error) {
+      next_refresh_ = limit_clock::now() + std::chrono::seconds{1};
+      report("-", error.what() + std::string{"; the old files stay in use"});
+    }
+  }
+
+  std::size_t max_message_bytes() const noexcept {
+    return options_.max_state_bytes + message_allowance;
+  }
+
+  void read_from(peer_id id) {
+    with_peer(id, [&](peer& x) {
+      if (x.link.receive())
+        silent_.erase(id);
+      while (auto request = x.link.next())
+        serve(id, x, std::move(*request));
+    });
+  }
+
+  void serve(peer_id id, peer& x, packet request) {
+    newcomers_.erase(id);
+    if (x.link.unsent_bytes() > max_message_bytes())
+      throw std::runtime_error{"it sends requests but reads no replies"};
+    if (request.content.match_elements<watch_freed>())
+      return subscribe(id, x, request.sender);
+    // Until it is answered, each operation takes more memory than on the wire.
+    auto* batch = content_as<store_request>(request.content);
+    auto weight
+      = request.bytes + 512 * (batch != nullptr ? batch->ops.size() + 1 : 128);
+    auto* excuse = end_ ? "the node is shutting down"
+                   : x.outstanding >= max_outstanding
+                     ? "too many requests of this client are unanswered"
+                   : in_flight_ > memory_budget ? "the node is overloaded"
+                                                : nullptr;
+    ++x.outstanding;
+    in_flight_ += weight;
+    auto reply = [this, id, weight, to = request.sender,
+                  answer = request.id.response_id()](const caf::message& what) {
+      in_flight_ -= weight;
+      with_peer(id, [&](peer& asker) {
+        --asker.outstanding;
+        asker.link.session().send(to, answer, what);
+      });
+    };
+    if (excuse != nullptr)
+      reply(guard::refusal(request.content, ec::unavailable, excuse));
+    else
+      guard_.handle(std::move(request), reply);
+  }
+
+  void subscribe(peer_id id, peer& x, caf::actor_id sink) {
+    // Actor IDs grow, so the first is the most likely to have ended.
+    if (x.sinks.size() == max_sinks)
+      x.sinks.erase(x.sinks.begin());
+    x.sinks.insert(sink);
+    subscribers_.insert(id);
+    guard_.watch_releases();
+    // It has missed all earlier releases.
+    x.link.session().send(sink, caf::make_message_id(),
+                          caf::make_message(freed{}));
+  }
+
+  void announce(const freed& notice) {
+    auto what = caf::make_message(notice);
+    for (auto id : subscribers_)
+      with_peer(id, [&](peer& x) {
+        // Notifications are hints, so a slow reader can do without.
+        if (x.link.unsent_bytes() < mebibyte)
+          for (auto sink : x.sinks)
+            x.link.session().send(sink, caf::make_message_id(), what);
+      });
+  }
+
+  /// Sends heartbeats, and closes connections that have timed out.
+  void tick() {
+    watch(EPOLL_CTL_MOD, listener_.get(), listener_event, EPOLLIN);
+    auto now = limit_clock::now();
+    for (auto& entry : peers_) {
+      // It may have been this process that stood still.
+      if (now - entry.second.link.last_heard() > options_.max_silence)
+        read_from(entry.first);
+      with_peer(entry.first, [&](peer& x) {
+        if (!x.link.session().is_ready()
+            && now - x.accepted > max_handshake_time)
+          throw std::runtime_error{"it did not complete the handshake in time"};
+        if (now - x.link.last_heard() > options_.max_silence)
+          throw std::runtime_error{"it sent no heartbeat for "
+                                   + format_duration(options_.max_silence)};
+      });
+    }
+  }
+
+  /// The largest buffer does not count, so that any one reply can be sent.
+  void keep_budget() {
+    while (reap(), buffered_ > memory_budget) {
+      auto largest
+        = std::max_element(peers_.begin(), peers_.end(), [](auto& a, auto& b) {
+            return a.second.buffered < b.second.buffered;
+          });
+      if (buffered_ - largest->second.buffered <= memory_budget)
+        return;
+      close(largest->first, "it used the most memory when the node ran short");
+    }
+  }
+
+  node_options options_;
+  endpoint where_;
+  guard guard_;
+  std::optional<tls_context> tls_;
+  unique_fd epoll_{or_errno(::epoll_create1(EPOLL_CLOEXEC))};
+  unique_fd stop_{or_errno(::eventfd(0, EFD_CLOEXEC))};
+  unique_fd listener_;
+  std::map<peer_id, peer> peers_;
+  peer_id last_peer_ = stop_event;
+  std::set<peer_id> silent_;
+  std::set<peer_id> newcomers_;
+  std::set<peer_id> subscribers_;
+  std::vector<peer_id> closed_;
+  std::size_t buffered_ = 0;
+  std::size_t in_flight_ = 0;
+  deadline next_report_ = deadline::min();
+  deadline next_refresh_ = deadline::min();
+  /// Set when the node is stopping.
+  std::optional<deadline> end_;
+  std::thread thread_;
+};
+
+} // namespace network
+
+class node::impl : public network::server {
+public:
+  using server::server;
+};
+
+node::node(caf::actor_system& sys, backend_actor store, node_options options) {
+  auto start = "cannot serve leases on " + printable(options.listen) + ": ";
+  try {
+    impl_ = std::make_unique<impl>(sys, store, std::move(options));
+  } catch (const std::runtime_error& error) {
+    throw std::runtime_error{start + error.what()};
+  }
+}
+
+node::~node() = default;
+
+std::string node::address() const {
+  return to_string(impl_->where());
+}
+
+std::uint16_t node::port() const noexcept {
+  return impl_->where().port;
+}
+
+} // namespace leasehold

@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The store contract on top of requests to a node.
+#include "leasehold/network/remote_store.hpp"
+
+#include "leasehold/compat/network/inbox.hpp"
+#include "leasehold/internal/server_io.hpp"
+#include "leasehold/internal/store_threads.hpp"
+#include "leasehold/messages.hpp"
+#include "leasehold/network/rules.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <mutex>
+#include <type_traits>
+#include <utility>
+
+namespace leasehold::network {
+
+namespace {
+
+using backend::failure;
+using internal::result_of;
+
+/// Whether a node did nothing because it cannot reach its database.
+template <class Reply>
+bool is_unavailable(const Reply& x) {
+  return x.code == ec::unavailable;
+}
+
+bool is_unavailable(const store_reply& x) {
+  return std::all_of(x.outcomes.begin(), x.outcomes.end(),
+                     is_unavailable<backend::outcome>);
+}
+
+class remote_store : public backend::store {
+public:
+  explicit remote_store(std::shared_ptr<node_list> nodes)
+    : nodes_(std::move(nodes)), client_(nodes_) {
+    // nop
+  }
+
+  std::vector<backend::outcome>
+  execute(std::span<const backend::operation> ops) override {
+    auto end = call_deadline();
+    std::vector<backend::outcome> result;
+    result.reserve(ops.size());
+    failure outage;
+    while (result.size() < ops.size()) {
+      auto rest = ops.subspan(result.size());
+      store_request request;
+      std::vector<std::size_t> places;
+      for (auto& op : rest.first(batch_length(rest, message_allowance / 2))) {
+        result.push_back(backend::check(op, nodes_->options.max_state_bytes));
+        if (result.back().ok()) {
+          places.push_back(result.size() - 1);
+          request.ops.push_back(op);
+        }
+      }
+      if (places.empty())
+        continue;
+      store_reply reply;
+      auto why = outage.ok() ? call(std::move(request), reply, end) : outage;
+      if (why.ok() && reply.outcomes.size() != places.size())
+        why = {ec::unknown_outcome, ec::none,
+               "the node returned the wrong number of outcomes"};
+      for (std::size_t i = 0; i < places.size(); ++i)
+        result[places[i]]
+          = why.ok() ? std::move(reply.outcomes[i]) : result_of(why);
+      // Later operations must not overtake those that may still arrive.
+      if (is_outage(why.code))
+        outage = {ec::unavailable, ec::none, why.detail};
+    }
+    return result;
+  }
+
+  backend::listing list(const backend::list_query& query) override {
+    auto end = call_deadline();
+    backend::listing result;
+    list_request request{query};
+    for (std::size_t left = query.limit == 0 ? SIZE_MAX : query.limit;;) {
+      // States can be large, and the node holds a whole page in memory.
+      auto size
+        = std::min<std::size_t>(left, query.with_state ? 256 : max_batch);
+      request.query.limit = static_cast<std::uint32_t>(size);
+      backend::listing page;
+      if (auto why = call(request, page, end); !why.ok())
+        return result_of<backend::listing>(why);
+      if (page.code != ec::none)
+        return page;
+      result.now_us = page.now_us;
+      std::move(page.rows.begin(), page.rows.end(),
+                std::back_inserter(result.rows));
+      left -= size;
+      if (page.rows.size() < size || left == 0)
+        return result;
+      request.query.after = result.rows.back().work_id;
+    }
+  }
+
+  backend::sweep_result sweep(const backend::sweep_query& query) override {
+    backend::sweep_result result;
+    if (auto why = call(sweep_request{query}, result, call_deadline());
+        !why.ok())
+      return result_of<backend::sweep_result>(why);
+    return result;
+  }
+
+  std::unique_ptr<backend::listener> listen(backend::on_freed tell) override {
+    return internal::start_listener(
+      [nodes = nodes_, notify = std::move(tell)](internal::listener_stop stop) {
+        client to{nodes, stop.fd};
+        auto has_listened = false;
+        try {
+          to.connect(nodes->preferred,
+                     limit_clock::now() + nodes->options.timeout);
+          to.session().subscribe();
+          while (auto got = to.wait(deadline::max()))
+            if (auto* notice = content_as<freed>(got->content)) {
+              has_listened = true;
+              notify(notice->work_ids);
+            }
+        } catch (const std::exception&) {
+          to.move_on();
+        }
+        return has_listened;
+      });
+  }
+
+private:
+  deadline call_deadline() const {
+    return limit_clock::now() + nodes_->options.timeout;
+  }
+
+  /// Tries each node once, for as long as the request has had no effect.
+  template <class Request, class Reply>
+  failure call(Request request, Reply& reply, deadline end) {
+    constexpr auto writes = !std::is_same_v<Request, list_request>;
+    std::lock_guard lock{mtx_};
+    client_.keep_alive();
+    auto message = caf::make_message(std::move(request));
+    auto count = nodes_->endpoints.size();
+    auto first
+      = client_.is_connected() ? client_.index() : nodes_->preferred.load();
+    failure result{ec::store_failed, ec::none, {}};
+    auto has_reply = false;
+    for (std::size_t i = 0; i < count; ++i) {
+      auto now = limit_clock::now();
+      if (now >= end) {
+        result.code = ec::unavailable;
+        break;
+      }
+      auto is_unanswered = false;
+      auto note = [&](const std::exception& error) {
+        result.detail.append(result.detail.empty() ? "node " : "; node ")
+          .append(to_string(nodes_->endpoints[client_.index()]))
+          .append(": ")
+          .append(error.what());
+      };
+      try {
+        if (!client_.is_connected())
+          connect(first + i, now + (end - now) / static_cast<int>(count - i));
+        content_as<Request>(message)->not_after = within(
+          std::chrono::duration_cast<duration>(end - limit_clock::now()));
+        client_.session().request(++last_id_, message);
+        is_unanswered = true;
+        auto got = await_reply(end);
+        if (auto* refused = content_as<backend::outcome>(got);
+            refused != nullptr && !refused->ok())
+          return {refused->code, refused->also, refused->detail};
+        if (!got.template match_elements<Reply>())
+          throw std::runtime_error{"it sent a reply of the wrong type"};
+        reply = std::move(*content_as<Reply>(got));
+        has_reply = true;
+        is_unanswered = false;
+        if (i + 1 == count || !is_unavailable(reply))
+          return {};
+      } catch (const certificate_error& error) {
+        note(error);
+      } catch (const std::exception& error) {
+        note(error);
+        result.code = ec::unavailable;
+      }
+      client_.move_on();
+      if (writes && is_unanswered && client_.has_sent())
+        return {ec::unknown_outcome, ec::none, result.detail};
+    }
+    if (result.detail.empty())
+      result.detail = internal::too_late;
+    return has_reply ? failure{} : result;
+  }
+
+  caf::message await_reply(deadline end) {
+    auto got = client_.wait(end);
+    if (!got)
+      throw std::runtime_error{std::string{internal::too_late}};
+    if (inbox::answered(got->id) != last_id_)
+      throw std::runtime_error{"it answered a request that was not made"};
+    return std::move(got->content);
+  }
+
+  void connect(std::size_t which, deadline end) {
+    client_.connect(which, end);
+    // Between calls, nobody else would send or miss heartbeats.
+    if (!heartbeats_)
+      heartbeats_ = internal::start_listener([this](internal::listener_stop) {
+        if (std::unique_lock lock{mtx_, std::try_to_lock})
+          client_.keep_alive();
+        return false;
+      });
+  }
+
+  std::shared_ptr<node_list> nodes_;
+  std::mutex mtx_;
+  client client_;
+  std::uint64_t last_id_ = 0;
+  std::unique_ptr<backend::listener> heartbeats_;
+};
+
+} // namespace
+
+backend::store_ptr open_remote_store(std::shared_ptr<node_list> nodes) {
+  return std::make_unique<remote_store>(std::move(nodes));
+}
+
+} // namespace leasehold::network

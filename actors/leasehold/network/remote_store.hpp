@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/backend/store.hpp"
+#include "leasehold/network/client.hpp"
+
+#include <memory>
+
+namespace leasehold::network {
+
+/// A session on the store behind `nodes`. It connects on first use.
+backend::store_ptr open_remote_store(std::shared_ptr<node_list> nodes);
+
+} // namespace leasehold::network

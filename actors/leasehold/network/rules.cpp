@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/network/rules.hpp"
+
+#include <algorithm>
+#include <stdexcept>
+#include <unordered_map>
+#include <utility>
+
+namespace leasehold::network {
+
+std::size_t batch_length(std::span<const backend::operation> ops,
+                         std::size_t max_bytes) {
+  using backend::op_kind;
+  constexpr std::size_t fixed_bytes = 128;
+  std::unordered_map<std::string_view, int> copies;
+  std::size_t count = 0;
+  std::size_t bytes = 0;
+  for (auto& op : ops) {
+    bytes += fixed_bytes + op.work_id.size() + op.holder_id.size()
+             + op.contact.size() + (op.state ? op.state->size() : 0);
+    auto returns_state
+      = op.kind == op_kind::acquire || op.kind == op_kind::read;
+    if (count == max_batch || (count > 0 && bytes > max_bytes)
+        || (returns_state && ++copies[op.work_id] > max_state_copies))
+      break;
+    ++count;
+  }
+  return count;
+}
+
+access_rules::access_rules(node_rights rights) : rights_(std::move(rights)) {
+  auto all = rights_.work_prefixes;
+  for (auto& prefix : all)
+    if (auto why = identifier_problem(prefix); !why.empty())
+      throw std::runtime_error{
+        ("the work prefix " + printable(prefix)).append(" ").append(why)};
+  all.emplace_back(all.empty() ? std::string_view{} : reserved_prefix);
+  std::sort(all.begin(), all.end());
+  for (auto& prefix : all)
+    if (!may_see(prefix))
+      visible_.push_back(prefix);
+}
+
+bool access_rules::is_restricted() const noexcept {
+  return !rights_.holder_prefix.empty() || !rights_.work_prefixes.empty();
+}
+
+std::string access_rules::objection(const backend::operation& op) const {
+  if (is_restricted() && op.work_id.starts_with(reserved_prefix)
+      && !op.work_id.starts_with(member_prefix))
+    return "this node's clients cannot pause or hand over work; use the "
+           "database, or a node without prefixes";
+  if (!may_see(op.work_id)) {
+    std::string known;
+    for (auto& prefix : rights_.work_prefixes)
+      known.append(known.empty() ? "" : " or ").append(printable(prefix));
+    return "this node does not serve work " + printable(op.work_id)
+           + "; use a work ID that starts with " + known;
+  }
+  if (!op.holder_id.starts_with(rights_.holder_prefix))
+    return "this node does not serve holder " + printable(op.holder_id)
+           + "; use a holder ID that starts with "
+           + printable(rights_.holder_prefix);
+  return {};
+}
+
+bool access_rules::may_see(std::string_view work_id) const {
+  return std::any_of(visible_.begin(), visible_.end(),
+                     [&](auto& x) { return work_id.starts_with(x); });
+}
+
+std::vector<std::string>
+access_rules::visible_parts(const std::string& prefix) const {
+  if (may_see(prefix))
+    return {prefix};
+  auto result = visible_;
+  std::erase_if(result, [&](auto& x) { return !x.starts_with(prefix); });
+  return result;
+}
+
+} // namespace leasehold::network

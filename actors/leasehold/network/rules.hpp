@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a node accepts: limits that clients know as well, and rights.
+#pragma once
+
+#include "leasehold/backend/store.hpp"
+#include "leasehold/network/options.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace leasehold::network {
+
+inline constexpr std::size_t mebibyte = std::size_t{1} << 20;
+
+/// Operations in a request, and rows in a reply.
+inline constexpr std::uint32_t max_batch = 4096;
+
+/// Acquires and reads of one work ID in a request: each may return its state.
+inline constexpr int max_state_copies = 8;
+
+/// Unanswered requests on one connection.
+inline constexpr std::size_t max_outstanding = 64;
+
+/// A message may be this much larger than the largest state.
+inline constexpr std::size_t message_allowance = 4 * mebibyte;
+
+/// How many of the first `ops` fit into a request of about `max_bytes`. At
+/// least one, unless there is none.
+std::size_t batch_length(std::span<const backend::operation> ops,
+                         std::size_t max_bytes);
+
+/// Applies `node_rights`.
+class access_rules {
+public:
+  /// @throws std::runtime_error if a prefix is invalid.
+  explicit access_rules(node_rights rights);
+
+  bool is_restricted() const noexcept;
+
+  /// Why `op` is not allowed; empty if it is.
+  std::string objection(const backend::operation& op) const;
+
+  bool may_see(std::string_view work_id) const;
+
+  /// Disjoint prefixes, in byte order, that cover what is visible of `prefix`.
+  std::vector<std::string> visible_parts(const std::string& prefix) const;
+
+private:
+  node_rights rights_;
+  /// Sorted and disjoint.
+  std::vector<std::string> visible_;
+};
+
+} // namespace leasehold::network

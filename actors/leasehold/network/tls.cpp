@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/network/tls.hpp"
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <new>
+#include <system_error>
+#include <utility>
+
+namespace leasehold::network {
+
+namespace {
+
+constexpr int record_bytes = 16384;
+
+[[noreturn]] void bad_file(const std::string& role, const std::string& path,
+                           const std::string& why) {
+  ERR_clear_error();
+  // Someone may have pasted a key in place of its file name.
+  auto is_pem = path.find("-----") != std::string::npos;
+  throw certificate_error{
+    "the TLS " + role
+    + (is_pem ? " must be the name of a file" : " " + path + " " + why)};
+}
+
+/// Differs after the file was changed or replaced.
+std::string stamp_of(const std::string& role, const std::string& path) {
+  if (path.empty())
+    throw certificate_error{"the TLS " + role
+                            + " is missing; mutual TLS needs a CA, a "
+                              "certificate and a key"};
+
+  struct stat info {};
+
+  if (::stat(path.c_str(), &info) != 0 || ::access(path.c_str(), R_OK) != 0)
+    bad_file(role, path,
+             "cannot be read: " + std::generic_category().message(errno));
+  if (!S_ISREG(info.st_mode))
+    bad_file(role, path, "is not a regular file");
+  return std::to_string(info.st_ino) + ' ' + std::to_string(info.st_size) + ' '
+         + std::to_string(info.st_ctim.tv_sec) + ' '
+         + std::to_string(info.st_ctim.tv_nsec) + ';';
+}
+
+std::shared_ptr<SSL_CTX> load_files(const tls_files& files) {
+  std::shared_ptr<SSL_CTX> result{SSL_CTX_new(TLS_method()), SSL_CTX_free};
+  auto* ctx = result.get();
+  if (ctx == nullptr)
+    throw std::bad_alloc{};
+  SSL_CTX_set_min_proto_version(ctx, TLS1_3_VERSION);
+  SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
+                     nullptr);
+  // Every connection has to show a certificate that is valid now.
+  SSL_CTX_set_num_tickets(ctx, 0);
+  SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_mode(ctx, SSL_MODE_RELEASE_BUFFERS);
+  // A group may have an intermediate CA, without trusting all of its root's.
+  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ctx),
+                              X509_V_FLAG_PARTIAL_CHAIN);
+  // OpenSSL would ask for a passphrase on the terminal.
+  SSL_CTX_set_default_passwd_cb(ctx, [](char*, int, int, void*) { return -1; });
+  if (SSL_CTX_load_verify_locations(ctx, files.ca.c_str(), nullptr) != 1)
+    bad_file("CA", files.ca, "has no certificate in PEM format");
+  if (SSL_CTX_use_PrivateKey_file(ctx, files.key.c_str(), SSL_FILETYPE_PEM)
+      != 1)
+    bad_file("key", files.key,
+             "is not a private key in PEM format without a passphrase");
+  if (SSL_CTX_use_certificate_chain_file(ctx, files.certificate.c_str()) != 1)
+    bad_file("certificate", files.certificate,
+             "has no usable certificate in PEM format");
+  if (SSL_CTX_check_private_key(ctx) != 1)
+    bad_file("key", files.key,
+             "does not belong to the certificate " + files.certificate);
+  if (X509_cmp_current_time(X509_get0_notAfter(SSL_CTX_get0_certificate(ctx)))
+      < 0)
+    bad_file("certificate", files.certificate, "has expired; renew it");
+  return result;
+}
+
+} // namespace
+
+tls_context::tls_context(tls_files files) : files_(std::move(files)) {
+  refresh();
+}
+
+void tls_context::refresh() {
+  auto stamps = stamp_of("CA", files_.ca);
+  stamps += stamp_of("certificate", files_.certificate);
+  stamps += stamp_of("key", files_.key);
+  if (stamps == stamps_)
+    return;
+  native_ = load_files(files_);
+  stamps_ = std::move(stamps);
+}
+
+tls_session::tls_session(const tls_context& context,
+                         const std::string& server_name)
+  : native_(SSL_new(context.native_.get()), SSL_free) {
+  auto* ssl = native_.get();
+  if (ssl == nullptr)
+    throw std::bad_alloc{};
+  SSL_set_bio(ssl, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
+  if (server_name.empty()) {
+    SSL_set_accept_state(ssl);
+    return;
+  }
+  auto name = server_name;
+  if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), name.c_str()) != 1) {
+    if (SSL_set1_host(ssl, name.c_str()) != 1)
+      give_up();
+    SSL_set_tlsext_host_name(ssl, name.data());
+  }
+  SSL_connect(ssl);
+}
+
+void tls_session::decrypt(std::string_view bytes, std::string& plain) {
+  auto* ssl = native_.get();
+  ERR_clear_error();
+  BIO_write(SSL_get_rbio(ssl), bytes.data(), static_cast<int>(bytes.size()));
+  std::array<char, record_bytes> record;
+  int got = 0;
+  while ((got = SSL_read(ssl, record.data(), record_bytes)) > 0)
+    plain.append(record.data(), static_cast<std::size_t>(got));
+  if (SSL_get_error(ssl, got) != SSL_ERROR_WANT_READ)
+    give_up();
+}
+
+bool tls_session::is_established() const {
+  return SSL_is_init_finished(native_.get()) == 1;
+}
+
+void tls_session::encrypt(std::string_view plain, std::string& out) {
+  // Record by record, so that OpenSSL's buffer stays small.
+  while (!plain.empty()) {
+    auto part = plain.substr(0, record_bytes);
+    if (SSL_write(native_.get(), part.data(), static_cast<int>(part.size()))
+        <= 0)
+      give_up();
+    plain.remove_prefix(part.size());
+    drain(out);
+  }
+}
+
+void tls_session::drain(std::string& out) {
+  auto* bio = SSL_get_wbio(native_.get());
+  auto size = BIO_ctrl_pending(bio);
+  out.resize(out.size() + size);
+  if (size != 0)
+    BIO_read(bio, &out[out.size() - size], static_cast<int>(size));
+}
+
+void tls_session::give_up() {
+  auto code = ERR_get_error();
+  ERR_clear_error();
+  auto verdict = SSL_get_verify_result(native_.get());
+  if (verdict == X509_V_ERR_HOSTNAME_MISMATCH
+      || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH)
+    throw certificate_error{
+      "its certificate is for another name; add this name to the certificate, "
+      "or set the server name (ssl-name in a URL)"};
+  if (verdict != X509_V_OK)
+    throw certificate_error{std::string{"its certificate is not accepted ("}
+                            + X509_verify_cert_error_string(verdict)
+                            + "); it must be valid and signed by our CA"};
+  auto* text = ERR_reason_error_string(code);
+  std::string reason = text != nullptr ? text : "the session was closed";
+  if (ERR_GET_REASON(code) == SSL_R_TLSV1_ALERT_UNKNOWN_CA
+      || ERR_GET_REASON(code) == SSL_R_TLSV1_ALERT_DECRYPT_ERROR
+      || (ERR_GET_REASON(code) > SSL_AD_REASON_OFFSET
+          && reason.find("certificate") != std::string::npos))
+    throw certificate_error{"it does not accept our certificate (" + reason
+                            + "), which must be valid and signed by its CA"};
+  if (ERR_GET_REASON(code) == SSL_R_WRONG_VERSION_NUMBER)
+    throw std::runtime_error{"it does not use TLS"};
+  throw std::runtime_error{"TLS failed: " + reason};
+}
+
+} // namespace leasehold::network

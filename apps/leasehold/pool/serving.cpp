@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/pool/serving.hpp"
+
+#include <stdexcept>
+#include <string>
+#include <utility>
+
+namespace leasehold::app {
+
+std::unique_ptr<node> start_serving(caf::actor_system& sys, backend_actor store,
+                                    const config::network_options& settings,
+                                    logger& log) {
+  node_options options;
+  options.listen = settings.listen;
+  options.tls = {settings.ca, settings.certificate, settings.key};
+  options.rights = {settings.holder_prefix, settings.work_prefixes};
+  options.max_connections = settings.max_connections;
+  options.max_state_bytes = settings.max_state_bytes;
+  options.on_refused = [&log](const std::string& peer, const std::string& why) {
+    log.write(log_level::warning, "client_refused",
+              {{"peer", peer}, {"detail", why}});
+  };
+  try {
+    auto result = std::make_unique<node>(sys, std::move(store), options);
+    log.write(log_level::info, "node_listening",
+              {{"address", result->address()},
+               {"access", options.tls.empty() ? "any user of this machine"
+                                              : "mutual TLS"}});
+    return result;
+  } catch (const std::runtime_error& x) {
+    log.write(log_level::error, "node_failed", {{"detail", x.what()}});
+    return nullptr;
+  }
+}
+
+} // namespace leasehold::app

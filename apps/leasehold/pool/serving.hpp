@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/config/options.hpp"
+#include "leasehold/log/log.hpp"
+#include "leasehold/network/node.hpp"
+
+#include <memory>
+
+namespace leasehold::app {
+
+/// Serves `store` as the `network` section says. Logs why if it cannot, and
+/// then returns null.
+std::unique_ptr<node> start_serving(caf::actor_system& sys, backend_actor store,
+                                    const config::network_options& settings,
+                                    logger& log);
+
+} // namespace leasehold::app

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The sections that open a port: `http` and `network`.
+#include "leasehold/config/internal/check.hpp"
+#include "leasehold/identifier.hpp"
+
+#include <arpa/inet.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdint>
+#include <system_error>
+#include <utility>
+
+namespace leasehold::config::internal {
+
+namespace {
+
+bool is_port(std::string_view text) {
+  return parse_number<std::uint16_t>(text).has_value();
+}
+
+/// "IPv4:PORT" or "[IPv6]:PORT".
+bool is_endpoint(const std::string& text) {
+  auto colon = text.rfind(':');
+  if (colon == npos || !is_port(text.substr(colon + 1)))
+    return false;
+  auto host = text.substr(0, colon);
+  in6_addr parsed{};
+  if (host.starts_with('[') && host.ends_with(']'))
+    return inet_pton(AF_INET6, host.substr(1, colon - 2).c_str(), &parsed) == 1;
+  return inet_pton(AF_INET, host.c_str(), &parsed) == 1;
+}
+
+/// "127.0.0.1:9470" for "http://localhost:9470/".
+std::string plain_address(std::string listen) {
+  constexpr std::string_view name = "localhost:";
+  for (std::string_view scheme : {"http://", "leasehold://"})
+    if (listen.starts_with(scheme))
+      listen.erase(0, scheme.size());
+  if (listen.ends_with('/'))
+    listen.pop_back();
+  if (listen.starts_with(name))
+    listen.replace(0, name.size(), "127.0.0.1:");
+  return listen;
+}
+
+/// Returns whether other machines can reach the address.
+bool check_listen(const scope& root, std::string_view key, std::string& listen,
+                  std::string_view usual_port) {
+  if (!root.has(key))
+    return false;
+  auto typed = printable(std::exchange(listen, plain_address(listen)));
+  // Programs disagree on what a bare port means, so do not guess.
+  if (auto port = listen.substr(skip(listen, "*:")); is_port(port))
+    root.error(
+      key, key, " ", typed, ": the address is missing; write 127.0.0.1:", port,
+      " for this machine only, or 0.0.0.0:", port, " for all interfaces");
+  else if (!is_endpoint(listen))
+    root.error(key, key, " ", typed,
+               ": expected an address and a port, as in 127.0.0.1:", usual_port,
+               " or [::1]:", usual_port);
+  else
+    return !listen.starts_with("127.") && !listen.starts_with("[::1]");
+  return false;
+}
+
+void check_tls_file(const scope& root, std::string_view key,
+                    std::string& path) {
+  if (root.is_missing(key))
+    root.error("network.listen", key,
+               " is missing; mutual TLS needs ca, certificate and key");
+  if (!root.has(key))
+    return;
+  if (path.empty() || path.find("-----") != npos)
+    return root.error(key, key, " must be the name of a file");
+  path = root.context.resolve(path);
+  if (access(path.c_str(), R_OK) != 0) {
+    auto why = std::generic_category().message(errno);
+    root.error(key, key, " ", printable(path), " cannot be read: ", why);
+  }
+}
+
+/// An empty prefix would allow everything, and is usually an unset variable.
+void check_prefix(const scope& root, std::string_view key,
+                  const std::string& prefix) {
+  if (auto why = identifier_problem(prefix); !why.empty())
+    root.error(key, key, " ", printable(prefix), " ", why,
+               "; to allow everything, remove the option");
+  else if (prefix.ends_with('*'))
+    root.error(key, key, " ", printable(prefix),
+               " is a prefix, not a pattern; remove the *");
+}
+
+} // namespace
+
+void check_http(const scope& root, http_options& http) {
+  constexpr std::string_view key = "http.listen";
+  if (check_listen(root, key, http.listen, "9470"))
+    root.warning(key, key, " ", printable(http.listen),
+                 ": anyone who can reach this address can read metrics and "
+                 "work IDs without a password");
+}
+
+void check_network(const scope& root, network_options& network) {
+  constexpr std::string_view key = "network.listen";
+  auto is_public = check_listen(root, key, network.listen, "4800");
+  if (!root.is_missing("network.tls.ca")
+      || !root.is_missing("network.tls.certificate")
+      || !root.is_missing("network.tls.key")) {
+    check_tls_file(root, "network.tls.ca", network.ca);
+    check_tls_file(root, "network.tls.certificate", network.certificate);
+    check_tls_file(root, "network.tls.key", network.key);
+  } else if (is_public) {
+    root.error(key, key, " ", printable(network.listen),
+               ": without TLS, anyone who can reach this address could take "
+               "and change leases; set ca, certificate and key under "
+               "network.tls, or listen on 127.0.0.1");
+  }
+  if (root.has("network.holder-prefix"))
+    check_prefix(root, "network.holder-prefix", network.holder_prefix);
+  if (root.has("network.work-prefixes") && network.work_prefixes.empty())
+    check_prefix(root, "network.work-prefixes", "");
+  for (auto& prefix : network.work_prefixes)
+    check_prefix(root, "network.work-prefixes", prefix);
+}
+
+} // namespace leasehold::config::internal
