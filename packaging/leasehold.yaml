@@ -9,9 +9,9 @@ version: 1
 # node: {holder: node-a}
 
 store:
-  # Where leases are kept: postgresql://, mysql://, redis://, sqlite:/// or
-  # memory:. SQLite is for one machine and a local disk; several machines need
-  # one of the first three.
+  # Where leases are kept: postgresql://, mysql://, redis://, sqlite:///,
+  # memory:, or leasehold:// for a node. SQLite is for one machine and a local
+  # disk; several machines need a server or a node.
   url: sqlite:///var/lib/leasehold/leases.db
   # A file that contains the URL. Use it if the URL has a password.
   # url-file: /run/secrets/store-url
@@ -177,6 +177,26 @@ sweep:
   # Whether to also delete expired leases that nobody took over, along with
   # their checkpoints.
   include-expired: false
+
+network:
+  # The ADDRESS:PORT on which to serve the store to processes with a
+  # leasehold:// URL; port 0 picks a free port. Any address other than loopback
+  # needs TLS. Off by default.
+  # listen: 127.0.0.1:4800
+  # The PEM file of the authority that signs the certificates of clients.
+  # tls: {ca: /etc/leasehold/ca.pem}
+  # The node's certificate in PEM format, for the names that clients use.
+  # tls: {certificate: /etc/leasehold/node.pem}
+  # The node's private key in PEM format, without a passphrase.
+  # tls: {key: /etc/leasehold/node.key}
+  # Clients can act only as holders whose ID starts with this.
+  # holder-prefix: billing-
+  # Clients can see and change only work whose ID starts with one of these.
+  # work-prefixes: [billing/]
+  # How many connections the node accepts. A client uses up to five.
+  max-connections: 4096
+  # Size limit for the checkpoints of clients.
+  max-checkpoint-size: 16MiB
 
 http:
   # The ADDRESS:PORT for metrics, health checks and the status page; port 0

@@ -90,7 +90,8 @@ bool takes_command(const CLI::App& command) {
 
 void name_file(CLI::App& app, std::vector<std::string>& words) {
   auto at = read_words(app, words);
-  auto takes_only_a_file = at.path == "pool " || at.path == "config check "
+  auto takes_only_a_file = at.path == "pool " || at.path == "node "
+                           || at.path == "config check "
                            || at.path == "config show ";
   if (takes_only_a_file && at.positionals == 1 && at.unknown_option.empty()
       && !at.values.contains("-c") && !at.values.contains("--config"))
