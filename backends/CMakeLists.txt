@@ -44,6 +44,7 @@ endforeach()
 leasehold_add_component(sql
   HEADERS
     leasehold/backend/open.hpp
+    leasehold/transaction.hpp
   SOURCES ${store_sources}
   PUBLIC leasehold::backends
   PRIVATE Hiredis::hiredis PostgreSQL::PostgreSQL SOCI::mysql SOCI::sqlite3 Threads::Threads)

@@ -21,7 +21,17 @@ create table if not exists leasehold_leases (
   request_id bigint,
   checkpoint_seq bigint,
   checkpoint_bytes bigint,
-  checkpoint longblob
+  checkpoint longblob,
+  grant_token bigint,
+  grant_ttl bigint,
+  grant_contact varbinary(512),
+  grant_schedule bigint,
+  prev_exit_reason varchar(16),
+  exit_token bigint,
+  exit_reason varchar(16),
+  success_began_at bigint,
+  success_ended_at bigint,
+  last_transaction varbinary(48)
 ) engine = InnoDB row_format = dynamic;
 create table if not exists leasehold_leases_seq (
   id tinyint not null primary key check (id = 1),

@@ -25,3 +25,13 @@ alter table leasehold_leases add column if not exists request_id bigint;
 alter table leasehold_leases add column if not exists checkpoint_seq bigint;
 alter table leasehold_leases add column if not exists free_since timestamptz;
 alter table leasehold_leases alter column checkpoint set storage external;
+alter table leasehold_leases
+  add column if not exists grant_token bigint,
+  add column if not exists grant_ttl bigint,
+  add column if not exists grant_contact text,
+  add column if not exists grant_schedule bigint,
+  add column if not exists prev_exit_reason text,
+  add column if not exists exit_token bigint,
+  add column if not exists exit_reason text,
+  add column if not exists success_began_at timestamptz,
+  add column if not exists success_ended_at timestamptz;

@@ -17,6 +17,15 @@ create table if not exists leasehold_leases (
   updated_at bigint not null,
   request_id bigint,
   checkpoint_seq bigint,
+  grant_token bigint,
+  grant_ttl bigint,
+  grant_contact text,
+  grant_schedule bigint,
+  prev_exit_reason text,
+  exit_token bigint,
+  exit_reason text,
+  success_began_at bigint,
+  success_ended_at bigint,
   checkpoint blob
 ) without rowid;
 create table if not exists leasehold_leases_seq (

@@ -119,3 +119,5 @@ foreach(server postgres mariadb mysql redis)
   set_tests_properties(restore.restore_suite.${server} PROPERTIES
     LABELS "sql;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
 endforeach()
+
+add_subdirectory(../transactions transactions)

@@ -346,13 +346,13 @@ BOOST_AUTO_TEST_CASE(a_table_in_the_url_wins) {
   BOOST_TEST(!has(all, "leasehold_leases"));
 }
 
-BOOST_AUTO_TEST_CASE(schema_statements_hold_neither_comments_nor_semicolons) {
+BOOST_AUTO_TEST_CASE(schema_statements_hold_neither_comments_nor_terminators) {
   for (auto url : {"postgresql:///x", "mysql:///x", "sqlite:x.db"}) {
     auto statements = source(url).schema_statements();
     BOOST_TEST(statements.size() >= 3u);
     for (auto& stmt : statements) {
       BOOST_TEST(!has(stmt, "--"));
-      BOOST_TEST(!has(stmt, ";"));
+      BOOST_TEST((!has(stmt, ";\n") && !stmt.ends_with(';')));
       BOOST_TEST(!stmt.empty());
     }
   }

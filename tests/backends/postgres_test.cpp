@@ -1107,7 +1107,8 @@ BOOST_AUTO_TEST_CASE(a_table_of_another_program_is_used_as_it_is) {
                  "where attrelid = 'worklease_leases'::regclass";
   auto before = side.run(columns);
   auto src = source(20s, test::postgres_url() + "?table=worklease_leases");
-  BOOST_TEST(src.check_schema().detail == "");
+  BOOST_TEST(src.check_schema().ok());
+  BOOST_TEST((src.check_schema().also == ec::schema_outdated));
   BOOST_TEST(src.apply_schema().detail == "");
   auto st = src.open();
   auto granted = acquire(*st, "job");
@@ -1118,6 +1119,18 @@ BOOST_AUTO_TEST_CASE(a_table_of_another_program_is_used_as_it_is) {
   BOOST_TEST(std::stol(side.run("select nextval('worklease_fencing_seq')"))
              == granted.number + 1);
   BOOST_TEST(side.run(columns) == before);
+}
+
+BOOST_AUTO_TEST_CASE(a_list_reads_no_row_beyond_its_prefix) {
+  side.run("insert into faulty (work_id, holder_id, expires_at) select 'unit' "
+           "|| i, 'ann', now() from generate_series(1, 1000) i");
+  take(*source().open(), "leasehold:member/a");
+  auto before = rows_read("faulty");
+  list_query query;
+  query.prefix = reserved_prefix;
+  query.with_state = true;
+  BOOST_TEST(source().open()->list(query).rows.size() == 1u);
+  BOOST_TEST(rows_read("faulty") - before < 5);
 }
 
 BOOST_AUTO_TEST_CASE(a_table_of_another_schema_can_be_used) {

@@ -137,6 +137,36 @@ public:
     return std::move(found.rows.front());
   }
 
+  outcome acquire_if(const backend::due_rule& due,
+                     const std::string& contact = {},
+                     std::int64_t request = 0) {
+    auto op = operation::acquire("job", "ann", 100s, request);
+    op.due = due;
+    op.contact = contact;
+    return run(op);
+  }
+
+  /// Releases what `acquire_if` must have granted.
+  outcome end_run(const outcome& granted, exit_mode exit = exit_mode::finished,
+                  release_reason reason = release_reason::none) {
+    BOOST_TEST_REQUIRE(granted.code == ec::none,
+                       granted.code << granted.detail);
+    auto op = operation::release(token_of("job", "ann", granted), exit);
+    op.reason = reason;
+    auto result = run(op);
+    BOOST_TEST_REQUIRE(result.code == ec::none);
+    return result;
+  }
+
+  backend::row_details details_of(const std::string& work_id) {
+    backend::list_query query;
+    query.work_id = work_id;
+    query.with_details = true;
+    auto found = st->list(query);
+    BOOST_TEST_REQUIRE(found.rows.size() == 1u, found.detail);
+    return found.rows.front().details;
+  }
+
   std::vector<std::string> ids(const backend::list_query& query) {
     auto found = st->list(query);
     BOOST_TEST_REQUIRE(found.code == ec::none);

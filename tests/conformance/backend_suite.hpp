@@ -1064,3 +1064,5 @@ BOOST_AUTO_TEST_CASE(another_session_sees_what_was_done) {
              == ec::none);
   BOOST_TEST(acquire("job", "bob").code == ec::none);
 }
+
+#include "conformance/details_suite.hpp"

@@ -28,7 +28,9 @@ struct mysql_subject {
     auto age = std::to_string(x.count());
     side.run("update conformance set expires_at = expires_at - " + age
              + ", acquired_at = acquired_at - " + age
-             + ", updated_at = updated_at - " + age);
+             + ", updated_at = updated_at - " + age
+             + ", success_began_at = success_began_at - " + age
+             + ", success_ended_at = success_ended_at - " + age);
   }
 
   static backend::store_source make() {

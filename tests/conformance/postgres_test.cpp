@@ -31,6 +31,9 @@ struct postgres_subject {
     side.run("update " + table + " set expires_at = expires_at - " + age
              + ", acquired_at = acquired_at - " + age
              + ", updated_at = updated_at - " + age);
+    if (table != "worklease_leases")
+      side.run("update " + table + " set success_began_at = success_began_at - "
+               + age + ", success_ended_at = success_ended_at - " + age);
   }
 
   backend::store_source make() const {

@@ -31,7 +31,10 @@ struct redis_subject {
        "  local record = redis.call('HGET', KEYS[1], key)"
        "  record = string.gsub(record, '%d+', older, 2)"
        "  redis.call('HSET', KEYS[1], key, record)"
-       "  redis.call('HINCRBY', key, 'acquired', -ARGV[1]) end",
+       "  for _, field in ipairs({'acquired', 'began', 'ended'}) do"
+       "    local time = redis.call('HGET', key, field)"
+       "    if time then redis.call('HSET', key, field, older(time)) end end "
+       "end",
        "1", "conformance:records", std::to_string(x.count())});
   }
 
@@ -88,7 +91,8 @@ BOOST_AUTO_TEST_CASE(a_lock_is_a_key_of_its_owner_that_expires) {
   auto tok = take("l", "ann", 60s);
   auto owner = world.side.run({"GET", "distributed_lock:l"});
   BOOST_TEST(owner.size() == 32u);
-  BOOST_TEST(std::stoi(world.side.run({"PTTL", "distributed_lock:l"})) > 30'000);
+  BOOST_TEST(std::stoi(world.side.run({"PTTL", "distributed_lock:l"}))
+             > 30'000);
   BOOST_TEST(forget(tok) == ec::none);
   world.side.run({"SET", "distributed_lock:l", "somebody", "PX", "60000"});
   BOOST_TEST(acquire("l").holder_id == "somebody");

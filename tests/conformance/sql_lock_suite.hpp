@@ -135,3 +135,16 @@ BOOST_AUTO_TEST_CASE(a_store_of_locks_keeps_no_state) {
   BOOST_TEST((prior_of(tok) == prior{}));
   BOOST_TEST(read(with_holder(tok, "bob")).code == ec::fenced);
 }
+
+BOOST_AUTO_TEST_CASE(plain_locks_refuse_what_a_fleet_needs) {
+  for (auto& got : {acquire("leasehold:member/a"),
+                    acquire_if({.since_end = 1s}), acquire_if({}, "host:1")}) {
+    BOOST_TEST(got.code == ec::invalid_argument);
+    BOOST_TEST(got.detail.ends_with("use layout=leases"));
+  }
+  end_run(acquire_if({}), exit_mode::abandoned, release_reason::stop);
+  take("other");
+  backend::list_query query;
+  query.prefix = reserved_prefix;
+  BOOST_TEST(ids(query).empty());
+}

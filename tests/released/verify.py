@@ -35,7 +35,13 @@ def main():
         return subprocess.run([program, *arguments], check=True,
                               stdout=subprocess.PIPE).stdout
 
+    # It is usable before the upgrade, too.
+    call("schema", "check", "-q")
+    assert len(json.loads(call("list", "-o", "json"))["leases"]) == len(RECORDS)
     call("schema", "apply", "-q")
+    said = subprocess.run([program, "schema", "check"], check=True,
+                          capture_output=True).stderr
+    assert b"format version" not in said, said
     listed = {x["work_id"]: x["token"]
               for x in json.loads(call("list", "-o", "json"))["leases"]}
     assert set(listed) == set(RECORDS), sorted(listed)

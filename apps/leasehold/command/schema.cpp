@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/identifier.hpp"
+#include "leasehold/internal/text.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/output.hpp"
+#include "leasehold/transaction/routines.hpp"
+#include "leasehold/worker/child_environment.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -12,6 +16,19 @@
 namespace leasehold::app {
 
 namespace {
+
+using internal::dialect;
+
+struct print_options {
+  bool transaction = false;
+};
+
+struct guard_options {
+  std::string table;
+  std::string work_column;
+  std::string token_column = "fencing_token";
+  std::string dialect_name;
+};
 
 struct apply_options {
   bool dry_run = false;
@@ -29,26 +46,146 @@ void tell_good(const globals& flags, const backend::store_source& source,
 }
 
 void print_statements(const globals& flags,
-                      const backend::store_source& source) {
-  auto statements = source.schema_statements();
+                      const std::vector<std::string>& statements,
+                      bool is_mysql) {
   if (wants_document(flags)) {
     print(to_document({{"statements", statements}}, flags.output));
     return;
   }
   for (auto& statement : statements)
-    print(statement + ";\n");
+    // Its client would end the statement at the first semicolon.
+    if (is_mysql && statement.find(';') != std::string::npos)
+      print(fmt::format("delimiter //\n{}//\ndelimiter ;\n", statement));
+    else
+      print(statement + ";\n");
 }
 
-int print_schema(const globals& flags) {
+void print_statements(const globals& flags,
+                      const backend::store_source& source) {
+  print_statements(flags, source.schema_statements(), source.kind() == "mysql");
+}
+
+backend::store_source choose_database(const globals& flags) {
   auto source = choose_store(flags);
-  print_statements(flags, source);
+  if (source.kind() == "leasehold")
+    fail(exit_code::usage,
+         fmt::format("store {}: a node does not manage its table for clients; "
+                     "run this with the URL of the database",
+                     source.display()));
+  return source;
+}
+
+internal::table_name require_table(const std::string& name, dialect kind) {
+  internal::table_name result;
+  if (auto problem = parse_table_name(name, kind, result); !problem.empty())
+    fail(exit_code::usage, problem);
+  return result;
+}
+
+void require_column(std::string_view option, const std::string& name) {
+  if (!internal::is_sql_name(name))
+    fail(exit_code::usage,
+         fmt::format("{} {} is not a column name: use at most 63 letters, "
+                     "digits and underscores, not starting with a digit",
+                     option, printable(name)));
+}
+
+void print_transaction(const globals& flags,
+                       const backend::store_source& source) {
+  auto kind = internal::dialect_named(source.kind());
+  if (!kind || !has_fencing_tokens(source))
+    fail(exit_code::usage,
+         fmt::format("--transaction needs a lease table in PostgreSQL, "
+                     "MariaDB, MySQL or SQLite, which store {} is not; for "
+                     "data elsewhere see `leasehold schema guard --help`",
+                     source.display()));
+  auto table = require_table(source.table(), *kind);
+  if (!wants_document(flags))
+    print("-- Run one of these in your transaction, directly before COMMIT.\n");
+  print_statements(
+    flags,
+    {routine_call(*kind, table, "checkpoint", ":work_id, :token, :state"),
+     routine_call(*kind, table, "verify", ":work_id, :token")},
+    false);
+}
+
+int print_schema(const globals& flags, const print_options& options) {
+  auto source = choose_database(flags);
+  if (options.transaction)
+    print_transaction(flags, source);
+  else
+    print_statements(flags, source);
   return exit_code::ok;
+}
+
+dialect guard_dialect(const globals& flags, const std::string& name) {
+  if (!name.empty()) {
+    if (auto kind = internal::dialect_named(name))
+      return *kind;
+    fail(exit_code::usage,
+         fmt::format(
+           "--dialect {} is unknown; use postgresql, mariadb, mysql or sqlite",
+           printable(name)));
+  }
+  auto source = choose_store(flags);
+  if (!has_fencing_tokens(source))
+    fail(exit_code::usage, fmt::format("store {} issues no tokens that a guard "
+                                       "could compare; use layout=leases",
+                                       source.display()));
+  auto kind = internal::dialect_named(source.kind());
+  if (!kind)
+    fail(exit_code::usage,
+         fmt::format("store {} is no SQL database; name that of your table "
+                     "with --dialect postgresql, mariadb, mysql or sqlite",
+                     source.display()));
+  if (!flags.quiet
+      && source.display().find("tokens=clock") == std::string::npos)
+    complain(source, "if it is ever recreated or restored, its tokens go back "
+                     "and the guard refuses them; add tokens=clock to its URL");
+  return *kind;
+}
+
+int print_guard(const globals& flags, const guard_options& options) {
+  require_column("--work", options.work_column);
+  require_column("--token", options.token_column);
+  if (options.work_column == options.token_column)
+    fail(exit_code::usage,
+         fmt::format(
+           "--work and --token both name column {}; the token needs its own",
+           options.work_column));
+  auto kind = guard_dialect(flags, options.dialect_name);
+  auto table = require_table(options.table, kind);
+  print_statements(
+    flags,
+    guard_statements(kind, table, options.work_column, options.token_column),
+    kind == dialect::mysql);
+  if (!wants_document(flags))
+    print(fmt::format(
+      "-- Use tokens=clock in the store's URL.\n"
+      "-- Set {} to the lease token in every INSERT and UPDATE.\n"
+      "-- Run this when a run starts, and in each transaction that deletes:\n"
+      "--   {};\n",
+      options.token_column,
+      internal::replace_all(guard_call(kind, table, ":work_id, :token"), "\n",
+                            "\n-- ")));
+  return exit_code::ok;
+}
+
+/// Fails, or passes on a warning. Returns whether there was neither.
+bool is_complete(const globals& flags, const backend::store_source& source,
+                 const backend::failure& got) {
+  require_ok(source, got);
+  if (!got.detail.empty() && !flags.quiet)
+    complain(source, got.detail);
+  return got.detail.empty();
 }
 
 int check_schema(const globals& flags) {
   auto source = choose_store(flags);
-  require_ok(source, source.check_schema());
-  tell_good(flags, source, "the schema is correct");
+  tell_good(flags, source,
+            is_complete(flags, source, source.check_schema())
+              ? "the schema is correct"
+              : "otherwise the schema is correct");
   if (list_one(*source.open(), "-").is_replica)
     complain(source,
              "it is a replica, so no lease can be acquired; use the primary");
@@ -59,16 +196,18 @@ int check_schema(const globals& flags) {
 
 int apply_schema(const globals& flags, const apply_options& options) {
   auto [dry_run, show_sql] = options;
-  auto source = choose_store(flags);
+  auto source = choose_database(flags);
   if (dry_run || show_sql)
     print_statements(flags, source);
   if (dry_run)
     return exit_code::ok;
-  require_ok(source, source.apply_schema());
+  auto* words = is_complete(flags, source, source.apply_schema())
+                  ? "the schema is in place"
+                  : "otherwise the schema is in place";
   if (!show_sql)
-    tell_good(flags, source, "the schema is in place");
+    tell_good(flags, source, words);
   else if (!flags.quiet)
-    tell(fmt::format("store {}: the schema is in place", source.display()));
+    tell(fmt::format("store {}: {}", source.display(), words));
   return exit_code::ok;
 }
 
@@ -81,7 +220,9 @@ void add_schema(CLI::App& app, globals& flags, chosen& run) {
   cmd->footer("Example:\n  leasehold schema apply --store "
               "postgresql://leasehold@db.internal/leasehold");
   auto* print = cmd->add_subcommand("print", "Print the SQL and exit");
-  set_action(*print, run, [&flags] { return print_schema(flags); });
+  print->add_flag("--transaction",
+                  set_action(*print, flags, run, print_schema).transaction,
+                  "Print the SQL for a checkpoint in your own transaction");
   auto* check = cmd->add_subcommand(
     "check", "List schema differences; exits 65 if there are any");
   set_action(*check, run, [&flags] { return check_schema(flags); });
@@ -91,6 +232,27 @@ void add_schema(CLI::App& app, globals& flags, chosen& run) {
   apply->add_flag("--dry-run", options.dry_run,
                   "Print the SQL and change nothing");
   apply->add_flag("--show-sql", options.show_sql, "Print the SQL as well");
+  auto* guard = cmd->add_subcommand(
+    "guard", "Print SQL that makes your own table refuse late writers");
+  guard->footer("Example:\n  leasehold schema guard orders --work shard "
+                "--dialect postgresql | psql shop");
+  auto& names = set_action(*guard, flags, run, print_guard);
+  guard->add_option("TABLE", names.table, "The table to guard")
+    ->required()
+    ->type_name("");
+  guard
+    ->add_option("--work", names.work_column,
+                 "Its column that holds the work ID")
+    ->required()
+    ->type_name("COLUMN");
+  guard
+    ->add_option("--token", names.token_column,
+                 "The column to add (default fencing_token)")
+    ->type_name("COLUMN");
+  guard
+    ->add_option("--dialect", names.dialect_name,
+                 "postgresql, mariadb, mysql or sqlite (default: the store's)")
+    ->type_name("NAME");
 }
 
 } // namespace leasehold::app

@@ -73,7 +73,8 @@ outcome acquire(table& rows, std::int64_t& last_number, const operation& op,
   }
   auto& details = rec.details;
   internal::past_runs past{details.success_began_us, details.success_ended_us,
-                           rec.acquired_us, rec.schedule};
+                           rec.acquired_us, rec.schedule,
+                           rec.exit == exit_mode::retired};
   if (auto refusal = internal::refuse_unless_due(op.due, past, now)) {
     if (fresh)
       rows.erase(pos);

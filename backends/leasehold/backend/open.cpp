@@ -121,8 +121,13 @@ failure store_source::prepare_schema(schema_policy policy) const {
       auto found = check_schema();
       return found.heals ? failure{} : found;
     }
-    case schema_policy::apply:
-      return apply_schema();
+    case schema_policy::apply: {
+      auto applied = apply_schema();
+      // A table that is too busy to be upgraded can still be used.
+      if (applied.also == ec::schema_outdated)
+        applied.code = ec::none;
+      return applied;
+    }
     default:
       return {};
   }

@@ -14,16 +14,6 @@ namespace {
 
 constexpr auto all_states = std::numeric_limits<std::int64_t>::max();
 
-/// The longest prefix of `bound` that every server accepts as text. Starting a
-/// scan too early is harmless, because its rows are compared again.
-std::string_view valid_prefix(std::string_view bound) {
-  auto result
-    = bound.substr(0, std::min(bound.find('\0'), max_identifier_bytes));
-  while (!result.empty() && !identifier_problem(result).empty())
-    result.remove_suffix(1);
-  return result;
-}
-
 } // namespace
 
 batch_store::batch_store(std::string_view name, chunk_limits limits,
@@ -40,6 +30,8 @@ void batch_store::start_call() {
 
 std::vector<outcome> batch_store::execute(std::span<const operation> ops) {
   start_call();
+  if (format_.should_look(ops))
+    look_for_upgrade();
   ops_ = ops;
   results_.clear();
   results_.reserve(ops.size());
@@ -108,7 +100,9 @@ void batch_store::isolate(op_kind kind, const indexes& chunk,
 void batch_store::acquire(indexes chunk) {
   indexes incomplete;
   for (int attempt = 0; attempt < max_attempts && !chunk.empty(); ++attempt) {
-    auto fault = claim(chunk, attempt == 0, incomplete);
+    auto fault = refuse_undue(chunk);
+    if (fault.why.ok() && !chunk.empty())
+      fault = claim(chunk, attempt == 0, incomplete);
     chunk = unanswered(chunk);
     if (!fault.why.ok())
       isolate(op_kind::acquire, std::exchange(chunk, {}), fault);
@@ -119,6 +113,24 @@ void batch_store::acquire(indexes chunk) {
   for (auto i : incomplete)
     fetch_state(i);
   after_claims();
+}
+
+statement_fault batch_store::refuse_undue(indexes& chunk) {
+  indexes ruled;
+  for (auto i : chunk)
+    if (has_due_rule(ops_[i]))
+      ruled.push_back(i);
+  if (ruled.empty())
+    return {};
+  versions_.resize(ops_.size());
+  if (format_.has_details)
+    if (auto fault = read_pasts(ruled); !fault.why.ok())
+      return fault;
+  // That statement may have been the first to find out.
+  if (!format_.has_details)
+    fail(ruled, outdated());
+  chunk = unanswered(chunk);
+  return {};
 }
 
 void batch_store::read(const indexes& chunk) {
@@ -200,6 +212,8 @@ bool batch_store::is_acquired_next(const operation& op) const {
 
 listing batch_store::list(const list_query& query) {
   start_call();
+  if (query.with_details && format_.should_look(true))
+    look_for_upgrade();
   listing result;
   auto& lowest = std::max(start_of(query), query.after);
   std::string cursor{valid_prefix(lowest)};
@@ -209,7 +223,7 @@ listing batch_store::list(const list_query& query) {
     auto wanted = limit == 0
                     ? limits_.rows
                     : std::min(limits_.rows, limit - result.rows.size());
-    auto page = list_page(cursor, inclusive, wanted,
+    auto page = list_page(query, cursor, inclusive, wanted,
                           query.with_state ? max_inline_state : no_states);
     if (page.code != ec::none)
       return page;
@@ -222,7 +236,7 @@ listing batch_store::list(const list_query& query) {
       if (ends_listing(query, result, cursor))
         return result;
       if (query.with_state && row.state_bytes && !row.state) {
-        auto whole = list_page(cursor, true, 1, all_states);
+        auto whole = list_page(query, cursor, true, 1, all_states);
         if (whole.code != ec::none)
           return whole;
         // The record may have been deleted or changed meanwhile.
@@ -230,6 +244,7 @@ listing batch_store::list(const list_query& query) {
           continue;
         row = std::move(whole.rows.front());
       }
+      hide_stale_contact(row, result.now_us);
       result.rows.push_back(std::move(row));
     }
     if (page.rows.size() < wanted

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/internal/chunks.hpp"
+#include "leasehold/internal/details.hpp"
 #include "leasehold/internal/store_call.hpp"
 
 #include <cstddef>
@@ -34,6 +35,10 @@ protected:
 
   /// An `inline_limit` that no state meets.
   static constexpr std::int64_t no_states = -1;
+
+  /// How long a lapsed lease is said to last while its holder's transaction
+  /// has the row locked, and so how soon waiters ask again.
+  static constexpr std::int64_t open_transaction_us = 200'000;
 
   /// A record that matches the token of an operation.
   struct match {
@@ -68,6 +73,15 @@ protected:
   virtual failure prepare_counter() {
     return {};
   }
+
+  /// Sets `format_` if a table of version 1 has been upgraded.
+  virtual void look_for_upgrade() = 0;
+
+  /// Why a table of version 1 takes no due rule.
+  virtual failure outdated() const = 0;
+
+  /// Calls `decide_due` for each operation, with or without a record.
+  virtual statement_fault read_pasts(const indexes& chunk) = 0;
 
   /// May answer acquires of held leases by a cheap read. Returns the others.
   virtual indexes without_held(indexes all) {
@@ -104,9 +118,11 @@ protected:
     // nop
   }
 
-  /// Up to `limit` rows in byte order, with states up to `inline_limit` bytes.
-  virtual listing list_page(const std::string& from, bool inclusive,
-                            std::size_t limit, std::int64_t inline_limit)
+  /// Up to `limit` rows in byte order, not far beyond those of `query`, with
+  /// states up to `inline_limit` bytes.
+  virtual listing list_page(const list_query& query, const std::string& from,
+                            bool inclusive, std::size_t limit,
+                            std::int64_t inline_limit)
     = 0;
 
   /// Deletes up to `sweep_page_rows` records after the cursor.
@@ -137,6 +153,37 @@ protected:
 
   /// Whether this call acquires the work ID of `op` right after it.
   bool is_acquired_next(const operation& op) const;
+
+  /// Refuses acquire `i`, or notes the version of the record that it may claim.
+  /// The columns from 1 on are the time, %version, expiry, holder, %began,
+  /// %ended, acquisition, %schedule and exit.
+  template <class Row>
+  void decide_due(std::size_t i, const Row& row) {
+    auto& result = results_[i];
+    result.now_us = row.timestamp(1);
+    auto is_held = row.integer(2) > 0 && row.timestamp(3) >= result.now_us;
+    versions_[i] = is_held ? 0 : row.integer(2);
+    if (!is_held) {
+      past_runs past{row.timestamp(5), row.timestamp(6), row.timestamp(7),
+                     row.integer(8), row.bytes(9) == "retired"};
+      if (auto answer = refuse_unless_due(ops_[i].due, past, result.now_us))
+        result = std::move(*answer);
+    } else if (!row.is_null(4) && row.bytes(4) != ops_[i].holder_id) {
+      // Its own holder may be repeating a request, which the claim finds out.
+      result.code = ec::lease_held;
+      result.number = row.integer(2);
+      result.expires_us = row.timestamp(3);
+      result.holder_id = row.bytes(4);
+    }
+  }
+
+  /// Reads %contact, %reason, %began and %ended, from `first` on.
+  template <class Row, class Column>
+  static backend::row_details read_details(const Row& row, Column first) {
+    return {std::string{row.bytes(first)},
+            reason_from_store(row.bytes(first + 1)), row.timestamp(first + 2),
+            row.timestamp(first + 3)};
+  }
 
   /// Reads the four columns from `first` on: previous exit, previous holder,
   /// size and bytes of the state. Returns false if the bytes were omitted.
@@ -175,10 +222,15 @@ protected:
     return result;
   }
 
+  table_format format_;
+
   // The call in progress.
   call_deadline deadline_;
   std::span<const operation> ops_;
   std::vector<outcome> results_;
+  /// An acquire with a due rule claims an existing record only if it still has
+  /// this %version.
+  std::vector<std::int64_t> versions_;
   /// Whether the current chunk has other rows to continue with if one is
   /// locked.
   bool can_isolate_ = false;
@@ -188,6 +240,7 @@ private:
   void run_kind(op_kind kind, indexes all);
   void run_chunk(op_kind kind, const indexes& chunk);
   void acquire(indexes chunk);
+  statement_fault refuse_undue(indexes& chunk);
   void read(const indexes& chunk);
   void fetch_state(std::size_t i);
   outcome to_outcome(match&& row, std::int64_t now_us) const;

@@ -19,6 +19,9 @@ struct past_runs {
   // Of the last grant.
   std::int64_t acquired_us = 0;
   std::int64_t schedule = 0;
+
+  /// Lifts `since_end`: pools learn of a retirement by acquiring.
+  bool is_retired = false;
 };
 
 inline bool has_due_rule(const backend::operation& op) noexcept {
@@ -35,7 +38,8 @@ inline std::optional<backend::outcome>
 refuse_unless_due(const backend::due_rule& rule, const past_runs& past,
                   std::int64_t now_us) {
   auto due_us = rule.at_us;
-  if (past.success_ended_us != 0 && rule.since_end.count() != 0)
+  if (past.success_ended_us != 0 && rule.since_end.count() != 0
+      && !past.is_retired)
     due_us = std::max(due_us, past.success_ended_us + rule.since_end.count());
   if (past.success_ended_us != 0 && rule.since_begin.count() != 0)
     due_us = std::max(due_us, past.success_began_us + rule.since_begin.count());

@@ -12,19 +12,6 @@ namespace leasehold::internal {
 
 namespace {
 
-constexpr std::size_t max_name_bytes = 63;
-
-bool is_name(std::string_view text) {
-  if (text.empty() || text.size() > max_name_bytes
-      || (text[0] >= '0' && text[0] <= '9'))
-    return false;
-  for (auto c : text)
-    if (!((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
-          || (c >= '0' && c <= '9') || c == '_'))
-      return false;
-  return true;
-}
-
 // What databases keep for themselves; empty if nothing speaks against it.
 std::string_view reserved_by(std::string_view schema, std::string_view base,
                              dialect kind) {
@@ -49,7 +36,7 @@ std::string_view reserved_by(std::string_view schema, std::string_view base,
   return taken ? "PostgreSQL" : std::string_view{};
 }
 
-// Names hold no quotes, see is_name.
+// Names hold no quotes, see is_sql_name.
 std::string quote(std::string_view schema, std::string_view base, char mark) {
   std::string result;
   if (!schema.empty())
@@ -58,6 +45,17 @@ std::string quote(std::string_view schema, std::string_view base, char mark) {
 }
 
 } // namespace
+
+bool is_sql_name(std::string_view text) {
+  if (text.empty() || text.size() > max_name_bytes
+      || (text[0] >= '0' && text[0] <= '9'))
+    return false;
+  for (auto c : text)
+    if (!((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
+          || (c >= '0' && c <= '9') || c == '_'))
+      return false;
+  return true;
+}
 
 std::string apply_command(const std::string& url) {
   constexpr std::string_view plain = "`leasehold schema apply";
@@ -139,7 +137,8 @@ std::string parse_table_name(std::string_view text, dialect kind,
     schema = text.substr(0, dot);
     base = text.substr(dot + 1);
   }
-  if (!is_name(base) || (dot != std::string_view::npos && !is_name(schema)))
+  if (!is_sql_name(base)
+      || (dot != std::string_view::npos && !is_sql_name(schema)))
     return "table " + printable(text)
            + " is not a table name: use at most 63 letters, digits and "
              "underscores, not starting with a digit";

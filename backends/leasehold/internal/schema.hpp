@@ -17,6 +17,8 @@ namespace leasehold::internal {
 /// not follow it, which would leave no tokens for other leases.
 inline constexpr auto implausible_token = std::int64_t{1} << 62;
 
+inline constexpr std::size_t max_name_bytes = 63;
+
 /// A checked table name, in the forms in which SQL needs it.
 struct table_name {
   /// Empty unless the name came with a schema.
@@ -50,6 +52,13 @@ struct table_options {
 };
 
 enum class dialect : std::uint8_t { mysql, postgres, sqlite };
+
+constexpr char quote_of(dialect kind) noexcept {
+  return kind == dialect::mysql ? '`' : '"';
+}
+
+/// Whether `text` will do as the name of a table or column.
+bool is_sql_name(std::string_view text);
 
 /// What is wrong with a table name, or an empty string. Sets `out` if it is
 /// good.

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/internal/schema_report.hpp"
 
+#include "leasehold/internal/details.hpp"
+
 #include <utility>
 
 namespace leasehold::internal {
@@ -40,6 +42,26 @@ void schema_report::compare(const std::string& table,
   }
 }
 
+void schema_report::compare_details(dialect kind, const found_columns& found,
+                                    bool is_shared) {
+  for (auto& column : detail_columns(kind)) {
+    if (found.contains(column.name)) {
+      compare(options_.table.plain(), {&column, 1}, found);
+      continue;
+    }
+    outdated_ = outdated_table(options_, is_shared);
+    outdated_.code = ec::none;
+    if (!is_shared)
+      additions_.emplace_back(column.name).append(" ").append(column.type);
+  }
+}
+
+failure schema_report::not_upgraded(const failure& why, bool is_denied) const {
+  return {is_denied ? ec::none : why.code, ec::schema_outdated,
+          "table " + options_.table.plain()
+            + " stays at format version 1: " + why.detail};
+}
+
 void schema_report::add_difference(std::string line, bool heals) {
   lines_.push_back(std::move(line));
   differs_ = true;
@@ -72,8 +94,10 @@ void schema_report::abort(failure why) {
 }
 
 failure schema_report::summary() const {
-  if (!aborted_.ok() || lines_.empty())
+  if (!aborted_.ok())
     return aborted_;
+  if (lines_.empty())
+    return outdated_;
   failure why{
     ec::store_failed, differs_ ? ec::schema_missing : ec::none, {}, heals_};
   for (auto& line : lines_)

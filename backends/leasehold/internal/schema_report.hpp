@@ -41,6 +41,21 @@ public:
                std::span<const expected_column> expected,
                const found_columns& found);
 
+  /// Notes which columns of format version 2 the lease table lacks. That is no
+  /// error: the result has only the second code `schema_outdated`.
+  void compare_details(dialect kind, const found_columns& found,
+                       bool is_shared = false);
+
+  /// Name and type of each column to add. None for a table that is shared with
+  /// another program.
+  const std::vector<std::string>& additions() const noexcept {
+    return additions_;
+  }
+
+  /// The result when adding them failed. A user who `is_denied` that could
+  /// apply the schema of version 1, and still can.
+  failure not_upgraded(const failure& why, bool is_denied) const;
+
   /// `heals` if the store works anyway, and repairs it by itself.
   void add_difference(std::string line, bool heals = false);
 
@@ -73,6 +88,8 @@ private:
   const table_options& options_;
   std::vector<std::string> lines_;
   failure aborted_;
+  failure outdated_;
+  std::vector<std::string> additions_;
   bool differs_ = false;
   bool heals_ = true;
 };

@@ -6,9 +6,11 @@
 #include "leasehold/backend/open.hpp"
 #include "leasehold/backend/store.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <utility>
 
 namespace leasehold::internal {
@@ -58,6 +60,27 @@ inline void add_state(op_kind kind, outcome& result, outcome read) {
 /// The lowest work ID that `query` selects, ignoring its cursor.
 inline const std::string& start_of(const list_query& query) {
   return query.work_id.empty() ? query.prefix : query.work_id;
+}
+
+/// The longest prefix of `bound` that every server accepts as text. Starting a
+/// scan too early is harmless, because its rows are compared again.
+inline std::string_view valid_prefix(std::string_view bound) {
+  auto result
+    = bound.substr(0, std::min(bound.find('\0'), max_identifier_bytes));
+  while (!result.empty() && !identifier_problem(result).empty())
+    result.remove_suffix(1);
+  return result;
+}
+
+/// Text that is above all work IDs that `query` selects; empty for no bound.
+/// Only an ASCII character has a successor in every encoding.
+inline std::string end_of(const list_query& query) {
+  std::string result{valid_prefix(start_of(query))};
+  while (!result.empty() && static_cast<unsigned char>(result.back()) >= 0x7F)
+    result.pop_back();
+  if (!result.empty())
+    ++result.back();
+  return result;
 }
 
 /// Whether a scan in byte order that has found `result` stops at `work_id`.

@@ -2,6 +2,7 @@
 #include "leasehold/locks/lock_store.hpp"
 
 #include "leasehold/internal/chunks.hpp"
+#include "leasehold/internal/due.hpp"
 #include "leasehold/internal/text.hpp"
 
 #include <algorithm>
@@ -56,6 +57,20 @@ lock_verb verb_of(op_kind kind) {
   }
 }
 
+/// What `op` needs that a plain lock lacks; empty if nothing.
+std::string lacking_for(const operation& op) {
+  if (op.kind == op_kind::checkpoint)
+    return "state";
+  if (op.kind != op_kind::acquire)
+    return {};
+  if (op.work_id.starts_with(reserved_prefix))
+    return "state, which the fleet's record " + printable(op.work_id)
+           + " needs";
+  if (has_due_rule(op))
+    return "past runs, so it cannot tell when work is due";
+  return op.contact.empty() ? "" : "contacts";
+}
+
 } // namespace
 
 std::string with_names(std::string_view sql, const table_name& table,
@@ -100,10 +115,10 @@ std::vector<outcome> lock_store::execute(std::span<const operation> ops) {
   results.reserve(ops.size());
   for (auto& op : ops) {
     results.push_back(check(op, default_max_state_bytes));
-    if (results.back().ok() && op.kind == op_kind::checkpoint)
+    if (auto what = lacking_for(op); results.back().ok() && !what.empty())
       results.back() = result_of(
         {ec::invalid_argument, ec::none,
-         "a store with layout=locks keeps no state; use layout=leases"});
+         "a store with layout=locks keeps no " + what + "; use layout=leases"});
   }
   for (auto& part : backend::split_by_work_id(ops)) {
     // What keeps locks alive goes first.
@@ -202,7 +217,10 @@ void lock_store::read(const operation& op, outcome& result) {
 }
 
 listing lock_store::list(const list_query& query) {
-  auto got = look(query.work_id, limit_clock::now() + timeout_);
+  // There are no reserved records, so a look at one name will do for the time.
+  auto is_reserved = start_of(query).starts_with(reserved_prefix);
+  auto got = look(is_reserved ? start_of(query) : query.work_id,
+                  limit_clock::now() + timeout_);
   if (!got.why.ok())
     return {got.why.code, got.why.also, 0, {}, got.why.detail};
   auto& records = got.records;

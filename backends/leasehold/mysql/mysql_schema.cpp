@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/internal/schema_report.hpp"
 #include "leasehold/mysql/mysql_store.hpp"
+#include "leasehold/transaction/routines.hpp"
 
 #include <array>
 #include <chrono>
 #include <cstdio>
 #include <span>
+#include <thread>
 
 namespace leasehold::internal {
 
@@ -36,6 +38,11 @@ constexpr std::array<expected_column, 2> counter_columns{{
   {"id", "tinyint"},
   {"last_number", "bigint"},
 }};
+
+/// As SQL. Names contain neither quotes nor backslashes.
+std::string database_of(const table_name& table) {
+  return table.schema.empty() ? "database()" : "'" + table.schema + "'";
+}
 
 /// Compares a database with what the store needs.
 class schema_check {
@@ -69,11 +76,8 @@ private:
   /// The first column is the key. Returns whether the server answered.
   bool check_table(const table_name& table,
                    std::span<const expected_column> expected) {
-    // Table names contain neither quotes nor backslashes.
-    auto where
-      = " where c.table_schema = "
-        + (table.schema.empty() ? "database()" : "'" + table.schema + "'")
-        + " and c.table_name = '" + table.base + "'";
+    auto where = " where c.table_schema = " + database_of(table)
+                 + " and c.table_name = '" + table.base + "'";
     auto res = connection_.run(
       "select c.column_name, lower(c.column_type), c.column_key, t.engine,"
       " (select count(*) from information_schema.statistics s"
@@ -102,6 +106,8 @@ private:
       report_.add_difference("table " + table.plain() + " uses " + engine
                              + " instead of InnoDB");
     report_.compare(table.plain(), expected, found);
+    if (&table == &options_.table)
+      report_.compare_details(dialect::mysql, found);
     return true;
   }
 
@@ -157,6 +163,67 @@ private:
   const table_name counter_;
 };
 
+bool is_denied(const mysql_reply& res) {
+  return res.number == 1044 || res.number == 1142 || res.number == 1370;
+}
+
+failure add_details(mysql_connection& connection, const mysql_options& options,
+                    const schema_report& report, limit_clock::time_point end) {
+  // A wait for the table blocks all later statements, including renewals. So
+  // attempts are as short as the server allows, with pauses.
+  constexpr auto pause = std::chrono::seconds{1};
+  auto sql = "set session lock_wait_timeout = 1; alter table "
+             + options.table.quoted(mysql_quote);
+  for (auto& column : report.additions())
+    sql.append(" add column ").append(column).append(",");
+  sql.pop_back();
+  for (;;) {
+    auto res = connection.run(sql, end);
+    // A duplicate column: someone else was quicker.
+    if (res.ok() || res.number == 1060)
+      return {};
+    auto fault = explain_fault(res, options, false);
+    if (is_denied(res))
+      fault.why.detail = "MySQL: " + res.message
+                         + "; apply the schema as a user who may alter tables";
+    if (!fault.retry || limit_clock::now() + 3 * pause >= end)
+      return report.not_upgraded(fault.why, is_denied(res));
+    std::this_thread::sleep_for(pause);
+  }
+}
+
+/// Brings tables that work to format version 2.
+failure upgrade(mysql_connection& connection, const mysql_options& options,
+                const schema_report& report, bool are_new,
+                limit_clock::time_point end) {
+  auto is_old = !report.additions().empty();
+  if (is_old)
+    if (auto why = add_details(connection, options, report, end);
+        why.also != ec::none)
+      return why;
+  auto& table = options.table;
+  auto all = routine_statements(dialect::mysql, table);
+  auto res = connection.run(
+    "select 1 from information_schema.routines where routine_schema = "
+      + database_of(table) + " and routine_name in ('"
+      + named_after(table, "checkpoint").base + "', '"
+      + named_after(table, "verify").base + "')",
+    end);
+  if (res.ok() && res.rows().size() == all.size())
+    return {};
+  for (auto& stmt : all) {
+    res = connection.run(stmt, end);
+    // A user without rights to procedures does not see that they exist.
+    if (is_denied(res) && !is_old && !are_new)
+      break;
+    if (!res.ok() && res.number != 1304) // it exists
+      return routines_missing(
+        table, "MySQL: " + res.message
+                 + "; apply the schema as a user who may create routines");
+  }
+  return {};
+}
+
 } // namespace
 
 // An old server runs most statements, but no claim. The version alone does not
@@ -205,8 +272,10 @@ failure apply_mysql_schema(mysql_options options) {
   mysql_connection connection{options.connection};
   auto end = limit_clock::now() + options.connection.timeout;
   // If nothing is missing, this takes no lock and needs no privileges.
-  if (auto found = schema_check{connection, options, end}.run().result();
-      found.also != ec::schema_missing)
+  auto before = schema_check{connection, options, end}.run();
+  if (before.is_clean())
+    return upgrade(connection, options, before, false, end);
+  if (auto found = before.result(); found.also != ec::schema_missing)
     return found;
   auto seconds = std::chrono::duration_cast<std::chrono::seconds>(
     options.connection.timeout * 7 / 10);
@@ -241,7 +310,9 @@ failure apply_mysql_schema(mysql_options options) {
   if (locked.ok())
     connection.run("select release_lock('" + std::string{apply_lock} + "')",
                    end);
-  return schema_check{connection, options, end}.run().result_after_apply();
+  auto after = schema_check{connection, options, end}.run();
+  return after.is_clean() ? upgrade(connection, options, after, true, end)
+                          : after.result_after_apply();
 }
 
 } // namespace leasehold::internal

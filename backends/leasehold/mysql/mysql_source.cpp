@@ -4,6 +4,7 @@
 #include "leasehold/identifier.hpp"
 #include "leasehold/internal/url_reader.hpp"
 #include "leasehold/mysql/mysql_store.hpp"
+#include "leasehold/transaction/routines.hpp"
 
 #include <soci/mysql/soci-mysql.h>
 
@@ -105,7 +106,8 @@ source_parts configure_mysql(const std::string& text,
           [options] { return make_mysql_store(options); },
           [options] { return check_mysql_schema(options); },
           [options] { return apply_mysql_schema(options); },
-          mysql_schema_statements(options.table)};
+          with_routines(mysql_schema_statements(options.table), dialect::mysql,
+                        options.table)};
 }
 
 } // namespace

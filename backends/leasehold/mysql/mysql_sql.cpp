@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The SQL of the lease store. It follows the rules in README.md.
+// `expand_details` explains %names and [[text]].
 #include "leasehold/mysql/mysql_sql.hpp"
+
+#include "leasehold/internal/details.hpp"
 
 #include <algorithm>
 #include <string_view>
@@ -13,21 +16,51 @@ namespace {
 constexpr std::string_view now_sql
   = "timestampdiff(microsecond, '1970-01-01', utc_timestamp(6))";
 
-// For each row its holder, and whether the lease is free (2), granted to this
-// same request before (1), or held (0). Takes no lock.
+// For each row its holder, and whether the lease is lapsed (3), released (2),
+// granted to this same request before (1), or held (0). Takes no lock.
 constexpr std::string_view look_sql = R"(
 select <now>;
 select j.o, case when j.q <> 0 and l.request_id = j.q and l.exit_mode is null
       and l.expires_at >= <now> and l.holder_id = unhex(j.h) then 1
-    when l.exit_mode is not null or l.expires_at < <now> then 2
+    when l.exit_mode is not null then 2 when l.expires_at < <now> then 3
     else 0 end,
   l.fencing_token, l.expires_at, l.holder_id, l.prev_exit_mode,
-  l.prev_holder_id, l.checkpoint_bytes, <now>
+  l.prev_holder_id, l.checkpoint_bytes, <now>, %prior_reason
 from json_table('<rows>', '$[*]' columns (o int path '$[0]',
   i varchar(1024) character set latin1 path '$[1]',
   h varchar(1024) character set latin1 path '$[2]',
   q bigint path '$[4]')) j
 straight_join <table> l force index (primary) on l.work_id = unhex(j.i);
+)";
+
+// For batch_store::decide_due.
+constexpr std::string_view pasts_sql = R"(
+select j.o, <now>, %version, l.expires_at, l.holder_id, %began, %ended,
+  l.acquired_at, %schedule, l.exit_mode
+from json_table('<rows>', '$[*]' columns (o int path '$[0]',
+  i varchar(1024) character set latin1 path '$[1]')) j
+left join <table> l force index (primary) on l.work_id = unhex(j.i);
+)";
+
+// The rows that an open transaction has passed to TABLE_checkpoint or
+// TABLE_verify, with its connection, and whether the lease that it would commit
+// has lapsed as well.
+constexpr std::string_view transactions_sql = R"(
+set @lh_out = null;
+set transaction isolation level read uncommitted;
+select json_arrayagg(json_array(j.o, j.i, hex(l.last_transaction),
+    l.expires_at))
+  from json_table('<rows>', '$[*]' columns (o int path '$[0]',
+    i varchar(1024) character set latin1 path '$[1]')) j
+  straight_join <table> l force index (primary) on l.work_id = unhex(j.i)
+  where l.last_transaction is not null into @lh_out;
+select g.o, unhex(g.t), g.e < <now> and l.expires_at < <now>, l.fencing_token,
+    l.holder_id
+  from json_table(@lh_out, '$[*]' columns (o int path '$[0]',
+    i varchar(1024) character set latin1 path '$[1]',
+    t varchar(96) character set latin1 path '$[2]', e bigint path '$[3]')) g
+  straight_join <table> l force index (primary) on l.work_id = unhex(g.i)
+  where not (l.last_transaction <=> unhex(g.t));
 )";
 
 // Missing rows are inserted first, with token 0, so that all rows are locked
@@ -42,15 +75,20 @@ insert into <table> (work_id, holder_id, fencing_token, expires_at,
     i varchar(1024) character set latin1 path '$[1]')) j
   on duplicate key update fencing_token = fencing_token;
 select json_arrayagg(json_array(j.o, j.i, j.h, @lh_now + j.t, j.q,
-    if(l.fencing_token = 0, 'none', coalesce(l.exit_mode, 'expired')),
-    if(l.fencing_token = 0, null, hex(l.holder_id)),
-    coalesce(l.checkpoint_bytes, 0), l.expires_at)), max(l.fencing_token)
+    if(l.fencing_token = 0, 'none', %next_exit),
+    if(l.fencing_token = 0, null, hex(%next_holder)),
+    coalesce(l.checkpoint_bytes, 0), l.expires_at[[,
+    hex(%next_reason), j.c, coalesce(j.s, 0), coalesce(%began, 0),
+    coalesce(%ended, 0)]])), max(l.fencing_token)
   from json_table(@lh_in, '$[*]' columns (o int path '$[0]',
     i varchar(1024) character set latin1 path '$[1]',
     h varchar(1024) character set latin1 path '$[2]',
-    t bigint path '$[3]', q bigint path '$[4]')) j
+    t bigint path '$[3]', q bigint path '$[4]',
+    c varchar(1024) character set latin1 path '$[5]',
+    s bigint path '$[6]', v bigint path '$[7]')) j
   straight_join <table> l force index (primary) on l.work_id = unhex(j.i)
-  where l.exit_mode is not null or l.expires_at < @lh_now
+  where (l.exit_mode is not null or l.expires_at < @lh_now)
+    and (j.v is null or l.fencing_token = 0 or j.v = %version)
   for update<of> into @lh_out, @lh_most;
 update <counter> set last_number = <most>
     + coalesce(json_length(@lh_out), 0) where id = 1;
@@ -61,21 +99,28 @@ update json_table(@lh_out, '$[*]' columns (n for ordinality,
     h varchar(1024) character set latin1 path '$[2]',
     e bigint path '$[3]', q bigint path '$[4]',
     x varchar(16) character set latin1 path '$[5]',
-    p varchar(1024) character set latin1 path '$[6]')) g
+    p varchar(1024) character set latin1 path '$[6]'[[,
+    r varchar(128) character set latin1 path '$[9]',
+    c varchar(1024) character set latin1 path '$[10]', s bigint path '$[11]',
+    b bigint path '$[12]', d bigint path '$[13]']])) g
   straight_join <table> l force index (primary) on l.work_id = unhex(g.i)
   set l.holder_id = unhex(g.h), l.fencing_token = @lh_last + g.n,
     l.expires_at = g.e, l.exit_mode = null, l.prev_exit_mode = g.x,
     l.prev_holder_id = unhex(g.p), l.acquired_at = @lh_now,
     l.updated_at = @lh_now, l.request_id = nullif(g.q, 0),
-    l.checkpoint_seq = null;
+    l.checkpoint_seq = null[[, l.grant_token = @lh_last + g.n,
+    l.grant_ttl = g.e - @lh_now, l.grant_contact = unhex(nullif(g.c, '')),
+    l.grant_schedule = nullif(g.s, 0), l.prev_exit_reason = unhex(g.r),
+    l.success_began_at = nullif(g.b, 0), l.success_ended_at = nullif(g.d, 0)]];
 commit;
 select g.o, @lh_now, @lh_last + g.n, g.e, g.x, unhex(g.p), g.b,
-    if(g.b <= <inline>, l.checkpoint, null), g.f
+    if(g.b <= <inline>, l.checkpoint, null), g.f, unhex(g.r)
   from json_table(@lh_out, '$[*]' columns (n for ordinality,
     o int path '$[0]', i varchar(1024) character set latin1 path '$[1]',
     e bigint path '$[3]', x varchar(16) character set latin1 path '$[5]',
     p varchar(1024) character set latin1 path '$[6]',
-    b bigint path '$[7]', f bigint path '$[8]')) g
+    b bigint path '$[7]', f bigint path '$[8]',
+    r varchar(128) character set latin1 path '$[9]')) g
   left join <table> l force index (primary) on l.work_id = unhex(g.i)
     and l.fencing_token = @lh_last + g.n;
 )";
@@ -100,7 +145,8 @@ select j.o from json_table(@lh_in, '$[*]' columns (o int path '$[0]',
 constexpr std::string_view read_sql = R"(
 select <now>, @@read_only;
 select j.o, l.expires_at, l.prev_exit_mode, l.prev_holder_id,
-  l.checkpoint_bytes, if(l.checkpoint_bytes <= <inline>, l.checkpoint, null)
+  l.checkpoint_bytes, if(l.checkpoint_bytes <= <inline>, l.checkpoint, null),
+  %prior_reason
 from json_table('<rows>', '$[*]' columns (o int path '$[0]',
   i varchar(1024) character set latin1 path '$[1]',
   h varchar(1024) character set latin1 path '$[2]',
@@ -193,20 +239,25 @@ select json_arrayagg(json_array(j.o, j.i,
       when l.exit_mode is not null or l.expires_at <= @lh_now then 1
       else 0 end,
     if(l.exit_mode is not null or l.expires_at <= @lh_now, l.expires_at,
-      @lh_now - 1000), j.m))
+      @lh_now - 1000), j.m, j.y, j.s))
   from json_table('<rows>', '$[*]' columns (o int path '$[0]',
     i varchar(1024) character set latin1 path '$[1]',
     h varchar(1024) character set latin1 path '$[2]',
     n bigint path '$[3]', m varchar(16) character set ascii path '$[4]',
-    a int path '$[5]')) j
+    a int path '$[5]', y varchar(16) character set ascii path '$[6]',
+    s int path '$[7]')) j
   straight_join <table> l force index (primary) on l.work_id = unhex(j.i)
   where l.holder_id = unhex(j.h) and l.fencing_token = j.n
   for update<of> into @lh_out;
 update json_table(@lh_out, '$[*]' columns (
     i varchar(1024) character set latin1 path '$[1]', r int path '$[2]',
-    e bigint path '$[3]', m varchar(16) character set ascii path '$[4]')) g
+    e bigint path '$[3]', m varchar(16) character set ascii path '$[4]',
+    y varchar(16) character set ascii path '$[5]', s int path '$[6]')) g
   straight_join <table> l force index (primary) on l.work_id = unhex(g.i)
-  set l.exit_mode = g.m, l.expires_at = g.e, l.updated_at = @lh_now
+  set l.exit_mode = g.m, l.expires_at = g.e, l.updated_at = @lh_now[[,
+    l.exit_token = l.fencing_token, l.exit_reason = nullif(g.y, ''),
+    l.success_began_at = if(g.s, l.acquired_at, l.success_began_at),
+    l.success_ended_at = if(g.s, @lh_now, l.success_ended_at)]]
   where g.r = 0;
 commit;
 <answer>
@@ -249,7 +300,7 @@ set @lh_now = <now>, @lh_out = null, @lh_most = null, @lh_last = null;
 start transaction;
 select json_arrayagg(json_array(j.o, j.i, if(l.exit_mode is not null, 1, 0),
     if(l.exit_mode is not null, l.expires_at,
-      least(l.expires_at, @lh_now + j.t)))), max(l.fencing_token)
+      least(l.expires_at, @lh_now + j.t)), j.n)), max(l.fencing_token)
   from json_table('<rows>', '$[*]' columns (o int path '$[0]',
     i varchar(1024) character set latin1 path '$[1]',
     h varchar(1024) character set latin1 path '$[2]',
@@ -263,10 +314,12 @@ select last_number - json_length(@lh_out) into @lh_last
   from <counter> where id = 1;
 update json_table(@lh_out, '$[*]' columns (n for ordinality,
     i varchar(1024) character set latin1 path '$[1]', r int path '$[2]',
-    e bigint path '$[3]')) g
+    e bigint path '$[3]', t bigint path '$[4]')) g
   straight_join <table> l force index (primary) on l.work_id = unhex(g.i)
   set l.fencing_token = @lh_last + g.n, l.expires_at = g.e,
-    l.updated_at = @lh_now, l.request_id = null, l.checkpoint_seq = null
+    l.updated_at = @lh_now, l.request_id = null, l.checkpoint_seq = null[[,
+    l.grant_token = if(l.grant_token = g.t, @lh_last + g.n, null),
+    l.grant_contact = null]]
   where g.r = 0;
 commit;
 <answer>
@@ -290,8 +343,9 @@ select g.o, g.r, g.e from json_table(@lh_out, '$[*]' columns (
 constexpr std::string_view list_sql = R"(
 select <now>, @@read_only;
 select work_id, holder_id, fencing_token, expires_at, acquired_at, updated_at,
-  exit_mode, prev_exit_mode, prev_holder_id, checkpoint_bytes, <state>
-from <table> where work_id <compare> unhex('<start>')
+  exit_mode, prev_exit_mode, prev_holder_id, checkpoint_bytes, <state><details>
+from <table> l force index (primary)
+where work_id <compare> unhex('<start>') and work_id < unhex('<prefix>ffff')
 order by work_id limit <limit>;
 )";
 
@@ -347,9 +401,10 @@ mysql_packet make_packet(std::string_view sql, const mysql_options& options) {
 
 } // namespace
 
-mysql_packets::mysql_packets(const mysql_options& options) {
+mysql_packets::mysql_packets(const mysql_options& options, bool has_details) {
   auto make = [&](std::string_view sql, substitutions values = {}) {
-    return make_packet(substitute(sql, values), options);
+    return make_packet(expand_details(substitute(sql, values), has_details),
+                       options);
   };
   look = make(look_sql);
   claim = make(claim_sql, {{"<inline>", std::to_string(max_inline_state)}});
@@ -371,7 +426,15 @@ mysql_packets::mysql_packets(const mysql_options& options) {
   behind = make(behind_sql);
   catch_up = make(catch_up_sql);
   fence = make(fence_sql);
-  list = make(list_sql);
+  list = make(list_sql, {{"<details>", ""}});
+  list_details
+    = make(list_sql, {{"<details>", ", %contact, %reason, %began, %ended"}});
+  pasts = make(pasts_sql);
+  transactions = make(transactions_sql);
+  std::string columns;
+  for (auto& column : detail_columns(dialect::mysql))
+    columns.append(", ").append(column.name);
+  probe = make("select 1" + columns + " from <table> limit 0");
   sweep = make(sweep_sql);
 }
 

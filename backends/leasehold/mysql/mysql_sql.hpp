@@ -19,10 +19,11 @@ struct mysql_packet {
 
 /// The packets of the lease store, for one table.
 struct mysql_packets {
-  explicit mysql_packets(const mysql_options& options);
+  mysql_packets(const mysql_options& options, bool has_details);
 
   mysql_packet look, claim, locked, read, checkpoint, large_checkpoint, renew,
-    renew_alike, release, forget, behind, catch_up, fence, list, sweep;
+    renew_alike, release, forget, behind, catch_up, fence, list, list_details,
+    sweep, pasts, transactions, probe;
 };
 
 } // namespace leasehold::internal

@@ -82,7 +82,7 @@ public:
   explicit mysql_store(const mysql_options& options)
     : batch_store("MySQL", limits, options.connection.timeout,
                   options.max_state_bytes),
-      options_(options), connection_(options.connection), sql_(options) {
+      options_(options), connection_(options.connection), sql_(options, true) {
     // nop
   }
 
@@ -118,11 +118,13 @@ private:
   /// The packet finds `state` in @lh_state.
   mysql_reply run(const mysql_packet& sql, substitutions values,
                   const std::string* state = nullptr) {
-    auto text = substitute(sql.text, values);
     if (auto res = deadline_.run([this] { return start_session(); }); !res.ok())
       return res;
     return deadline_.run(
-      [&] { return connection_.run(text, deadline_.end(), state); },
+      [&] {
+        return connection_.run(substitute(sql.text, values), deadline_.end(),
+                               state);
+      },
       [&](const mysql_reply& res) { return recover(res, sql); });
   }
 
@@ -133,12 +135,38 @@ private:
     if (fault.reconnect
         || (sql.commit && !connection_.run("rollback", deadline_.end()).ok()))
       connection_.drop();
+    if (format_.has_details && res.number == 1054
+        && names_detail_column(res.message)) {
+      use_details(false); // also changes `sql`
+      return true;
+    }
     if (!fault.retry || (fault.locked_row && can_isolate_))
       return false;
     auto needed = options_.connection.timeout / 10;
     if (fault.locked_row)
       needed += connection_.lock_limit();
     return deadline_.has_more_than(needed);
+  }
+
+  void use_details(bool has_details) {
+    format_.has_details = has_details;
+    sql_ = {options_, has_details};
+  }
+
+  void look_for_upgrade() override {
+    if (run(sql_.probe, {}).ok())
+      use_details(true);
+  }
+
+  failure outdated() const override {
+    return outdated_table(options_);
+  }
+
+  std::string work_id_rows(const indexes& chunk) const {
+    json_rows rows;
+    for (auto i : chunk)
+      rows.begin(i, ops_[i]);
+    return rows.finish();
   }
 
   statement_fault fault_of(const mysql_reply& res,
@@ -170,15 +198,58 @@ private:
       rows.add_hex(ops_[i].holder_id);
       rows.add(ops_[i].ttl.count());
       rows.add(ops_[i].request);
+      rows.add_hex(ops_[i].contact);
+      if (has_due_rule(ops_[i])) {
+        rows.add(ops_[i].due.schedule);
+        rows.add(versions_[i]);
+      }
     }
     return rows.finish();
+  }
+
+  statement_fault read_pasts(const indexes& chunk) override {
+    auto res = run(sql_.pasts, {{"<rows>", work_id_rows(chunk)}});
+    if (!res.ok())
+      return fault_of(res, sql_.pasts);
+    for (auto& found = res.rows(); found.next();)
+      decide_due(index_at(found), found);
+    return {};
+  }
+
+  /// A lapsed lease stays held while its holder's transaction has the row. No
+  /// timeout can be set for one transaction, so this ends one that is overdue,
+  /// if the user may.
+  void refuse_open_transactions(const indexes& lapsed) {
+    auto res = run(sql_.transactions, {{"<rows>", work_id_rows(lapsed)}});
+    // The isolation level may still be pending.
+    if (!res.ok())
+      return connection_.drop();
+    auto session = connection_.sessions();
+    // A new session may be with a server where the ID is someone else's.
+    auto end_connection = [&](std::int64_t id) {
+      return connection_.connect(deadline_.end()).ok()
+             && connection_.sessions() == session
+             && connection_.run("kill " + std::to_string(id), deadline_.end())
+                  .ok();
+    };
+    for (auto& found = res.rows(); found.next();) {
+      if (found.integer(2) != 0 && end_connection(found.integer(1)))
+        continue;
+      auto& result = results_[index_at(found)];
+      result.code = ec::lease_held;
+      result.number = found.integer(3);
+      result.holder_id = found.bytes(4);
+      result.expires_us = result.now_us + open_transaction_us;
+    }
   }
 
   /// Reads first, so that a refusal takes no lock.
   statement_fault claim(const indexes& chunk, bool,
                         indexes& incomplete) override {
     constexpr int held = 0;
-    constexpr int vacant = 2;
+    constexpr int released = 2;
+    constexpr int expired = 3;
+    indexes lapsed;
     auto res = run(sql_.look, {{"<rows>", acquire_rows(chunk)}});
     if (!res.ok())
       return fault_of(res, sql_.look);
@@ -186,7 +257,9 @@ private:
     for (auto i : chunk)
       results_[i].now_us = now;
     for (auto& found = res.rows(); found.next();) {
-      if (found.integer(1) == vacant)
+      if (found.integer(1) == expired)
+        lapsed.push_back(index_at(found));
+      if (found.integer(1) >= released)
         continue;
       auto& result = results_[index_at(found)];
       result.now_us = found.integer(8);
@@ -199,9 +272,12 @@ private:
       }
       result.previous.exit = exit_mode_from_store(found.bytes(5));
       result.previous.holder_id = found.bytes(6);
+      result.previous.reason = reason_from_store(found.bytes(9));
       if (found.integer(7) > 0)
         incomplete.push_back(index_at(found));
     }
+    if (!lapsed.empty() && format_.has_details)
+      refuse_open_transactions(lapsed);
     auto rest = unanswered(chunk);
     return rest.empty() ? statement_fault{} : claim_vacant(rest, incomplete);
   }
@@ -219,6 +295,7 @@ private:
         options_.issued.note(result.number);
       result.expires_us = granted.integer(3);
       result.free_since_us = granted.integer(8);
+      result.previous.reason = reason_from_store(granted.bytes(9));
       // The state is also omitted if the lease has already been taken over,
       // which fetching it will report.
       if (!read_prior(granted, 4u, result.previous))
@@ -322,6 +399,8 @@ private:
       if (kind == op_kind::release) {
         rows.add_word(to_string(op.exit));
         rows.add(op.repeat ? 1 : 0);
+        rows.add_word(stored_reason(op.reason));
+        rows.add(is_success(op.exit, op.reason) ? 1 : 0);
       }
     }
     return rows.finish();
@@ -399,15 +478,13 @@ private:
       row.index = index_at(found);
       row.expires_us = found.integer(1);
       row.is_complete = read_prior(found, 2u, row.previous);
+      row.previous.reason = reason_from_store(found.bytes(6));
     }
     return result;
   }
 
   std::optional<indexes> find_locked(const indexes& chunk) override {
-    json_rows rows;
-    for (auto i : chunk)
-      rows.begin(i, ops_[i]);
-    auto res = run(sql_.locked, {{"<rows>", rows.finish()}});
+    auto res = run(sql_.locked, {{"<rows>", work_id_rows(chunk)}});
     if (!res.ok())
       return std::nullopt;
     indexes locked;
@@ -423,30 +500,36 @@ private:
             "name its primary"};
   }
 
-  listing list_page(const std::string& from, bool inclusive, std::size_t limit,
+  listing list_page(const list_query& query, const std::string& from,
+                    bool inclusive, std::size_t limit,
                     std::int64_t inline_limit) override {
     auto state = inline_limit == no_states
                    ? "null"
                    : "if(checkpoint_bytes <= " + std::to_string(inline_limit)
                        + ", checkpoint, null)";
-    auto res = run(sql_.list, {{"<compare>", inclusive ? ">=" : ">"},
-                               {"<start>", to_hex(from)},
-                               {"<limit>", std::to_string(limit)},
-                               {"<state>", state}});
+    auto res = run(query.with_details ? sql_.list_details : sql_.list,
+                   {{"<prefix>", to_hex(start_of(query))},
+                    {"<compare>", inclusive ? ">=" : ">"},
+                    {"<start>", to_hex(from)},
+                    {"<limit>", std::to_string(limit)},
+                    {"<state>", state}});
     if (!res.ok())
       return result_of<listing>(fault_of(res, sql_.list).why);
     listing result;
     auto& header = header_of(res);
     result.now_us = header.integer(0);
     result.is_replica = is_replica(header);
-    while (res.rows().next())
+    while (res.rows().next()) {
       result.rows.push_back(read_row(res.rows(), 0u));
+      if (query.with_details)
+        result.rows.back().details = read_details(res.rows(), 11u);
+    }
     return result;
   }
 
   const mysql_options options_;
   mysql_connection connection_;
-  const mysql_packets sql_;
+  mysql_packets sql_;
   std::size_t checked_session_ = 0;
 };
 

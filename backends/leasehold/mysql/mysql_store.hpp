@@ -14,7 +14,7 @@
 
 namespace leasehold::internal {
 
-inline constexpr char mysql_quote = '`';
+inline constexpr char mysql_quote = quote_of(dialect::mysql);
 
 struct mysql_options : table_options {
   mysql_connection_options connection;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/internal/schema_report.hpp"
 #include "leasehold/postgres/postgres_sql.hpp"
+#include "leasehold/transaction/routines.hpp"
 
 #include <algorithm>
 #include <array>
@@ -112,6 +113,53 @@ public:
     if (auto found = check(with_clock_function).result();
         found.also != ec::schema_missing)
       return found;
+    auto why = change(sql);
+    return why.ok() ? check(with_clock_function).result_after_apply() : why;
+  }
+
+  /// Brings a table that works to format version 2.
+  failure upgrade() {
+    schema_report report{options_};
+    check_columns(report);
+    if (!report.is_clean())
+      return report.result();
+    // The table of another program stays as it is.
+    if (report.additions().empty()
+        && report.result().also == ec::schema_outdated)
+      return {};
+    std::string sql;
+    for (auto& column : report.additions())
+      sql.append(sql.empty() ? "" : ",")
+        .append(" add column if not exists ")
+        .append(column);
+    if (!sql.empty())
+      if (auto why = change("alter table " + options_.table.quoted() + sql);
+          !why.ok())
+        return report.not_upgraded(why, why.code == ec::store_failed);
+    return create_routines();
+  }
+
+private:
+  failure create_routines() {
+    auto& table = options_.table;
+    auto all = routine_statements(dialect::postgres, table);
+    auto res
+      = connection_.run_text("select 1 from pg_proc p join pg_class t on "
+                             "t.relnamespace = p.pronamespace where t.oid = "
+                               + oid_of(table) + " and p.proname in ('"
+                               + named_after(table, "checkpoint").base + "', '"
+                               + named_after(table, "verify").base + "')",
+                             end_);
+    if (result_view{res.result.get()}.rows() >= std::ssize(all))
+      return {};
+    std::string sql;
+    for (auto& stmt : all)
+      sql.append(stmt).append(";");
+    auto why = change(sql);
+    return why.ok() ? why : routines_missing(table, why.detail);
+  }
+
+  failure change(const std::string& sql) {
     // A wait for a table lock blocks all later statements, including renewals.
     // So attempts are short, with pauses. Every fifth lasts long enough for the
     // server to cancel an autovacuum, which it does after a second.
@@ -122,7 +170,7 @@ public:
           + (attempt % 5 == 0 ? "1500ms" : "300ms") + "'; " + sql + "; commit",
         end_);
       if (res.ok())
-        return check(with_clock_function).result_after_apply();
+        return {};
       connection_.run_text("rollback", end_);
       if (res.sqlstate == "42501" || res.sqlstate == "3F000")
         return {ec::store_failed, ec::none,
@@ -137,7 +185,6 @@ public:
     }
   }
 
-private:
   /// A query that fails aborts the report, and has no rows.
   result_ptr query(const std::string& sql, schema_report& report) {
     auto res = connection_.run_text(sql, end_);
@@ -177,6 +224,7 @@ private:
     auto count = lease_columns.size() - (is_shared ? own_columns.size() : 0);
     report.compare(options_.table.plain(), {lease_columns.data(), count},
                    found);
+    report.compare_details(dialect::postgres, found, is_shared);
     return !found.empty();
   }
 
@@ -341,7 +389,7 @@ postgres_schema_statements(const postgres_options& options) {
   auto result = schema_statements(postgres_schema, options.table);
   if (options.clock_tokens)
     result.push_back(clock_function_of(options.table));
-  return result;
+  return with_routines(std::move(result), dialect::postgres, options.table);
 }
 
 failure check_postgres_schema(const postgres_options& options) {
@@ -355,7 +403,7 @@ failure apply_postgres_schema(postgres_options options) {
   auto why = session.apply(false, create_and_repair_sql(options.table));
   if (why.ok() && options.clock_tokens)
     why = session.apply(true, clock_function_of(options.table));
-  return why;
+  return why.ok() ? session.upgrade() : why;
 }
 
 } // namespace leasehold::internal

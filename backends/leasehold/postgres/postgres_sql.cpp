@@ -2,7 +2,10 @@
 //
 // The SQL of the lease store. It follows the rules in README.md. `expand` fills
 // in the @names, and drops the {text} for tables without `own_columns`.
+// `expand_details` does the same for %names and [[text]].
 #include "leasehold/postgres/postgres_sql.hpp"
+
+#include "leasehold/internal/details.hpp"
 
 #include <sstream>
 
@@ -24,55 +27,83 @@ constexpr std::string_view last_expiry
   = "(select o.expires_at from @table o"
     " where o.work_id between l.work_id and l.work_id)";
 
+// A lapsed lease stays held while its holder's transaction has the row, which
+// TABLE_checkpoint shows by an advisory lock. The probe keeps no lock: batches
+// could fill the server's lock table.
+constexpr std::string_view is_free = R"(case
+      when l.exit_mode is not null then true
+      when l.expires_at < statement_timestamp()
+        then case when pg_try_advisory_lock_shared(@transaction_key)
+          then pg_advisory_unlock_shared(@transaction_key) else false end
+      else false end)";
+
+// Whether the row is still the one that was found due. The server hashes these
+// subqueries.
+constexpr std::string_view is_unchanged = R"(and (
+      (l.work_id, %version) in (select p.work_id, p.seen from p
+        where p.seen is not null)
+      or l.work_id in (select p.work_id from p where p.seen is null)))";
+
+// What a grant keeps of the one before.
+constexpr std::string_view inherit = R"(exit_mode = null,
+  prev_exit_mode = %next_exit, prev_holder_id = %next_holder[[,
+  prev_exit_reason = %next_reason, success_began_at = %began,
+  success_ended_at = %ended]])";
+
 // The first column is 0 for a repeated grant, 1 for a new one, 2 for a refusal.
 constexpr std::string_view acquire_sql = R"(
 with p as materialized (
   select i.work_id, i.holder_id, i.ttl, i.request, l.holder_id as owner,
     l.fencing_token, l.expires_at, l.prev_exit_mode, l.prev_holder_id,
-    l.checkpoint,
-    l.work_id is null or l.exit_mode is not null
-      or coalesce(l.expires_at < statement_timestamp(), false) as free,
+    l.checkpoint, %prior_reason::text as reason@extra_values,
+    l.work_id is null or @free as free,
     coalesce(@repeated, false) as repeated
-  from @rows(work_id text, holder_id text, ttl bigint, request bigint)
+  from @rows(work_id text, holder_id text, ttl bigint, request bigint@extras)
     left join @table l on l.work_id between i.work_id and i.work_id
 ), g as (
   insert into @table as l (work_id, holder_id, expires_at, acquired_at,
-    updated_at{, request_id}@token_column)
+    updated_at{, request_id}@token_column[[, grant_ttl, grant_contact,
+    grant_schedule]])
   select p.work_id, p.holder_id,
     statement_timestamp() + p.ttl * interval '1 microsecond',
-    statement_timestamp(), statement_timestamp(){, nullif(p.request, 0)}@token
-  from p where case when p.free then @locked end
-  order by p.work_id collate "C"
+    statement_timestamp(), statement_timestamp(){, nullif(p.request, 0)}@token[[,
+    p.ttl, @contact, @schedule]]
+  from (select p.*, @draw as number from p
+    where case when p.free then @locked end
+    order by p.work_id collate "C") p
   on conflict (work_id) do update set
     holder_id = excluded.holder_id,
-    fencing_token = @next_number,
+    @set_token,
     expires_at = excluded.expires_at,
-    exit_mode = null,
-    prev_exit_mode = coalesce(l.exit_mode, 'expired'),
-    prev_holder_id = l.holder_id,
+    @inherit,[[
+    grant_ttl = excluded.grant_ttl,
+    grant_contact = excluded.grant_contact,
+    grant_schedule = excluded.grant_schedule,]]
     acquired_at = excluded.acquired_at,
     updated_at = excluded.updated_at{,
     request_id = excluded.request_id,
     checkpoint_seq = null,
     free_since = l.expires_at}
-  where l.exit_mode is not null or l.expires_at < statement_timestamp()
+  where (l.exit_mode is not null or l.expires_at < statement_timestamp())
+    @unchanged
   returning l.work_id, l.fencing_token, l.expires_at, l.prev_exit_mode,
-    l.prev_holder_id, l.checkpoint, l.free_since as free_since
+    l.prev_holder_id, l.checkpoint, l.free_since as free_since,
+    %prior_reason::text as reason
 )
 select 1, statement_timestamp(), g.work_id, g.fencing_token, g.expires_at,
   g.prev_exit_mode, g.prev_holder_id, octet_length(g.checkpoint)::bigint,
-  case when octet_length(g.checkpoint) <= $5::bigint then g.checkpoint end,
-  g.free_since
+  case when octet_length(g.checkpoint) <= @inline then g.checkpoint end,
+  g.free_since, g.reason
 from g
 union all
 select 0, statement_timestamp(), p.work_id, p.fencing_token, p.expires_at,
   p.prev_exit_mode, p.prev_holder_id, octet_length(p.checkpoint)::bigint,
-  case when octet_length(p.checkpoint) <= $5::bigint then p.checkpoint end,
-  null
+  case when octet_length(p.checkpoint) <= @inline then p.checkpoint end,
+  null, p.reason
 from p where p.repeated
 union all
 select 2, statement_timestamp(), p.work_id, p.fencing_token, p.expires_at, null,
-  p.owner, null, null, null
+  p.owner, null, null, null, null
 from p where not p.free and not p.repeated
 )";
 
@@ -100,11 +131,10 @@ constexpr std::string_view await_first_sql
 constexpr std::string_view retake_sql = R"(
 update @table l
 set holder_id = i.holder_id,
-  fencing_token = @next_number,
+  @set_token,
   expires_at = statement_timestamp() + i.ttl * interval '1 microsecond',
-  exit_mode = null,
-  prev_exit_mode = coalesce(l.exit_mode, 'expired'),
-  prev_holder_id = l.holder_id,
+  @inherit,[[
+  grant_ttl = i.ttl, grant_contact = null, grant_schedule = null,]]
   acquired_at = statement_timestamp(),
   updated_at = statement_timestamp(){,
   request_id = nullif(i.request, 0),
@@ -112,12 +142,24 @@ set holder_id = i.holder_id,
   free_since = l.expires_at}
 from @rows(work_id text, holder_id text, ttl bigint, request bigint)
 where l.work_id between i.work_id and i.work_id
-  and case when l.exit_mode is not null
-      or l.expires_at < statement_timestamp() then @first end
+  and case when @free then @first end
 returning 1, l.updated_at, l.work_id, l.fencing_token, l.expires_at,
   l.prev_exit_mode, l.prev_holder_id, octet_length(l.checkpoint)::bigint,
-  case when octet_length(l.checkpoint) <= $5::bigint then l.checkpoint end,
-  l.free_since
+  case when octet_length(l.checkpoint) <= @inline then l.checkpoint end,
+  l.free_since, %prior_reason::text
+)";
+
+// For batch_store::decide_due.
+constexpr std::string_view pasts_sql = R"(
+select i.ord, statement_timestamp(), %version, l.expires_at, l.holder_id,
+  %began, %ended, l.acquired_at, %schedule, l.exit_mode
+from @rows(work_id text)
+left join @table l on l.work_id between i.work_id and i.work_id
+)";
+
+constexpr std::string_view columns_sql = R"(
+select attname::text from pg_attribute
+where attrelid = '@table'::regclass and attnum > 0
 )";
 
 // When many wait, most leases are still held. This refuses those in one read,
@@ -147,12 +189,12 @@ where not exists (select 1 from f where f.work_id = l.work_id)
 // the time, and 1 if the server is a replica.
 constexpr std::string_view read_sql = R"(
 select pg_is_in_recovery()::int::bigint, statement_timestamp(), null::text,
-  null::text, null::bigint, null::bytea, null::text
+  null::text, null::bigint, null::bytea, null::text, null::text
 union all
 select i.ord, l.expires_at, l.prev_exit_mode, l.prev_holder_id,
   octet_length(l.checkpoint)::bigint,
   case when octet_length(l.checkpoint) <= $4::bigint then l.checkpoint end,
-  l.exit_mode
+  l.exit_mode, %prior_reason
 from @rows(work_id text, holder_id text, number bigint)
 join @table l on l.work_id between i.work_id and i.work_id
 where l.holder_id = i.holder_id and l.fencing_token = i.number
@@ -194,8 +236,14 @@ constexpr std::string_view release_sql = R"(
 update @table l
 set exit_mode = i.mode,
   expires_at = statement_timestamp() - interval '1 millisecond',
-  updated_at = statement_timestamp()
-from @rows(work_id text, holder_id text, number bigint, mode text, told bigint)
+  updated_at = statement_timestamp()[[,
+  exit_token = i.number, exit_reason = i.reason,
+  success_began_at = case when i.mode <> 'abandoned' and i.reason is null
+    then l.acquired_at else l.success_began_at end,
+  success_ended_at = case when i.mode <> 'abandoned' and i.reason is null
+    then statement_timestamp() else l.success_ended_at end]]
+from @rows(work_id text, holder_id text, number bigint, mode text, told bigint,
+  reason text)
 where l.work_id between i.work_id and i.work_id and l.holder_id = i.holder_id
   and l.fencing_token = i.number and l.exit_mode is null
   and l.expires_at > statement_timestamp()
@@ -224,30 +272,31 @@ returning i.ord, l.expires_at, statement_timestamp(), @announced
 // The token is drawn after the row is read, and again if the row has changed.
 constexpr std::string_view fence_sql = R"(
 update @table l
-set fencing_token = @next_number,
+set @set_token,
   expires_at = least(l.expires_at, statement_timestamp() + i.ttl),
   updated_at = statement_timestamp(){, request_id = null,
-  checkpoint_seq = null}
+  checkpoint_seq = null}[[, grant_contact = null, grant_schedule = %schedule,
+  prev_exit_reason = %prior_reason]]
 from @rows(work_id text, holder_id text, number bigint, ttl interval)
 where l.work_id between i.work_id and i.work_id and l.holder_id = i.holder_id
   and l.fencing_token = i.number and l.exit_mode is null
 returning i.ord, l.expires_at, l.updated_at, @announced
 )";
 
+// $4 is 1 to include the row of $1.
 constexpr std::string_view list_sql = R"(
-select statement_timestamp(), l.work_id, l.holder_id, l.fencing_token,
-  l.expires_at, l.acquired_at, l.updated_at, l.exit_mode, l.prev_exit_mode,
-  l.prev_holder_id, l.state_bytes, l.state, pg_is_in_recovery()::int::bigint
+select statement_timestamp(), pg_is_in_recovery()::int::bigint, page.*
 from (select 1) as one left join lateral (
-  select c.work_id, c.holder_id, c.fencing_token, c.expires_at, c.acquired_at,
-    c.updated_at, c.exit_mode, c.prev_exit_mode, c.prev_holder_id,
-    octet_length(c.checkpoint)::bigint as state_bytes,
-    case when octet_length(c.checkpoint) <= $3::bigint then c.checkpoint end
-      as state
-  from @table c
-  where c.work_id collate "C" @compare $1::text
-  order by c.work_id collate "C" limit $2::bigint
-) l on true
+  select l.work_id, l.holder_id, l.fencing_token, l.expires_at, l.acquired_at,
+    l.updated_at, l.exit_mode, l.prev_exit_mode, l.prev_holder_id,
+    octet_length(l.checkpoint)::bigint,
+    case when octet_length(l.checkpoint) <= $3::bigint then l.checkpoint end
+    @details
+  from @table l
+  where l.work_id collate "C" >= $1::text @bound
+    and ($4::bigint = 1 or l.work_id <> $1::text)
+  order by l.work_id collate "C" limit $2::bigint
+) page on true
 )";
 
 constexpr std::string_view sweep_sql = R"(
@@ -337,8 +386,8 @@ void fill_rows(std::string& sql, bool is_single) {
 }
 
 std::string expand(std::string_view sql, const postgres_options& options,
-                   bool has_own_columns, const std::string& sequence,
-                   bool is_single) {
+                   bool has_own_columns, bool has_details,
+                   const std::string& sequence, bool is_single) {
   std::string result{sql};
   for (auto pos = result.find('{'); pos != std::string::npos;
        pos = result.find('{', pos)) {
@@ -348,6 +397,8 @@ std::string expand(std::string_view sql, const postgres_options& options,
   }
   result
     = substitute(result, {{"@locked", is_single ? locked_row : locked_rows},
+                          {"@free", is_free},
+                          {"@inherit", inherit},
                           {"@first", comes_first},
                           {"@repeated", repeated}});
   if (!has_own_columns)
@@ -363,47 +414,73 @@ std::string expand(std::string_view sql, const postgres_options& options,
   auto by_clock = options.clock_tokens;
   auto draw = by_clock ? "nextval(" + table.quoted_sequence() + "())"
                        : "nextval(@sequence)";
-  auto next_number = sequence.empty() && !by_clock
-                       ? "default"
-                       : "greatest(" + draw + ", l.fencing_token + 1)";
+  // Otherwise only the column's default knows the token, and the details of
+  // the grant stay invalid.
+  auto can_draw = by_clock || !sequence.empty();
+  auto* set_token = !can_draw     ? "fencing_token = default"
+                    : has_details ? "(fencing_token, grant_token) = (select n, "
+                                    "n from (select @next_number as n) drawn)"
+                                  : "fencing_token = @next_number";
   auto* is_reached
     = sequence.empty()
         ? "true"
         : "(l.fencing_token <= coalesce(pg_sequence_last_value(@sequence), 0) "
           "or l.fencing_token >= @wrong)";
-  return substitute(result,
-                    {// Advisory locks are per table.
-                     {"@seed", "hashtext('" + table.plain() + "')::bigint"},
-                     {"@space", "hashoid('" + table.quoted() + "'::regclass)"},
-                     {"@bucket", bucket_function},
-                     {"@token_column", by_clock ? ", fencing_token" : ""},
-                     {"@token", by_clock ? ", " + draw : ""},
-                     {"@next_number", next_number},
-                     {"@is_reached", is_reached},
-                     {"@sequence", sequence + "::regclass"},
-                     {"@from_sequence", from_sequence_of(table)},
-                     {"@wrong", std::to_string(implausible_token)},
-                     {"@gap", "1000000"},
-                     {"@announced", options.notify ? announced : "null"},
-                     {"@table", table.quoted()}});
+  result = substitute(
+    result,
+    {// Advisory locks are per table.
+     {"@seed", "hashtext('" + table.plain() + "')::bigint"},
+     {"@space", "hashoid('" + table.quoted() + "'::regclass)"},
+     {"@bucket", bucket_function},
+     {"@transaction_key",
+      "hashtextextended(l.work_id, '@table'::regclass::oid::bigint)"},
+     {"@token_column", can_draw ? ", fencing_token[[, grant_token]]" : ""},
+     {"@token", can_draw ? ", p.number[[, p.number]]" : ""},
+     {"@set_token", set_token},
+     {"@next_number", "greatest(@draw, l.fencing_token + 1)"},
+     {"@draw", can_draw ? draw : "0"},
+     {"@inline", std::to_string(max_inline_state)},
+     {"@is_reached", is_reached},
+     {"@sequence", sequence + "::regclass"},
+     {"@from_sequence", from_sequence_of(table)},
+     {"@wrong", std::to_string(implausible_token)},
+     {"@gap", "1000000"},
+     {"@announced", options.notify ? announced : "null"},
+     {"@table", table.quoted()}});
+  return expand_details(result, has_details);
 }
 
 } // namespace
 
 postgres_statements::postgres_statements(const postgres_options& options,
-                                         bool has_own_columns,
+                                         bool has_own_columns, bool has_details,
                                          const std::string& sequence) {
   auto make = [&](const std::string& name, std::string_view sql,
                   bool is_single = true) {
     // The session may still have the statements for the other kind of table.
     return prepared_statement{
-      name + (has_own_columns ? "" : "_shared"),
-      expand(sql, options, has_own_columns, sequence, is_single)};
+      name + (has_own_columns ? "" : "_shared") + (has_details ? "" : "_1"),
+      expand(sql, options, has_own_columns, has_details, sequence, is_single)};
   };
   auto make_both = [&](const std::string& name, std::string_view sql) {
     return batch_statement{make(name + "_many", sql, false), make(name, sql)};
   };
-  acquire = make_both("lh_acquire", acquire_sql);
+  acquire
+    = make_both("lh_acquire", substitute(acquire_sql, {{"@extras", ""},
+                                                       {"@extra_values", ""},
+                                                       {"@contact", "null"},
+                                                       {"@schedule", "null"},
+                                                       {"@unchanged", ""}}));
+  acquire_with = make_both(
+    "lh_acquire_with",
+    substitute(acquire_sql,
+               {{"@extras", ", contact text, schedule bigint, seen bigint"},
+                {"@extra_values", ", i.contact, i.schedule, i.seen"},
+                {"@contact", "nullif(p.contact, '')"},
+                {"@schedule", "nullif(p.schedule, 0)"},
+                {"@unchanged", is_unchanged}}));
+  pasts = make_both("lh_pasts", pasts_sql);
+  columns = make("lh_columns", columns_sql);
   retake = make("lh_retake", retake_sql);
   await_first = make("lh_await_first", await_first_sql);
   held = make_both("lh_held", held_sql);
@@ -415,8 +492,17 @@ postgres_statements::postgres_statements(const postgres_options& options,
   flush = make("lh_flush", flush_sql);
   forget = make_both("lh_forget", forget_sql);
   fence = make_both("lh_fence", fence_sql);
-  list_from = make("lh_list_from", substitute(list_sql, {{"@compare", ">="}}));
-  list_after = make("lh_list_after", substitute(list_sql, {{"@compare", ">"}}));
+  auto make_lists = [&](const std::string& name, std::string_view bound) {
+    auto text = [&](std::string_view details) {
+      return substitute(list_sql, {{"@bound", bound}, {"@details", details}});
+    };
+    return std::array{
+      make(name, text("")),
+      make(name + "_details", text(", %contact, %reason, %began, %ended"))};
+  };
+  list_from = make_lists("lh_list_from", "");
+  list_between
+    = make_lists("lh_list_between", R"(and l.work_id collate "C" < $5::text)");
   sweep = make("lh_sweep", sweep_sql);
   find_sequence = make("lh_find_sequence", sequence_sql);
   catch_up = make("lh_catch_up", catch_up_sql);

@@ -24,12 +24,16 @@ struct batch_statement {
 struct postgres_statements {
   /// `sequence` is a SQL literal, or empty if the sequence is unknown.
   postgres_statements(const postgres_options& options, bool has_own_columns,
-                      const std::string& sequence);
+                      bool has_details, const std::string& sequence);
 
-  batch_statement acquire, held, read, checkpoint, renew, release, forget,
-    fence;
-  prepared_statement retake, await_first, locked, flush, list_from, list_after,
-    sweep, find_sequence, catch_up;
+  /// `acquire_with` also takes contact, schedule and version.
+  batch_statement acquire, acquire_with, pasts, held, read, checkpoint, renew,
+    release, forget, fence;
+  prepared_statement retake, await_first, locked, flush, sweep, find_sequence,
+    catch_up, columns;
+
+  /// Without and with an upper bound; each without and with details.
+  std::array<prepared_statement, 2> list_from, list_between;
 };
 
 /// FROM and WHERE clauses for a table `t`, the sequence `s` of its tokens, the

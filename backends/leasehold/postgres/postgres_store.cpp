@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <limits>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -100,7 +101,7 @@ public:
     : batch_store("PostgreSQL", limits, options.connection.timeout,
                   options.max_state_bytes),
       options_(options), connection_(options.connection),
-      sql_(options, true, {}) {
+      sql_(options, true, true, {}) {
     // nop
   }
 
@@ -113,13 +114,47 @@ public:
 private:
   // -- statements -------------------------------------------------------------
 
+  void rewrite_statements() {
+    sql_ = {options_, has_own_columns_, format_.has_details, sequence_};
+  }
+
+  void look_for_upgrade() override {
+    auto res = run(sql_.columns, {});
+    if (!res.ok())
+      return;
+    result_view view{res.result.get()};
+    std::set<std::string_view> found;
+    for (int r = 0; r < view.rows(); ++r)
+      found.insert(view.bytes(r, 0));
+    auto wanted = detail_columns(dialect::postgres);
+    format_.has_details
+      = std::all_of(wanted.begin(), wanted.end(),
+                    [&](auto x) { return found.contains(x.name); });
+    auto has_own = std::all_of(own_columns.begin(), own_columns.end(),
+                               [&](auto x) { return found.contains(x); });
+    if (std::exchange(has_own_columns_, has_own) != has_own
+        || format_.has_details)
+      rewrite_statements();
+  }
+
+  failure outdated() const override {
+    return outdated_table(options_, !has_own_columns_);
+  }
+
   reply run(const prepared_statement& stmt, const parameters& params) {
     auto send
       = [&] { return connection_.run(stmt, params.all(), deadline_.end()); };
     return deadline_.run(send, [this](const reply& res) {
       if (has_own_columns_ && lacks_own_column(res)) {
         has_own_columns_ = false;
-        sql_ = {options_, has_own_columns_, sequence_}; // also changes `stmt`
+        rewrite_statements(); // also changes `stmt`
+        return true;
+      }
+      if (format_.has_details && res.sqlstate == "42703"
+          && names_detail_column(res.message)) {
+        format_.has_details = false;
+        rewrite_statements();
+        look_for_upgrade(); // to learn whether the table is shared
         return true;
       }
       auto fault = fault_of(res);
@@ -200,7 +235,7 @@ private:
       if (!sequence_.empty())
         connection_.drop();
       sequence_ = std::move(found);
-      sql_ = {options_, has_own_columns_, sequence_};
+      rewrite_statements();
     }
     if (is_known && view.integer(0, 1) != 0)
       catch_up(issued);
@@ -257,19 +292,49 @@ private:
     return unanswered(all);
   }
 
+  statement_fault read_pasts(const indexes& chunk) override {
+    auto work_ids = column(chunk, pg_type::text, &operation::work_id);
+    auto res = run(sql_.pasts, {work_ids});
+    if (!res.ok())
+      return fault_of(res);
+    result_view view{res.result.get()};
+    for (int r = 0; r < view.rows(); ++r)
+      decide_due(index_at(chunk, view, r), result_row{view, r});
+    return {};
+  }
+
+  reply claim_with_details(const indexes& chunk, binary_array& ttls,
+                           binary_array& requests) {
+    binary_array schedules{pg_type::bigint};
+    binary_array versions{pg_type::bigint};
+    for (auto i : chunk) {
+      schedules.add(ops_[i].due.schedule);
+      if (has_due_rule(ops_[i]))
+        versions.add(versions_[i]);
+      else
+        versions.add_null();
+    }
+    return run_on(chunk, sql_.acquire_with, ttls, requests,
+                  column(chunk, pg_type::text, &operation::contact), schedules,
+                  versions);
+  }
+
   statement_fault claim(const indexes& chunk, bool is_first_attempt,
                         indexes& incomplete) override {
     auto is_single = chunk.size() == 1;
-    auto retakes = is_single && is_first_attempt;
+    auto is_plain = std::none_of(chunk.begin(), chunk.end(), [this](auto i) {
+      return has_due_rule(ops_[i]) || !ops_[i].contact.empty();
+    });
+    auto retakes = is_plain && is_single && is_first_attempt;
     auto& stmt = retakes     ? sql_.retake
                  : is_single ? sql_.acquire.one
                              : sql_.acquire.many;
     binary_array ttls{pg_type::bigint};
     for (auto i : chunk)
       ttls.add(std::int64_t{ops_[i].ttl.count()});
-    auto res = run_on(chunk, stmt, ttls,
-                      column(chunk, pg_type::bigint, &operation::request),
-                      binary_bigint(max_inline_state));
+    auto requests = column(chunk, pg_type::bigint, &operation::request);
+    auto res = is_plain ? run_on(chunk, stmt, ttls, requests)
+                        : claim_with_details(chunk, ttls, requests);
     if (res.ok()) {
       auto answers = read_claims(chunk, res, incomplete);
       if (retakes && answers > 0)
@@ -302,6 +367,8 @@ private:
       if (view.integer(r, 0) == held) {
         result.code = ec::lease_held;
         result.holder_id = view.bytes(r, 6);
+        if (result.expires_us < result.now_us)
+          result.expires_us = result.now_us + open_transaction_us;
         if (view.is_null(r, 4) || view.is_null(r, 6))
           fail({*pos}, incomplete_record(
                          "PostgreSQL", options_.table, ops_[*pos].work_id,
@@ -311,6 +378,7 @@ private:
       if (view.integer(r, 0) == granted)
         note_token(result.number);
       result.free_since_us = view.timestamp(r, 9);
+      result.previous.reason = reason_from_store(view.bytes(r, 10));
       if (!read_prior(result_row{view, r}, 5, result.previous))
         incomplete.push_back(*pos);
     }
@@ -350,15 +418,20 @@ private:
     if (kind == op_kind::release) {
       binary_array modes{pg_type::text};
       binary_array told{pg_type::bigint};
+      binary_array reasons{pg_type::text};
       for (auto i : chunk) {
         modes.add(std::string_view{to_string(ops_[i].exit)});
+        if (ops_[i].reason == release_reason::none)
+          reasons.add_null();
+        else
+          reasons.add(std::string_view{to_string(ops_[i].reason)});
         // Nobody needs to hear of a lease that this call takes again.
         if (is_acquired_next(ops_[i]))
           told.add(std::int64_t{chunk.size() == 1 ? -1 : 0});
         else
           told.add(std::int64_t{1});
       }
-      return run_on(chunk, sql_.release, tokens, modes, told);
+      return run_on(chunk, sql_.release, tokens, modes, told, reasons);
     }
     binary_array ttls{pg_type::interval};
     for (auto i : chunk)
@@ -468,6 +541,7 @@ private:
       row.index = index_at(chunk, view, r);
       row.expires_us = view.timestamp(r, 1);
       row.is_complete = read_prior(result_row{view, r}, 2, row.previous);
+      row.previous.reason = reason_from_store(view.bytes(r, 7));
     }
     return result;
   }
@@ -492,20 +566,29 @@ private:
       "primary, or several servers and target_session_attrs=read-write"};
   }
 
-  listing list_page(const std::string& from, bool inclusive, std::size_t limit,
+  listing list_page(const list_query& query, const std::string& from,
+                    bool inclusive, std::size_t limit,
                     std::int64_t inline_limit) override {
     auto rows = binary_bigint(static_cast<std::int64_t>(limit));
     auto size = binary_bigint(inline_limit);
+    auto first = binary_bigint(inclusive ? 1 : 0);
+    auto end = end_of(query);
+    auto which = query.with_details ? 1u : 0u;
     auto res
-      = run(inclusive ? sql_.list_from : sql_.list_after, {from, rows, size});
+      = end.empty()
+          ? run(sql_.list_from[which], {from, rows, size, first})
+          : run(sql_.list_between[which], {from, rows, size, first, end});
     if (!res.ok())
       return result_of<listing>(fault_of(res).why);
     listing result;
     result_view view{res.result.get()};
     result.now_us = view.timestamp(0, 0);
-    result.is_replica = view.integer(0, 12) != 0;
-    for (int r = 0; r < view.rows() && !view.is_null(r, 1); ++r)
-      result.rows.push_back(read_row(result_row{view, r}, 1));
+    result.is_replica = view.integer(0, 1) != 0;
+    for (int r = 0; r < view.rows() && !view.is_null(r, 2); ++r) {
+      result.rows.push_back(read_row(result_row{view, r}, 2));
+      if (query.with_details)
+        result.rows.back().details = read_details(result_row{view, r}, 13);
+    }
     return result;
   }
 

@@ -16,6 +16,25 @@ local function parts(record)
   if expires and #expires < 19 then return expires, updated, exit, owner end
 end
 
+-- The details of a lease that are valid for its record, as text.
+local function details(key, updated, exit, owner)
+  local f = redis.call('HMGET', key, 'acquired', 'began', 'ended', 'exit_token',
+    'reason', 'grant_token', 'contact', 'schedule', 'previous_reason')
+  local token = string.match(owner, '^%d+')
+  local d = {acquired = f[1] or '0', began = f[2] or '0', ended = f[3] or '0',
+    reason = f[4] == token and f[5] or '', contact = '', schedule = '0',
+    previous_reason = ''}
+  if f[6] == token then
+    d.contact, d.schedule, d.previous_reason = f[7], f[8], f[9]
+  end
+  -- An older program leaves its success in the record alone.
+  if d.reason == '' and (exit == 'finished' or exit == 'retired')
+      and d.ended ~= updated then
+    d.began, d.ended, d.unsaved = d.acquired, updated, true
+  end
+  return d
+end
+
 -- The type of a key, if it exists and is not the expected one.
 local function wrong_type(key, kind)
   local found = redis.call('TYPE', key).ok
@@ -104,13 +123,15 @@ local function draw()
 end
 
 local function found(key, expires, owner, free_since)
-  local before = redis.call('HMGET', key, 'previous_exit', 'previous_holder')
+  local before = redis.call('HMGET', key, 'previous_exit', 'previous_holder',
+    'grant_token', 'previous_reason')
   local size, state = redis.call('HSTRLEN', key, 'state'), ''
   if size > 0 and size <= tonumber(ARGV[2]) then
     state = redis.call('HGET', key, 'state')
   end
   return {'ok', owner, expires, before[1], before[2], size, state,
-    free_since or '0'}
+    free_since or '0',
+    before[3] and before[3] == string.match(owner, '^%d+') and before[4]}
 end
 
 -- Wakes those who wait for the lease.
@@ -120,23 +141,59 @@ end
 
 local run = {}
 
-local function acquire(key, expires, exit, owner, holder, ttl, request)
+local no_past = {acquired = '0', began = '0', ended = '0', reason = ''}
+
+-- As refuse_unless_due in internal/due.hpp. Also returns the rule's schedule.
+local function not_due(rule, past, exit)
+  if rule == '' then return nil, '0' end
+  local since_end, since_begin, time, missed, schedule
+    = string.match(rule, '(%d+) (%d+) (%d+) (%d+) (.+)')
+  local due = tonumber(time)
+  if due > 0 and (tonumber(past.began) >= due or missed ~= '0'
+      and now > tonumber(missed) and tonumber(past.acquired) < due
+      and (schedule == '0' or schedule ~= past.schedule)) then
+    return {'not_due', '0', '0'}
+  end
+  if exit == 'retired' then since_end = '0' end
+  if past.ended ~= '0' then
+    if since_end ~= '0' then due = math.max(due, past.ended + since_end) end
+    if since_begin ~= '0' then due = math.max(due, past.began + since_begin) end
+  end
+  return due > now and {'not_due', '0', text(due)}, schedule
+end
+
+local function acquire(key, expires, updated, exit, owner, holder, ttl, request,
+    contact, rule)
+  local before = owner and string.match(owner, '^%d+ (.*)$')
+  if exit == '' and tonumber(expires) >= now then
+    if redis.call('HGET', key, 'request') == request and request ~= '0'
+        and before == holder then
+      return found(key, expires, owner)
+    end
+    return {'held', owner, expires}
+  end
+  local past = owner and details(key, updated, exit, owner) or no_past
+  local answer, schedule = not_due(rule, past, exit)
+  if answer then return answer end
   -- Even if the key belongs to another program, so that lists report it.
   if not owner and not full then redis.call('ZADD', KEYS[2], 0, key) end
-  local last_request = redis.call('HGET', key, 'request')
-  local before = owner and string.match(owner, '^%d+ (.*)$')
-  if exit == '' then
-    if tonumber(expires) >= now then
-      if request ~= '0' and last_request == request and before == holder then
-        return found(key, expires, owner)
-      end
-      return {'held', owner, expires}
-    end
-    exit = 'expired'
-  end
+  if not owner then redis.call('HDEL', key, 'began', 'ended') end
   if full then return {'error', full} end
   local number = draw()
   if not number then return {'exhausted'} end
+  local reason = past.reason
+  if exit == '' then exit = 'expired' end
+  if reason == 'unused' then
+    reason, exit, before = past.previous_reason,
+      unpack(redis.call('HMGET', key, 'previous_exit', 'previous_holder'))
+  end
+  if past.unsaved then
+    redis.call('HSET', key, 'began', past.began, 'ended', past.ended)
+  end
+  if contact ~= '' or schedule ~= '0' or reason ~= '' then
+    redis.call('HSET', key, 'grant_token', number, 'contact', contact,
+      'schedule', schedule, 'previous_reason', reason)
+  end
   redis.call('HSET', key, 'previous_exit', exit or 'none', 'previous_holder',
     before or '', 'request', request, 'sequence', '0', 'acquired', at)
   owner = number .. ' ' .. holder
@@ -165,10 +222,20 @@ function run.renew(key, expires, exit, owner)
   return {'expired', owner, expires}
 end
 
-function run.release(key, expires, exit, owner, mode, again)
+function run.release(key, expires, exit, owner, mode, again, reason)
   if again == '1' and exit == mode then return expires end
   if exit ~= '' or tonumber(expires) <= now then
     return {'expired', owner, expires}
+  end
+  -- Another program's key in this place must not cost the release.
+  if reason ~= '' then
+    redis.pcall('HSET', key, 'exit_token', string.match(owner, '^%d+'),
+      'reason', reason)
+  elseif mode ~= 'abandoned' then
+    local began = redis.pcall('HGET', key, 'acquired')
+    if type(began) == 'string' then
+      redis.pcall('HSET', key, 'began', began, 'ended', at)
+    end
   end
   tell(key)
   return store(key, text(now - 1000), mode, owner)
@@ -188,6 +255,9 @@ function run.fence(key, expires, exit, owner, ttl)
   if exit ~= '' then return {'expired', owner, expires} end
   local number = draw()
   if not number then return {'exhausted'} end
+  if redis.call('HGET', key, 'grant_token') == string.match(owner, '^%d+') then
+    redis.call('HSET', key, 'grant_token', number, 'contact', '')
+  end
   owner = string.gsub(owner, '^%d+', number)
   redis.call('HSET', key, 'request', '0', 'sequence', '0')
   tell(key)
@@ -203,16 +273,16 @@ local function renew(key, who, ttl)
 end
 
 local function apply(key, kind, who, ...)
-  local expires, _, exit, owner = parts(records[key])
+  local expires, updated, exit, owner = parts(records[key])
   if records[key] and not expires then return {'damaged'} end
   if kind == 'acquire' then
-    return acquire(key, expires, exit, owner, who, ...)
+    return acquire(key, expires, updated, exit, owner, who, ...)
   end
   if owner ~= who then return {'fenced'} end
   return run[kind](key, expires, exit, owner, ...)
 end
 
-local words = {acquire = 4, read = 2, checkpoint = 5, renew = 3, release = 4,
+local words = {acquire = 6, read = 2, checkpoint = 5, renew = 3, release = 5,
   forget = 2, fence = 3}
 local first = 3
 for i = 4, #KEYS do
@@ -240,10 +310,10 @@ return out
 )";
 
 // KEYS: the names, the records. ARGV from 2: the start, whether to exclude it,
-// the limits for rows and for bytes of state, and whether to read only that
-// key. Replies with the time, the last name read (empty at the end), whether
-// the server is a replica, and the rows. The last word of a row is its problem:
-// the type of a foreign key, or "damaged".
+// the limits for rows and for bytes of state, whether to read only that key,
+// the end, and whether to add details. Replies with the time, the last name
+// read (empty at the end), whether the server is a replica, and the rows. Word
+// 11 of a row is its problem: the type of a foreign key, or "damaged".
 constexpr std::string_view list_lua = R"(
 local from = (ARGV[3] == '1' and '(' or '[') .. ARGV[2]
 for i, kind in ipairs({'zset', 'hash'}) do
@@ -254,7 +324,8 @@ for i, kind in ipairs({'zset', 'hash'}) do
   end
 end
 local keys = ARGV[6] == '1' and {ARGV[2]}
-  or redis.call('ZRANGEBYLEX', KEYS[1], from, '+', 'LIMIT', 0, ARGV[4])
+  or redis.call('ZRANGEBYLEX', KEYS[1], from, '(' .. ARGV[7], 'LIMIT', 0,
+    ARGV[4])
 local left = tonumber(ARGV[5])
 local out = {at, '', refusal(KEYS[1]) and 1 or 0}
 for _, key in ipairs(keys) do
@@ -275,11 +346,16 @@ for _, key in ipairs(keys) do
       if record then problem = 'damaged' end
     end
     l[11] = problem
+    if ARGV[8] == '1' and problem == '' then
+      local d = details(key, l[8], l[9], l[10])
+      l[12], l[13], l[14], l[15] = d.contact, d.reason, d.began, d.ended
+    end
     out[#out + 1] = l
   end
   out[2] = key
-  if left <= 0 and tonumber(ARGV[5]) > 0 then break end
+  if left <= 0 and tonumber(ARGV[5]) > 0 then return out end
 end
+if #keys < tonumber(ARGV[4]) then out[2] = '' end
 return out
 )";
 

@@ -3,6 +3,7 @@
 
 #include "leasehold/identifier.hpp"
 #include "leasehold/internal/chunks.hpp"
+#include "leasehold/internal/details.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -39,6 +40,16 @@ std::string_view holder_of(redis_view owner) {
   return text.substr(std::min(text.find(' '), text.size() - 1) + 1);
 }
 
+/// A due rule as the script reads it; empty for none.
+std::string rule_of(const operation& op) {
+  if (!has_due_rule(op))
+    return {};
+  auto word = [](std::int64_t x) { return std::to_string(x) + ' '; };
+  auto& due = op.due;
+  return word(due.since_end.count()) + word(due.since_begin.count())
+         + word(due.at_us) + word(due.missed_us) + std::to_string(due.schedule);
+}
+
 class redis_store : public backend::store {
 public:
   explicit redis_store(const redis_options& options)
@@ -67,9 +78,10 @@ public:
   listing list(const list_query& query) override {
     begin();
     auto result = read_rows(query);
-    // Not for probes, single leases or later pages.
+    // Not for probes, single leases, later pages or the fleet's records.
     if (result.code == ec::none && result.detail.empty() && query.limit != 1
-        && query.work_id.empty() && query.after.empty())
+        && query.work_id.empty() && query.after.empty()
+        && !query.prefix.starts_with(reserved_prefix))
       result.detail = find_foreign_key(query.prefix);
     return result;
   }
@@ -147,6 +159,8 @@ private:
       case op_kind::acquire:
         words.add(op.ttl.count());
         words.add(op.request);
+        words.add(op.contact);
+        words.add(rule_of(op));
         break;
       case op_kind::checkpoint:
         words.add(op.ttl.count());
@@ -162,6 +176,7 @@ private:
       case op_kind::release:
         words.add(to_string(op.exit));
         words.add(op.repeat ? "1" : "0");
+        words.add(stored_reason(op.reason));
         break;
       default:
         break;
@@ -196,6 +211,8 @@ private:
       result.holder_id = holder_of(from[1]);
     } else if (status == "expired") {
       result.code = ec::lease_expired;
+    } else if (status == "not_due") {
+      result.code = ec::not_due;
     } else if (status == "fenced") {
       result.code = ec::fenced;
     } else {
@@ -203,6 +220,7 @@ private:
       result.previous.holder_id = from[4].text();
       if (auto state = from[6].text(); !state.empty())
         result.previous.state = state;
+      result.previous.reason = reason_from_store(from[8].text());
       result.free_since_us = from[7].integer();
     }
     return result;
@@ -226,7 +244,8 @@ private:
   int scan_steps_ = 100;
 };
 
-backend::row to_row(redis_view from, std::string work_id, bool with_state) {
+backend::row to_row(redis_view from, std::string work_id, bool with_state,
+                    std::int64_t now_us) {
   backend::row result;
   result.work_id = std::move(work_id);
   result.acquired_us = from[0].integer();
@@ -243,6 +262,10 @@ backend::row to_row(redis_view from, std::string work_id, bool with_state) {
     result.exit = exit_mode_from_store(exit);
   result.number = from[9].integer();
   result.holder_id = holder_of(from[9]);
+  result.details
+    = {std::string{from[11].text()}, reason_from_store(from[12].text()),
+       from[13].integer(), from[14].integer()};
+  hide_stale_contact(result, now_us);
   return result;
 }
 
@@ -263,6 +286,8 @@ listing redis_store::read_rows(const list_query& query) {
     words.add(page);
     words.add(query.with_state ? page_of_states : 0);
     words.add(query.work_id.empty() || is_exclusive ? "0" : "1");
+    words.add(keys_(start).append("\xFF\xFF"));
+    words.add(query.with_details ? "1" : "0");
     auto got = run(list_script, table, words);
     if (!got.ok())
       return result_of<listing>(explain(got, false));
@@ -284,7 +309,7 @@ listing redis_store::read_rows(const list_query& query) {
       // Without an owner there is no record that could be shown.
       if (!view[r][9].text().empty())
         result.rows.push_back(
-          to_row(view[r], std::move(work_id), query.with_state));
+          to_row(view[r], std::move(work_id), query.with_state, result.now_us));
     }
     cursor = view[1].text();
     is_exclusive = true;

@@ -31,6 +31,9 @@ failure explain_fault(const std::exception& e, const sqlite_options& options,
 /// Whether a smaller write might have succeeded.
 bool is_out_of_space(const std::exception& e);
 
+/// Whether the lease table has the columns of format version 2.
+bool has_detail_columns(soci::session& sql, const sqlite_options& options);
+
 /// An open file with our settings and a deadline. Errors are exceptions. Not
 /// movable: SQLite keeps a pointer to it.
 class sqlite_connection {

@@ -2,6 +2,7 @@
 #include "leasehold/internal/schema_report.hpp"
 #include "leasehold/sqlite/sqlite_clock.hpp"
 #include "leasehold/sqlite/sqlite_connection.hpp"
+#include "leasehold/transaction/routines.hpp"
 
 #include <array>
 
@@ -49,7 +50,9 @@ schema_report check_tables(soci::session& sql, const sqlite_options& options) {
   schema_report report{options};
   auto& table = options.table;
   auto counter = table.sequence_base();
-  report.compare(table.base, lease_columns, columns_of(sql, table.base));
+  auto found = columns_of(sql, table.base);
+  report.compare(table.base, lease_columns, found);
+  report.compare_details(dialect::sqlite, found);
   report.compare(counter, counter_columns, columns_of(sql, counter));
   if (!report.is_clean())
     return report;
@@ -64,7 +67,43 @@ schema_report check_tables(soci::session& sql, const sqlite_options& options) {
   return report;
 }
 
+std::vector<std::string> missing_details(soci::session& sql,
+                                         const sqlite_options& options) {
+  schema_report report{options};
+  report.compare_details(dialect::sqlite, columns_of(sql, options.table.base));
+  return report.additions();
+}
+
+bool has_routines(soci::session& sql, const table_name& table) {
+  auto count = 0;
+  sql << "select count(*) from sqlite_master where type = 'trigger' and name "
+         "collate nocase in ('"
+           + named_after(table, "checkpoint").base + "', '"
+           + named_after(table, "verify").base + "')",
+    soci::into(count);
+  return count == 2;
+}
+
+/// A table of the user's may have one of their names.
+failure create_routines(soci::session& sql, const sqlite_options& options) {
+  try {
+    // Triggers follow a table that is renamed.
+    for (auto* name : {"checkpoint", "verify"})
+      sql << "drop trigger if exists "
+          << named_after(options.table, name).quoted();
+    for (auto& stmt : routine_statements(dialect::sqlite, options.table))
+      sql << stmt;
+    return {};
+  } catch (const soci::soci_error& e) {
+    return routines_missing(options.table, explain_fault(e, options).detail);
+  }
+}
+
 } // namespace
+
+bool has_detail_columns(soci::session& sql, const sqlite_options& options) {
+  return missing_details(sql, options).empty();
+}
 
 failure check_sqlite_schema(const sqlite_options& options) {
   try {
@@ -77,24 +116,34 @@ failure check_sqlite_schema(const sqlite_options& options) {
 }
 
 failure apply_sqlite_schema(const sqlite_options& options) {
+  failure found;
   try {
     sqlite_connection connection{
       options, true, limit_clock::now() + apply_timeout(options.timeout)};
     auto& sql = connection.sql();
-    if (auto found = check_tables(sql, options).result();
-        found.also != ec::schema_missing)
+    found = check_tables(sql, options).result();
+    if (found.also != ec::schema_missing && found.also != ec::schema_outdated
+        && (!found.ok() || has_routines(sql, options.table)))
       return found;
     sql << "begin immediate";
     for (auto& stmt : schema_statements(sqlite_schema, options.table))
       sql << stmt;
+    for (auto& column : missing_details(sql, options))
+      sql << "alter table " << options.table.quoted() << " add column "
+          << column;
+    auto warning = create_routines(sql, options);
     sql << "update " + options.table.quoted_sequence()
              + " set last_number = max(last_number, "
              + highest_token_sql(options.table) + ")";
     sqlite_clock{options}.rebase(sql);
     sql << "commit";
-    return check_tables(sql, options).result_after_apply();
+    auto left = check_tables(sql, options).result_after_apply();
+    return left.ok() ? warning : left;
   } catch (const std::exception& e) {
-    return explain_fault(e, options);
+    auto why = explain_fault(e, options);
+    return found.also == ec::schema_outdated
+             ? schema_report{options}.not_upgraded(why, false)
+             : why;
   }
 }
 

@@ -6,6 +6,7 @@
 #include "leasehold/internal/text.hpp"
 #include "leasehold/internal/url_reader.hpp"
 #include "leasehold/sqlite/sqlite_store.hpp"
+#include "leasehold/transaction/routines.hpp"
 
 #include <soci/sqlite3/soci-sqlite3.h>
 
@@ -87,7 +88,8 @@ source_parts configure_file(const std::string& text,
           [options] { return make_sqlite_store(options); },
           [options] { return check_sqlite_schema(options); },
           [options] { return apply_sqlite_schema(options); },
-          schema_statements(sqlite_schema, options.table)};
+          with_routines(schema_statements(sqlite_schema, options.table),
+                        dialect::sqlite, options.table)};
 }
 
 source_parts configure_sqlite(const std::string& text,

@@ -3,6 +3,7 @@
 // The prepared statements of the lease store, and their bound variables.
 #pragma once
 
+#include "leasehold/internal/details.hpp"
 #include "leasehold/sqlite/sqlite_store.hpp"
 
 #include <soci/soci.h>
@@ -38,6 +39,17 @@ struct fields {
   }
 };
 
+/// What the next grant of a free lease finds.
+struct inheritance {
+  std::string exit;
+  std::string holder_id;
+  std::string reason;
+  long long began_us = 0;
+  long long ended_us = 0;
+  long long acquired_us = 0;
+  long long schedule = 0;
+};
+
 /// Must be destroyed before its session.
 class prepared {
 public:
@@ -61,13 +73,14 @@ private:
 
 /// Set the variables that a statement uses, then run it.
 struct statements {
-  statements(soci::session& session, const sqlite_options& given)
-    : sql(session), options(given) {
+  statements(soci::session& session, const sqlite_options& given, bool details)
+    : sql(session), options(given), has_details(details) {
     // nop
   }
 
   soci::session& sql;
   const sqlite_options& options;
+  const bool has_details;
   const std::string table = options.table.quoted();
 
   std::string work_id;
@@ -81,9 +94,13 @@ struct statements {
   std::string previous_exit;
   std::string previous_holder_id;
   std::string state;
+  std::string contact;
+  std::string reason;
+  long long schedule = 0;
 
   // Only results.
   fields out;
+  inheritance next;
   long long extended_us = 0;
 
   prepared select_row{(
@@ -107,27 +124,22 @@ struct statements {
 
   prepared next_number{counter_update()};
 
-  prepared claim{(
-    sql.prepare << "insert into " + table
-                     + " (work_id, holder_id, fencing_token, expires_at,"
-                       " prev_exit_mode, prev_holder_id, acquired_at,"
-                       " updated_at, request_id) values (:id, :holder, :number,"
-                       " :expires, :pexit, nullif(:pholder, ''), :now, :now,"
-                       " nullif(:request, 0))"
-                       " on conflict (work_id) do update set"
-                       " holder_id = excluded.holder_id,"
-                       " fencing_token = excluded.fencing_token,"
-                       " expires_at = excluded.expires_at, exit_mode = null,"
-                       " prev_exit_mode = excluded.prev_exit_mode,"
-                       " prev_holder_id = excluded.prev_holder_id,"
-                       " acquired_at = excluded.acquired_at,"
-                       " updated_at = excluded.updated_at,"
-                       " request_id = excluded.request_id,"
-                       " checkpoint_seq = null",
-    use(work_id, "id"), use(holder_id, "holder"), use(number, "number"),
-    use(expires_us, "expires"), use(previous_exit, "pexit"),
-    use(previous_holder_id, "pholder"), use(now_us, "now"),
-    use(request, "request"))};
+  prepared select_next{
+    (sql.prepare << expand(
+       "select coalesce(%next_exit, 'none'), coalesce(%next_holder, ''),"
+       " coalesce(%next_reason, ''), coalesce(%began, 0),"
+       " coalesce(%ended, 0), coalesce(acquired_at, 0),"
+       " coalesce(%schedule, 0) from <table> where work_id = :id"),
+     into(next.exit), into(next.holder_id), into(next.reason),
+     into(next.began_us), into(next.ended_us), into(next.acquired_us),
+     into(next.schedule), use(work_id, "id"))};
+
+  prepared select_reason{
+    (sql.prepare << expand(
+       "select coalesce(%prior_reason, '') from <table> where work_id = :id"),
+     into(reason), use(work_id, "id"))};
+
+  prepared claim{claim_insert()};
 
   prepared renewal{
     (sql.prepare << "update " + table
@@ -149,23 +161,23 @@ struct statements {
      use(expires_us, "expires"), use(now_us, "now"), use(sequence, "seq"),
      use(state, "state"), use(work_id, "id"))};
 
-  /// For a release, and for a stale checkpoint.
+  /// For a stale checkpoint.
   prepared expiry{
     (sql.prepare << "update " + table
-                      + " set expires_at = :expires, updated_at = :now,"
-                        " exit_mode = nullif(:exit, '')"
+                      + " set expires_at = :expires, updated_at = :now"
                         " where work_id = :id",
-     use(expires_us, "expires"), use(now_us, "now"), use(exit, "exit"),
-     use(work_id, "id"))};
+     use(expires_us, "expires"), use(now_us, "now"), use(work_id, "id"))};
 
-  prepared fence{
-    (sql.prepare << "update " + table
-                      + " set fencing_token = :number,"
-                        " expires_at = :expires, updated_at = :now,"
-                        " request_id = null, checkpoint_seq = null"
-                        " where work_id = :id",
-     use(number, "number"), use(expires_us, "expires"), use(now_us, "now"),
-     use(work_id, "id"))};
+  prepared release{release_update()};
+
+  prepared fence{(sql.prepare << expand(R"(
+       update <table> set fencing_token = :number, expires_at = :expires,
+         updated_at = :now, request_id = null, checkpoint_seq = null[[,
+         grant_token = case when %current then :number end,
+         grant_contact = null]]
+       where work_id = :id)"),
+                  use(number, "number"), use(expires_us, "expires"),
+                  use(now_us, "now"), use(work_id, "id"))};
 
   prepared erase{
     (sql.prepare << "delete from " + table + " where work_id = :id",
@@ -176,6 +188,53 @@ struct statements {
   prepared commit{sql.prepare << "commit"};
 
 private:
+  std::string expand(std::string_view text) const {
+    return substitute(expand_details(text, has_details),
+                      {{"<table>", table + " as l"}});
+  }
+
+  soci::statement claim_insert() {
+    auto text = expand(R"(
+      insert into <table> (work_id, holder_id, fencing_token, expires_at,
+        prev_exit_mode, acquired_at, updated_at, request_id[[, grant_token,
+        grant_ttl, grant_contact, grant_schedule]])
+      values (:id, :holder, :number, :expires, 'none', :now, :now,
+        nullif(:request, 0)[[, :number, :expires - :now, nullif(:contact, ''),
+        nullif(:schedule, 0)]])
+      on conflict (work_id) do update set holder_id = :holder,
+        fencing_token = :number, expires_at = :expires, exit_mode = null,
+        prev_exit_mode = :pexit, prev_holder_id = nullif(:pholder, ''),
+        acquired_at = :now, updated_at = :now, request_id = excluded.request_id,
+        checkpoint_seq = null[[, grant_token = :number,
+        grant_ttl = excluded.grant_ttl, grant_contact = excluded.grant_contact,
+        grant_schedule = excluded.grant_schedule,
+        prev_exit_reason = %next_reason, success_began_at = %began,
+        success_ended_at = %ended]])");
+    auto stmt
+      = (sql.prepare << text, use(work_id, "id"), use(holder_id, "holder"),
+         use(number, "number"), use(expires_us, "expires"),
+         use(previous_exit, "pexit"), use(previous_holder_id, "pholder"),
+         use(now_us, "now"), use(request, "request"));
+    return has_details
+             ? (stmt, use(contact, "contact"), use(schedule, "schedule"))
+             : stmt;
+  }
+
+  soci::statement release_update() {
+    auto text = expand(R"(
+      update <table> set expires_at = :expires, updated_at = :now,
+        exit_mode = :exit[[, exit_token = fencing_token,
+        exit_reason = nullif(:reason, ''),
+        success_began_at = iif(:exit <> 'abandoned' and :reason = '',
+          acquired_at, success_began_at),
+        success_ended_at = iif(:exit <> 'abandoned' and :reason = '',
+          :now, success_ended_at)]]
+      where work_id = :id)");
+    auto stmt = (sql.prepare << text, use(expires_us, "expires"),
+                 use(now_us, "now"), use(exit, "exit"), use(work_id, "id"));
+    return has_details ? (stmt, use(reason, "reason")) : stmt;
+  }
+
   soci::statement counter_update() {
     auto set_to = [&](const char* value) {
       return "update " + options.table.quoted_sequence() + " set last_number = "

@@ -44,6 +44,7 @@ public:
 
   std::vector<outcome> execute(std::span<const operation> ops) override {
     end_ = limit_clock::now() + options_.timeout;
+    looks_for_upgrade_ = format_.should_look(ops);
     std::vector<outcome> results;
     results.reserve(ops.size());
     std::vector<std::size_t> chunk;
@@ -81,8 +82,10 @@ private:
     if (!connection_)
       connection_.emplace(options_, false, end_);
     connection_->limit(end_);
-    if (!sql_)
-      sql_.emplace(connection_->sql(), options_);
+    if (std::exchange(looks_for_upgrade_, false) || !sql_)
+      format_.has_details = has_detail_columns(connection_->sql(), options_);
+    if (!sql_ || sql_->has_details != format_.has_details)
+      sql_.emplace(connection_->sql(), options_, format_.has_details);
     clock_.synchronize(*connection_, end_);
   }
 
@@ -168,7 +171,7 @@ private:
         continue;
       }
       bind(ops[i], now);
-      auto found = refusal(ops[i], now);
+      auto found = refusal(ops[i], find(), now);
       if (!found) {
         complete = false;
         break;
@@ -204,18 +207,32 @@ private:
     auto result = answer(ec::none, now, row.number, row.expires_us);
     result.previous.exit = exit_mode_from_store(row.previous_exit);
     result.previous.holder_id = row.previous_holder_id;
+    sql_->select_reason.run();
+    result.previous.reason = reason_from_store(sql_->reason);
     result.previous.state = read_state();
     return result;
   }
 
+  std::optional<outcome> refusal_of_free(const operation& op, const fields* row,
+                                         std::int64_t now) {
+    if (!has_due_rule(op))
+      return std::nullopt;
+    past_runs past;
+    if (auto& next = sql_->next; row != nullptr && sql_->select_next.run())
+      past = {within_calendar(next.began_us), within_calendar(next.ended_us),
+              next.acquired_us, next.schedule, row->exit == "retired"};
+    return refuse_unless_due(op.due, past, now);
+  }
+
   /// The answer to an acquire that needs no write; nothing if the lease is
-  /// free.
-  std::optional<outcome> refusal(const operation& op, std::int64_t now) {
-    auto row = find();
-    if (row == nullptr || row->released())
-      return std::nullopt;
-    if (row->missing != "expires_at" && row->expires_us < now)
-      return std::nullopt;
+  /// free and due.
+  std::optional<outcome> refusal(const operation& op, const fields* row,
+                                 std::int64_t now) {
+    if (!format_.has_details && has_due_rule(op))
+      return result_of(outdated_table(options_));
+    if (row == nullptr || row->released()
+        || (row->missing != "expires_at" && row->expires_us < now))
+      return refusal_of_free(op, row, now);
     if (!row->missing.empty())
       return result_of(
         incomplete_record("SQLite", options_.table, op.work_id, row->missing));
@@ -228,20 +245,24 @@ private:
   }
 
   outcome acquire(const operation& op, std::int64_t now) {
-    if (auto result = refusal(op, now))
+    auto row = find();
+    if (auto result = refusal(op, row, now))
       return std::move(*result);
     if (!draw_number())
       return exhausted();
     auto result = answer(ec::none, now, sql_->number, now + op.ttl.count());
-    if (auto row = find()) {
-      result.previous.exit = row->released() ? exit_mode_from_store(row->exit)
-                                             : exit_mode::expired;
-      result.previous.holder_id = row->holder_id;
+    if (row != nullptr) {
+      sql_->select_next.run();
+      result.previous.exit = exit_mode_from_store(sql_->next.exit);
+      result.previous.holder_id = sql_->next.holder_id;
+      result.previous.reason = reason_from_store(sql_->next.reason);
       result.previous.state = read_state();
       result.free_since_us = row->expires_us;
     }
     sql_->expires_us = result.expires_us;
     sql_->request = op.request;
+    sql_->contact = op.contact;
+    sql_->schedule = op.due.schedule;
     sql_->previous_exit = to_string(result.previous.exit);
     sql_->previous_holder_id = result.previous.holder_id;
     sql_->claim.run();
@@ -284,7 +305,6 @@ private:
       // Frees its memory.
       std::string{}.swap(sql_->state);
     } else {
-      sql_->exit.clear();
       sql_->expiry.run();
     }
     return answer(ec::none, now, op.number, sql_->expires_us);
@@ -297,7 +317,8 @@ private:
       return answer(ec::lease_expired, now, row.number, row.expires_us);
     sql_->expires_us = now - 1000;
     sql_->exit = to_string(op.exit);
-    sql_->expiry.run();
+    sql_->reason = stored_reason(op.reason);
+    sql_->release.run();
     return answer(ec::none, now, op.number, sql_->expires_us);
   }
 
@@ -344,9 +365,11 @@ private:
   std::optional<sqlite_connection> connection_;
   std::optional<sqlite_sql::statements> sql_;
   sqlite_clock clock_;
+  table_format format_;
 
   // The call in progress.
   limit_clock::time_point end_;
+  bool looks_for_upgrade_ = false;
   bool in_commit_ = false;
   bool is_out_of_space_ = false;
 };
@@ -365,6 +388,12 @@ void sqlite_store::read_rows(const list_query& query, listing& result) {
   std::string exit;
   std::string previous_exit;
   std::string state;
+  std::string reason;
+  long long began = 0;
+  long long ended = 0;
+  // No byte of UTF-8 is that high.
+  auto end = start + "\xFF\xFF";
+  auto details = query.with_details && format_.has_details;
   auto text
     = "select work_id, coalesce(holder_id, ''), coalesce(fencing_token, 0),"
       " coalesce(expires_at, 0), coalesce(acquired_at, 0),"
@@ -372,14 +401,21 @@ void sqlite_store::read_rows(const list_query& query, listing& result) {
       " coalesce(prev_exit_mode, 'none'), coalesce(prev_holder_id, ''),"
       " coalesce(length(checkpoint), 0), "
       + std::string{query.with_state ? "coalesce(checkpoint, x'')" : "x''"}
-      + " from " + options_.table.quoted() + " where work_id "
-      + (exclusive ? ">" : ">=") + " :start order by work_id";
+      + expand_details("[[, coalesce(%contact, ''), coalesce(%reason, ''), "
+                       "coalesce(%began, 0), coalesce(%ended, 0)]]",
+                       details)
+      + " from " + options_.table.quoted() + " l where work_id "
+      + (exclusive ? ">" : ">=")
+      + " :start and work_id < :end order by work_id";
   result.now_us = clock_.now();
-  statement stmt = (connection_->sql().prepare << text, into(next.work_id),
-                    into(next.holder_id), into(number), into(expires),
-                    into(acquired), into(updated), into(exit),
-                    into(previous_exit), into(next.previous_holder_id),
-                    into(size), into(state), use(from, "start"));
+  auto basics = (connection_->sql().prepare << text, into(next.work_id),
+                 into(next.holder_id), into(number), into(expires),
+                 into(acquired), into(updated), into(exit), into(previous_exit),
+                 into(next.previous_holder_id), into(size), into(state),
+                 use(from, "start"), use(end, "end"));
+  statement stmt = details ? (basics, into(next.details.contact), into(reason),
+                              into(began), into(ended))
+                           : basics;
   for (auto more = stmt.execute(true); more; more = stmt.fetch()) {
     if (ends_listing(query, result, next.work_id))
       break;
@@ -391,6 +427,10 @@ void sqlite_store::read_rows(const list_query& query, listing& result) {
     if (!exit.empty())
       row.exit = exit_mode_from_store(exit);
     row.previous_exit = exit_mode_from_store(previous_exit);
+    row.details.reason = reason_from_store(reason);
+    row.details.success_began_us = within_calendar(began);
+    row.details.success_ended_us = within_calendar(ended);
+    hide_stale_contact(row, result.now_us);
     if (size > 0) {
       row.state_bytes = static_cast<std::uint64_t>(size);
       if (query.with_state)
@@ -401,6 +441,7 @@ void sqlite_store::read_rows(const list_query& query, listing& result) {
 
 listing sqlite_store::list(const list_query& query) {
   end_ = limit_clock::now() + options_.timeout;
+  looks_for_upgrade_ = query.with_details && format_.should_look(true);
   listing result;
   auto why = guarded([&] {
     // One transaction, so that the rows and the time base belong together.

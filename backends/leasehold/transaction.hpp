@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Checkpoints inside your own transaction, for work that writes to the database
+// that keeps its lease. Part of leasehold::sql; see
+// docs/guides/exactly-once.md.
+#pragma once
+
+#include "leasehold/error.hpp"
+#include "leasehold/token.hpp"
+
+#include <cstdint>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace soci {
+
+class session;
+
+} // namespace soci
+
+namespace leasehold {
+
+/// What PostgreSQL, MariaDB and MySQL report for a token that is superseded or
+/// released.
+inline constexpr std::string_view fenced_sqlstate = "LH079";
+
+inline constexpr std::string_view default_table = "leasehold_leases";
+
+/// The transaction must not be committed. The message contains no state. SOCI's
+/// own exception, which may, is nested (std::rethrow_if_nested).
+class transaction_error : public std::runtime_error {
+public:
+  transaction_error(ec cause, const std::string& detail)
+    : std::runtime_error(detail), code_(cause) {
+    // nop
+  }
+
+  /// `fenced`: stop the work. Otherwise `invalid_argument` or `store_failed`.
+  ec code() const noexcept {
+    return code_;
+  }
+
+private:
+  ec code_;
+};
+
+/// Lets the calls below take a token, an assignment, a grant, a work_context or
+/// anything else that has a token.
+struct job_token {
+  template <class Job>
+  job_token(const Job& job) {
+    if constexpr (requires { job.tok; })
+      tok = job.tok;
+    else if constexpr (requires { tok = job; })
+      tok = job;
+    else
+      tok = job.token();
+  }
+
+  token tok;
+};
+
+/// Stores `state` (empty clears it) and extends the lease if and when the open
+/// transaction of `sql` commits. Call it last: it locks the lease's record.
+/// Throws transaction_error.
+///
+///     soci::transaction all{sql};
+///     sql << "insert into orders ...";
+///     checkpoint_in(sql, job, "line 40");
+///     all.commit();
+void checkpoint_in(soci::session& sql, const job_token& job,
+                   std::string_view state,
+                   std::string_view table = default_table);
+
+/// The same, but leaves the state alone.
+void verify_in(soci::session& sql, const job_token& job,
+               std::string_view table = default_table);
+
+enum class sql_dialect : std::uint8_t { postgresql, mysql, sqlite };
+
+/// For PQexecParams, mysql_stmt_prepare or sqlite3_prepare_v2.
+struct sql_statement {
+  /// Depends on dialect and table alone, so it can be prepared once.
+  std::string text;
+
+  /// Bind them as text, in order. On SQLite pass their sizes, too.
+  std::vector<std::string> parameters;
+};
+
+/// What `checkpoint_in` runs, for a connection without SOCI. Throws
+/// transaction_error for an empty token or a bad table name.
+sql_statement checkpoint_statement(sql_dialect kind, const job_token& job,
+                                   std::string_view state,
+                                   std::string_view table = default_table);
+
+/// What `verify_in` runs.
+sql_statement verify_statement(sql_dialect kind, const job_token& job,
+                               std::string_view table = default_table);
+
+} // namespace leasehold

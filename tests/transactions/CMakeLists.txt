@@ -1,0 +1,24 @@
+# Without a server these use SQLite.
+set(clients leasehold::sql SOCI::mysql SOCI::postgresql SOCI::sqlite3)
+leasehold_add_test(transaction
+  SOURCES transaction_test.cpp
+  LINK ${clients}
+  LABELS sql realtime)
+
+add_executable(import_worker import_worker.cpp)
+target_link_libraries(import_worker PRIVATE ${clients} leasehold_warnings)
+
+if(NOT TARGET leasehold)
+  return()
+endif()
+set(run "${CMAKE_CURRENT_SOURCE_DIR}/run.py" "${PROJECT_BINARY_DIR}")
+add_test(NAME transactions.sqlite COMMAND ${run})
+foreach(server postgres mariadb mysql)
+  # One server for both.
+  add_test(NAME transactions.${server}
+    COMMAND "${PROJECT_SOURCE_DIR}/tests/support/${server}_server" run
+            sh -c [["$0" && "$@"]] $<TARGET_FILE:transaction_test> ${run})
+endforeach()
+set_tests_properties(transactions.sqlite transactions.postgres
+  transactions.mariadb transactions.mysql PROPERTIES
+  LABELS "sql;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)

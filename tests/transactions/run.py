@@ -1,0 +1,248 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: Apache-2.0
+"""Checkpoints in a user's transaction, through the program.
+
+Uses the server of the wrapper in tests/support that runs it, or else SQLite.
+Further arguments go to unittest, such as -k NAME.
+"""
+
+import argparse
+import json
+import os
+import shlex
+import statistics
+import subprocess
+import tempfile
+import time
+import unittest
+from pathlib import Path
+
+import database
+import importing
+
+parser = argparse.ArgumentParser(description=__doc__)
+parser.add_argument("build", type=lambda x: Path(x).resolve())
+parser.add_argument("--full", action="store_true",
+                    help="100,000 rows, 200 faults, and the limits on time")
+parser.add_argument("--worker", choices=["cpp", "python", "shell"],
+                    help="by default each process has another")
+OPTIONS, REST = parser.parse_known_args()
+HERE = Path(__file__).resolve().parent
+PROGRAM = OPTIONS.build / "apps/leasehold"
+WORKERS = {"cpp": OPTIONS.build / "tests/backends/transactions/import_worker",
+           "python": HERE / "import_worker.py",
+           "shell": HERE / "import_worker.sh"}
+SERVER = (os.getenv("LEASEHOLD_TEST_POSTGRES")
+          or os.getenv("LEASEHOLD_TEST_MYSQL") or "")
+FENCED = "superseded or released"
+
+
+def leasehold(*words):
+    return subprocess.run([PROGRAM, *words], check=True, timeout=120, text=True,
+                          stdin=subprocess.DEVNULL,
+                          stdout=subprocess.PIPE).stdout
+
+
+class Transactions(unittest.TestCase):
+    def setUp(self):
+        os.chdir(self.enterContext(tempfile.TemporaryDirectory()))
+        self.url = SERVER or f"sqlite:{Path.cwd()}/leases.db"
+        os.environ["LEASEHOLD_STORE"] = self.url
+        self.sql = self.connect(self.url)
+        self.drop("imported", "imported_fence", "leasehold_leases")
+        self.pipe(leasehold("schema", "print"))
+        self.sql("create table imported (n int)")
+        self.sql("create index numbers on imported (n)")
+        # A shell function that stores its argument in a transaction.
+        call = database.CALLS[self.sql.kind].format("checkpoint")
+        self.store = f"""store() {{
+          echo "{call}('job', $LEASEHOLD_TOKEN, '$1');" |
+            {shlex.join(database.client(self.url))} >/dev/null; }}; set -e; """
+
+    def connect(self, url):
+        session = database.Session(url)
+        self.addCleanup(session.connection.close)
+        return session
+
+    def drop(self, *tables):
+        for table in tables:
+            self.sql(f"drop table if exists {table}")
+
+    def pipe(self, text):
+        got = subprocess.run(database.client(self.url), input=text, text=True,
+                             capture_output=True)
+        self.assertEqual(got.returncode, 0, got.stderr)
+
+    def hold(self, work="job", ttl="60s"):
+        """A process that holds a lease until its input ends, and its token."""
+        process = self.enterContext(subprocess.Popen(
+            [PROGRAM, "run", "-q", work, "--ttl", ttl, "--wait=1m", "--", "sh",
+             "-c", "echo $LEASEHOLD_TOKEN; cat"],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+        return process, int(process.stdout.readline())
+
+    def state(self):
+        return bytes(self.sql("select checkpoint from leasehold_leases"
+                              " where work_id = 'job'")[0]).decode()
+
+    def pool(self, script, **settings):
+        """Runs a pool until the script exits with 10."""
+        Path("work").write_text(self.store + script)
+        Path("pool.yaml").write_text(json.dumps({
+            "version": 1, "store": {"url": self.url}, "log": {"level": "error"},
+            "pools": [{"name": "p", "work": {"list": ["job"]},
+                       "backoff": "10ms", **settings,
+                       "run": {"command": ["sh", "work"],
+                               "exit-codes": {"retired": [10]}}}]}))
+        leasehold("pool", "-c", "pool.yaml")
+
+    def test_each_row_is_imported_once(self):
+        rows, faults = (100000, 200) if OPTIONS.full else (1500, 4)
+        workers = [x for name, x in WORKERS.items()
+                   if OPTIONS.worker in (None, name)]
+        self.assertEqual(importing.run(PROGRAM, self.sql, self.url, workers,
+                                       rows, faults), (rows, rows))
+
+    def test_the_control_has_duplicates(self):
+        rows, faults = (100000, 200) if OPTIONS.full else (100, 0)
+        found = importing.run(PROGRAM, self.sql, self.url, [WORKERS["shell"]],
+                              rows, faults, is_control=True)
+        self.assertGreater(found[0], rows)
+
+    def test_the_printed_call_keeps_text_as_it_is(self):
+        state = '{"path": "C:\\\\new", "name": "größe\'名"}'
+        text = json.loads(leasehold("schema", "print", "--transaction", "-o",
+                                    "json"))["statements"][0]
+        self.sql(text.replace(":work_id, :token, :state", "?, ?, ?"),
+                 "job", self.hold()[1], state)
+        self.assertEqual(self.state(), state)
+
+    def test_the_runner_keeps_the_latest_state(self):
+        got = leasehold(
+            "run", "-q", "job", "--state-out=out", "--", "sh", "-c",
+            self.store + """printf a | leasehold checkpoint put
+            store b; leasehold checkpoint get
+            printf c | leasehold checkpoint put; leasehold checkpoint get
+            echo older >out; store d""")
+        self.assertEqual((got, self.state()), ("bc", "d"))
+
+    @unittest.skipIf(SERVER, "the same on every store")
+    def test_the_runner_quarantines_no_unit_that_progresses(self):
+        self.pool("""n=$(leasehold checkpoint get || true); store "x$n"
+                  [ "$n" = xxx ] || exit 1; exit 10""", quarantine={"after": 2})
+
+    @unittest.skipIf(SERVER, "the same on every store")
+    def test_the_runner_stops_no_unit_that_progresses(self):
+        self.pool("""mkdir started || exit 10
+                  for n in $(seq 15); do store $n; sleep 0.2; done; exit 10""",
+                  progress={"within": "2s"})
+        self.assertEqual(self.state(), "15")
+
+    @unittest.skipIf(SERVER, "the same on every store")
+    def test_the_runner_drops_a_delayed_put_that_was_overtaken(self):
+        self.pool("""echo a | leasehold checkpoint put
+                  echo b | leasehold checkpoint put &
+                  sleep 1.5; store c; wait; exit 10""",
+                  checkpoint={"min-interval": "3s"})
+        self.assertEqual(self.state(), "c")
+
+    @unittest.skipUnless(SERVER, "SQLite has one writer")
+    def test_a_long_transaction_costs_no_lease(self):
+        ttl, seconds = ("10s", 60) if OPTIONS.full else ("2s", 2.5)
+        (own, token), (other, _) = self.hold("job", ttl), self.hold("b", ttl)
+        self.sql("begin")
+        self.sql("insert into imported values (1)")
+        time.sleep(seconds)
+        self.sql.call("checkpoint", "job", token, "1")
+        self.sql("commit")
+        for process in own, other:
+            process.communicate()
+            self.assertEqual(process.returncode, 0)
+
+    @unittest.skipUnless(SERVER, "SQLite has one writer")
+    def test_a_holder_that_is_cut_off_delays_by_one_ttl(self):
+        process, token = self.hold(ttl="2s")
+        silent = database.Session(self.url)
+        silent("begin")
+        silent("insert into imported values (1)")
+        silent.call("checkpoint", "job", token, "1")
+        start = time.monotonic()
+        process.kill()
+        self.hold()
+        if OPTIONS.full:
+            print(f"taken over after {time.monotonic() - start:.2f} s")
+            self.assertLess(time.monotonic() - start, 2.5)
+        self.assertRaises(silent.Error, silent, "commit")
+        self.assertEqual(self.sql("select count(*) from imported")[0], 0)
+
+    @unittest.skipUnless(SERVER, "SQLite has no users")
+    def test_the_documented_rights_are_enough(self):
+        def url_of(user):
+            return self.url.replace("lease:lease", f"{user}:{user}")
+
+        admin = self.connect(url_of("admin"))
+        if admin.kind == "mysql":
+            admin("grant execute on lease.* to pool")
+        else:
+            admin("create user pool password 'pool'; grant select, insert,"
+                  " update, delete on leasehold_leases to pool;"
+                  " grant usage on leasehold_leases_seq to pool")
+        token = self.hold()[1]
+        worker = self.connect(url_of("pool"))
+        worker.call("checkpoint", "job", token, "1")
+        # Whoever could apply the schema of version 1 still can.
+        self.sql("alter table leasehold_leases drop column exit_reason")
+        got = subprocess.run([PROGRAM, "schema", "apply", "-s", url_of("pool")],
+                             check=True, capture_output=True, text=True)
+        self.assertIn("stays at format version 1", got.stderr)
+
+    @unittest.skipUnless(OPTIONS.full and "postgres" in SERVER, "a benchmark")
+    def test_a_checkpoint_is_cheap(self):
+        token = self.hold()[1]
+        times = [], []
+        for i in range(4000):
+            start = time.perf_counter()
+            self.sql("begin")
+            self.sql("insert into imported values (?)", i)
+            if i % 2:
+                self.sql.call("checkpoint", "job", token, str(i))
+            self.sql("commit")
+            times[i % 2].append(1000 * (time.perf_counter() - start))
+        plain, ours = map(statistics.median, times)
+        print(f"{plain:.3f} ms without a checkpoint, {ours:.3f} ms with one")
+        self.assertLess(ours - plain, 0.2)
+
+    def test_a_guard_refuses_late_writers(self):
+        self.sql("alter table imported add column shard varchar(20)")
+        text = leasehold("schema", "guard", "imported", "--work=shard", "-q")
+        self.pipe(text)
+        announce = text.split("deletes:")[1].replace("--", "").replace(
+            ":work_id, :token", "?, ?")
+        write = "insert into imported values (1, ?, ?)"
+        for values in ("a", 9), ("a", 10), ("a", 10), ("b", 1):
+            self.sql(write, *values)
+        self.sql(announce, "b", 2)
+        for late in ((write, "a", 9), (write, "b", 1), (announce, "a", 9),
+                     ("update imported set n = 2, fencing_token = 9",)):
+            self.assertRaisesRegex(self.sql.Error, FENCED, self.sql, *late)
+        self.assertRaisesRegex(self.sql.Error, "to the lease token", self.sql,
+                               write, "a", None)
+        # The store is made anew.
+        for name in "first", "second":
+            self.sql(write, "a", leasehold(
+                "run", "a", "-s", f"sqlite:{name}.db?tokens=clock", "--",
+                "printenv", "LEASEHOLD_TOKEN").strip())
+        self.assertEqual(self.sql("select sum(n) from imported")[0], 6)
+
+    @unittest.skipIf(SERVER, "needs no store")
+    def test_bad_names_are_refused(self):
+        for words in (["guard", "a;b", "--work=c"], ["guard", "a", "--work=c'"],
+                      ["guard", "a", "--work=c", "--dialect=redis"],
+                      ["print", "--transaction", "-s", "memory:"]):
+            got = subprocess.run([PROGRAM, "schema", *words],
+                                 capture_output=True)
+            self.assertEqual((got.returncode, got.stdout), (64, b""))
+
+
+if __name__ == "__main__":
+    unittest.main(argv=["run.py", *REST], warnings="ignore")

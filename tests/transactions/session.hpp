@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <soci/mysql/soci-mysql.h>
+#include <soci/postgresql/soci-postgresql.h>
+#include <soci/soci.h>
+#include <soci/sqlite3/soci-sqlite3.h>
+
+#include <string>
+
+namespace leasehold::test {
+
+/// A user's own connection to a file, or to a server of tests/support.
+inline soci::session session_for(const std::string& url) {
+  auto last = url.substr(url.rfind(':') + 1);
+  if (url.starts_with("sqlite"))
+    return {soci::sqlite3, "timeout=30 db=" + last};
+  auto login = "user=lease password=lease dbname=lease host=127.0.0.1 port="
+               + last.substr(0, last.find('/'));
+  if (url.starts_with("postgres"))
+    return {soci::postgresql, login};
+  return {soci::mysql, login};
+}
+
+} // namespace leasehold::test

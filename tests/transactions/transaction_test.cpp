@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+// A store beside other users of its table: transactions, and older programs.
+#include "leasehold/internal/details.hpp"
+#include "leasehold/transaction.hpp"
+#include "leasehold/transaction/routines.hpp"
+
+#include "conformance/backend_fixture.hpp"
+#include "session.hpp"
+#include "support/temporary_folder.hpp"
+
+#include <cstdlib>
+
+using namespace leasehold;
+using namespace leasehold::conformance;
+
+namespace {
+
+struct database {
+  [[maybe_unused]] static constexpr bool exact_time = false;
+
+  database() {
+    if (kind == internal::dialect::postgres)
+      sql << "set client_min_messages = warning";
+    sql << "drop table if exists leasehold_leases";
+    sql << "drop table if exists imported";
+    sql << "create table imported (n int)";
+    BOOST_TEST_REQUIRE(source.apply_schema().detail == "");
+  }
+
+  store_ptr open() {
+    return source.open();
+  }
+
+  std::string choose_url() const {
+    for (auto* name : {"LEASEHOLD_TEST_POSTGRES", "LEASEHOLD_TEST_MYSQL"})
+      if (auto* found = std::getenv(name))
+        return found;
+    return "sqlite:" + folder.path() + "/leases.db";
+  }
+
+  int rows() {
+    auto count = 0;
+    sql << "select count(*) from imported", soci::into(count);
+    return count;
+  }
+
+  void downgrade() {
+    sql << "drop view if exists leasehold_leases_checkpoint";
+    sql << "drop view if exists leasehold_leases_verify";
+    for (auto& column : detail_columns(kind))
+      sql << "alter table leasehold_leases drop column " << column.name;
+  }
+
+  test::temporary_folder folder;
+  std::string url = choose_url();
+  backend::store_source source{url, {.timeout = 20s}};
+  internal::dialect kind = internal::dialect_named(source.kind()).value();
+  soci::session sql = test::session_for(url);
+};
+
+bool is_fenced(const transaction_error& e) {
+  return e.code() == ec::fenced;
+}
+
+} // namespace
+
+BOOST_FIXTURE_TEST_SUITE(transaction_suite, backend_fixture<database>)
+
+BOOST_AUTO_TEST_CASE(a_checkpoint_counts_if_its_transaction_commits) {
+  const std::string state{"\0\xFF'\\n:work", 10};
+  auto tok = take("it's :größe\\", "ann", 100s);
+  for (auto commits : {false, true}) {
+    soci::transaction all{world.sql};
+    checkpoint_in(world.sql, tok, state);
+    verify_in(world.sql, tok);
+    commits ? all.commit() : all.rollback();
+    BOOST_TEST(row_of(tok.work_id())->state.value_or("")
+               == (commits ? state : ""));
+  }
+  checkpoint_in(world.sql, tok, "");
+  BOOST_TEST(!prior_of(tok).state.has_value());
+}
+
+BOOST_AUTO_TEST_CASE(a_later_checkpoint_is_stored_and_a_duplicate_is_not) {
+  auto tok = take("job");
+  run(operation::checkpoint(tok, 10s, "a", 1));
+  checkpoint_in(world.sql, tok, "b");
+  run(operation::checkpoint(tok, 10s, "a", 1));
+  BOOST_TEST(prior_of(tok).state.value() == "b");
+  run(operation::checkpoint(tok, 10s, "c", 2));
+  BOOST_TEST(prior_of(tok).state.value() == "c");
+}
+
+BOOST_AUTO_TEST_CASE(a_stale_token_undoes_the_transaction) {
+  auto superseded = take("job", "ann", -1s);
+  auto released = take("job");
+  release(released);
+  for (auto& tok : {superseded, released}) {
+    world.sql.begin();
+    world.sql << "insert into imported values (1)";
+    BOOST_CHECK_EXCEPTION(checkpoint_in(world.sql, tok, "x"), transaction_error,
+                          is_fenced);
+    // Even for a caller who ignores the error.
+    if (world.kind != internal::dialect::sqlite)
+      world.sql.commit();
+    BOOST_TEST(world.rows() == 0);
+    BOOST_CHECK_EXCEPTION(verify_in(world.sql, tok), transaction_error,
+                          is_fenced);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_lapsed_lease_is_held_during_the_commit_and_after_it) {
+  auto tok = take("job", "ann", 100s);
+  world.sql << "update leasehold_leases set expires_at = acquired_at";
+  soci::transaction all{world.sql};
+  checkpoint_in(world.sql, tok, "x");
+  if (world.kind != internal::dialect::sqlite) {
+    auto refused = acquire("job", "bob");
+    BOOST_TEST(refused.code == ec::lease_held);
+    BOOST_TEST(refused.expires_us > refused.now_us);
+  }
+  all.commit();
+  auto row = row_of("job");
+  BOOST_TEST(std::abs(row->expires_us - row->updated_us - 100'000'000)
+             < 5'000'000);
+  BOOST_TEST(renew(tok) == ec::none);
+}
+
+BOOST_AUTO_TEST_CASE(errors_say_what_to_do_and_show_no_state) {
+  auto tok = take("job");
+  BOOST_CHECK_EXCEPTION(checkpoint_in(world.sql, tok, "secret", "absent"),
+                        transaction_error, [](auto& e) {
+                          std::string_view text = e.what();
+                          return text.ends_with("on this database")
+                                 && text.find("secret") == text.npos
+                                 && text.find("736563") == text.npos;
+                        });
+  BOOST_CHECK_THROW(verify_in(world.sql, tok, "a;b"), transaction_error);
+  BOOST_CHECK_THROW(verify_in(world.sql, token{}), transaction_error);
+}
+
+BOOST_AUTO_TEST_CASE(other_clients_get_their_own_placeholders) {
+  struct {
+    token tok;
+  } job{take("job")};
+
+  auto call = checkpoint_statement(sql_dialect::postgresql, job, "A", "o.t");
+  BOOST_TEST(call.text
+             == R"(select "o"."t_checkpoint"($1, $2, decode($3, 'hex')))");
+  BOOST_TEST(call.parameters.back() == "41");
+  BOOST_TEST(verify_statement(sql_dialect::mysql, job, "t").text
+             == "call `t_verify`(unhex(?), ?)");
+}
+
+BOOST_AUTO_TEST_CASE(tables_with_long_names_have_their_own_routines) {
+  for (auto last : {'a', 'b'}) {
+    auto table = std::string(55, 't') + last;
+    backend::store_source source{world.url, {.table = table, .timeout = 20s}};
+    BOOST_TEST(source.apply_schema().detail == "");
+    st = source.open();
+    checkpoint_in(world.sql, take("job"), "x", table);
+    BOOST_TEST(row_of("job")->state.has_value());
+  }
+}
+
+BOOST_AUTO_TEST_CASE(an_old_table_works_and_a_session_notices_its_upgrade) {
+  world.downgrade();
+  BOOST_TEST(world.source.check_schema().ok());
+  BOOST_TEST(world.source.check_schema().also == ec::schema_outdated);
+  auto refused = acquire_if({.since_end = 1h});
+  BOOST_TEST(refused.code == ec::store_failed);
+  BOOST_TEST(refused.also == ec::schema_outdated);
+  st = world.open();
+  end_run(acquire_if({}, "host"), exit_mode::abandoned, release_reason::stop);
+  BOOST_TEST(fence(take("job")) == ec::none);
+  auto ended = end_run(acquire_if({}));
+  BOOST_TEST((details_of("job") == backend::row_details{}));
+  auto held = take("held", "ann", 100s);
+  BOOST_TEST(read(held).code == ec::none);
+  BOOST_TEST(world.source.apply_schema().detail == "");
+  BOOST_TEST(world.source.check_schema().also == ec::none);
+  BOOST_TEST(acquire_if({.since_end = 1h}).code == ec::not_due);
+  end_run(acquire_if({}), exit_mode::abandoned);
+  BOOST_TEST(details_of("job").success_ended_us == ended.now_us);
+  checkpoint_in(world.sql, held, "x");
+  BOOST_TEST(row_of("held")->expires_us >= held.expires_us());
+}
+
+BOOST_AUTO_TEST_CASE(the_grant_of_an_old_program_inherits_no_details) {
+  auto granted = acquire_if({}, "host");
+  end_run(granted, exit_mode::finished, release_reason::handover);
+  world.sql << "update leasehold_leases set exit_mode = null, fencing_token = "
+               "fencing_token + 1";
+  // That makes it held again.
+  checkpoint(with_number(token_of("job", "ann", granted), granted.number + 1),
+             "x");
+  BOOST_TEST((details_of("job") == backend::row_details{}));
+  world.sql << "update leasehold_leases set exit_mode = 'finished'";
+  BOOST_TEST(acquire_if({.since_end = 1h}).code == ec::not_due);
+  BOOST_TEST((acquire_if({}).previous.reason == release_reason::none));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
