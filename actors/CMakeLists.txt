@@ -1,5 +1,12 @@
+# Schedules need no CAF, so that the configuration can check them.
+find_package(date REQUIRED)
+leasehold_add_component(schedule
+  HEADERS leasehold/fleet/schedule.hpp
+  SOURCES leasehold/fleet/schedule.cpp
+  PRIVATE leasehold::backends date::date-tz)
+
 leasehold_sources(sources leasehold)
-list(FILTER sources EXCLUDE REGEX "/network/")
+list(FILTER sources EXCLUDE REGEX "/network/|/schedule.cpp$")
 leasehold_add_component(actors
   HEADERS
     leasehold/alarms.hpp
@@ -17,6 +24,11 @@ leasehold_add_component(actors
     leasehold/errors.hpp
     leasehold/event_sender.hpp
     leasehold/events.hpp
+    leasehold/fleet/control.hpp
+    leasehold/fleet/options.hpp
+    leasehold/fleet/requests.hpp
+    leasehold/fleet/view.hpp
+    leasehold/fleet_actor.hpp
     leasehold/hold.hpp
     leasehold/internal/alarms.hpp
     leasehold/internal/hold.hpp
@@ -47,7 +59,9 @@ leasehold_add_component(actors
     leasehold/work.hpp
     leasehold/worker.hpp
   SOURCES ${sources}
-  PUBLIC leasehold::backends CAF::core)
+  PUBLIC leasehold::backends leasehold::schedule CAF::core)
+target_compile_definitions(leasehold_actors PRIVATE
+  LEASEHOLD_VERSION="${PROJECT_VERSION}")
 
 # All folders instantiate the same CAF templates, so they share one unity unit.
 set_source_files_properties(${sources} PROPERTIES UNITY_GROUP actors_all)

@@ -107,7 +107,8 @@ backend_serializer::behavior_type backend_serializer::make_behavior() {
       if (queue_.empty())
         post(this, flush{}).send(backend_impl{this});
       request.not_after = limit_here(this, request.not_after);
-      queue_.push_back({std::move(request), promise});
+      queue_.push_back(
+        {std::move(request), promise, is_remote(this, current_sender())});
       return promise;
     },
     [this](const list_request& request) -> caf::result<backend::listing> {
@@ -188,6 +189,8 @@ void backend_serializer::run_queue() {
     store_reply reply{take(outcomes, next_outcome, counts[i])};
     if (is_late(request.not_after))
       undo_late_grants(request, reply);
+    if (batch[i].from_afar)
+      drop_reasons(reply);
     batch[i].promise.deliver(std::move(reply));
   }
 }

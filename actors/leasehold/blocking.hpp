@@ -18,6 +18,8 @@
 #include "leasehold/duration.hpp"
 #include "leasehold/error.hpp"
 #include "leasehold/exit_mode.hpp"
+#include "leasehold/fleet/options.hpp"
+#include "leasehold/fleet/requests.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/observer.hpp"
 #include "leasehold/random.hpp"
@@ -243,6 +245,9 @@ public:
   /// accepted. Reads the clock, so it is correct right after a process pause.
   bool stop_requested() const noexcept;
 
+  /// handover, pause or stop; `none` before a stop, and after a mere loss.
+  release_reason stop_reason() const noexcept;
+
   /// Time left in the lease window; zero once the lease is lost.
   duration window_left() const noexcept;
 
@@ -316,6 +321,10 @@ struct client_options {
 
   /// Null means the system's random source.
   random_source_ptr random{};
+
+  /// Where this holder can be reached, for example a URL. Published with each
+  /// lease while it is held: see find_holder. At most 512 bytes.
+  std::string contact{};
 };
 
 struct acquire_options {
@@ -366,6 +375,10 @@ struct run_options {
   /// plus 1.5 s of escalation. It then lapses, and the run ends with
   /// `cancelled` whatever the work returns.
   duration grace = std::chrono::seconds{10};
+
+  /// Fail with not_due if the last success, in any process, began less than
+  /// this long ago. With `wait`, that includes the run that is waited for.
+  duration at_most_every{0};
 };
 
 /// A run that succeeded.
@@ -414,7 +427,7 @@ struct pool_options {
   /// After a lease was found held by somebody else; up to 20 % longer.
   duration idle = std::chrono::seconds{1};
 
-  /// After success; up to 20 % longer.
+  /// After a success of the unit, in any process; up to 20 % longer.
   duration rerun = std::chrono::seconds{1};
 
   /// After a failure.
@@ -435,6 +448,9 @@ struct pool_options {
 
   /// May be null. Called on threads of the client.
   pool_observer_ptr observer{};
+
+  /// Shares, weight and schedule.
+  leasehold::fleet::options fleet{};
 };
 
 /// How many units retired or died. A pool also succeeds if it was stopped, or
@@ -601,7 +617,8 @@ public:
   ///
   /// Errors: worker_work_fn_required; those of acquire; what the work reported;
   /// fenced and lease_window_exhausted if the lease was lost; the error of the
-  /// final checkpoint or release if the work itself succeeded.
+  /// final checkpoint or release if the work itself succeeded; not_due; paused
+  /// (`wait` also waits for a resume); handover.
   result<run_outcome> run(std::string_view work_id, const work_function& work,
                           run_options options = {});
 
@@ -631,6 +648,24 @@ public:
   /// `retention`; returns how many. Errors: retention_required unless it is
   /// above zero, and store errors. Takes up to 1 min.
   result<std::uint64_t> sweep(duration retention, bool include_expired = false);
+
+  /// Who holds a lease, and its contact.
+  result<fleet::holder_info> find_holder(std::string_view work_id);
+
+  /// Calls `changed` on this thread, now and after each change of the holder,
+  /// until `stop` is triggered. A grant shorter than a second may be missed.
+  result<void>
+  watch_holder(std::string_view work_id,
+               const std::function<void(const fleet::holder_info&)>& changed,
+               std::stop_token stop);
+
+  /// See fleet/control.hpp for these four.
+  result<fleet::view> read_view();
+  result<fleet::pause_report> pause(const fleet::pause_request& request,
+                                    std::stop_token stop = {});
+  result<fleet::resume_report> resume(const fleet::resume_request& request);
+  result<fleet::handover_report>
+  hand_over(const fleet::handover_request& request, std::stop_token stop = {});
 
 private:
   friend class held_lease;

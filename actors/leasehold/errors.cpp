@@ -8,13 +8,43 @@
 
 namespace leasehold {
 
+namespace {
+
+bool has_due_time(const caf::error& err) {
+  return err == ec::not_due
+         && err.context()
+              .match_elements<std::string, std::uint8_t, std::int64_t>();
+}
+
+bool has_our_context(const caf::error& err) {
+  return has_due_time(err)
+         || ((error_as<ec>(err) || err == caf::exit_reason::user_shutdown)
+             && err.context().match_elements<std::string, std::uint8_t>());
+}
+
+} // namespace
+
 caf::error fail(ec code, std::string detail, ec also) {
   return caf::make_error(code, std::move(detail),
                          static_cast<std::uint8_t>(also));
 }
 
 caf::error to_error(const backend::outcome& x) {
+  if (x.code == ec::not_due && x.expires_us != 0)
+    return caf::make_error(x.code, x.detail, static_cast<std::uint8_t>(x.also),
+                           std::int64_t{x.expires_us - x.now_us});
   return fail(x.code, x.detail, x.also);
+}
+
+std::optional<duration> due_in(const caf::error& err) {
+  if (!has_due_time(err))
+    return std::nullopt;
+  return duration{err.context().get_as<std::int64_t>(2)};
+}
+
+caf::error stop_for(ec why, std::string detail) {
+  return shutdown_with(
+    caf::make_message(std::move(detail), static_cast<std::uint8_t>(why)));
 }
 
 bool matches(const caf::error& err, ec code) {
@@ -31,15 +61,13 @@ ec code_of(const caf::error& err) {
 
 ec also_of(const caf::error& err) {
   auto result = ec::none;
-  if (error_as<ec>(err)
-      && err.context().match_elements<std::string, std::uint8_t>())
+  if (has_our_context(err))
     from_integer(err.context().get_as<std::uint8_t>(1), result);
   return result;
 }
 
 std::string detail_of(const caf::error& err) {
-  if (error_as<ec>(err)
-      && err.context().match_elements<std::string, std::uint8_t>())
+  if (has_our_context(err))
     return err.context().get_as<std::string>(0);
   return {};
 }

@@ -5,6 +5,7 @@
 #include "leasehold/caf.hpp"
 #include "leasehold/error.hpp"
 
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -21,6 +22,14 @@ caf::error fail(ec code, std::string detail = {}, ec also = ec::none);
 
 /// The error of a failed store outcome.
 caf::error to_error(const backend::outcome& x);
+
+/// How long until the work is due, if an acquire_request failed with not_due.
+/// Absent if its `due.at_us` is done or missed.
+std::optional<duration> due_in(const caf::error& err);
+
+/// The exit reason that asks a worker to stop for a wish. It equals
+/// user_shutdown, and its second code is `why`: handover or paused.
+caf::error stop_for(ec why, std::string detail);
 
 /// Whether `err` carries `code`, as its first or its second code, or a code of
 /// the family that `code` names.

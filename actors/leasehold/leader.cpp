@@ -164,7 +164,7 @@ duration pause_before(const run_report& got, const leader_options& options,
   if (got.code == ec::fenced)
     return duration::zero();
   if (got.tok.empty()) {
-    if (got.code == ec::lease_held)
+    if (got.code == ec::lease_held || got.code == ec::paused)
       return jittered(options.idle, fraction);
     // The caller's own limit.
     if (got.code == ec::cancelled || got.code == ec::deadline_exceeded)
@@ -191,7 +191,8 @@ spawned<leader_actor> spawn_leader(caf::actor_system& sys,
   slot_timing timing{.cleanup = options.cleanup, .grace = options.grace};
   auto events = std::make_shared<internal::elected_event>(options.observer);
   auto runner = internal::spawn_runner_impl(
-    sys, {options.lease, options.work, timing, events, options.random});
+    sys, {options.lease, options.work, timing, events, options.random,
+          options.obeys_wishes});
   return leader_actor{
     sys.spawn<internal::leader>(std::move(runner), std::move(options))};
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/lease_actor.hpp"
 
+#include "leasehold/fleet/internal/actor_port.hpp"
 #include "leasehold/internal/acquirer.hpp"
 #include "leasehold/internal/hold.hpp"
 #include "leasehold/internal/outbox.hpp"
@@ -47,8 +48,10 @@ void answer(caf::typed_response_promise<confirmation>& promise,
 class lease : public lease_impl::base {
 public:
   lease(caf::actor_config& cfg, backend_actor store, lease_options options)
-    : lease_impl::base(cfg), options_(std::move(options)),
-      outbox_(this, std::move(store), options_),
+    : lease_impl::base(cfg), facts{store.address(), options.store_timeout,
+                                   options.ttl, options.holder_id,
+                                   options.contact},
+      options_(std::move(options)), outbox_(this, std::move(store), options_),
       acquirer_(this, outbox_, options_,
                 std::bind_front(&lease::install, this)),
       watches_(this) {
@@ -58,6 +61,8 @@ public:
   const char* name() const override {
     return "leasehold.lease";
   }
+
+  const fleet::lease_facts facts;
 
 protected:
   behavior_type make_behavior() override {
@@ -340,6 +345,7 @@ private:
     auto valid = known != nullptr && is_declarable(request.exit);
     auto repeat = valid && known->unanswered_release == request.exit;
     auto op = backend::operation::release(request.tok, request.exit, repeat);
+    op.reason = request.reason;
     // Cannot be left to the store: an invalid mode must not stop the renewal.
     if (!valid)
       if (auto bad = check(op, options_.max_state_bytes); !bad.ok())
@@ -472,6 +478,12 @@ private:
 };
 
 } // namespace internal
+
+const fleet::lease_facts* fleet::facts_of(const lease_actor& lease) {
+  auto* ours = dynamic_cast<internal::lease*>(
+    caf::actor_cast<caf::abstract_actor*>(lease));
+  return ours != nullptr ? &ours->facts : nullptr;
+}
 
 spawned<lease_actor> spawn_lease(caf::actor_system& sys, backend_actor store,
                                  lease_options options) {

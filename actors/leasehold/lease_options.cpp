@@ -44,6 +44,10 @@ caf::error check(const lease_options& options) {
                 "holder ID " + printable(options.holder_id) + " "
                   + std::string{problem},
                 ec::config_invalid);
+  if (auto problem = identifier_problem(options.contact);
+      !options.contact.empty() && !problem.empty())
+    return fail(ec::config_invalid, "contact " + printable(options.contact)
+                                      + " " + std::string{problem});
   if (options.store_timeout <= duration::zero())
     return fail(ec::config_invalid, "a store_timeout of "
                                       + format_duration(options.store_timeout)

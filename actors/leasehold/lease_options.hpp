@@ -54,6 +54,10 @@ struct lease_options {
 
   /// Null means the system's.
   random_source_ptr random;
+
+  /// Where this holder can be reached, for example a URL. Published with each
+  /// lease while it is held: see find_holder. At most 512 bytes.
+  std::string contact{};
 };
 
 /// config_invalid with its own code (ttl_invalid, holder_invalid), or no error.

@@ -243,7 +243,7 @@ private:
     if (exit_ == exit_mode::none)
       ask(forget_request{owned_});
     else
-      ask(release_request{owned_, exit_});
+      ask(release_request{owned_, exit_, release_reason::unused});
   }
 
   void on_released(const caf::error& err) {

@@ -11,6 +11,7 @@
 #include "leasehold/caf.hpp"
 #include "leasehold/errors.hpp"
 #include "leasehold/events.hpp"
+#include "leasehold/fleet/requests.hpp"
 #include "leasehold/lease_terms.hpp"
 #include "leasehold/lease_window.hpp"
 #include "leasehold/lock_view.hpp"
@@ -132,6 +133,13 @@ struct acquire_request {
   /// or less. With a ttl of zero or less, both come from the LEASE's options.
   duration ttl{0};
   duration renew{0};
+
+  /// A free lease that is not due fails with not_due, even with `wait`; see
+  /// due_in.
+  backend::due_rule due{};
+
+  /// If the store cannot apply `due`, acquire without it instead of failing.
+  bool due_is_optional = false;
 };
 
 /// Fails every pending acquire that has this ticket with `cancelled`. A grant
@@ -150,6 +158,9 @@ struct grant {
   prior found;
   hold_actor hold;
   lease_window_ptr window;
+
+  /// Why an optional due rule was not applied, or `none`.
+  ec due_ignored = ec::none;
 };
 
 /// Starts managed renewal for a token that this LEASE granted unmanaged.
@@ -183,6 +194,9 @@ struct renew_request {
 struct release_request {
   token tok;
   exit_mode exit = exit_mode::none;
+
+  /// With any reason, the run does not count as a success.
+  release_reason reason = release_reason::none;
 };
 
 /// Deletes the lease's record.
@@ -205,7 +219,7 @@ struct confirmation {
 /// the LEASE's observer. A token alone does not count.
 using lease_actor = typed_actor<
   // lease_held, deadline_exceeded, cancelled, invalid_argument, unavailable,
-  // unknown_outcome (a retry recovers the grant), store_failed
+  // unknown_outcome (a retry recovers the grant), store_failed, not_due
   caf::result<grant>(acquire_request),
   // never fails
   caf::result<void>(cancel_acquire),
@@ -265,6 +279,9 @@ struct work_result {
 
   /// Absent leaves the stored state as it is; empty clears it.
   std::optional<std::string> state;
+
+  /// For work that was cut short by something other than its slot.
+  release_reason reason = release_reason::none;
 };
 
 /// How urgently to stop. A more urgent request overrides an earlier one.
@@ -304,6 +321,10 @@ struct run_work {
 
   /// Chosen by the caller to name this call in stop_runs; 0 = not named.
   std::uint64_t ticket = 0;
+
+  /// Fail with not_due if the last success, in any process, began less than
+  /// this long ago. With `wait`, that includes the run that is waited for.
+  duration at_most_every{0};
 };
 
 namespace internal {
@@ -335,7 +356,9 @@ struct run_result {
 using runner_actor = typed_actor<
   // what acquire_request answers; or else what the work reported; fenced and
   // lease_window_exhausted if the lease was lost; the error of the final
-  // checkpoint or release if the work itself succeeded
+  // checkpoint or release if the work itself succeeded; paused if a pause
+  // kept it from starting (`wait` also waits for a resume); paused or handover
+  // if a wish stopped it
   caf::result<run_result>(run_work),
   // never fails
   caf::result<void>(stop_runs)>;
@@ -428,6 +451,33 @@ using pool_actor = typed_actor<
   caf::result<removed_work>(remove_work)>;
 
 struct assignment;
+
+// -- FLEET --------------------------------------------------------------------
+
+namespace fleet {
+
+/// Sends `whom` a holder_info now and after each change, for its lifetime,
+/// which this does not extend. A grant shorter than `poll` may go unnoticed.
+/// While the store is unreachable, a lease counts as free from its expiry on.
+struct watch_holder {
+  std::string work_id{};
+  caf::actor whom{};
+
+  /// Zero or less means 1 s.
+  duration poll{0};
+};
+
+} // namespace fleet
+
+/// Reads and directs the fleet on one store; fleet/control.hpp has the details.
+/// All calls may fail with invalid_argument and the store's errors.
+using fleet_actor
+  = typed_actor<caf::result<fleet::view>(fleet::get_view),
+                caf::result<fleet::holder_info>(fleet::find_holder),
+                caf::result<void>(fleet::watch_holder),
+                caf::result<fleet::pause_report>(fleet::pause_request),
+                caf::result<fleet::resume_report>(fleet::resume_request),
+                caf::result<fleet::handover_report>(fleet::handover_request)>;
 
 // -- VACUUM -------------------------------------------------------------------
 

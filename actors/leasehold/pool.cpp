@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/pool.hpp"
 
+#include "leasehold/fleet/internal/actor_port.hpp"
+#include "leasehold/fleet/internal/agent.hpp"
+#include "leasehold/fleet/internal/records.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/internal/alarms.hpp"
 #include "leasehold/internal/slot.hpp"
 
-#include <map>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <unordered_map>
 #include <unordered_set>
@@ -25,7 +28,7 @@ caf::error check(const std::vector<std::string>& work_ids) {
   if (work_ids.empty())
     return bad(ec::pool_empty_work_ids);
   for (auto& work_id : work_ids) {
-    if (auto problem = identifier_problem(work_id); !problem.empty())
+    if (auto problem = fleet::work_id_problem(work_id); !problem.empty())
       return bad(ec::pool_empty_work_id,
                  "work ID " + printable(work_id) + " " + std::string{problem});
   }
@@ -38,6 +41,24 @@ caf::error check(const std::vector<std::string>& work_ids) {
   return {};
 }
 
+caf::error check(const fleet::options& x, const lease_actor& lease) {
+  if (auto problem = identifier_problem(x.name);
+      !x.name.empty() && !problem.empty())
+    return bad(ec::pool_config_invalid,
+               "pool name " + printable(x.name) + " " + std::string{problem});
+  if (x.weight > fleet::max_weight)
+    return bad(ec::pool_config_invalid, "a weight of "
+                                          + std::to_string(x.weight)
+                                          + " is out of range; use 1 to "
+                                          + std::to_string(fleet::max_weight));
+  if ((x.schedule || x.weight != 0 || x.share != fleet::share_mode::greedy)
+      && (!x.enabled || fleet::facts_of(lease) == nullptr))
+    return bad(ec::pool_config_invalid,
+               "shares and schedules need a fleet; leave fleet.enabled on and "
+               "use an actor from spawn_lease");
+  return {};
+}
+
 } // namespace
 
 caf::error check(const pool_options& options) {
@@ -47,7 +68,7 @@ caf::error check(const pool_options& options) {
     return err;
   if (!options.work)
     return bad(ec::pool_work_fn_required);
-  return {};
+  return check(options.fleet, options.lease);
 }
 
 namespace internal {
@@ -63,20 +84,31 @@ caf::error gone_error() {
 using pool_impl = pool_actor::extend_with<typed_actor<
   // From SLOTs.
   caf::result<void>(slot_wants), caf::result<void>(slot_is),
-  caf::result<void>(slot_sleeps),
+  caf::result<void>(slot_sleeps), caf::result<void>(slot_asks),
+  // From BACKEND.
+  caf::result<void>(freed),
   // To itself: a pause is over.
   caf::result<void>(wake)>>;
 
 /// See pool_actor. Hands out permits (max_held), keeps the pauses of all slots
 /// behind one timer, and counts how slots end. If it ends before them, they
 /// are stopped as by stop_pool and end by themselves.
-class pool : public pool_impl::base {
+class pool : public pool_impl::base, private fleet::pool_side {
 public:
   pool(caf::actor_config& cfg, pool_options options)
-    : pool_impl::base(cfg), max_held_(options.max_held), watches_(this) {
+    : pool_impl::base(cfg), permits_(options.max_held), watches_(this) {
     shared_ = share({std::move(options.lease), std::move(options.work),
                      options.timing, std::move(options.observer),
-                     std::move(options.random), max_held_ == 0});
+                     std::move(options.random)});
+    auto* facts = fleet::facts_of(shared_->lease);
+    if (options.fleet.enabled && facts != nullptr
+        && io_.emplace(this, *facts).store())
+      agent_.emplace(
+        *io_, static_cast<fleet::pool_side&>(*this), permits_,
+        fleet::agent::settings{std::move(options.fleet), facts->holder_id,
+                               facts->contact, options.max_held, facts->ttl,
+                               shared_->timing.idle, shared_->timing.rerun,
+                               shared_->random});
     members_.reserve(options.work_ids.size());
     for (auto& work_id : options.work_ids)
       put(work_id);
@@ -121,28 +153,29 @@ protected:
         return added_work{static_cast<std::uint32_t>(x.work_ids.size())};
       },
       [this](const remove_work& x) { return remove(x); },
-      [this](const slot_wants& x) {
-        auto& slot = members_[x.index];
-        if (stopping_ || !slot.actor || !slot.leaving.empty())
-          return;
-        request_permit(x.index);
-      },
+      [this](const slot_wants& x) { request_permit(permits_.units[x.index]); },
       [this](const slot_is& x) {
-        auto& slot = members_[x.index];
-        slot.phase = x.phase;
-        if (slot.permit && !x.permit) {
-          slot.permit = false;
-          --permits_out_;
-          hand_out_permits();
-        }
+        members_[x.index].phase = x.phase;
+        permits_.follow(x);
+        if (agent_)
+          agent_->review(permits_.units[x.index]);
+        hand_out_permits();
       },
       [this](const slot_sleeps& x) {
         if (stopping_ || !members_[x.index].leaving.empty())
           return;
+        if (agent_ && !agent_->on_sleep(x)) {
+          hand_out_permits();
+          return;
+        }
         alarms_.set(x.index, clock().now() + x.pause);
         alarms_.arm(this, pool_impl{this});
       },
+      [this](const slot_asks& x) { agent_->on_grant(x); },
+      [this](const freed& x) { agent_->on_freed(x.work_ids); },
       [this](const wake&) {
+        if (agent_ && io_->on_wake())
+          agent_->tick();
         while (auto index = alarms_.pop_due(clock().now()))
           if (members_[*index].actor)
             post(this, slot_wake{}).send(members_[*index].actor);
@@ -152,6 +185,11 @@ protected:
   }
 
   void on_exit() override {
+    if (agent_)
+      if (auto ops = agent_->farewell(); !ops.empty())
+        post_anon(io_->store(), store_request{std::move(ops)});
+    agent_.reset();
+    io_.reset();
     // Not an exit message: it would end a SLOT before its worker, or before the
     // answer to its acquire, and nobody would give back what that brings.
     for (auto& x : members_) {
@@ -184,9 +222,6 @@ private:
     const std::string* work_id = nullptr;
     slot_impl actor;
     slot_phase phase = slot_phase::idle;
-    bool permit = false;
-    /// Its key in queue_ while it waits for a permit.
-    std::uint64_t turn = 0;
     /// Not empty while it is being removed.
     std::vector<std::shared_ptr<removal>> leaving;
     /// It was added again before its removal had ended.
@@ -196,11 +231,14 @@ private:
   void run(caf::typed_response_promise<pool_result> promise) {
     running_ = true;
     stopping_ = false;
-    permits_out_ = 0;
     alive_ = 0;
-    queue_.clear();
     alarms_.clear();
     promise_ = std::move(promise);
+    if (agent_) {
+      if (!std::exchange(subscribed_, true))
+        post(this, watch_freed{freed_sink{pool_impl{this}}}).send(io_->store());
+      agent_->start();
+    }
     for (std::uint32_t i = 0; i < members_.size(); ++i) {
       if (members_[i].work_id != nullptr) {
         ++alive_;
@@ -211,7 +249,9 @@ private:
 
   void stop(stop_mode how) {
     stopping_ = true;
-    queue_.clear();
+    // First, so that the others make room for its units.
+    if (agent_)
+      agent_->leave();
     alarms_.clear();
     for (auto& x : members_)
       if (x.actor)
@@ -253,6 +293,9 @@ private:
     }
     members_[index].work_id = &index_of_.emplace(work_id, index).first->first;
     if (running_ && !stopping_) {
+      // All other units had ended, and the pool was about to.
+      if (agent_ && agent_->has_finished())
+        agent_->start();
       ++alive_;
       start_slot(index);
     }
@@ -276,6 +319,7 @@ private:
       if (x.actor) {
         ++call->missing;
         x.leaving.push_back(call);
+        permits_.withdraw(pos->second);
         post(this, slot_stop{request.how}).send(x.actor);
       } else {
         erase(pos->second);
@@ -289,59 +333,73 @@ private:
 
   /// Makes room for another member.
   void erase(std::uint32_t index) {
-    forget_turn(index);
+    permits_.withdraw(index);
     auto work_id = *members_[index].work_id;
     members_[index] = member{};
     index_of_.erase(work_id);
     vacant_.push_back(index);
   }
 
-  /// Cancels its pause and its request for a permit.
-  void forget_turn(std::uint32_t index) {
-    queue_.erase(members_[index].turn);
-    alarms_.clear(index);
-  }
-
   void start_slot(std::uint32_t index) {
     auto& x = members_[index];
     x.phase = slot_phase::idle;
-    x.permit = false;
-    x.actor
-      = spawn<slot>(*x.work_id, index, slot_keeper{pool_impl{this}}, shared_);
+    x.actor = spawn<slot>(*x.work_id, index, slot_keeper{pool_impl{this}},
+                          agent_ ? slot_judge{pool_impl{this}} : slot_judge{},
+                          shared_);
     watches_.add(this, x.actor,
                  [this, index](const caf::error&) { on_slot_down(index); });
+    auto& unit = permits_.open(index, *x.work_id);
+    if (agent_)
+      unit.added = io_->now();
     // Queue it here instead of waiting for slot_wants, so that units start in
     // the order in which they were listed.
-    request_permit(index);
+    request_permit(unit);
   }
 
-  void request_permit(std::uint32_t index) {
-    members_[index].turn = ++last_turn_;
-    queue_.emplace(last_turn_, index);
+  void request_permit(fleet::unit& x) {
+    if (x.at != fleet::stage::resting)
+      return;
+    if (agent_)
+      agent_->admit(x);
+    else
+      permits_.enqueue(x);
     hand_out_permits();
   }
 
   void hand_out_permits() {
-    while (!queue_.empty() && (max_held_ == 0 || permits_out_ < max_held_)) {
-      auto& x = members_[queue_.begin()->second];
-      queue_.erase(queue_.begin());
-      if (!x.actor || !x.leaving.empty() || x.permit)
-        continue;
-      x.permit = true;
-      ++permits_out_;
-      post(this, slot_go{}).send(x.actor);
-    }
+    while (auto* x = stopping_ ? nullptr : permits_.next())
+      post(this, slot_go{x->waits,
+                         agent_ ? agent_->rule_for(*x) : backend::due_rule{}})
+        .send(members_[x->index].actor);
+  }
+
+  fleet::unit* find_unit(const std::string& work_id) override {
+    auto pos = index_of_.find(work_id);
+    if (pos == index_of_.end() || !members_[pos->second].actor)
+      return nullptr;
+    return &permits_.units[pos->second];
+  }
+
+  void order(const fleet::unit& whom, slot_order what) override {
+    post(this, std::move(what)).send(members_[whom.index].actor);
+  }
+
+  void hint(std::vector<std::string> work_ids) override {
+    post(this, freed{std::move(work_ids)})
+      .send(caf::actor_cast<freed_sink>(shared_->lease));
+  }
+
+  void proceed() override {
+    hand_out_permits();
+    finish_if_all_ended();
   }
 
   void on_slot_down(std::uint32_t index) {
     auto& x = members_[index];
     x.actor = nullptr;
     // A new slot must not inherit its pause or its place in the queue.
-    forget_turn(index);
-    if (x.permit) {
-      x.permit = false;
-      --permits_out_;
-    }
+    alarms_.clear(index);
+    permits_.move(permits_.units[index], fleet::stage::absent);
     auto calls = std::exchange(x.leaving, {});
     auto returns = std::exchange(x.returns, false);
     for (auto& call : calls)
@@ -360,8 +418,7 @@ private:
     } else {
       --alive_;
     }
-    hand_out_permits();
-    finish_if_all_ended();
+    proceed();
   }
 
   static bool has_ended(const member& x) {
@@ -371,6 +428,8 @@ private:
 
   void finish_if_all_ended() {
     if (!running_ || alive_ > 0 || (index_of_.empty() && !stopping_))
+      return;
+    if (agent_ && !agent_->finish())
       return;
     running_ = false;
     pool_result result;
@@ -386,17 +445,17 @@ private:
       promise_.deliver(result);
   }
 
-  std::uint32_t max_held_;
+  fleet::dispatcher permits_;
+  std::optional<fleet::actor_port<pool_impl>> io_;
+  /// Absent if the pool is no member of a fleet.
+  std::optional<fleet::agent> agent_;
+  bool subscribed_ = false;
   std::shared_ptr<const slot_options> shared_;
   watches watches_;
   std::vector<member> members_;
   std::unordered_map<std::string, std::uint32_t> index_of_;
   /// Members without a work ID.
   std::vector<std::uint32_t> vacant_;
-  /// Indexes of slots that wait for a permit, in order.
-  std::map<std::uint64_t, std::uint32_t> queue_;
-  std::uint64_t last_turn_ = 0;
-  std::uint32_t permits_out_ = 0;
   std::uint32_t alive_ = 0;
   bool running_ = false;
   bool stopping_ = false;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/fleet/options.hpp"
 #include "leasehold/messages.hpp"
 #include "leasehold/slot.hpp"
 
@@ -29,11 +30,14 @@ struct pool_options {
 
   /// Null means the system's random source.
   random_source_ptr random;
+
+  /// Shares, weight and schedule.
+  leasehold::fleet::options fleet{};
 };
 
 /// The first problem, in this order: pool_lease_required, pool_empty_work_ids,
-/// pool_empty_work_id, pool_duplicate_work_id, pool_work_fn_required; or no
-/// error. All match pool_config_invalid and config_invalid.
+/// pool_empty_work_id, pool_duplicate_work_id, pool_work_fn_required, a problem
+/// with `fleet`; or no error. All match pool_config_invalid and config_invalid.
 caf::error check(const pool_options& options);
 
 /// Spawns a POOL; nothing starts before run_pool. See `check` for the errors.

@@ -1,13 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/runner.hpp"
 
+#include "leasehold/fleet/internal/actor_port.hpp"
+#include "leasehold/fleet/internal/lookout.hpp"
+#include "leasehold/fleet/internal/records.hpp"
+#include "leasehold/fleet/internal/wishes.hpp"
 #include "leasehold/internal/runner.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 namespace leasehold {
 
@@ -27,7 +34,17 @@ class runner : public runner_impl::base {
 public:
   runner(caf::actor_config& cfg, std::shared_ptr<const slot_options> options)
     : runner_impl::base(cfg), options_(std::move(options)) {
-    // nop
+    auto* facts = fleet::facts_of(options_->lease);
+    if (facts == nullptr || !options_->obeys_wishes)
+      return;
+    holder_id_ = facts->holder_id;
+    if (io_.emplace(this, *facts).store())
+      lookout_.emplace(*io_, fleet::wish_prefix, wish_poll,
+                       [this](const fleet::lookout::news& x) {
+                         if (x.former != nullptr
+                             || (x.is_poll && !lookout_->seen().wishes.empty()))
+                           review_all();
+                       });
   }
 
   const char* name() const override {
@@ -52,56 +69,184 @@ protected:
         });
         return promise;
       },
+      [this](const slot_asks& x) { on_grant(x); },
+      [this](const wake&) {
+        if (!lookout_ || !io_->on_wake())
+          return;
+        lookout_->tick();
+        if (!lookout_->seen().wishes.empty())
+          review_all();
+      },
     };
   }
 
   void on_exit() override {
     // Not an exit message: a SLOT must end its work, and give back its lease.
     for (auto& [id, x] : std::exchange(runs_, {})) {
-      post_anon(x.actor, slot_stop{});
+      if (x.actor)
+        post_anon(x.actor, slot_stop{});
       x.then(failed_run(ec::cancelled, "the runner ended"));
     }
+    lookout_.reset();
+    io_.reset();
     options_.reset();
   }
 
 private:
   using on_report = std::function<void(run_report)>;
 
+  static constexpr duration wish_poll = std::chrono::seconds{1};
+
   struct running {
-    slot_impl actor;
-    std::uint64_t ticket = 0;
+    run_work call;
     on_report then;
+    /// Null while a wish holds it back.
+    slot_impl actor{};
+    fleet::moment deadline = fleet::not_planned;
+    /// The fencing token, once it has a grant.
+    std::int64_t number = 0;
+    /// It waits for a read of the wishes.
+    bool checking = false;
+    bool stopped = false;
   };
 
   void start(run_work call, on_report then) {
-    auto id = ++last_id_;
-    auto ticket = call.ticket;
-    auto actor
-      = slot_impl{spawn<slot>(call.work_id, 0u, slot_keeper{}, options_)};
-    runs_.emplace(id, running{actor, ticket, std::move(then)});
+    do
+      ++last_id_;
+    while (runs_.contains(last_id_));
+    auto id = last_id_;
+    auto& x = runs_[id] = {std::move(call), std::move(then)};
+    if (lookout_) {
+      lookout_->start();
+      if (x.call.timeout > duration::zero())
+        x.deadline = io_->now() + std::min(x.call.timeout, max_duration);
+    }
+    if (!lookout_ || obstacle_to(x) == nullptr)
+      launch(id, x);
+    else
+      after_check(id, [this, id](running&) { review(id); });
+  }
+
+  void launch(std::uint32_t id, running& x) {
+    x.number = 0;
+    x.actor = spawn<slot>(
+      x.call.work_id, id, slot_keeper{},
+      lookout_ ? slot_judge{runner_impl{this}} : slot_judge{}, options_);
     // No timeout: work may take days, and a SLOT answers also when it fails.
-    post(this, run_once{std::move(call)})
-      .request(actor, caf::infinite)
-      .then([this, id](run_report& got) { finish(id, std::move(got)); },
+    post(this, run_once{x.call})
+      .request(x.actor, caf::infinite)
+      .then([this, id](run_report& got) { on_end(id, std::move(got)); },
             [this, id](const caf::error& err) {
               finish(id, failed_run(code_of(err), render(err)));
             });
   }
 
   void stop(const stop_runs& request) {
-    for (auto& [id, x] : runs_)
-      if (request.ticket == 0 || request.ticket == x.ticket)
+    for (auto id : all_ids()) {
+      auto& x = runs_.at(id);
+      if (request.ticket != 0 && request.ticket != x.call.ticket)
+        continue;
+      x.stopped = true;
+      if (x.actor)
         post(this, slot_stop{request.how}).send(x.actor);
+      else
+        review(id);
+    }
   }
 
-  void finish(std::uint64_t id, run_report got) {
+  void on_end(std::uint32_t id, run_report got) {
+    if (lookout_ && got.tok.empty()
+        && (got.code == ec::paused || got.code == ec::handover)) {
+      runs_.at(id).actor = nullptr;
+      review(id);
+    } else {
+      finish(id, std::move(got));
+    }
+  }
+
+  void finish(std::uint32_t id, run_report got) {
     if (auto node = runs_.extract(id))
       node.mapped().then(std::move(got));
+    if (lookout_ && runs_.empty())
+      lookout_->stop();
+  }
+
+  std::vector<std::uint32_t> all_ids() const {
+    std::vector<std::uint32_t> ids;
+    ids.reserve(runs_.size());
+    for (auto& x : runs_)
+      ids.push_back(x.first);
+    return ids;
+  }
+
+  // -- wishes -----------------------------------------------------------------
+
+  const fleet::wish* obstacle_to(const running& x) const {
+    return fleet::obstacle(lookout_->seen(), x.call.work_id, holder_id_);
+  }
+
+  template <class F>
+  void after_check(std::uint32_t id, F then) {
+    runs_.at(id).checking = true;
+    lookout_->check([this, id, then] {
+      if (auto pos = runs_.find(id); pos != runs_.end()) {
+        pos->second.checking = false;
+        then(pos->second);
+      }
+    });
+  }
+
+  void on_grant(const slot_asks& what) {
+    // The report of a SLOT that was stopped may overtake its question.
+    if (!runs_.contains(what.index))
+      return;
+    after_check(what.index, [this, what](running& x) {
+      x.number = what.number;
+      post(this, lookout_->verdict(x.call.work_id, holder_id_, x.number))
+        .send(x.actor);
+    });
+  }
+
+  void review_all() {
+    for (auto id : all_ids())
+      if (!runs_.at(id).checking)
+        review(id);
+  }
+
+  /// Applies the wishes to a call in any stage.
+  void review(std::uint32_t id) {
+    auto& x = runs_.at(id);
+    auto* cause
+      = x.actor && x.number != 0
+          ? fleet::interruption(lookout_->seen(), x.call.work_id, x.number,
+                                lookout_->store_now() - wish_poll.count())
+          : obstacle_to(x);
+    auto order = fleet::to_order(cause, x.call.work_id, x.number);
+    if (x.actor) {
+      if (cause != nullptr)
+        post(this, std::move(order)).send(x.actor);
+    } else if (x.stopped) {
+      finish(id, failed_run(ec::cancelled, "it was stopped before it began"));
+    } else if (cause == nullptr) {
+      if (x.deadline != fleet::not_planned)
+        x.call.timeout = std::max(x.deadline - io_->now(), duration{1});
+      launch(id, x);
+    } else if (x.call.wait && io_->now() < x.deadline) {
+      io_->wake_at(x.deadline);
+    } else {
+      finish(id,
+             failed_run(order.code == ec::paused ? ec::paused : ec::lease_held,
+                        std::move(order.detail)));
+    }
   }
 
   std::shared_ptr<const slot_options> options_;
-  std::unordered_map<std::uint64_t, running> runs_;
-  std::uint64_t last_id_ = 0;
+  std::unordered_map<std::uint32_t, running> runs_;
+  std::uint32_t last_id_ = 0;
+  std::string holder_id_;
+  std::optional<fleet::actor_port<runner_impl>> io_;
+  /// Absent if wishes do not apply.
+  std::optional<fleet::lookout> lookout_;
 };
 
 runner_impl spawn_runner_impl(caf::actor_system& sys, slot_options options) {
@@ -124,7 +269,7 @@ spawned<runner_actor> spawn_runner(caf::actor_system& sys,
   slot_timing timing{.cleanup = options.cleanup, .grace = options.grace};
   return runner_actor{internal::spawn_runner_impl(
     sys, {std::move(options.lease), std::move(options.work), timing, nullptr,
-          std::move(options.random)})};
+          std::move(options.random), options.obeys_wishes})};
 }
 
 } // namespace leasehold

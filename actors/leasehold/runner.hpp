@@ -22,6 +22,10 @@ struct runner_options {
 
   /// Null means the system's random source.
   random_source_ptr random;
+
+  /// Whether pauses and handovers apply. That costs one read of the store
+  /// before each run, and one a second.
+  bool obeys_wishes = true;
 };
 
 /// The first problem, in this order: worker_lease_required,

@@ -17,7 +17,7 @@ struct slot_timing {
   /// the lease ends sooner.
   duration idle = std::chrono::seconds{1};
 
-  /// After success; up to 20 % longer.
+  /// After a success of the unit, in any process; up to 20 % longer.
   duration rerun = std::chrono::seconds{1};
 
   /// After a failure.

@@ -74,6 +74,12 @@ void work_control::request_stop() {
   changed_.notify_all();
 }
 
+void work_control::request_stop(release_reason why) {
+  auto none = release_reason::none;
+  reason_.compare_exchange_strong(none, why);
+  request_stop();
+}
+
 work_context::work_context(caf::actor_system& sys, assignment job)
   : job_(std::move(job)), self_(sys) {
   // nop

@@ -36,9 +36,18 @@ public:
   /// Asks the work to stop and wakes `wait_for`.
   void request_stop();
 
+  /// As above, and the run will not count as a success. The first reason stays.
+  void request_stop(release_reason why);
+
+  /// handover, pause or stop; `none` before a stop, and after a mere loss.
+  release_reason stop_reason() const noexcept {
+    return reason_.load();
+  }
+
 private:
   lease_window_ptr window_;
   std::atomic<bool> stop_{false};
+  std::atomic<release_reason> reason_{release_reason::none};
   std::mutex mtx_;
   std::condition_variable changed_;
 };
@@ -67,7 +76,8 @@ struct assignment {
 /// Starts one run as an actor, which must not be shared between runs. It
 ///  - monitors `assignment::hold` and ends when that ends,
 ///  - takes an exit message with user_shutdown as the wish to stop: it may
-///    store a last checkpoint, but must end within the pool's grace,
+///    store a last checkpoint, but must end within the pool's grace;
+///    `matches(reason, ec::handover)` or `ec::paused` tells it why,
 ///  - ends with a work_result to `assignment::slot` and quits, or just quits.
 /// A factory that throws ends the run as work_threw.
 using worker_factory
@@ -94,6 +104,10 @@ public:
 
   duration window_left() const noexcept {
     return job_.control->window_left();
+  }
+
+  release_reason stop_reason() const noexcept {
+    return job_.control->stop_reason();
   }
 
   bool wait_for(duration pause) {

@@ -79,6 +79,7 @@ failure host::stop_renewal(const token& tok) {
 lease_options to_lease_options(client_options& x) {
   lease_options result;
   result.holder_id = std::move(x.holder_id);
+  result.contact = std::move(x.contact);
   result.ttl = x.ttl;
   result.renew = x.renew;
   result.margin = x.margin;

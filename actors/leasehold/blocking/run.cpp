@@ -3,6 +3,7 @@
 // The calls that run a work function: run, elect and run_pool.
 #include "leasehold/blocking.hpp"
 #include "leasehold/blocking/host.hpp"
+#include "leasehold/fleet/control.hpp"
 #include "leasehold/internal/run_end.hpp"
 #include "leasehold/internal/runner.hpp"
 #include "leasehold/pool.hpp"
@@ -38,14 +39,13 @@ leasehold::work_result to_actor_result(work_result x) {
 
 /// The result that preserves the previous exit mode of an unused lease.
 leasehold::work_result untouched(const prior& found) {
-  switch (actors::unused_exit(found.exit)) {
-    case exit_mode::finished:
-      return leasehold::succeeded();
-    case exit_mode::retired:
-      return leasehold::retired();
-    default:
-      return {ec::cancelled, "stopped before it began", std::nullopt};
-  }
+  auto result = found.exit == exit_mode::finished ? leasehold::succeeded()
+                : found.exit == exit_mode::retired
+                  ? leasehold::retired()
+                  : leasehold::work_result{
+                    ec::cancelled, "stopped before it began", std::nullopt};
+  result.reason = release_reason::unused;
+  return result;
 }
 
 /// Hands a job from its worker to the calling thread, and the result back.
@@ -217,15 +217,6 @@ actors::run_report run_here(host& owner, const run_work& call,
   return report;
 }
 
-void pause_for(duration pause, const std::stop_token& stop) {
-  if (pause <= duration::zero())
-    return;
-  std::mutex mtx;
-  std::unique_lock lock{mtx};
-  std::condition_variable_any{}.wait_for(lock, stop, pause,
-                                         [] { return false; });
-}
-
 /// `Options` is run_options or elect_options.
 template <class Options>
 run_work to_call(std::string_view work_id, const Options& options) {
@@ -278,6 +269,10 @@ bool work_context::stop_requested() const noexcept {
   return real_.stop_requested();
 }
 
+release_reason work_context::stop_reason() const noexcept {
+  return real_.stop_reason();
+}
+
 duration work_context::window_left() const noexcept {
   return real_.window_left();
 }
@@ -297,8 +292,10 @@ result<run_outcome> client::run(std::string_view work_id,
   if (!work)
     return failure{ec::worker_work_fn_required, ec::config_invalid,
                    "run needs a work function"};
-  return to_result(run_here(*owner, to_call(work_id, options),
-                            to_timing(options), work, options.stop, nullptr));
+  auto call = to_call(work_id, options);
+  call.at_most_every = options.at_most_every;
+  return to_result(
+    run_here(*owner, call, to_timing(options), work, options.stop, nullptr));
 }
 
 result<run_outcome> client::elect(std::string_view name,
@@ -322,8 +319,8 @@ result<run_outcome> client::elect(std::string_view name,
   if (options.idle > duration::zero())
     pauses.idle = std::min(options.idle, max_duration);
   pauses.backoff = std::clamp(options.backoff, duration::zero(), max_duration);
-  pause_for(actors::pause_before(got, pauses, owner->random->fraction()),
-            options.stop);
+  fleet::wait_unless(options.stop)(
+    actors::pause_before(got, pauses, owner->random->fraction()));
   return to_result(std::move(got));
 }
 
@@ -350,6 +347,7 @@ result<pool_outcome> client::run_pool(std::vector<std::string> work_ids,
                  options.grace};
   real.max_held = options.max_held;
   real.observer = std::move(options.observer);
+  real.fleet = std::move(options.fleet);
   real.random = owner->random;
   if (auto err = check(real))
     return to_failure(err);

@@ -22,6 +22,15 @@ void forget_system() {
 #endif
 }
 
+caf::error shutdown_with(caf::message context) {
+#if LEASEHOLD_CAF_017
+  caf::error plain = caf::exit_reason::user_shutdown;
+  return {plain.code(), plain.category(), std::move(context)};
+#else
+  return {caf::exit_reason::user_shutdown, std::move(context)};
+#endif
+}
+
 caf::error detail::apply_settings(caf::actor_system_config& cfg,
                                   const std::vector<std::string>& settings) {
   std::vector<std::string> args;

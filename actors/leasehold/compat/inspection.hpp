@@ -167,6 +167,68 @@ using leasehold::inspect;
 
 #endif
 
+// -- fields that were added after a release -----------------------------------
+
+namespace detail {
+
+template <class Tag>
+bool load_tag(std::uint8_t raw, Tag& tag) {
+  if constexpr (std::is_enum_v<Tag>) {
+    return from_integer(raw, tag);
+  } else {
+    tag = raw != 0;
+    return raw <= 1;
+  }
+}
+
+template <class Inspector, class T, class Tag, class Released, class... Ts>
+inspect_result<Inspector> flagged_fields(Inspector& f, T& x, Tag& tag,
+                                         Released& released,
+                                         field_t<Ts>... added) {
+  constexpr int flag = 0x80;
+  auto is_plain = ((added.value == Ts{}) && ...);
+  auto raw
+    = static_cast<std::uint8_t>(static_cast<int>(tag) | (is_plain ? 0 : flag));
+  auto result = released(raw);
+  // An error on CAF 0.17, success on CAF 1.x.
+  if (static_cast<bool>(result) == (LEASEHOLD_CAF_017 != 0))
+    return result;
+  if constexpr (is_loading<Inspector>) {
+    ((added.value = Ts{}), ...);
+    if (!load_tag(static_cast<std::uint8_t>(raw & ~flag), tag)) {
+#if LEASEHOLD_CAF_017
+      return caf::make_error(caf::sec::invalid_argument, "bad enum value");
+#else
+      f.emplace_error(caf::sec::conversion_failed);
+      return false;
+#endif
+    }
+  }
+  if ((raw & flag) == 0)
+    return result;
+  return fields(f, x, added...);
+}
+
+} // namespace detail
+
+/// Inspects a type whose binary form must stay as released while the fields
+/// `added` have their default values. Otherwise they follow the released ones,
+/// announced by the highest bit of `tag`: an enum or bool among those.
+/// `released(tag, more...)` inspects the released fields, and then `more`.
+template <class Inspector, class T, class Tag, class Released, class... Ts>
+inspect_result<Inspector> extended_fields(Inspector& f, T& x, Tag& tag,
+                                          Released& released,
+                                          field_t<Ts>... added) {
+#if LEASEHOLD_CAF_017
+  if constexpr (!std::is_same_v<inspect_result<Inspector>, caf::error>)
+#else
+  if (f.has_human_readable_format())
+#endif
+    return released(tag, added...);
+  else
+    return detail::flagged_fields(f, x, tag, released, added...);
+}
+
 // -- bytes: CAF's binary format, without an actor system ----------------------
 
 /// Differs between CAF versions that do not read each other's bytes.

@@ -57,6 +57,9 @@ std::optional<E> error_as(const caf::error& x) {
   return std::nullopt;
 }
 
+/// An exit reason that equals user_shutdown and has a context.
+caf::error shutdown_with(caf::message context);
+
 // -- messages: post(self, ...) is self->mail(...) of CAF 1.x ------------------
 
 #if LEASEHOLD_CAF_017

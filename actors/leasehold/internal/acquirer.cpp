@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/internal/acquirer.hpp"
 
+#include "leasehold/fleet/internal/records.hpp"
 #include "leasehold/internal/run_end.hpp"
 
 #include <algorithm>
@@ -31,6 +32,21 @@ std::string describe_holder(const std::string& work_id,
          + ", or longer if it is renewed";
 }
 
+std::string describe_due(const std::string& work_id,
+                         const backend::due_rule& rule,
+                         const backend::outcome& got) {
+  auto text = printable(work_id) + " is not due";
+  if (got.expires_us == 0)
+    return text;
+  duration left{got.expires_us - got.now_us};
+  text += " for another " + approximate(left);
+  if (rule == backend::due_rule{.since_begin = rule.since_begin}
+      && left <= rule.since_begin)
+    text += ": its last successful run began "
+            + approximate(rule.since_begin - left) + " ago";
+  return text;
+}
+
 caf::error cancelled_error(const std::string& work_id) {
   return fail(ec::cancelled,
               "the acquisition of " + printable(work_id) + " was cancelled");
@@ -46,7 +62,7 @@ acquirer::acquirer(lease_impl::base* self, outbox& out,
 }
 
 caf::result<grant> acquirer::start(acquire_request& request) {
-  if (auto problem = identifier_problem(request.work_id); !problem.empty())
+  if (auto problem = fleet::work_id_problem(request.work_id); !problem.empty())
     return fail(ec::invalid_argument, "work ID " + printable(request.work_id)
                                         + " " + std::string{problem});
   acquisition x;
@@ -112,6 +128,16 @@ void acquirer::attempt(std::uint64_t id) {
     request = static_cast<std::int64_t>(options_.random->next() >> 1) | 1;
   auto op = backend::operation::acquire(x.request.work_id, options_.holder_id,
                                         x.terms->ttl, request);
+  op.contact = options_.contact;
+  x.due_ignored = ec::none;
+  if (x.request.due_is_optional) {
+    if (is_remote(self_, outbox_.store()))
+      x.due_ignored = ec::invalid_argument;
+    else if (no_rules_ != ec::none && self_->clock().now() < no_rules_until_)
+      x.due_ignored = no_rules_;
+  }
+  if (x.due_ignored == ec::none)
+    op.due = x.request.due;
   outbox_.submit(std::move(op), [this, id, request, work_id = x.request.work_id,
                                  ttl = x.terms->ttl](backend::outcome& got,
                                                      const send_time& sent) {
@@ -123,6 +149,8 @@ void acquirer::attempt(std::uint64_t id) {
 void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
                           unanswered attempted, backend::outcome& got,
                           const send_time& sent) {
+  if (retries_without_rule(id, got))
+    return;
   token tok;
   if (got.ok())
     tok = token_access::make(work_id, options_.holder_id, got.number,
@@ -150,6 +178,7 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
     auto won = install_(tok, x.terms, x.request.managed, got, sent);
     auto call = take(id);
     if (won) {
+      won->due_ignored = call.due_ignored;
       call.promise.deliver(std::move(*won));
     } else {
       give_back(undo(tok, got.previous.exit), attempted.until);
@@ -171,8 +200,28 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
   } else if (got.code == ec::lease_held) {
     refuse(id, fail(ec::lease_held, describe_holder(work_id, got)));
   } else {
+    if (got.code == ec::not_due) {
+      got.detail = describe_due(work_id, x.request.due, got);
+      // It is free, so the next waiter need not wait for its poll.
+      x.freed_meanwhile = true;
+    }
     refuse(id, to_error(got));
   }
+}
+
+bool acquirer::retries_without_rule(std::uint64_t id,
+                                    const backend::outcome& got) {
+  if (got.also != ec::schema_outdated && got.code != ec::invalid_argument)
+    return false;
+  auto pos = acquisitions_.find(id);
+  if (pos == acquisitions_.end() || !pos->second.request.due_is_optional
+      || pos->second.due_ignored != ec::none)
+    return false;
+  no_rules_ = got.also == ec::schema_outdated ? got.also : got.code;
+  // The table may be upgraded at any time.
+  no_rules_until_ = self_->clock().now() + 1min;
+  attempt(id);
+  return true;
 }
 
 void acquirer::give_back(backend::operation op, time_point until) {
@@ -242,7 +291,10 @@ void acquirer::on_free(const std::string& work_id) {
 }
 
 void acquirer::on_notification(const freed& what) {
-  store_notifies_ = true;
+  // A POOL sends hints too; those of a store begin with an empty one, or have
+  // no sender.
+  if (what.work_ids.empty() || !self_->current_sender())
+    store_notifies_ = true;
   for (auto& work_id : what.work_ids)
     on_free(work_id);
   if (what.work_ids.empty())

@@ -73,6 +73,8 @@ private:
     /// The attempt shares a request with the release, so no other process
     /// competes.
     bool local_handoff = false;
+    /// Why its attempt has no due rule.
+    ec due_ignored = ec::none;
   };
 
   /// The waiters for one work ID. IDs increase, so they are in arrival order.
@@ -99,6 +101,9 @@ private:
   void on_attempt(std::uint64_t id, const std::string& work_id,
                   unanswered attempted, backend::outcome& got,
                   const send_time& sent);
+
+  /// Repeats an attempt whose optional due rule the store cannot apply.
+  bool retries_without_rule(std::uint64_t id, const backend::outcome& got);
 
   /// Gives back a grant that nobody waits for.
   void give_back(backend::operation op, time_point until);
@@ -138,6 +143,9 @@ private:
   /// Attempts with an unknown outcome. The next attempt for the work ID reuses
   /// the request ID, which recovers a grant whose reply was lost.
   std::unordered_map<std::string, unanswered> unanswered_;
+  /// Why optional due rules are left out, and when to try them again.
+  ec no_rules_ = ec::none;
+  time_point no_rules_until_;
   std::uint64_t last_id_ = 0;
   alarms<std::uint64_t> alarms_;
 };

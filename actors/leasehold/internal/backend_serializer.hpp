@@ -41,6 +41,7 @@ private:
   struct waiting {
     store_request request;
     caf::typed_response_promise<store_reply> promise;
+    bool from_afar = false;
   };
 
   bool is_late(actor_time not_after);

@@ -21,6 +21,21 @@
   }                                                                            \
   LEASEHOLD_INSTANTIATE_INSPECT(LEASEHOLD_INSPECT_LINKAGE, type)
 
+// For types that gained the fields `added`, in parentheses, after they were
+// released: see extended_fields. The other fields refer to `flagged` as `tag`.
+#define LEASEHOLD_INSPECT_EXTENDED(type, flagged, added, ...)                  \
+  template <class Inspector>                                                   \
+  inspect_result<Inspector> inspect(Inspector& f, type& x) {                   \
+    auto released = [&](auto& tag, auto... more) {                             \
+      return fields(f, x, __VA_ARGS__, more...);                               \
+    };                                                                         \
+    auto with = [&](auto... more) {                                            \
+      return extended_fields(f, x, flagged, released, more...);                \
+    };                                                                         \
+    return with added;                                                         \
+  }                                                                            \
+  LEASEHOLD_INSTANTIATE_INSPECT(LEASEHOLD_INSPECT_LINKAGE, type)
+
 // NOLINTEND(bugprone-macro-parentheses)
 
 namespace leasehold {
@@ -49,33 +64,48 @@ inspect_result<Inspector> inspect(Inspector& f, token& x) {
 
 LEASEHOLD_INSTANTIATE_INSPECT(LEASEHOLD_INSPECT_LINKAGE, token)
 
-LEASEHOLD_INSPECT(prior, field("state", x.state), field("exit", x.exit),
-                  field("holder_id", x.holder_id))
+LEASEHOLD_INSPECT_EXTENDED(prior, x.exit, (field("reason", x.reason)),
+                           field("state", x.state), field("exit", tag),
+                           field("holder_id", x.holder_id))
 
 namespace backend {
 
-LEASEHOLD_INSPECT(operation, field("kind", x.kind), field("work_id", x.work_id),
-                  field("holder_id", x.holder_id), field("number", x.number),
-                  field("ttl", x.ttl), field("request", x.request),
-                  field("state", x.state), field("sequence", x.sequence),
-                  field("exit", x.exit), field("repeat", x.repeat))
+LEASEHOLD_INSPECT(due_rule, field("since_end", x.since_end),
+                  field("since_begin", x.since_begin), field("at_us", x.at_us),
+                  field("missed_us", x.missed_us),
+                  field("schedule", x.schedule))
+LEASEHOLD_INSPECT(row_details, field("contact", x.contact),
+                  field("reason", x.reason),
+                  field("success_began_us", x.success_began_us),
+                  field("success_ended_us", x.success_ended_us))
+LEASEHOLD_INSPECT_EXTENDED(operation, x.kind,
+                           (field("reason", x.reason),
+                            field("contact", x.contact), field("due", x.due)),
+                           field("kind", tag), field("work_id", x.work_id),
+                           field("holder_id", x.holder_id),
+                           field("number", x.number), field("ttl", x.ttl),
+                           field("request", x.request), field("state", x.state),
+                           field("sequence", x.sequence), field("exit", x.exit),
+                           field("repeat", x.repeat))
 LEASEHOLD_INSPECT(outcome, field("code", x.code), field("also", x.also),
                   field("number", x.number), field("now_us", x.now_us),
                   field("expires_us", x.expires_us),
                   field("previous", x.previous),
                   field("free_since_us", x.free_since_us),
                   field("holder_id", x.holder_id), field("detail", x.detail))
-LEASEHOLD_INSPECT(list_query, field("prefix", x.prefix),
-                  field("work_id", x.work_id), field("after", x.after),
-                  field("limit", x.limit), field("with_state", x.with_state))
-LEASEHOLD_INSPECT(row, field("work_id", x.work_id),
-                  field("holder_id", x.holder_id), field("number", x.number),
-                  field("expires_us", x.expires_us),
-                  field("acquired_us", x.acquired_us),
-                  field("updated_us", x.updated_us), field("exit", x.exit),
-                  field("previous_exit", x.previous_exit),
-                  field("previous_holder_id", x.previous_holder_id),
-                  field("state_bytes", x.state_bytes), field("state", x.state))
+LEASEHOLD_INSPECT_EXTENDED(list_query, x.with_state,
+                           (field("with_details", x.with_details)),
+                           field("prefix", x.prefix),
+                           field("work_id", x.work_id), field("after", x.after),
+                           field("limit", x.limit), field("with_state", tag))
+LEASEHOLD_INSPECT_EXTENDED(
+  row, x.exit, (field("details", x.details)), field("work_id", x.work_id),
+  field("holder_id", x.holder_id), field("number", x.number),
+  field("expires_us", x.expires_us), field("acquired_us", x.acquired_us),
+  field("updated_us", x.updated_us), field("exit", tag),
+  field("previous_exit", x.previous_exit),
+  field("previous_holder_id", x.previous_holder_id),
+  field("state_bytes", x.state_bytes), field("state", x.state))
 LEASEHOLD_INSPECT(listing, field("code", x.code), field("also", x.also),
                   field("now_us", x.now_us), field("rows", x.rows),
                   field("detail", x.detail))
@@ -98,7 +128,9 @@ LEASEHOLD_INSPECT(acquire_request, field("work_id", x.work_id),
                   field("wait", x.wait), field("poll", x.poll),
                   field("spread", x.spread), field("timeout", x.timeout),
                   field("managed", x.managed), field("ticket", x.ticket),
-                  field("ttl", x.ttl), field("renew", x.renew))
+                  field("ttl", x.ttl), field("renew", x.renew),
+                  field("due", x.due),
+                  field("due_is_optional", x.due_is_optional))
 LEASEHOLD_INSPECT(cancel_acquire, field("ticket", x.ticket),
                   field("after_attempt", x.after_attempt))
 LEASEHOLD_INSPECT(keep_request, field("tok", x.tok))
@@ -107,17 +139,19 @@ LEASEHOLD_INSPECT(read_request, field("tok", x.tok))
 LEASEHOLD_INSPECT(checkpoint_request, field("tok", x.tok),
                   field("state", x.state))
 LEASEHOLD_INSPECT(renew_request, field("tok", x.tok))
-LEASEHOLD_INSPECT(release_request, field("tok", x.tok), field("exit", x.exit))
+LEASEHOLD_INSPECT(release_request, field("tok", x.tok), field("exit", x.exit),
+                  field("reason", x.reason))
 LEASEHOLD_INSPECT(forget_request, field("tok", x.tok))
 LEASEHOLD_INSPECT(confirmation, field("expires_us", x.expires_us))
 LEASEHOLD_INSPECT(drop, field("number", x.number), field("cause", x.cause),
                   field("also", x.also), field("detail", x.detail))
 LEASEHOLD_INSPECT(work_result, field("code", x.code), field("detail", x.detail),
-                  field("state", x.state))
+                  field("state", x.state), field("reason", x.reason))
 LEASEHOLD_INSPECT(slot_stop, field("how", x.how))
 LEASEHOLD_INSPECT(run_work, field("work_id", x.work_id), field("wait", x.wait),
                   field("poll", x.poll), field("timeout", x.timeout),
-                  field("ticket", x.ticket))
+                  field("ticket", x.ticket),
+                  field("at_most_every", x.at_most_every))
 LEASEHOLD_INSPECT(stop_runs, field("ticket", x.ticket), field("how", x.how))
 LEASEHOLD_INSPECT(run_result, field("exit", x.exit), field("number", x.number))
 LEASEHOLD_INSPECT(elect, field("name", x.name), field("wait", x.wait),
@@ -170,16 +204,25 @@ LEASEHOLD_INSPECT(sweep_event, field("retention", x.retention),
                   field("also", x.also), field("detail", x.detail),
                   field("took", x.took))
 
+namespace fleet {
+
+LEASEHOLD_INSPECT(holder_info, field("work_id", x.work_id),
+                  field("holder_id", x.holder_id), field("contact", x.contact),
+                  field("number", x.number), field("left", x.left))
+
+} // namespace fleet
+
 namespace internal {
 
 LEASEHOLD_INSPECT(flush)
 LEASEHOLD_INSPECT(wake)
 LEASEHOLD_INSPECT(lost, field("number", x.number), field("work_id", x.work_id))
-LEASEHOLD_INSPECT(slot_go)
+LEASEHOLD_INSPECT(slot_go, field("wait", x.wait), field("due", x.due))
 LEASEHOLD_INSPECT(slot_wants, field("index", x.index))
 LEASEHOLD_INSPECT(slot_is, field("index", x.index), field("phase", x.phase),
                   field("permit", x.permit))
-LEASEHOLD_INSPECT(slot_sleeps, field("index", x.index), field("pause", x.pause))
+LEASEHOLD_INSPECT(slot_sleeps, field("index", x.index), field("pause", x.pause),
+                  field("cause", x.cause))
 LEASEHOLD_INSPECT(slot_wake)
 LEASEHOLD_INSPECT(slot_yields, field("number", x.number))
 LEASEHOLD_INSPECT(run_once, field("call", x.call))
@@ -192,3 +235,4 @@ LEASEHOLD_INSPECT(run_report, field("tok", x.tok), field("code", x.code),
 } // namespace leasehold
 
 #undef LEASEHOLD_INSPECT
+#undef LEASEHOLD_INSPECT_EXTENDED

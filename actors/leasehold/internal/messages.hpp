@@ -3,6 +3,7 @@
 // Messages between leasehold's own actors; not part of any public interface.
 #pragma once
 
+#include "leasehold/backend/store.hpp"
 #include "leasehold/duration.hpp"
 #include "leasehold/error.hpp"
 #include "leasehold/exit_mode.hpp"
@@ -27,7 +28,28 @@ struct lost {
 };
 
 /// POOL to SLOT: you may try to acquire.
-struct slot_go {};
+struct slot_go {
+  /// Whether to leave the waiting to the LEASE, which asks the store for all of
+  /// its callers at once. Not where permits are scarce: a slot that waits would
+  /// keep one from a slot that could work.
+  bool wait = false;
+  backend::due_rule due{};
+};
+
+/// SLOT to POOL or RUNNER: I have this grant; may its work start?
+struct slot_asks {
+  std::uint32_t index = 0;
+  std::int64_t number = 0;
+  ec due_ignored = ec::none;
+};
+
+/// POOL or RUNNER to SLOT: start the work of this grant or, with a code, give
+/// the grant up. Without a number: stop waiting for a grant.
+struct slot_order {
+  std::int64_t number = 0;
+  ec code = ec::none;
+  std::string detail{};
+};
 
 /// SLOT to POOL: I would like to try again.
 struct slot_wants {
@@ -66,6 +88,10 @@ struct slot_is {
 struct slot_sleeps {
   std::uint32_t index = 0;
   duration pause{0};
+
+  /// not_due: the due time is done or missed. lease_held: another holder has
+  /// it. work_failed: the work failed here.
+  ec cause = ec::none;
 };
 
 /// POOL to SLOT: your pause is over.

@@ -17,6 +17,8 @@ outbox::outbox(lease_impl::base* self, backend_actor store,
 void outbox::submit(backend::operation op, on_outcome then) {
   if (ops_.empty())
     post(self_, flush{}).send(lease_impl{self_});
+  if (op.reason != release_reason::none && is_remote(self_, store()))
+    op.reason = release_reason::none;
   ops_.push_back(std::move(op));
   callbacks_.push_back(std::move(then));
 }

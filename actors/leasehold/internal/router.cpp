@@ -47,7 +47,11 @@ router::behavior_type router::make_behavior() {
       return split(request);
     },
     [this](list_request& request) -> caf::result<backend::listing> {
-      return post(this, std::move(request)).delegate(bulk_);
+      // Work waits for the wishes, so they must not queue behind a sweep.
+      auto& to = request.query.prefix.starts_with(reserved_prefix)
+                   ? workers_.front()
+                   : bulk_;
+      return post(this, std::move(request)).delegate(to);
     },
     [this](sweep_request& request) -> caf::result<backend::sweep_result> {
       return post(this, std::move(request)).delegate(bulk_);
@@ -88,9 +92,12 @@ caf::result<store_reply> router::split(store_request& request) {
   whole->missing = parts.size();
   // The parts come from here.
   auto not_after = limit_here(this, request.not_after);
-  auto finish_part = [whole] {
-    if (--whole->missing == 0)
-      whole->promise.deliver(std::move(whole->reply));
+  auto finish_part = [whole, from_afar = is_remote(this, current_sender())] {
+    if (--whole->missing > 0)
+      return;
+    if (from_afar)
+      drop_reasons(whole->reply);
+    whole->promise.deliver(std::move(whole->reply));
   };
   for (auto& [index, members] : parts) {
     store_request part;

@@ -75,7 +75,9 @@ exit_mode unused_exit(exit_mode found) {
 backend::operation undo(const token& tok, exit_mode found) {
   if (found == exit_mode::none)
     return backend::operation::forget(tok);
-  return backend::operation::release(tok, unused_exit(found));
+  auto op = backend::operation::release(tok, unused_exit(found));
+  op.reason = release_reason::unused;
+  return op;
 }
 
 bool is_released(ec got) {

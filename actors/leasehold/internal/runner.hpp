@@ -11,7 +11,9 @@ namespace leasehold::internal {
 using runner_impl
   = typed_actor<caf::result<run_result>(run_work), caf::result<void>(stop_runs),
                 // From LEADER: like run_work, with a full report.
-                caf::result<run_report>(run_once)>;
+                caf::result<run_report>(run_once),
+                // From SLOTs, and to itself.
+                caf::result<void>(slot_asks), caf::result<void>(wake)>;
 
 runner_impl spawn_runner_impl(caf::actor_system& sys, slot_options options);
 

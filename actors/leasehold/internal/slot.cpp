@@ -25,6 +25,8 @@ constexpr retry_policy cleanup_pauses{100ms, 500ms, 0.2};
 // killed, and is finally abandoned.
 constexpr int kill_step = 2;
 
+constexpr const char* stopped_early = "it was stopped before it began";
+
 ec cleanup_code(const caf::error& err) {
   return err == caf::sec::request_timeout ? ec::deadline_exceeded
                                           : code_of(err);
@@ -66,9 +68,11 @@ run_report failed_run(ec code, std::string detail, ec also) {
 }
 
 slot::slot(caf::actor_config& cfg, std::string work_id, std::uint32_t index,
-           slot_keeper pool, std::shared_ptr<const slot_options> options)
+           slot_keeper pool, slot_judge judge,
+           std::shared_ptr<const slot_options> options)
   : slot_impl::base(cfg), work_id_(std::move(work_id)), index_(index),
-    pool_(std::move(pool)), options_(std::move(options)), watches_(this) {
+    pool_(std::move(pool)), judge_(std::move(judge)),
+    options_(std::move(options)), watches_(this) {
   // nop
 }
 
@@ -84,14 +88,17 @@ slot::behavior_type slot::make_behavior() {
         run_->result = std::move(result);
     },
     [this](const slot_stop& request) { stop(request.how); },
-    [this](const slot_go&) {
-      if (is_paused())
+    [this](const slot_go& go) {
+      if (is_paused()) {
+        go_ = go;
         acquire();
+      }
     },
     [this](const slot_wake&) {
       if (is_paused())
         post(this, slot_wants{index_}).send(pool_);
     },
+    [this](slot_order& order) { obey(order); },
     [this](const slot_yields& x) {
       // Ignore late messages of earlier runs.
       if (run_ && run_->worker && run_->held.tok.number() == x.number) {
@@ -130,6 +137,7 @@ void slot::on_exit() {
     single_->promise.deliver(fail(ec::work_threw, "the slot actor failed"));
   single_.reset();
   pool_ = nullptr;
+  judge_ = nullptr;
 }
 
 void slot::stop(stop_mode how) {
@@ -138,12 +146,16 @@ void slot::stop(stop_mode how) {
     if (run_->clean_up_at && how == stop_mode::now)
       clean_up();
   } else if (phase_ == slot_phase::running) {
+    if (how != stop_mode::drain && !run_->result)
+      run_->control->request_stop(release_reason::stop);
     // Not a kill: a worker that owns more than itself, a child process say,
     // must have ended all of it before the lease is released.
     if (how == stop_mode::now)
       ask_worker(fail(ec::cancelled, "stopped at once"), duration::zero());
     else if (how == stop_mode::stop)
       ask_worker(caf::exit_reason::user_shutdown, options_->timing.grace);
+  } else if (run_) {
+    give_back(ec::cancelled, stopped_early);
   } else if (phase_ == slot_phase::acquiring) {
     // Wait for an attempt in flight, so that we can give back its grant.
     post(this, cancel_acquire{ticket_, true}).send(options_->lease);
@@ -167,8 +179,12 @@ void slot::acquire() {
     request.wait = single_->call.wait;
     request.poll = single_->call.poll;
     request.timeout = single_->call.timeout;
+    request.due.since_begin
+      = std::clamp(single_->call.at_most_every, duration::zero(), max_duration);
   } else {
-    request.wait = options_->wait;
+    request.wait = go_.wait;
+    request.due = go_.due;
+    request.due_is_optional = go_.due.since_end > duration::zero();
     request.poll = options_->timing.idle;
     request.spread = request.poll / 5;
   }
@@ -176,19 +192,28 @@ void slot::acquire() {
   // waits for a lease may wait for days.
   post(this, std::move(request))
     .request(options_->lease, caf::infinite)
-    .then([this](grant& won) { begin(won); },
+    .then([this](grant& won) { on_grant(won); },
           [this](const caf::error& err) { on_refusal(err); });
 }
 
 void slot::on_refusal(const caf::error& why) {
+  auto recall = std::exchange(recall_, nullptr);
   auto code = code_of(why);
+  auto is_recalled = recall && code == ec::cancelled && !stop_;
   if (single_) {
-    report(failed_run(code, detail_of(why), also_of(why)));
+    report(is_recalled ? failed_run(recall->code, recall->detail)
+                       : failed_run(code, detail_of(why), also_of(why)));
   } else if (stop_) {
     end(slot_phase::stopped);
+  } else if (is_recalled) {
+    sleep(slot_phase::idle, 0s, ec::lease_held);
+  } else if (code == ec::paused || code == ec::handover) {
+    sleep(slot_phase::idle, 0s);
+  } else if (code == ec::not_due) {
+    rest(due_in(why));
   } else if (code == ec::lease_held) {
     sleep(slot_phase::idle,
-          jittered(options_->timing.idle, options_->random->fraction()));
+          jittered(options_->timing.idle, options_->random->fraction()), code);
   } else {
     auto pause = options_->timing.backoff;
     options_->observer->on_slot_backoff(work_id_, token{}, code, detail_of(why),
@@ -197,18 +222,57 @@ void slot::on_refusal(const caf::error& why) {
   }
 }
 
-void slot::begin(grant& won) {
+void slot::on_grant(grant& won) {
+  recall_.reset();
   run_ = std::make_unique<run>();
   run_->held = std::move(won);
   run_->control = std::make_shared<work_control>(run_->held.window);
-  if (stop_) {
-    // Granted while the pool was being stopped: give it back untouched.
-    run_->unused = true;
-    run_->result
-      = work_result{ec::cancelled, "it was stopped before it began", {}};
-    conclude();
+  if (stop_)
+    give_back(ec::cancelled, stopped_early);
+  else if (judge_)
+    post(this,
+         slot_asks{index_, run_->held.tok.number(), run_->held.due_ignored})
+      .send(judge_);
+  else
+    begin();
+}
+
+void slot::obey(slot_order& order) {
+  if (order.number != (run_ ? run_->held.tok.number() : 0))
+    return;
+  if (phase_ == slot_phase::running) {
+    if (run_->result || run_->control->stop_requested())
+      return;
+    run_->control->request_stop(order.code == ec::paused
+                                  ? release_reason::pause
+                                  : release_reason::handover);
+    ask_worker(stop_for(order.code, order.detail), options_->timing.grace);
+    run_->order = std::move(order);
     return;
   }
+  if (phase_ != slot_phase::acquiring)
+    return;
+  if (!run_) {
+    recall_ = std::make_unique<slot_order>(std::move(order));
+    post(this, cancel_acquire{ticket_, true}).send(options_->lease);
+  } else if (order.code != ec::none) {
+    run_->order.code = order.code;
+    give_back(order.code, std::move(order.detail));
+  } else if (auto why = run_->held.window->why_lost(); why != ec::none) {
+    give_back(why, printable(work_id_) + " was lost before its work began");
+  } else {
+    begin();
+  }
+}
+
+void slot::give_back(ec why, std::string detail) {
+  run_->unused = true;
+  run_->result
+    = work_result{why, std::move(detail), {}, release_reason::unused};
+  conclude();
+}
+
+void slot::begin() {
   enter(slot_phase::running, true);
   auto& held = run_->held;
   watches_.add(this, held.hold,
@@ -325,6 +389,9 @@ void slot::conclude() {
                                     : x.result->detail;
   if (x.unused && x.plan.release != exit_mode::none)
     x.plan.release = unused_exit(x.held.found.exit);
+  // Work that retires is complete, whatever it was asked.
+  if (x.result->reason == release_reason::none && x.result->code != ec::retire)
+    x.result->reason = x.control->stop_reason();
   enter(slot_phase::stopping, true);
   // Never renew after the work has ended; and a renewal in flight is ignored.
   post(this, stop_request{x.held.tok}).send(options_->lease);
@@ -387,12 +454,14 @@ void slot::release() {
     return;
   }
   auto mode = run_->plan.release;
-  post(this, release_request{run_->held.tok, mode})
+  post(this, release_request{run_->held.tok, mode, run_->result->reason})
     .request(options_->lease, left)
     .then(
       [this, mode](const confirmation&) {
         run_->recorded = mode;
-        options_->observer->on_slot_released(run_->held.tok, mode);
+        // A grant that the wishes turned down was never reported as acquired.
+        if (!run_->unused || run_->order.code == ec::none)
+          options_->observer->on_slot_released(run_->held.tok, mode);
         settle(after_release(run_->plan, ec::none));
       },
       [this](const caf::error& err) {
@@ -407,10 +476,17 @@ void slot::release() {
 void slot::settle(ec result) {
   auto ended = std::move(run_);
   auto& tok = ended->held.tok;
-  if (single_ && ended->unused) {
+  if (ended->unused) {
     // As if there had been no grant: nobody worked with it.
-    report(failed_run(ec::cancelled, ended->result->detail));
+    on_refusal(fail(ended->result->code, ended->result->detail));
     return;
+  }
+  auto obeyed
+    = ended->order.code != ec::none && ended->recorded != exit_mode::none
+      && ended->recorded != exit_mode::retired && result != ec::work_permanent;
+  if (obeyed) {
+    result = ended->order.code;
+    ended->detail = ended->order.detail;
   }
   if (single_) {
     auto lost = result == ec::fenced ? result : ended->lost;
@@ -431,24 +507,38 @@ void slot::settle(ec result) {
     end(slot_phase::dead);
   } else if (stop_) {
     end(slot_phase::stopped);
-  } else if (step == next_step::again && ended->yielded) {
+  } else if (obeyed || (step == next_step::again && ended->yielded)) {
     enter(slot_phase::idle, false);
     post(this, slot_wants{index_}).send(pool_);
   } else if (step == next_step::again) {
     acquire();
   } else if (step == next_step::rerun) {
-    sleep(slot_phase::idle,
-          jittered(timing.rerun, options_->random->fraction()));
+    rest(go_.due.at_us != 0 ? std::nullopt : std::optional{timing.rerun});
   } else {
     observer.on_slot_backoff(work_id_, tok, result, ended->detail,
                              timing.backoff);
-    sleep(slot_phase::backoff, timing.backoff);
+    sleep(slot_phase::backoff, timing.backoff,
+          ended->recorded == exit_mode::abandoned ? ec::work_failed : ec::none);
   }
 }
 
-void slot::sleep(slot_phase phase, duration pause) {
+void slot::rest(std::optional<duration> time) {
+  if (!time && go_.due.at_us != 0) {
+    sleep(slot_phase::idle, 0s, ec::not_due);
+    return;
+  }
+  auto pause = std::clamp<duration>(time.value_or(options_->timing.idle), 1ms,
+                                    max_duration);
+  // Members wake at nearly the same time, so that each can take over from the
+  // one that gets the unit.
+  auto base = judge_ ? std::min<duration>(options_->timing.rerun, 5s) : pause;
+  sleep(slot_phase::idle,
+        pause - base + jittered(base, options_->random->fraction()));
+}
+
+void slot::sleep(slot_phase phase, duration pause, ec cause) {
   enter(phase, false);
-  post(this, slot_sleeps{index_, pause}).send(pool_);
+  post(this, slot_sleeps{index_, pause, cause}).send(pool_);
 }
 
 void slot::end(slot_phase how) {

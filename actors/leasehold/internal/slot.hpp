@@ -19,10 +19,7 @@ struct slot_options {
   pool_observer_ptr observer;
   random_source_ptr random;
 
-  /// Whether to leave the waiting for a lease to the LEASE, which asks the
-  /// store for all of its callers at once. Not where permits are scarce: a
-  /// slot that waits would keep one from a slot that could work.
-  bool wait = false;
+  bool obeys_wishes = true;
 };
 
 /// Fills in the defaults and caps all durations at max_duration.
@@ -35,6 +32,8 @@ using slot_impl
   = typed_actor<caf::result<void>(work_result), caf::result<void>(slot_stop),
                 // From POOL.
                 caf::result<void>(slot_go), caf::result<void>(slot_wake),
+                // From POOL or RUNNER.
+                caf::result<void>(slot_order),
                 // From its worker.
                 caf::result<void>(slot_yields),
                 // From RUNNER.
@@ -46,6 +45,9 @@ using slot_impl
 using slot_keeper
   = typed_actor<caf::result<void>(slot_wants), caf::result<void>(slot_is),
                 caf::result<void>(slot_sleeps)>;
+
+/// Who reads the wishes for a SLOT, between its grant and its work.
+using slot_judge = typed_actor<caf::result<void>(slot_asks)>;
 
 /// One work ID of a pool: acquire, start the worker, watch it and the HOLD,
 /// store the final state, release, pause, again. For a RUNNER, without a pool,
@@ -62,7 +64,8 @@ using slot_keeper
 class slot : public slot_impl::base {
 public:
   slot(caf::actor_config& cfg, std::string work_id, std::uint32_t index,
-       slot_keeper pool, std::shared_ptr<const slot_options> options);
+       slot_keeper pool, slot_judge judge,
+       std::shared_ptr<const slot_options> options);
 
   const char* name() const override;
 
@@ -88,6 +91,8 @@ private:
     std::optional<work_result> result;
     /// No work was started.
     bool unused = false;
+    /// What a wish or a share demands of this run; no code = nothing.
+    slot_order order;
     /// Its permit went back to the POOL while the lease was kept.
     bool yielded = false;
     /// Why the HOLD ended before the worker did.
@@ -112,9 +117,17 @@ private:
 
   void acquire();
 
+  /// Nothing was granted, or the grant was given back.
   void on_refusal(const caf::error& why);
 
-  void begin(grant& won);
+  void on_grant(grant& won);
+
+  void obey(slot_order& order);
+
+  /// Releases a grant whose work has not started.
+  void give_back(ec why, std::string detail);
+
+  void begin();
 
   void on_hold_down(const caf::error& reason);
 
@@ -143,7 +156,10 @@ private:
 
   void settle(ec result);
 
-  void sleep(slot_phase phase, duration pause);
+  /// Pauses until the unit is due again: after `time`, or else by its schedule.
+  void rest(std::optional<duration> time);
+
+  void sleep(slot_phase phase, duration pause, ec cause = ec::none);
 
   void end(slot_phase how);
 
@@ -158,6 +174,13 @@ private:
   std::string work_id_;
   std::uint32_t index_;
   slot_keeper pool_;
+  /// Null if wishes do not apply.
+  slot_judge judge_;
+  /// The terms of its permit.
+  slot_go go_;
+  /// Why the acquire in flight was cancelled, if a wish or a share is the
+  /// cause.
+  std::unique_ptr<slot_order> recall_;
   std::shared_ptr<const slot_options> options_;
   watches watches_;
   std::unique_ptr<run> run_;

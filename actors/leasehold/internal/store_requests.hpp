@@ -23,6 +23,19 @@ actor_time limit_for(Self* self, const backend_actor& store, duration limit) {
   return std::chrono::nanoseconds{end.time_since_epoch()}.count();
 }
 
+/// Whether an actor is in another process. That may be of a version that cannot
+/// read release reasons and due rules.
+template <class Self, class Handle>
+bool is_remote(Self* self, const Handle& whom) {
+  return whom && whom->node() != self->system().node();
+}
+
+/// Leaves out of a reply what such an actor may not be able to read.
+inline void drop_reasons(store_reply& reply) {
+  for (auto& x : reply.outcomes)
+    x.previous.reason = release_reason::none;
+}
+
 /// What the limit of the message that `self` handles is on its own clock.
 template <class Self>
 actor_time limit_here(Self* self, actor_time given) {
@@ -32,9 +45,7 @@ actor_time limit_here(Self* self, actor_time given) {
     auto now = self->clock().now().time_since_epoch();
     return std::chrono::nanoseconds{now}.count() + left;
   }
-  auto sender = self->current_sender();
-  auto is_ours = !sender || sender->node() == self->system().node();
-  return is_ours ? given : 0;
+  return is_remote(self, self->current_sender()) ? 0 : given;
 }
 
 /// The requests of one actor to its store, each answered once: by the store, or

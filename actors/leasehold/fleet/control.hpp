@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Blocking calls that read and direct a fleet through one store session. They
+// need no actor system. All may fail with invalid_argument and store errors.
+#pragma once
+
+#include "leasehold/blocking.hpp"
+#include "leasehold/fleet/requests.hpp"
+
+#include <functional>
+#include <stop_token>
+#include <string_view>
+
+namespace leasehold::fleet {
+
+/// Waits for about this long. Returns false to end the call with `cancelled`.
+using waiter = std::function<bool(duration)>;
+
+/// Waits in real time, until `stop` is triggered.
+waiter wait_unless(std::stop_token stop = {});
+
+blocking::result<view> read_view(backend::store& store);
+
+blocking::result<holder_info> read_holder(backend::store& store,
+                                          std::string_view work_id);
+
+/// Every run that can obey either sees the pause before it starts or is in the
+/// report. If the wait is cancelled, the pause stays.
+blocking::result<pause_report> pause(backend::store& store,
+                                     const pause_request& request,
+                                     const waiter& wait = wait_unless());
+
+blocking::result<resume_report> resume(backend::store& store,
+                                       const resume_request& request,
+                                       const waiter& wait = wait_unless());
+
+/// Returns when every unit has a result, at most about 10 s after the timeout.
+/// The wish ends with the call, or within 10 s if the caller dies; a drain
+/// stays. Fails before it stops anything if `from` is unknown, or if `to` is no
+/// member although all present holders are.
+blocking::result<handover_report> hand_over(backend::store& store,
+                                            const handover_request& request,
+                                            const waiter& wait = wait_unless());
+
+} // namespace leasehold::fleet

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/backend/store.hpp"
+
+#include <functional>
+#include <vector>
+
+namespace leasehold::fleet {
+
+/// A point on the actor clock.
+using moment = duration;
+
+inline constexpr moment long_ago = -max_duration;
+inline constexpr moment not_planned = moment::max();
+
+/// The store and the clock, for the parts of an actor that know nothing of CAF.
+/// Each callback is called once, on a later turn of that actor.
+class port {
+public:
+  using on_listing = std::function<void(backend::listing&)>;
+  using on_outcomes = std::function<void(std::vector<backend::outcome>&)>;
+
+  virtual ~port() = default;
+
+  virtual moment now() = 0;
+
+  /// Asks for a tick by this time. Each tick cancels all such requests.
+  virtual void wake_at(moment when) = 0;
+
+  virtual void list(backend::list_query query, on_listing then) = 0;
+
+  virtual void execute(std::vector<backend::operation> ops, on_outcomes then)
+    = 0;
+};
+
+} // namespace leasehold::fleet

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/fleet/control.hpp"
+
+#include <functional>
+#include <optional>
+#include <string>
+
+namespace leasehold::fleet {
+
+/// The steps that the calls of control.hpp share. All throw blocking::failure.
+class session {
+public:
+  session(backend::store& store, waiter wait)
+    : store_(store), wait_(std::move(wait)) {
+    // nop
+  }
+
+  /// The store's time at the last list.
+  std::int64_t now_us() const {
+    return now_us_;
+  }
+
+  backend::listing list(const backend::list_query& query);
+
+  /// Visits the held leases whose work IDs begin with `prefix`.
+  void each_held(const std::string& prefix,
+                 const std::function<void(const backend::row&)>& visit);
+
+  /// Makes `x` last for `period` from now, or for ever if that is zero. Sets
+  /// its times; `since_us` only once.
+  void write(wish& x, duration period);
+
+  void withdraw(const wish& x);
+
+  /// Waits before the next look at this many rows.
+  void rest(std::size_t rows = 0);
+
+private:
+  backend::outcome apply(const backend::operation& op);
+
+  /// Acquires the record of a wish, waiting for other writers.
+  token lock(const wish& x);
+
+  void unlock(const token& tok, std::optional<std::string> state);
+
+  backend::store& store_;
+  waiter wait_;
+  std::int64_t now_us_ = 0;
+};
+
+/// Throws invalid_argument.
+[[noreturn]] void reject(std::string detail);
+
+/// Accepts empty text, and what may be an identifier.
+void check_text(const char* what, const std::string& text);
+
+void check_period(const char* what, duration x);
+
+void check_work_id(std::string_view id);
+
+bool is_member(const view& all, std::string_view holder_id);
+
+/// Returns what `steps` returns or throws.
+template <class F>
+auto attempt(F steps) -> blocking::result<decltype(steps())> {
+  try {
+    return steps();
+  } catch (const blocking::failure& why) {
+    return why;
+  }
+}
+
+} // namespace leasehold::fleet

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Who should hold how many units. Decisions only: all members that read the
+// same records reach the same result.
+#pragma once
+
+#include "leasehold/fleet/options.hpp"
+
+#include <optional>
+#include <vector>
+
+namespace leasehold::fleet {
+
+struct portion {
+  std::uint32_t share = 0;
+
+  /// The exact share, rounded down and up.
+  std::uint32_t least = 0;
+  std::uint32_t most = 0;
+};
+
+using member_list = std::vector<const member*>;
+
+/// Divides units by weight, capped by `max_held`. What is left goes to the
+/// largest fractions, then to the first members.
+std::vector<portion> divide(std::uint32_t units, const member_list& members);
+
+/// Whether two members share their units.
+bool are_peers(const member& x, const member& y);
+
+struct share_plan {
+  std::uint32_t members = 1;
+  std::uint32_t share = 0;
+
+  /// How many units it may take; absent = all it gets.
+  std::optional<std::uint32_t> limit{};
+
+  bool drained = false;
+
+  /// What the members with the same units hold.
+  std::uint64_t held_by_others = 0;
+
+  /// How many running units it should hand over in this round.
+  std::uint32_t surplus = 0;
+
+  /// Changes when members come or go, or its share changes.
+  std::uint64_t epoch = 0;
+};
+
+/// `self` takes the place of its own record in `all`. Units go only to members
+/// that have reported since `gave_us`, when it last handed some over.
+share_plan plan_share(const view& all, const member& self, share_mode mode,
+                      std::int64_t gave_us);
+
+} // namespace leasehold::fleet

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How a pool works with the pools of other processes.
+#pragma once
+
+#include "leasehold/fleet/schedule.hpp"
+#include "leasehold/fleet/view.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace leasehold::fleet {
+
+enum class share_mode : std::uint8_t {
+  /// Takes all it gets, but leaves units to members that have none.
+  greedy,
+  /// Takes only its share. The balance returns as runs end.
+  even,
+  /// As `even`, and hands running work over to restore the balance.
+  move,
+};
+
+/// What becomes of due times at which a unit could not start.
+enum class missed_mode : std::uint8_t {
+  /// One run makes up for all of them.
+  once,
+  skip,
+};
+
+inline constexpr std::uint32_t max_weight = 1000;
+
+/// Learns what the fleet means for one pool. Same rules as lease_observer.
+class observer {
+public:
+  virtual ~observer() = default;
+
+  /// After each poll. Includes the members of other pools.
+  virtual void on_view(const view& /*all*/) {
+  }
+
+  /// The number of members that share the units, or our share, has changed.
+  virtual void on_share(std::uint32_t /*members*/, std::uint32_t /*share*/) {
+  }
+
+  /// A wish has come into force, or has ended. It may concern other pools.
+  virtual void on_wish(const wish& /*what*/, bool /*in_force*/) {
+  }
+
+  /// A run is asked to stop, for a handover or a pause.
+  virtual void on_interrupt(std::string_view /*work_id*/,
+                            release_reason /*reason*/,
+                            std::string_view /*detail*/) {
+  }
+
+  /// The store does not allow part of this, and the pool goes on without it.
+  /// Called once for each part.
+  virtual void on_warning(ec /*code*/, std::string_view /*detail*/) {
+  }
+};
+
+using observer_ptr = std::shared_ptr<observer>;
+
+struct options {
+  /// Pools with the same name share their units. Without a name, pools with the
+  /// same work IDs do.
+  std::string name{};
+
+  share_mode share = share_mode::greedy;
+
+  /// The relative size of this pool's share, up to max_weight. 0 counts as 1.
+  /// Any other value implies at least `share_mode::even`.
+  std::uint32_t weight = 0;
+
+  /// Replaces `rerun`: each due time is one successful run in the whole fleet.
+  std::optional<fleet::schedule> schedule{};
+
+  missed_mode missed = missed_mode::once;
+
+  /// How often members and wishes are read. Zero or less means 1 s.
+  duration poll = std::chrono::seconds{1};
+
+  /// May be null.
+  observer_ptr observer{};
+
+  /// If false, the pool is no member, ignores wishes, and applies `rerun` to
+  /// its own runs only.
+  bool enabled = true;
+};
+
+} // namespace leasehold::fleet

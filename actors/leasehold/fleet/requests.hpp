@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What operators and clients ask of a fleet, and the answers. They serve as
+// messages to a fleet_actor, and as arguments of blocking calls.
+#pragma once
+
+#include "leasehold/fleet/view.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace leasehold::fleet {
+
+/// Keeps all pools, runners and leaders from starting work whose ID begins with
+/// `prefix`. Replaces an earlier pause of the same prefix.
+struct pause_request {
+  /// Empty = all work.
+  std::string prefix{};
+
+  /// Who asks, and why. At most 512 bytes each.
+  std::string by{};
+  std::string reason{};
+
+  /// Zero = until it is resumed.
+  duration period{0};
+
+  /// Also stop running work, and wait up to `timeout` for that.
+  bool stop = false;
+  duration timeout = std::chrono::seconds{30};
+};
+
+/// A lease that is held in spite of a pause.
+struct running_unit {
+  std::string work_id{};
+  std::string holder_id{};
+
+  /// If not, it is a single run, a plain lease or lock, or a process of an
+  /// older version. Of these only the first obeys wishes.
+  bool is_member = false;
+};
+
+struct pause_report {
+  wish written{};
+
+  /// How many runs ended while the call waited.
+  std::uint32_t stopped = 0;
+
+  std::vector<running_unit> running{};
+};
+
+/// Withdraws the pause of exactly this prefix or, if `holder_id` is set, the
+/// drain of that holder.
+struct resume_request {
+  std::string prefix{};
+  std::string holder_id{};
+};
+
+struct resume_report {
+  /// Empty if there was none.
+  std::vector<wish> withdrawn{};
+
+  /// Pauses that still apply to some work with this prefix.
+  std::vector<wish> remaining{};
+};
+
+/// Stops running work so that other holders continue it.
+struct handover_request {
+  /// These units, or else all units of the holder `from`.
+  std::vector<std::string> work_ids{};
+  std::string from{};
+
+  /// This holder gets a head start of 5 s.
+  std::string to{};
+
+  /// Who asks, and why. At most 512 bytes each.
+  std::string by{};
+  std::string reason{};
+
+  /// How long the holders may take to release their leases.
+  duration timeout = std::chrono::seconds{60};
+
+  /// How long `from` stays drained, unless it is restarted or resumed. Zero =
+  /// until then.
+  duration drain = std::chrono::hours{1};
+};
+
+enum class handover_result : std::uint8_t {
+  /// Another holder has it.
+  moved,
+  /// Nobody held it.
+  not_held,
+  /// The holder `to` had it already.
+  in_place,
+  /// The run ended by itself, so there was nothing to continue.
+  ended,
+  /// It was released, but no other holder took it. The old one may again.
+  no_successor,
+  /// The holder renews its lease and has not released it: the work is slow to
+  /// stop, or the holder does not obey wishes.
+  ignored,
+  /// The holder has neither released nor renewed its lease, and may be dead.
+  silent,
+  /// The lease lapsed without a release.
+  lapsed,
+};
+
+std::string to_string(handover_result x);
+
+struct handed_unit {
+  std::string work_id{};
+  handover_result result = handover_result::not_held;
+  std::string from{};
+
+  /// The successor, if there is one. It may not be the one that was asked for.
+  std::string to{};
+
+  /// From the request to the successor's grant.
+  duration took{0};
+};
+
+struct handover_report {
+  /// In byte order of their work IDs.
+  std::vector<handed_unit> units{};
+};
+
+/// Asks for the members and wishes.
+struct get_view {};
+
+/// Asks who holds a lease.
+struct find_holder {
+  std::string work_id{};
+};
+
+} // namespace leasehold::fleet

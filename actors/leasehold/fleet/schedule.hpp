@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+
+namespace leasehold::fleet {
+
+/// A cron expression in a time zone. A value: cheap to copy, and thread-safe.
+/// Times are microseconds since the Unix epoch.
+///
+/// The five fields are minute, hour, day of the month, month and day of the
+/// week. Each is a list of `*`, values or ranges, optionally with a `/step`.
+/// Months and weekdays may be names (`jan`, `mon`). If neither day field begins
+/// with `*`, a day need only match one. `@hourly`, `@daily`, `@midnight`,
+/// `@weekly`, `@monthly`, `@yearly` and `@annually` are short forms.
+///
+/// When clocks change, a fixed hour that does not exist is due once, at the end
+/// of the gap, and one that comes twice is due the first time. Hours that begin
+/// with `*` are due whenever the clock shows them.
+class schedule {
+public:
+  /// As `parse`, but throws std::runtime_error.
+  explicit schedule(std::string_view cron, std::string_view zone = "UTC");
+
+  /// A schedule, or what is wrong and how to correct it.
+  static std::variant<schedule, std::string>
+  parse(std::string_view cron, std::string_view zone = "UTC");
+
+  /// The first due time after `time_us`.
+  std::int64_t next(std::int64_t time_us) const;
+
+  /// The last due time that is not after `time_us`.
+  std::int64_t latest(std::int64_t time_us) const;
+
+  /// Positive, and the same for schedules that differ only in spelling.
+  std::int64_t id() const noexcept;
+
+private:
+  struct rules;
+
+  explicit schedule(std::shared_ptr<const rules> ptr) : rules_(std::move(ptr)) {
+    // nop
+  }
+
+  std::shared_ptr<const rules> rules_;
+};
+
+} // namespace leasehold::fleet

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/fleet/view.hpp"
+
+#include "leasehold/fleet/internal/records.hpp"
+#include "leasehold/fleet/internal/wishes.hpp"
+#include "leasehold/internal/enum_names.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace leasehold::fleet {
+
+std::string to_string(wish_kind x) {
+  return internal::enum_names<3>{"wish_kind", {"pause", "handover", "drain"}}
+    .to_string(x);
+}
+
+std::string describe(const wish& x) {
+  auto text = internal::enum_names<3>{
+    "wish_kind",
+    {"paused", "being handed over",
+     "drained"}}.to_string(x.kind);
+  if (!x.by.empty())
+    text += " by " + printable(x.by);
+  text += " since " + rfc3339(x.since_us);
+  if (x.until_us != 0 && x.kind != wish_kind::handover)
+    text += " until " + rfc3339(x.until_us);
+  if (!x.reason.empty())
+    text += ": " + printable(x.reason);
+  return text;
+}
+
+backend::list_query view_query() {
+  backend::list_query query;
+  query.prefix = reserved_prefix;
+  query.with_state = true;
+  return query;
+}
+
+view to_view(const backend::listing& records) {
+  view all{records.now_us};
+  for (auto& record : records.rows) {
+    if (auto x = decode_wish(record); x && is_in_force(*x, all.now_us))
+      all.wishes.push_back(std::move(*x));
+    if (is_held(record, all.now_us))
+      if (auto x = decode_member(record))
+        all.members.push_back(std::move(*x));
+  }
+  std::ranges::sort(all.members, {}, &member::number);
+  for (auto& x : all.members)
+    x.drained = is_drained(all, x);
+  return all;
+}
+
+const wish* pause_of(const view& all, std::string_view work_id) {
+  const wish* result = nullptr;
+  for (auto& x : all.wishes)
+    if (x.kind == wish_kind::pause && work_id.starts_with(x.subject)
+        && (result == nullptr || x.stop))
+      result = &x;
+  return result;
+}
+
+const wish* handover_of(const view& all, std::string_view work_id) {
+  const wish* result = nullptr;
+  for (auto& x : all.wishes)
+    if (x.units.contains(work_id)
+        && (result == nullptr || x.since_us > result->since_us))
+      result = &x;
+  return result;
+}
+
+} // namespace leasehold::fleet

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the processes on one store know about each other. Times are microseconds
+// since the Unix epoch by the store's clock. All text comes from other
+// processes: escape it before you show it.
+#pragma once
+
+#include "leasehold/backend/store.hpp"
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace leasehold::fleet {
+
+/// One running pool of one process. Its counts are up to one poll old.
+struct member {
+  /// The work ID and the fencing token of its record.
+  std::string id{};
+  std::int64_t number = 0;
+
+  std::string pool{};
+  std::string holder_id{};
+  std::string contact{};
+  std::string version{};
+
+  std::uint32_t weight = 1;
+
+  /// 0 = no limit.
+  std::uint32_t max_held = 0;
+
+  /// How many units its pool has, how many it holds, and how many more it would
+  /// take now.
+  std::uint32_t units = 0;
+  std::uint32_t held = 0;
+  std::uint32_t room = 0;
+
+  /// Equal for members that have the same units.
+  std::uint64_t digest = 0;
+
+  /// When the pool started, when it last joined, and when it last reported.
+  std::int64_t started_us = 0;
+  std::int64_t joined_us = 0;
+  std::int64_t updated_us = 0;
+
+  /// A drain applies to it.
+  bool drained = false;
+
+  friend bool operator==(const member&, const member&) = default;
+};
+
+enum class wish_kind : std::uint8_t {
+  /// Nobody starts work whose ID begins with `subject`.
+  pause,
+  /// The grants in `units` go to other holders.
+  handover,
+  /// The pools that holder `subject` was running at `since_us` take only units
+  /// that nobody else takes.
+  drain,
+};
+
+std::string to_string(wish_kind x);
+
+/// A grant that is to be handed over.
+struct transfer {
+  std::string from{};
+  std::int64_t number = 0;
+
+  /// The only holder that may take it for now; empty = any other.
+  std::string to{};
+
+  friend bool operator==(const transfer&, const transfer&) = default;
+};
+
+/// What an operator has asked of all processes.
+struct wish {
+  wish_kind kind = wish_kind::pause;
+
+  /// Identifies it among the wishes of its kind.
+  std::string subject{};
+
+  std::string by{};
+  std::string reason{};
+  std::int64_t since_us = 0;
+
+  /// 0 = until it is withdrawn.
+  std::int64_t until_us = 0;
+
+  /// pause: running work is stopped too.
+  bool stop = false;
+
+  /// handover: by work ID.
+  std::map<std::string, transfer, std::less<>> units{};
+
+  friend bool operator==(const wish&, const wish&) = default;
+};
+
+/// `paused by "ann" since 2027-01-05T10:00:00.000Z until ...: "migration"`.
+/// Safe to print.
+std::string describe(const wish& x);
+
+/// The live members, oldest first, and the wishes in force.
+struct view {
+  std::int64_t now_us = 0;
+  std::vector<member> members{};
+  std::vector<wish> wishes{};
+};
+
+/// Selects the records that `to_view` needs.
+backend::list_query view_query();
+
+/// Ignores other rows, and records that it cannot read.
+view to_view(const backend::listing& records);
+
+/// The pause that applies to a unit, preferably one that stops it; or null.
+const wish* pause_of(const view& all, std::string_view work_id);
+
+/// The handover that names a unit, or null.
+const wish* handover_of(const view& all, std::string_view work_id);
+
+/// Who holds a lease, and where to reach it.
+struct holder_info {
+  std::string work_id{};
+
+  /// These three are empty or 0 while nobody holds it.
+  std::string holder_id{};
+  std::string contact{};
+  std::int64_t number = 0;
+
+  /// How long the lease lasts unless it is renewed or released.
+  duration left{0};
+
+  bool held() const noexcept {
+    return !holder_id.empty();
+  }
+};
+
+} // namespace leasehold::fleet
