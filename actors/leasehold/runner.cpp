@@ -122,12 +122,12 @@ private:
         x.deadline = io_->now() + std::min(x.call.timeout, max_duration);
     }
     if (!lookout_ || obstacle_to(x) == nullptr)
-      launch(id, x);
+      start_slot(id, x);
     else
       after_check(id, [this, id](running&) { review(id); });
   }
 
-  void launch(std::uint32_t id, running& x) {
+  void start_slot(std::uint32_t id, running& x) {
     x.number = 0;
     x.actor = spawn<slot>(
       x.call.work_id, id, slot_keeper{},
@@ -230,7 +230,7 @@ private:
     } else if (cause == nullptr) {
       if (x.deadline != fleet::not_planned)
         x.call.timeout = std::max(x.deadline - io_->now(), duration{1});
-      launch(id, x);
+      start_slot(id, x);
     } else if (x.call.wait && io_->now() < x.deadline) {
       io_->wake_at(x.deadline);
     } else {

@@ -20,6 +20,12 @@ leasehold_add_test(actors
   LINK leasehold::actors $<TARGET_NAME_IF_EXISTS:CAF::test>
   LABELS unit)
 
+leasehold_add_test(fleet
+  SOURCES fleet_rules_test.cpp fleet_shares_test.cpp fleet_time_test.cpp
+          fleet_wishes_test.cpp
+  LINK leasehold::actors $<TARGET_NAME_IF_EXISTS:CAF::test>
+  LABELS unit)
+
 # Callers run actors only on CAF 0.17. These cases disable themselves elsewhere,
 # but naming their suite on the command line enables them again.
 if(CAF_VERSION VERSION_GREATER_EQUAL 1)
@@ -29,12 +35,13 @@ endif()
 
 leasehold_add_test(actors_threads
   ARGS ${unsupported}
-  SOURCES blocking_test.cpp function_worker_test.cpp lock_test.cpp
+  SOURCES blocking_test.cpp fleet_calls_test.cpp function_worker_test.cpp
+          lock_test.cpp
   LINK leasehold::actors leasehold::sql
   LABELS threads realtime)
 
 # Each test file has its own namespace, so they can share a translation unit.
-set_target_properties(actors_test actors_threads_test PROPERTIES
+set_target_properties(actors_test actors_threads_test fleet_test PROPERTIES
   UNITY_BUILD ${LEASEHOLD_UNITY} UNITY_BUILD_BATCH_SIZE 8)
 set_source_files_properties("${PROJECT_SOURCE_DIR}/tests/support/main.cpp"
   PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

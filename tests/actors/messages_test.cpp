@@ -47,9 +47,9 @@ auto members(const T& x) {
     auto& [a, b, c, d, e, f, g] = x;
     return std::tie(a, b, c, d, e, f, g);
   } else {
-    static_assert(N == 9);
-    auto& [a, b, c, d, e, f, g, h, i] = x;
-    return std::tie(a, b, c, d, e, f, g, h, i);
+    static_assert(N == 11);
+    auto& [a, b, c, d, e, f, g, h, i, j, k] = x;
+    return std::tie(a, b, c, d, e, f, g, h, i, j, k);
   }
 }
 
@@ -240,12 +240,49 @@ BOOST_AUTO_TEST_CASE(what_crosses_the_network_arrives_whole_or_not_at_all) {
                          ec::schema_missing, "no table", duration{3}});
 }
 
+BOOST_AUTO_TEST_CASE(fields_of_fleets_travel_only_when_they_are_set) {
+  auto bytes = [](const auto& x) {
+    std::string result;
+    BOOST_TEST_REQUIRE(to_binary(x, result));
+    return result;
+  };
+  // Absent optionals have a value on CAF 0.17.
+  auto zeros = [](std::size_t old_caf, std::size_t new_caf) {
+    return std::string(binary_format == 0 ? old_caf : new_caf, '\0');
+  };
+  BOOST_TEST(bytes(prior{}) == zeros(4, 3));
+  BOOST_TEST(bytes(backend::operation{}) == zeros(39, 38));
+  BOOST_TEST(bytes(backend::list_query{}) == zeros(8, 8));
+  BOOST_TEST(bytes(backend::row{}) == zeros(48, 39));
+  auto op = some_operation();
+  op.reason = release_reason::pause;
+  op.contact = "host:1";
+  op.due = {duration{1}, duration{2}, 3, 4, 5};
+  check_wire<2>(store_request{{op, some_operation(), op}, 1});
+  auto got = some_outcome();
+  got.previous.reason = release_reason::handover;
+  check_wire(got);
+  auto row = some_row();
+  row.details = {"host:1", release_reason::stop, 1, 2};
+  check_wire(row);
+  check_wire(backend::list_query{"pre", "w", "after", 7, false, true});
+  check_wire(backend::list_query{"pre", "w", "after", 7, true, true});
+}
+
 BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   auto tok = some_token();
   check_wire<0>(get_token{});
-  check_wire<9>(acquire_request{"w", true, duration{1}, duration{2},
-                                duration{3}, false, 1ull << 63, duration{4},
-                                duration{5}});
+  check_wire<11>(acquire_request{"w",
+                                 true,
+                                 duration{1},
+                                 duration{2},
+                                 duration{3},
+                                 false,
+                                 1ull << 63,
+                                 duration{4},
+                                 duration{5},
+                                 {duration{6}},
+                                 true});
   check_wire<2>(cancel_acquire{3, true});
   check_wire<1>(keep_request{tok});
   check_wire<1>(stop_request{tok});
@@ -254,13 +291,13 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   check_wire<2>(checkpoint_request{tok, ""});
   check_wire<2>(checkpoint_request{tok, std::nullopt});
   check_wire<1>(renew_request{tok});
-  check_wire<2>(release_request{tok, exit_mode::retired});
+  check_wire<3>(release_request{tok, exit_mode::retired, release_reason::stop});
   check_wire<1>(forget_request{tok});
   check_wire<1>(confirmation{-4});
   check_wire<4>(drop{5, ec::fenced, ec::lease_expired, "x"});
-  check_wire<3>(work_result{ec::work_failed, "x", ""});
+  check_wire<4>(work_result{ec::work_failed, "x", "", release_reason::stop});
   check_wire<1>(slot_stop{stop_mode::now});
-  check_wire<5>(run_work{"w", true, duration{1}, duration{2}, 3});
+  check_wire<6>(run_work{"w", true, duration{1}, duration{2}, 3, duration{4}});
   check_wire<2>(stop_runs{4, stop_mode::now});
   check_wire<2>(run_result{exit_mode::retired, 5});
   check_wire<5>(elect{"w", true, duration{1}, duration{2}, 3});
@@ -285,10 +322,10 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   check_wire<0>(internal::flush{});
   check_wire<0>(internal::wake{});
   check_wire<2>(internal::lost{9, "w"});
-  check_wire<0>(internal::slot_go{});
+  check_wire<2>(internal::slot_go{true, {duration{1}}});
   check_wire<1>(internal::slot_wants{10});
   check_wire<3>(internal::slot_is{11, internal::slot_phase::dead, true});
-  check_wire<2>(internal::slot_sleeps{12, duration{13}});
+  check_wire<3>(internal::slot_sleeps{12, duration{13}, ec::not_due});
   check_wire<0>(internal::slot_wake{});
   check_wire<1>(internal::slot_yields{14});
   check_wire<6>(internal::run_report{tok, ec::fenced, ec::lease_expired, "x",

@@ -771,6 +771,7 @@ BOOST_AUTO_TEST_CASE(no_process_keeps_a_unit_to_itself) {
     auto options = options_for_pool({"w"});
     options.lease = node(holder);
     options.observer = store_tells;
+    options.random = options_for(holder).random;
     options.work
       = worker_from([&runs](caf::event_based_actor* me, assignment job) {
           ++runs[job.tok.holder_id()];
@@ -784,7 +785,8 @@ BOOST_AUTO_TEST_CASE(no_process_keeps_a_unit_to_itself) {
     runs.clear();
     advance(1h);
     auto all = runs["node-b"] + runs["node-c"] + runs["node-d"];
-    BOOST_TEST(all > 3600);
+    BOOST_TEST(all > 3600 / 2);
+    BOOST_TEST(all < 3600);
     for (auto& [holder, count] : runs)
       BOOST_TEST(count > all / 4, holder << " had " << count << " of " << all);
   }

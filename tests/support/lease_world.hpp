@@ -13,6 +13,7 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -45,6 +46,17 @@ struct store_script {
   /// How many calls to execute there were.
   int calls = 0;
 
+  /// Answers an operation in the store's place, unless it returns an ok. It
+  /// also gets those on records of the fleet, which are otherwise left alone.
+  std::function<backend::outcome(backend::operation&)> filter;
+
+  /// Answers every list with this code.
+  ec refuse_lists = ec::none;
+  std::size_t rows_listed = 0;
+
+  /// Whether releases are announced to the listener.
+  bool notifies = false;
+
   std::size_t count(backend::op_kind kind) const {
     std::size_t n = 0;
     for (auto& op : seen)
@@ -64,11 +76,19 @@ public:
 
   std::vector<backend::outcome>
   execute(std::span<const backend::operation> ops) override {
-    ++script_->calls;
-    if (auto happens = std::exchange(script_->during, nullptr))
-      happens();
+    auto is_reserved
+      = [](auto& op) { return op.work_id.starts_with(reserved_prefix); };
+    if (!std::ranges::all_of(ops, is_reserved)) {
+      ++script_->calls;
+      if (auto happens = std::exchange(script_->during, nullptr))
+        happens();
+    }
     std::vector<backend::outcome> results;
     for (auto& op : ops) {
+      if (is_reserved(op)) {
+        results.push_back(apply(op));
+        continue;
+      }
       script_->seen.push_back(op);
       auto hit = !script_->only || *script_->only == op.kind;
       backend::outcome got;
@@ -76,7 +96,7 @@ public:
         got.code = script_->refuse;
         got.detail = "refused by the test";
       } else {
-        got = real_->execute({&op, 1}).front();
+        got = apply(op);
         if (hit && script_->lose_replies) {
           got = backend::outcome{};
           got.code = ec::unknown_outcome;
@@ -89,7 +109,12 @@ public:
   }
 
   backend::listing list(const backend::list_query& query) override {
-    return real_->list(query);
+    backend::listing got;
+    got.code = script_->refuse_lists;
+    if (got.code == ec::none)
+      got = real_->list(query);
+    script_->rows_listed += got.rows.size();
+    return got;
   }
 
   backend::sweep_result sweep(const backend::sweep_query& query) override {
@@ -103,6 +128,16 @@ public:
   }
 
 private:
+  backend::outcome apply(backend::operation op) {
+    auto got = script_->filter ? script_->filter(op) : backend::outcome{};
+    if (got.ok())
+      got = real_->execute({&op, 1}).front();
+    if (got.ok() && op.kind == backend::op_kind::release && script_->notifies
+        && script_->tell_freed)
+      script_->tell_freed({&op.work_id, 1});
+    return got;
+  }
+
   std::unique_ptr<backend::memory_store> real_;
   std::shared_ptr<store_script> script_;
 };

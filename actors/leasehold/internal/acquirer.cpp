@@ -291,9 +291,8 @@ void acquirer::on_free(const std::string& work_id) {
 }
 
 void acquirer::on_notification(const freed& what) {
-  // A POOL sends hints too; those of a store begin with an empty one, or have
-  // no sender.
-  if (what.work_ids.empty() || !self_->current_sender())
+  // A POOL sends hints too, which other processes do not get.
+  if (auto from = self_->current_sender(); !from || from == outbox_.store())
     store_notifies_ = true;
   for (auto& work_id : what.work_ids)
     on_free(work_id);

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <string_view>
+#include <unordered_map>
 #include <utility>
 
 namespace leasehold::internal {
@@ -84,8 +86,19 @@ const backend_actor& router::at(std::size_t index) const {
 
 caf::result<store_reply> router::split(store_request& request) {
   std::map<std::size_t, std::vector<std::size_t>> parts;
-  for (std::size_t i = 0; i < request.ops.size(); ++i)
-    parts[destination(request.ops[i])].push_back(i);
+  // Operations on one work ID keep their order, so a renewal joins the others.
+  std::unordered_map<std::string_view, std::size_t> sessions;
+  if (std::ranges::count(request.ops, backend::op_kind::renew,
+                         &backend::operation::kind)
+      > 0)
+    for (auto& op : request.ops)
+      if (op.kind != backend::op_kind::renew)
+        sessions.emplace(op.work_id, destination(op));
+  for (std::size_t i = 0; i < request.ops.size(); ++i) {
+    auto pos = sessions.find(request.ops[i].work_id);
+    parts[pos != sessions.end() ? pos->second : destination(request.ops[i])]
+      .push_back(i);
+  }
   auto whole = std::make_shared<gathering>();
   whole->promise = make_response_promise<store_reply>();
   whole->reply.outcomes.resize(request.ops.size());

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A pool world with several processes and an operator.
+#pragma once
+
+#include "leasehold/fleet/control.hpp"
+#include "leasehold/runner.hpp"
+
+#include "support/pool_world.hpp"
+#include "support/printing.hpp"
+
+namespace leasehold::test {
+
+struct recording_fleet_observer : fleet::observer {
+  std::vector<ec> warnings;
+  std::string wishes;
+  int interrupts = 0;
+
+  void on_warning(ec code, std::string_view) override {
+    warnings.push_back(code);
+  }
+
+  void on_wish(const fleet::wish& x, bool in_force) override {
+    wishes += in_force ? '+' : '-';
+    wishes += to_string(x.kind);
+  }
+
+  void on_interrupt(std::string_view, release_reason,
+                    std::string_view) override {
+    ++interrupts;
+  }
+};
+
+struct fleet_world : pool_world {
+  std::shared_ptr<recording_fleet_observer> heard
+    = std::make_shared<recording_fleet_observer>();
+
+  /// What the next pool is made from.
+  pool_options next = options_for_pool({"w"});
+
+  std::map<std::string, pool_actor> pools;
+
+  /// The operator's session, and how it waits.
+  scripted_store desk{data.share(), script};
+  fleet::waiter waiting = [this](duration time) {
+    advance(time);
+    return true;
+  };
+
+  fleet_world() {
+    next.fleet.observer = heard;
+    on_stop = [](puppet* me) { me->end(succeeded("so far")); };
+  }
+
+  void use_units(int count, fleet::share_mode share) {
+    next.fleet.share = share;
+    next.work_ids.clear();
+    for (int i = 0; i < count; ++i)
+      next.work_ids.push_back("unit-" + std::to_string(i));
+  }
+
+  void join(const std::string& holder) {
+    auto options = next;
+    options.lease = node(holder);
+    options.random = options_for(holder).random;
+    run_it(pools[holder] = make(options));
+  }
+
+  void leave(const std::string& holder) {
+    post_anon(pools.extract(holder).mapped(), stop_pool{});
+    run();
+  }
+
+  runner_actor runner_of(const std::string& holder) {
+    runner_options options;
+    options.lease = node(holder);
+    options.work = puppets();
+    return track(*spawn_runner(sys, options));
+  }
+
+  /// How many units each pool runs, by holder: "14 13 13".
+  std::string shares() {
+    std::string result;
+    for (auto& [holder, pool] : pools)
+      result
+        += (result.empty() ? "" : " ") + std::to_string(active(pool).size());
+    return result;
+  }
+
+  /// Makes the store refuse the operations that `is_hit` selects.
+  void refuse(ec code, ec also,
+              std::function<bool(const backend::operation&)> is_hit) {
+    script->filter = [=](const backend::operation& op) {
+      backend::outcome got;
+      if (is_hit(op)) {
+        got.code = code;
+        got.also = also;
+      }
+      return got;
+    };
+  }
+
+  std::size_t reserved_rows() {
+    return data.list(fleet::view_query()).rows.size();
+  }
+};
+
+} // namespace leasehold::test
