@@ -7,4 +7,4 @@ leasehold_add_component(config
     leasehold/config/options.hpp
   SOURCES ${sources}
   PUBLIC leasehold::backends
-  PRIVATE leasehold::sql yaml-cpp)
+  PRIVATE leasehold::schedule leasehold::sql yaml-cpp)

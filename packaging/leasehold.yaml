@@ -6,7 +6,8 @@
 version: 1
 # This process's holder ID in the store. The default is built from the host
 # name, the process ID and a random suffix.
-# node: {holder: node-a}
+# node:
+#   holder: node-a
 
 store:
   # Where leases are kept: postgresql://, mysql://, redis://, sqlite:///,
@@ -46,12 +47,16 @@ defaults:
     jitter: 0.2
   # Delay before trying again when another holder has the lease.
   idle: 1s
-  # Delay before the work runs again after a success.
+  # Delay before the work runs again after a success. In a pool it applies to
+  # all processes; in an election, to the last leader only.
   rerun: 1s
   # Delay before the work runs again after a failure.
   backoff: 1s
   # Time allowed for the final checkpoint and the release, including retries.
   cleanup: 5s
+  # The address at which this process can be reached. It is published with each
+  # lease, and `leasehold where` prints it.
+  # contact: http://node-a:8080
   stop:
     # The signal that asks a command to stop.
     signal: TERM
@@ -64,7 +69,8 @@ defaults:
     # command: [docker, stop, "job-{work}"]
 
 pools:
-    # The name of the pool in logs and metrics.
+    # The name of the pool in logs and metrics. Processes share the units of
+    # pools that have the same name.
   - name: shards
     work:
       # The units of work, as a list of work IDs.
@@ -86,6 +92,23 @@ pools:
       # every: 1m
     # How many units this process works on at once; 0 means no limit.
     max-held: 0
+    # How processes divide the units. greedy: take all that are free, but leave
+    # some to processes that have none. even: take only a fair share. move:
+    # also hand running work over to restore the balance. The default is
+    # greedy, or even if weight is set.
+    # share: move
+    # The size of this process's share, relative to the others. A process
+    # without a weight counts as 1.
+    # weight: 2
+    # When each unit runs, as the five fields of a crontab line. Each due time
+    # is one successful run among all processes. Replaces rerun.
+    # schedule:
+    #   cron: "0 2 * * *"
+    # The time zone of schedule.cron. The default is UTC.
+    #   timezone: Europe/Berlin
+    # What to do about due times at which a unit could not start: make up for
+    # them with one run (once, the default), or wait for the next (skip).
+    #   missed: skip
     run:
       # The program and its arguments. {work} is replaced by the work ID. No
       # shell is involved.
@@ -109,9 +132,10 @@ pools:
       # there are several units of work.
       output: prefix
       # Exit codes that mean the work is done for good.
-      # exit-codes: {retired: [10]}
+      # exit-codes:
+      #   retired: [10]
       # Exit codes that mean the work failed and retrying will not help.
-      # exit-codes: {permanent: [11, 12]}
+      #   permanent: [11, 12]
     checkpoint:
       # Size limit for a checkpoint; larger ones are refused.
       max-size: 16MiB
@@ -120,7 +144,8 @@ pools:
       min-interval: 0
     # If a run stores no checkpoint for this long, it is stopped and its lease
     # is released as after a failure. Off by default.
-    # progress: {within: 10m}
+    # progress:
+    #   within: 10m
     quarantine:
       # If a unit fails this many times in a row without storing a new
       # checkpoint, the pool stops running it. It keeps the lease, so no other
@@ -155,9 +180,10 @@ elections:
       # there are several units of work.
       output: prefix
       # Exit codes that mean the work is done for good.
-      # exit-codes: {retired: [10]}
+      # exit-codes:
+      #   retired: [10]
       # Exit codes that mean the work failed and retrying will not help.
-      # exit-codes: {permanent: [11, 12]}
+      #   permanent: [11, 12]
     checkpoint:
       # Size limit for a checkpoint; larger ones are refused.
       max-size: 16MiB
@@ -166,7 +192,8 @@ elections:
       min-interval: 0
     # If a run stores no checkpoint for this long, it is stopped and its lease
     # is released as after a failure. Off by default.
-    # progress: {within: 10m}
+    # progress:
+    #   within: 10m
 
 sweep:
   # Delete records of retired work that have not changed for this long. A
@@ -184,11 +211,12 @@ network:
   # needs TLS. Off by default.
   # listen: 127.0.0.1:4800
   # The PEM file of the authority that signs the certificates of clients.
-  # tls: {ca: /etc/leasehold/ca.pem}
+  # tls:
+  #   ca: /etc/leasehold/ca.pem
   # The node's certificate in PEM format, for the names that clients use.
-  # tls: {certificate: /etc/leasehold/node.pem}
+  #   certificate: /etc/leasehold/node.pem
   # The node's private key in PEM format, without a passphrase.
-  # tls: {key: /etc/leasehold/node.key}
+  #   key: /etc/leasehold/node.key
   # Clients can act only as holders whose ID starts with this.
   # holder-prefix: billing-
   # Clients can see and change only work whose ID starts with one of these.

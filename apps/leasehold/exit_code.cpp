@@ -11,7 +11,8 @@
 namespace leasehold::app {
 
 int exit_code_of(ec code, ec also) noexcept {
-  if (also == ec::schema_missing || also == ec::not_a_store)
+  if (also == ec::schema_missing || also == ec::not_a_store
+      || also == ec::schema_outdated)
     return exit_code::bad_data;
   if (also == ec::unavailable)
     return exit_code::store_unavailable;
@@ -19,7 +20,12 @@ int exit_code_of(ec code, ec also) noexcept {
     return exit_code::bad_config;
   switch (code) {
     case ec::none:
+    case ec::not_due:
       return exit_code::ok;
+    case ec::paused:
+      return exit_code::paused;
+    case ec::handover:
+      return exit_code::handed_over;
     case ec::fenced:
     case ec::lease_expired:
     case ec::lease_window_exhausted:

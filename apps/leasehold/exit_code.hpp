@@ -24,6 +24,8 @@ inline constexpr int not_acquired = 75;
 inline constexpr int refused = 77;
 inline constexpr int bad_config = 78;
 inline constexpr int lost = 79;
+inline constexpr int paused = 80;
+inline constexpr int handed_over = 81;
 
 } // namespace exit_code
 

@@ -32,7 +32,8 @@ groups:
           max by (job, pool) (leasehold_leases_wanted
             - on (job, instance, pool) leasehold_slots{state="dead"})
           > sum by (job, pool) (leasehold_leases_held)
-            + on (job, pool) max by (job, pool) (leasehold_slots{state="idle"})
+            + on (job, pool) max by (job, pool)
+              (sum without (state) (leasehold_slots{state=~"idle|paused"}))
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -56,12 +57,21 @@ groups:
             checkpoint. Check the log, fix the cause, then resume them with
             leasehold break.
       - alert: LeaseholdNoLeader
-        expr: sum by (job, election) (leasehold_leader) == 0
+        expr: >-
+          sum by (job, election) (leasehold_leader) == 0
+          unless on (job, election) leasehold_election_paused == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "election {{ $labels.election }} has no leader"
           description: "No candidate holds the lease; see their logs."
+      - alert: LeaseholdPauseForgotten
+        expr: max by (job, subject) (leasehold_wish_end_timestamp_seconds{kind="pause"}) == 0
+        for: 1d
+        labels: {severity: info}
+        annotations:
+          summary: "work {{ $labels.subject }}* has been paused for a day"
+          description: "The pause has no end. leasehold list says who made it, and why."
       - alert: LeaseholdFlapping
         expr: sum by (job, pool) (increase(leasehold_takeovers_total{handoff="crash"}[15m])) > 5
         labels: {severity: warning}

@@ -187,3 +187,33 @@ tests:
               description: >-
                 Leases are safe as long as both clocks run at the same rate, but
                 timestamps in logs will not line up.
+
+  - name: a pause is no failure, but may be forgotten
+    interval: 4m
+    input_series:
+      - series: leasehold_leases_wanted{job="l", instance="a", pool="p"}
+        values: 5x400
+      - series: leasehold_leases_held{job="l", instance="a", pool="p"}
+        values: 0x400
+      - series: leasehold_slots{job="l", instance="a", pool="p", state="dead"}
+        values: 0x400
+      - series: leasehold_slots{job="l", instance="a", pool="p", state="idle"}
+        values: 1x400
+      - series: leasehold_slots{job="l", instance="a", pool="p", state="paused"}
+        values: 4x400
+      - series: leasehold_leader{job="l", instance="a", election="e"}
+        values: 0x400
+      - series: leasehold_election_paused{job="l", instance="a", election="e"}
+        values: 1x400
+      - series: leasehold_wish_end_timestamp_seconds{job="l", instance="a", kind="pause", subject="eu-"}
+        values: 0x400
+    alert_rule_test:
+      - {alertname: LeaseholdWorkUncovered, eval_time: 1h, exp_alerts: []}
+      - {alertname: LeaseholdNoLeader, eval_time: 1h, exp_alerts: []}
+      - alertname: LeaseholdPauseForgotten
+        eval_time: 25h
+        exp_alerts:
+          - exp_labels: {severity: info, job: l, subject: eu-}
+            exp_annotations:
+              summary: work eu-* has been paused for a day
+              description: The pause has no end. leasehold list says who made it, and why.

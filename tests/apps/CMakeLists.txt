@@ -38,8 +38,12 @@ add_test(NAME program.postgres
 add_test(NAME program.mysql84
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/mysql_server" run
           ${run_program_tests} mysql)
+add_test(NAME program.redis
+  COMMAND "${PROJECT_SOURCE_DIR}/tests/support/redis_server" run
+          ${run_program_tests} redis)
 # These take longest, so they start first. They run one after another, because
 # `break` would take the commands of the same test on another store for its own.
-set_tests_properties(program.sqlite program.postgres program.mysql84 PROPERTIES
+set_tests_properties(
+  program.sqlite program.postgres program.mysql84 program.redis PROPERTIES
   LABELS "program;realtime" COST 200 RESOURCE_LOCK program
   TIMEOUT 900 SKIP_RETURN_CODE 77)

@@ -26,6 +26,9 @@ pools:
   - name: shards
     work: {range: "shard-{00..15}"}
     max-held: 4
+    share: move
+    weight: 2
+    contact: http://node-a:8080
     ttl: 20s
     renew: 5s
     margin: 100ms
@@ -45,6 +48,7 @@ pools:
     checkpoint: {max-size: 1MiB}
   - name: regions
     work: {list: [eu, us]}
+    schedule: {cron: "0 2 * * *", timezone: Europe/Berlin, missed: skip}
     run: {command: [echo], output: {file: "/tmp/{work}.log"}}
 
 sweep: {older: 30d, every: 1h, include-expired: false}   # left out: off

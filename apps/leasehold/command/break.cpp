@@ -7,10 +7,10 @@
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/records.hpp"
+#include "leasehold/worker/holder.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
-#include <pwd.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -29,16 +29,6 @@ struct break_options {
   /// Wait for the lease to expire even if no local process uses it.
   bool waits = false;
 };
-
-std::string operator_name() {
-  std::array<char, 256> host{};
-  gethostname(host.data(), host.size() - 1);
-  auto* user = getpwuid(getuid());
-  return fmt::format("{}@{}",
-                     user == nullptr ? std::to_string(getuid())
-                                     : std::string{user->pw_name},
-                     host.data());
-}
 
 bool is_over(const backend::listing& got, std::int64_t number) {
   return got.code == ec::none

@@ -126,11 +126,27 @@ int window(const globals& flags, const checkpoint_client& runner) {
     return refused(got);
   if (asks_for_document(flags))
     print(to_document({{"window_seconds", to_seconds(got.window_left)},
-                       {"stop_requested", got.stop_requested}},
+                       {"stop_requested", got.stop_requested},
+                       {"stop_reason", text_or_null(got.stop_reason)}},
                       flags.output));
   else
     print(fmt::format("{:.3f}\n", to_seconds(got.window_left)));
   return got.stop_requested ? exit_code::no : exit_code::ok;
+}
+
+int print_stop_reason(const globals& flags, const checkpoint_client& runner) {
+  auto got = runner.window();
+  if (!got.ok())
+    return refused(got);
+  // The runner of an older version gives no reason.
+  if (got.stop_requested && got.stop_reason.empty())
+    got.stop_reason = "stop";
+  if (asks_for_document(flags))
+    print(to_document({{"stop_reason", text_or_null(got.stop_reason)}},
+                      flags.output));
+  else if (!got.stop_reason.empty())
+    print(got.stop_reason + '\n');
+  return got.stop_reason.empty() ? exit_code::no : exit_code::ok;
 }
 
 checkpoint_client runner_of(const globals& flags) {
@@ -257,6 +273,11 @@ void add_checkpoint(CLI::App& app, globals& flags, chosen& run) {
               "exits 1 if the work should stop");
   set_action(*window_cmd, run,
              [&flags] { return window(flags, runner_of(flags)); });
+  auto* reason_cmd = cmd->add_subcommand(
+    "stop-reason", "Print why the work should stop: handover, pause, stop, "
+                   "stuck or lost; exits 1 if it may go on");
+  set_action(*reason_cmd, run,
+             [&flags] { return print_stop_reason(flags, runner_of(flags)); });
 }
 
 } // namespace leasehold::app

@@ -61,8 +61,13 @@ void add_commands(CLI::App& app, globals& flags, chosen& run) {
   add_checkpoint(app, flags, run);
   add_list(app, flags, run);
   add_show(app, flags, run);
+  add_where(app, flags, run);
+  add_members(app, flags, run);
   add_status(app, flags, run);
   add_watch(app, flags, run);
+  add_handover(app, flags, run);
+  add_pause(app, flags, run);
+  add_resume(app, flags, run);
   add_verify(app, flags, run);
   add_break(app, flags, run);
   add_forget(app, flags, run);

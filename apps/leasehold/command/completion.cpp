@@ -5,6 +5,7 @@
 #include "leasehold/command/words.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/store/choice.hpp"
+#include "leasehold/store/fleet.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/records.hpp"
@@ -125,23 +126,41 @@ std::string given(const reading& at, const std::string& short_name,
   return from_environment(variable).value_or("");
 }
 
-void add_work_ids(candidates& to, const reading& at, const std::string& typed) {
+/// Empty if the command line names no store that answers.
+backend::listing ask_store(const reading& at,
+                           const backend::list_query& query) {
   globals flags;
   flags.store = given(at, "-s", "--store", "LEASEHOLD_STORE");
   flags.config = given(at, "-c", "--config", "LEASEHOLD_CONFIG");
   flags.timeout = patience;
   flags.quiet = true;
   if (flags.store.empty() && flags.config.empty())
-    return;
+    return {};
+  try {
+    return choose_store(flags).open()->list(query);
+  } catch (const command_failed&) {
+    return {};
+  }
+}
+
+void add_holders(candidates& to, const reading& at) {
+  for (auto& x : fleet::to_view(ask_store(at, fleet::view_query())).members)
+    if (as_name(x.holder_id) == x.holder_id)
+      to.add(x.holder_id, on_one_line(x.pool));
+}
+
+void add_paused(candidates& to, const reading& at) {
+  for (auto& x : fleet::to_view(ask_store(at, fleet::view_query())).wishes)
+    if (x.kind == fleet::wish_kind::pause && as_name(x.subject) == x.subject)
+      to.add(x.subject.empty() ? "--all" : x.subject, on_one_line(x.reason));
+}
+
+void add_work_ids(candidates& to, const reading& at, const std::string& typed) {
   backend::list_query query;
   query.prefix = typed;
   query.limit = most_work_ids;
-  backend::listing got;
-  try {
-    got = choose_store(flags).open()->list(query);
-  } catch (const command_failed&) {
-    return;
-  }
+  auto got = ask_store(at, query);
+  hide_reserved(got.rows, typed);
   for (auto& x : got.rows)
     if (auto name = as_name(x.work_id); name == x.work_id)
       to.add(name, state_of(x, got.now_us));
@@ -152,10 +171,14 @@ void add_positional(candidates& to, const reading& at,
                     const std::string& typed) {
   auto all = at.command->get_options(
     [](const CLI::Option* x) { return x->get_positional(); });
+  if (at.path == "handover ")
+    return add_work_ids(to, at, typed);
   if (at.positionals >= all.size())
     return;
   auto name = all[at.positionals]->get_name(true, false);
-  if (name == "work" || name == "prefix" || name == "name")
+  if (at.path == "resume ")
+    add_paused(to, at);
+  else if (name == "work" || name == "prefix" || name == "name")
     add_work_ids(to, at, typed);
   else if (name == "option")
     for (auto& decl : config::all_options())
@@ -181,6 +204,10 @@ std::string complete(CLI::App& app, std::vector<std::string> words) {
     return {};
   if (at.waiting != nullptr) {
     add_values(result, *at.waiting);
+    auto name = at.waiting->get_name();
+    if (name == "--to" || name == "--from"
+        || (name == "--holder" && at.path == "resume "))
+      add_holders(result, at);
     return result.finish();
   }
   if (typed.starts_with('-')) {

@@ -9,6 +9,7 @@
 #include "leasehold/nearest.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/config_file.hpp"
+#include "leasehold/store/fleet.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/table.hpp"
@@ -49,12 +50,18 @@ int show(const globals& flags) {
 
 /// Checks the store as a pool does at startup, but changes nothing.
 void check_store(const backend::store_source& source,
-                 config::schema_policy policy) {
+                 const config::file& settings) {
+  auto policy = settings.store.schema;
   auto found = source.prepare_schema(backend::schema_policy::check);
   auto will_be_created = found.also == ec::schema_missing
                          && policy == config::schema_policy::apply;
   if (!will_be_created)
     require_ok(source, found);
+  if (found.also == ec::schema_outdated
+      && policy != config::schema_policy::apply) {
+    require_support(source, settings, found);
+    complain(source, found.detail);
+  }
 }
 
 /// "f.yaml:3", or "LEASEHOLD_STORE, not f.yaml:3".
@@ -91,8 +98,9 @@ int check(const globals& flags, bool connect) {
   auto* settings = &loaded.value;
   use_given_store(flags, *settings);
   auto source = open_store(*settings);
+  require_support(source, *settings);
   if (connect)
-    check_store(source, settings->store.schema);
+    check_store(source, *settings);
   if (flags.quiet)
     return exit_code::ok;
   using config::internal::counted;

@@ -52,16 +52,21 @@ public:
     text_ += origin.empty() ? "\n" : fmt::format("  # {}\n", origin);
   }
 
-  /// Writes an option that is commented out.
+  /// Writes an option that is commented out. Its groups are not repeated, so
+  /// that the options of one group can be enabled together.
   void suggest(std::string_view path, std::string_view value) {
     auto parts = config::internal::split(path, '.');
-    auto shared = shared_with(parts);
-    open_.resize(shared);
-    std::string line{value};
-    for (auto i = parts.size(); i-- > shared;)
-      line = i + 1 == parts.size() ? fmt::format("{}: {}", parts[i], line)
-                                   : fmt::format("{}: {{{}}}", parts[i], line);
-    text_ += fmt::format("{}# {}\n", spaces(), line);
+    open_.resize(shared_with(parts));
+    auto fresh = std::ranges::mismatch(parts, suggested_).in1;
+    auto margin = spaces() + "# ";
+    for (auto at = parts.begin() + std::ssize(open_); at + 1 != parts.end();
+         ++at) {
+      if (at >= fresh)
+        text_ += fmt::format("{}{}:\n", margin, *at);
+      margin += "  ";
+    }
+    text_ += fmt::format("{}{}: {}\n", margin, parts.back(), value);
+    suggested_ = std::move(parts);
   }
 
   /// Opens the groups that contain an option.
@@ -127,6 +132,8 @@ private:
   std::string base_;
   std::string list_;
   std::vector<std::string> open_;
+  /// The path of the last suggestion.
+  std::vector<std::string> suggested_;
   bool dash_ = false;
 };
 

@@ -4,7 +4,9 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <csignal>
+#include <thread>
 
 namespace leasehold::app {
 
@@ -24,6 +26,16 @@ inline sigset_t catch_interrupts() {
     sigaddset(&caught, number);
   }
   return caught;
+}
+
+/// As a shell reports Ctrl-C.
+inline constexpr int interrupted_exit = 128 + SIGINT;
+
+/// Sleeps between two steps; false once a signal has been caught.
+inline bool wait_unless_interrupted(std::chrono::microseconds time) {
+  if (!interrupted)
+    std::this_thread::sleep_for(time);
+  return !interrupted;
 }
 
 } // namespace leasehold::app

@@ -3,9 +3,11 @@
 #include "leasehold/exit_code.hpp"
 #include "leasehold/globals.hpp"
 #include "leasehold/store/choice.hpp"
+#include "leasehold/store/fleet.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
+#include "leasehold/text/fleet.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/records.hpp"
 
@@ -25,6 +27,7 @@ struct list_options {
   std::string prefix;
   /// Ends names with NUL.
   bool nul = false;
+  bool with_reserved = false;
   std::vector<std::string> states;
   std::string holder;
   std::string sort = "work";
@@ -42,22 +45,28 @@ void print_totals(const std::vector<backend::row>& rows, std::int64_t now_us) {
 }
 
 void print_rows(const std::vector<backend::row>& rows, std::int64_t now_us,
-                const globals& flags, bool nul) {
+                const globals& flags, bool nul, const fleet::view& view = {}) {
   if (nul || flags.output == "name") {
     for (auto& x : rows)
       print(nul ? x.work_id + '\0' : as_name(x.work_id) + '\n');
   } else if (flags.output == "ndjson") {
     for (auto& x : rows)
-      print(to_document(to_json(x, now_us), flags.output));
+      print(to_document(to_json(x, now_us, view), flags.output));
   } else if (wants_document(flags)) {
     auto all = nlohmann::ordered_json::array();
     for (auto& x : rows)
-      all.push_back(to_json(x, now_us));
-    print(to_document({{"leases", std::move(all)}}, flags.output));
+      all.push_back(to_json(x, now_us, view));
+    print(to_document(
+      {{"leases", std::move(all)}, {"wishes", to_json(view.wishes)}},
+      flags.output));
   } else {
-    print_records(flags, rows, now_us);
-    if (!flags.quiet)
-      print_totals(rows, now_us);
+    print_records(flags, rows, now_us, {}, view);
+    if (flags.quiet)
+      return;
+    print_totals(rows, now_us);
+    // Paused work need not have a record.
+    for (auto& wish : view.wishes)
+      tell(wish_text(wish));
   }
 }
 
@@ -109,14 +118,16 @@ int list(const globals& flags, const list_options& options) {
          "--print0 prints names; it cannot be combined with --output "
            + flags.output);
   auto source = choose_store(flags);
-  auto got = list_all(*source.open(), options.prefix);
+  auto session = source.open();
+  auto got = list_all(*session, options.prefix, options.with_reserved);
   if (got.also == ec::schema_missing)
     return print_nothing(flags, source, options.nul);
   require_ok(source, got);
   warn_about(flags, source, got);
   filter_rows(got.rows, got.now_us, options);
   sort(got.rows, options.sort);
-  print_rows(got.rows, got.now_us, flags, options.nul);
+  print_rows(got.rows, got.now_us, flags, options.nul,
+             try_view(source, *session));
   return exit_code::ok;
 }
 
@@ -135,9 +146,11 @@ void add_list(CLI::App& app, globals& flags, chosen& run) {
     "released. retired: permanently done.\n\n"
     "LAST EXIT is how the last holder ended; for a held lease, how the\n"
     "previous holder ended. Narrow terminals omit the less important\n"
-    "columns.");
+    "columns. NOTE appears if a unit is paused or being handed over.");
   auto& options = set_action(*cmd, flags, run, list);
   cmd->add_option("prefix", options.prefix, "Only work IDs with this prefix");
+  cmd->add_flag("--reserved", options.with_reserved,
+                "Include the records of members and wishes (leasehold:...)");
   cmd->add_flag("-0,--print0", options.nul,
                 "Print raw work IDs, each followed by a NUL (-o name prints "
                 "unprintable IDs as JSON strings)");

@@ -16,7 +16,7 @@ namespace {
 
 using entry = std::pair<std::string_view, std::string_view>;
 
-constexpr std::array<entry, 12> exit_codes{{
+constexpr std::array<entry, 14> exit_codes{{
   {"0", "Success, or a graceful stop."},
   {"1", "The answer is \"no\"; a pool failed or was stopped twice."},
   {"64", "Usage error."},
@@ -31,10 +31,12 @@ constexpr std::array<entry, 12> exit_codes{{
   {"77", "Refused: a missing permission, or an unexpected token or holder."},
   {"78", "The configuration or the store's path is invalid."},
   {"79", "The lease is lost, or the run is over. A successor has it."},
+  {"80", "The work is paused. Try again after it is resumed."},
+  {"81", "The command was stopped for a handover."},
   {"126, 127", "A command could not be executed, or was not found."},
 }};
 
-constexpr std::array<entry, 6> other_variables{{
+constexpr std::array<entry, 8> other_variables{{
   {"NO_COLOR", "Disables color if not empty."},
   {"TERM", "\"dumb\" disables color."},
   {"COLUMNS", "Overrides the terminal width for tables."},
@@ -43,6 +45,10 @@ constexpr std::array<entry, 6> other_variables{{
    "Defaults for the parts missing from a PostgreSQL URL."},
   {"LEASEHOLD_SOCKET", "Set for commands that run under a lease: where "
                        "checkpoints go."},
+  {"LEASEHOLD_PRIOR_REASON", "Set for those commands: why the previous run was "
+                             "cut short (handover, pause or stop), or none."},
+  {"LEASEHOLD_STOP_REASON", "Set for stop commands. A running command calls "
+                            "leasehold checkpoint stop-reason instead."},
 }};
 
 std::string escaped(std::string_view text) {

@@ -9,6 +9,7 @@
 #include "leasehold/process/blocked_signals.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/config_file.hpp"
+#include "leasehold/store/fleet.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/output.hpp"
 
@@ -93,6 +94,7 @@ int run_service(const globals& flags,
     return result;
   });
   require_ok(source, ready);
+  require_support(source, settings, ready);
   auto level = static_cast<log_level>(settings.log.level);
   if (flags.verbose > 0)
     level = log_level::debug;
@@ -107,6 +109,9 @@ int run_service(const globals& flags,
     log.write(log_level::warning, "store_overruled",
               {{"store", source.display()},
                {"detail", explain_given_store(flags, source.display())}});
+  if (ready.also == ec::schema_outdated)
+    log.write(log_level::warning, "schema_outdated",
+              {{"store", source.display()}, {"detail", ready.detail}});
   if (!clock_problem.empty())
     log.write(log_level::warning, "clock_differs",
               {{"store", source.display()}, {"detail", clock_problem}});
@@ -115,7 +120,7 @@ int run_service(const globals& flags,
 
 int run_pool_command(const globals& flags,
                      const std::optional<std::string>& holder,
-                     bool log_format_given) {
+                     const std::string& contact, bool log_format_given) {
   if (flags.config.empty())
     fail(exit_code::usage, "no configuration file given; use --config FILE");
   if (holder) {
@@ -123,10 +128,15 @@ int run_pool_command(const globals& flags,
       fail(exit_code::usage,
            "--holder " + printable(*holder) + " " + std::string{problem});
   }
+  require_text("--contact", contact);
   auto read = [&] {
     auto got = read_config(flags);
     if (holder)
       got.value.node_holder = *holder;
+    for (auto* group : {&got.value.pools, &got.value.elections})
+      for (auto& each : *group)
+        if (!contact.empty())
+          each.contact = contact;
     return got;
   };
   return run_service(flags, read, log_format_given);
@@ -183,10 +193,13 @@ void add_pool(CLI::App& app, globals& flags, chosen& run) {
           "--holder", *holder,
           "Holder ID to record in the store (default: host:pid:random)")
         ->envname("LEASEHOLD_HOLDER");
-  set_action(*cmd, run, [&app, &flags, holder, option] {
+  auto contact = std::make_shared<std::string>();
+  cmd->add_option("--contact", *contact,
+                  "Address to publish with all leases, for `leasehold where`");
+  set_action(*cmd, run, [&app, &flags, holder, option, contact] {
     auto format_given = app.count("--log-format") > 0;
     auto name = option->count() > 0 ? std::optional{*holder} : std::nullopt;
-    return run_pool_command(flags, name, format_given);
+    return run_pool_command(flags, name, *contact, format_given);
   });
 }
 

@@ -7,6 +7,7 @@
 #include "leasehold/run/wait_display.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/config_file.hpp"
+#include "leasehold/store/fleet.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
@@ -51,6 +52,7 @@ struct run_words {
   std::string renew;
   std::string margin;
   std::string wait;
+  std::string at_most_every;
   CLI::Option* wait_option = nullptr;
   bool no_wait = false;
   std::string grace = "10s";
@@ -110,6 +112,7 @@ std::string explain_taken_work(const run_words& words) {
   const std::pair<std::string_view, const std::string&> all[]
     = {{"--wait", words.wait},
        {"--ttl", words.ttl},
+       {"--at-most-every", words.at_most_every},
        {"--grace", words.grace},
        {"--renew", words.renew},
        {"--margin", words.margin}};
@@ -181,12 +184,9 @@ std::string explain_usage(const globals& flags, const run_words& words) {
 void check_words(const globals& flags, const run_words& words) {
   if (auto error = explain_usage(flags, words); !error.empty())
     fail(exit_code::usage, error);
-  require_work_id(words.settings.work_id);
-  if (auto problem = identifier_problem(words.settings.holder);
-      !words.settings.holder.empty() && !problem.empty())
-    fail(
-      exit_code::usage,
-      fmt::format("--holder {} {}", printable(words.settings.holder), problem));
+  require_unit(words.settings.work_id);
+  require_text("--holder", words.settings.holder);
+  require_text("--contact", words.settings.contact);
   if (signal_of(words.stop_signal) == 0)
     fail(exit_code::usage,
          fmt::format(
@@ -218,6 +218,13 @@ run_settings check(const globals& flags, const run_words& words) {
   result.grace = reader.read("--grace", words.grace, 0ms);
   if (result.is_election || result.is_lock)
     result.wait.reset();
+  if (!words.at_most_every.empty()) {
+    result.at_most_every
+      = reader.read("--at-most-every", words.at_most_every, 1ms);
+    // The present holder may fail. A pause, though, would pile up cron jobs.
+    result.wait.reset();
+    result.waits_for_resume = words.wait_option->count() > 0;
+  }
   if (words.no_wait)
     result.wait = 0ms;
   if (words.wait_option->count() > 0) {
@@ -270,6 +277,8 @@ backend::failure prepare(const backend::store_source& source,
   auto found = source.prepare_schema(backend::schema_policy::check);
   auto may_apply = policy ? policy == config::schema_policy::apply
                           : source.kind() == "sqlite";
+  if (found.also == ec::schema_outdated && may_apply)
+    return source.prepare_schema(backend::schema_policy::apply);
   return found.also == ec::schema_missing && may_apply ? source.apply_schema()
                                                        : found;
 }
@@ -308,9 +317,19 @@ int run_words_of(const globals& flags, const run_words& words) {
   if (source.kind() == "memory" && !flags.quiet)
     complain("a memory: store is private to this process and does not keep "
              "others from running the same work");
-  auto is_told_to_wait = words.wait_option->count() > 0;
-  require_ok(source, is_told_to_wait ? prepare_in_time(source, policy, settings)
-                                     : prepare(source, policy));
+  auto is_timed = settings.at_most_every > 0ms;
+  if (is_timed || !settings.contact.empty())
+    require_leases(source, is_timed ? "--at-most-every" : "--contact");
+  auto ready = words.wait_option->count() > 0 || is_timed
+                 ? prepare_in_time(source, policy, settings)
+                 : prepare(source, policy);
+  require_ok(source, ready);
+  if (is_timed)
+    require_new_table(source, ready, "--at-most-every");
+  // Cron would mail a warning about something that this run does not need.
+  if (ready.also == ec::schema_outdated
+      && (!settings.contact.empty() || flags.verbose > 0))
+    complain(source, ready.detail);
   logger log{flags.verbose > 1   ? log_level::debug
              : flags.verbose > 0 ? log_level::info
                                  : log_level::warning,
@@ -333,6 +352,8 @@ run_words& add_shared_options(CLI::App& cmd, globals& flags, chosen& run,
   cmd
     .add_option("--ttl", words->ttl, "How long the lease lasts without renewal")
     ->capture_default_str();
+  cmd.add_option("--contact", words->settings.contact,
+                 "Address to publish with the lease, for `leasehold where`");
   cmd.callback([&flags, &run, words] {
     take_more_codes(*words);
     run = [&flags, words] { return run_words_of(flags, *words); };
@@ -415,11 +436,13 @@ void add_run(CLI::App& app, globals& flags, chosen& run) {
   cmd.footer(R"(Examples:
   leasehold run nightly -- ./export.sh --full
   leasehold run nightly --ttl 1m --wait 5m -- ./export.sh --full
+  leasehold run nightly --at-most-every 20h -- ./export.sh --full
 
 Exits with the command's exit code, or 128 + signal. Otherwise: 75 if someone
 else holds the lease; 79 if it was lost (the message says whether the command
 was stopped); 126 or 127 if the command could not be started; 69 if the store
-was unavailable, even if only the release failed.
+was unavailable, even if only the release failed; 80 if the work is paused; 81
+if it was handed over.
 
 Signals are forwarded to the command and its child processes. A second TERM or
 INT, at least a second after the first, kills them. On a terminal, Ctrl-C only
@@ -429,6 +452,10 @@ twice.
 A SQLite file and its table are created on first use. On a server, run
 leasehold schema apply once. With --config, store.schema decides.)");
   auto& words = add_shared_options(cmd, flags, run, "work", "The work ID");
+  cmd.add_option(
+    "--at-most-every", words.at_most_every,
+    "Exit with 0 instead of running if the last success, on any machine, began "
+    "less than this long ago; waits for a present holder, who may yet fail");
   add_process_options(cmd, words);
   add_lease_options(cmd, words);
 }
@@ -461,8 +488,9 @@ void add_lead(CLI::App& app, globals& flags, chosen& run) {
   leasehold lead scheduler -- ./scheduler
   leasehold lead scheduler --once --ttl 10s -- ./scheduler
 
-When the command exits or the lease is lost, lead stands by again. TERM or INT
-ends it with exit code 0. With --once, the exit codes are those of run.
+When the command exits or the lease is lost or handed over, lead stands by
+again, as it does during a pause. TERM or INT ends it with exit code 0. With
+--once, the exit codes are those of run.
 
 On a terminal, Ctrl-C goes to the command. If that kills the command or it exits
 with 130, lead ends as well. After any other exit code, lead starts the command

@@ -3,9 +3,11 @@
 #include "leasehold/exit_code.hpp"
 #include "leasehold/internal/text.hpp"
 #include "leasehold/process/base64.hpp"
+#include "leasehold/store/fleet.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
+#include "leasehold/text/fleet.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/records.hpp"
 
@@ -25,7 +27,7 @@ struct show_options {
 };
 
 void print_details(const backend::row& x, std::int64_t now_us, bool all,
-                   const canvas& on) {
+                   const canvas& on, const fleet::view& view) {
   auto line = [](std::string_view name, std::string_view value) {
     print(fmt::format("{:<17}{}\n", name, value));
   };
@@ -41,11 +43,20 @@ void print_details(const backend::row& x, std::int64_t now_us, bool all,
   line("state", to_text(state_cell(state_of(x, now_us), on), on));
   line(x.exit == exit_mode::none ? "holder" : "last holder",
        shown_id(x.holder_id));
+  if (!x.details.contact.empty())
+    line("contact", shown_id(x.details.contact));
   line("token", std::to_string(x.number));
   line("left", left_of(x, now_us));
   line("acquired", ago(x.acquired_us));
   line("updated", ago(x.updated_us));
   line("exit", x.exit == exit_mode::none ? "-" : to_string(x.exit));
+  if (x.details.reason != release_reason::none)
+    line("exit reason", to_string(x.details.reason));
+  if (x.details.success_ended_us != 0)
+    line("last success", ago(x.details.success_ended_us));
+  for (auto* wish : {pause_of(view, x.work_id), handover_of(view, x.work_id)})
+    if (wish != nullptr)
+      line(to_string(wish->kind), wish_text(*wish));
   line("previous exit", to_text(exit_cell(x.previous_exit, on), on));
   line("previous holder",
        x.previous_holder_id.empty() ? "-" : shown_id(x.previous_holder_id));
@@ -64,8 +75,9 @@ int show_lease(const globals& flags, const show_options& options) {
   warn_about(flags, found.source, found.got);
   auto& x = found.lease();
   auto now = found.got.now_us;
+  auto view = try_view(found.source, *found.session);
   if (wants_document(flags)) {
-    auto document = to_json(x, now);
+    auto document = to_json(x, now, view);
     document["state_base64"]
       = x.state ? nlohmann::ordered_json(process::encode_base64(*x.state))
                 : nlohmann::ordered_json(nullptr);
@@ -73,7 +85,7 @@ int show_lease(const globals& flags, const show_options& options) {
   } else if (flags.output == "name") {
     print(as_name(x.work_id) + '\n');
   } else {
-    print_details(x, now, options.whole_state, canvas_of(flags));
+    print_details(x, now, options.whole_state, canvas_of(flags), view);
   }
   return exit_code::ok;
 }

@@ -108,7 +108,8 @@ std::string remark_of(const json& x) {
                          ? "again in " + span_at(x, "again_in_seconds")
                          : "waiting for its turn",
                        text_at(x, "problem"));
-  if (state == "dead" || state == "stopping" || state == "quarantined")
+  if (state == "dead" || state == "stopping" || state == "quarantined"
+      || state == "paused")
     return text_at(x, "problem");
   return "-";
 }
@@ -120,6 +121,7 @@ void print_elections(const json& all, bool headers) {
   for (auto& x : all)
     lines.push_back({text_at(x, "name"),
                      x.value("leading", false)         ? "leading"
+                     : x.value("paused", false)        ? "paused"
                      : x.value("led_elsewhere", false) ? "standby"
                                                        : "not leading",
                      x.at("token").is_number() ? x.at("token").dump() : "-",
@@ -138,6 +140,9 @@ void print_status(const json& x, bool headers) {
                     latency_of(x.at("store"))));
   for (auto& reason : x.at("not_ready_because"))
     print(fmt::format("  {}\n", on_one_line(reason.get<std::string>())));
+  // An older version has none.
+  for (auto& wish : x.value("wishes", json::array()))
+    print(fmt::format("  {}\n", text_at(wish, "text")));
   for (auto& pool : x.at("pools")) {
     auto& states = pool.at("states");
     print(fmt::format("\npool {}: {} units, {} held, {} held elsewhere, {} in "
@@ -149,6 +154,11 @@ void print_status(const json& x, bool headers) {
                       states.at("backoff").get<std::uint64_t>(),
                       states.at("dead").get<std::uint64_t>(),
                       states.at("quarantined").get<std::uint64_t>()));
+    if (pool.value("members", 0) > 1)
+      print(fmt::format("  shared by {} members; this one's share is {}\n",
+                        pool.value("members", 0), pool.value("share", 0)));
+    if (pool.value("next_due_at", json{}).is_string())
+      print(fmt::format("  next due at {}\n", text_at(pool, "next_due_at")));
     std::vector<std::vector<std::string>> lines;
     if (headers)
       lines.push_back({"WORK", "STATE", "TOKEN", "WINDOW", "CHECKPOINT",

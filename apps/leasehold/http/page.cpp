@@ -3,6 +3,7 @@
 
 #include "leasehold/internal/text.hpp"
 #include "leasehold/text/escape.hpp"
+#include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
 
 #include <fmt/format.h>
@@ -93,6 +94,8 @@ look look_of(const unit_status& x) {
     case unit_phase::dead:
     case unit_phase::quarantined:
       return {"bad", "✗", 0};
+    case unit_phase::paused:
+      return {"warn", "‖", 3};
     case unit_phase::retired:
       return {"soft", "✓", 4};
     default:
@@ -148,6 +151,7 @@ std::string remark_cell(const unit_status& x, steady_time now) {
       return fmt::format("{} ({} times in a row)", escape_html(x.problem),
                          x.failures_in_a_row);
     case unit_phase::stopping:
+    case unit_phase::paused:
     case unit_phase::dead:
       return escape_html(x.problem);
     default:
@@ -229,6 +233,7 @@ void add_elections(std::string& to, const process_status& x) {
       "<td>{}</td></tr>\n",
       escape_html(each.name),
       leads                ? "<span class=good>● leading</span>"
+      : each.paused        ? "<span class=warn>‖ paused</span>"
       : each.led_elsewhere ? "<span class=soft>○ standby</span>"
                            : "<span class=soft>○ not leading</span>",
       leads ? std::to_string(each.number) : "–", span_of(x.now - each.since),
@@ -266,6 +271,16 @@ void add_problems(std::string& to, const std::vector<health_check>& checks) {
       to += fmt::format("<p><span class=bad>✗ {}</span> {}</p>", check.name,
                         escape_html(check.detail));
   to += "</section>\n";
+}
+
+void add_wishes(std::string& to, const std::vector<fleet::wish>& wishes) {
+  if (wishes.empty())
+    return;
+  to += "<section class=card><div class=top><h2>Pauses and "
+        "handovers</h2></div><pre>";
+  for (auto& x : wishes)
+    to += escape_html(wish_text(x)) + '\n';
+  to += "</pre></section>\n";
 }
 
 void add_events(std::string& to, const std::vector<std::string>& events) {
@@ -306,6 +321,7 @@ std::string make_page(const process_status& x) {
   result += "<main>";
   if (!ready)
     add_problems(result, checks);
+  add_wishes(result, x.view.wishes);
   for (auto& pool : x.pools)
     add_pool(result, pool, x.now);
   add_elections(result, x);

@@ -2,6 +2,7 @@
 #include "leasehold/http/status_json.hpp"
 
 #include "leasehold/text/document.hpp"
+#include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
 
 namespace leasehold::app::http {
@@ -42,6 +43,9 @@ json to_json(const pool_status& x, steady_time now) {
   result["max_held"] = x.max_held;
   result["units"] = x.units.size();
   result["held"] = counts.held;
+  result["members"] = x.members;
+  result["share"] = x.share;
+  result["next_due_at"] = time_or_null(x.next_due_us);
   auto& states = result["states"] = json::object();
   for (std::size_t i = 0; i < unit_phase_names.size(); ++i)
     states[std::string{unit_phase_names.at(i)}] = counts.phases.at(i);
@@ -57,6 +61,7 @@ json to_json(const election_status& x, steady_time now) {
   result["name"] = x.name;
   result["leading"] = leads;
   result["led_elsewhere"] = !leads && x.led_elsewhere;
+  result["paused"] = x.paused;
   result["token"] = leads ? json(x.number) : json(nullptr);
   result["in_state_seconds"] = to_seconds(now - x.since);
   result["prior_exit"] = to_string(x.prior_exit);
@@ -101,6 +106,8 @@ json to_json(const process_status& x) {
   auto& elections = result["elections"] = json::array();
   for (auto& election : x.elections)
     elections.push_back(to_json(election, x.now));
+  result["members"] = app::to_json(x.view.members);
+  result["wishes"] = app::to_json(x.view.wishes);
   result["events"] = x.events;
   return result;
 }

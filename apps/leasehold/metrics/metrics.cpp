@@ -3,6 +3,8 @@
 
 #include "leasehold/caf.hpp"
 #include "leasehold/metrics/process_stats.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
 
 #include <prometheus/counter.h>
@@ -45,7 +47,7 @@ const buckets size_buckets{100, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8};
 
 // What a store said of a lease that it knows; anything else is an error.
 bool is_refusal(ec code) {
-  return code == ec::lease_held || code == ec::fenced
+  return code == ec::lease_held || code == ec::not_due || code == ec::fenced
          || code == ec::lease_expired || code == ec::lease_window_exhausted;
 }
 
@@ -117,6 +119,51 @@ void add_pools(families& to, const process_status& now) {
     to.push_back(std::move(*each));
 }
 
+void add_shares(families& to, const process_status& now) {
+  auto members
+    = family("leasehold_members", "Processes that share the pool's units.");
+  auto share = family("leasehold_share", "This process's share of the units.");
+  auto stops = family("leasehold_interruptions_total",
+                      "Runs that were stopped for a handover or a pause.",
+                      pm::MetricType::Counter);
+  for (auto& pool : now.pools) {
+    add(members, pool.members, {{"pool", pool.name}});
+    add(share, pool.share, {{"pool", pool.name}});
+    add(stops, static_cast<double>(pool.handovers),
+        {{"pool", pool.name}, {"reason", "handover"}});
+    add(stops, static_cast<double>(pool.pauses),
+        {{"pool", pool.name}, {"reason", "pause"}});
+  }
+  for (auto* each : {&members, &share, &stops})
+    to.push_back(std::move(*each));
+}
+
+void add_wishes(families& to, const process_status& now) {
+  // Their labels are free text, so their number needs a bound.
+  constexpr std::size_t most_series = 100;
+  auto counts = family("leasehold_wishes", "Wishes in force, by kind.");
+  using fleet::wish_kind;
+  for (auto kind : {wish_kind::pause, wish_kind::handover, wish_kind::drain})
+    add(counts,
+        static_cast<double>(
+          std::ranges::count(now.view.wishes, kind, &fleet::wish::kind)),
+        {{"kind", to_string(kind)}});
+  auto ends = family("leasehold_wish_end_timestamp_seconds",
+                     "When a wish ends; 0 if it lasts until it is withdrawn.");
+  std::set<std::vector<pm::ClientMetric::Label>> seen;
+  for (auto& x : now.view.wishes) {
+    std::vector<pm::ClientMetric::Label> labels{
+      {"by", on_one_line(x.by)},
+      {"kind", to_string(x.kind)},
+      {"reason", on_one_line(x.reason)},
+      {"subject", on_one_line(subject_of(x))}};
+    if (seen.size() < most_series && seen.insert(labels).second)
+      add(ends, static_cast<double>(x.until_us) / 1e6, std::move(labels));
+  }
+  to.push_back(std::move(counts));
+  to.push_back(std::move(ends));
+}
+
 void add_elections(families& to, const process_status& now) {
   if (now.elections.empty())
     return;
@@ -125,7 +172,10 @@ void add_elections(families& to, const process_status& now) {
   auto changes = family("leasehold_leader_changes_total",
                         "Times this process gained or gave up leadership.",
                         pm::MetricType::Counter);
+  auto paused = family("leasehold_election_paused",
+                       "1 while a pause applies to the election.");
   for (auto& x : now.elections) {
+    add(paused, x.paused ? 1 : 0, {{"election", x.name}});
     if (!x.over)
       add(leader, x.number != 0 ? 1 : 0, {{"election", x.name}});
     for (auto [change, times] :
@@ -135,6 +185,7 @@ void add_elections(families& to, const process_status& now) {
           {{"change", change}, {"election", x.name}});
   }
   to.push_back(std::move(leader));
+  to.push_back(std::move(paused));
   to.push_back(std::move(changes));
 }
 
@@ -283,7 +334,7 @@ public:
                     std::string holder_id)
     : times_(times), stop_began_(stop_began), holder_id_(std::move(holder_id)),
       acquisitions_(in.acquisitions, pool, "outcome",
-                    {"granted", "held", "error"}),
+                    {"granted", "held", "not_due", "error"}),
       renewals_(in.renewals, pool, "outcome",
                 {"ok", "fenced", "expired", "error"}),
       margin_(in.margin.Add({{"pool", pool}}, margin_buckets(ttl))),
@@ -317,6 +368,7 @@ public:
       handoff_gaps_[handoff].Observe(to_seconds(*info.free_for));
     acquisitions_[info.code == ec::none         ? "granted"
                   : info.code == ec::lease_held ? "held"
+                  : info.code == ec::not_due    ? "not_due"
                                                 : "error"]
       .Increment();
   }
@@ -458,6 +510,8 @@ void metrics::begin_stop() {
 std::string metrics::render(const process_status& now) const {
   auto all = impl_->all.registry.Collect();
   add_pools(all, now);
+  add_shares(all, now);
+  add_wishes(all, now);
   add_elections(all, now);
   add_store(all, now);
   add_program(all, now);

@@ -46,7 +46,7 @@ pool_watch monitor::add_pool(const config::pool& pool) {
   return {std::make_shared<lease_observers>(board, counters),
           std::make_shared<pool_observers>(board, counters),
           std::bind_front(&pool_metrics::note_exit, counters),
-          std::bind_front(&pool_board::note_quarantine, board)};
+          std::bind_front(&pool_board::note_quarantine, board), board};
 }
 
 std::shared_ptr<election_board> monitor::add_election(const std::string& name) {
@@ -82,6 +82,11 @@ void monitor::note_store(store_status x) {
     outages_.note_good_look();
   std::lock_guard guard{mtx_};
   own_.store = std::move(x);
+}
+
+void monitor::note_view(fleet::view x) {
+  std::lock_guard guard{mtx_};
+  own_.view = std::move(x);
 }
 
 backend::store_ptr monitor::watch(backend::store_ptr session) {
@@ -132,6 +137,7 @@ process_status monitor::status() const {
   result.events = log_.recent();
   // Last, so that nothing in it is later.
   result.now = std::chrono::steady_clock::now();
+  mark_paused(result);
   return result;
 }
 

@@ -33,6 +33,7 @@ struct pool_watch {
   std::function<void(const token&, std::uint32_t failures,
                      std::string_view detail)>
     on_quarantine;
+  std::shared_ptr<pool_board> board;
 };
 
 /// Knows how the whole process is: for metrics, health checks, status page and
@@ -60,6 +61,8 @@ public:
   void remove_pool(const std::string& pool);
 
   void note_store(store_status x);
+
+  void note_view(fleet::view x);
 
   /// Counts a session of the store as long as it lives.
   backend::store_ptr watch(backend::store_ptr session);

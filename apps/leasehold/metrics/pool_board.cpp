@@ -11,7 +11,7 @@ using std::chrono::steady_clock;
 
 pool_board::pool_board(std::string name, std::uint32_t max_held, duration ttl,
                        duration margin)
-  : name_(std::move(name)), max_held_(max_held), ttl_(ttl), margin_(margin) {
+  : pool_{std::move(name), max_held, ttl, {}}, margin_(margin) {
   // nop
 }
 
@@ -32,7 +32,7 @@ void pool_board::set_work(const std::vector<std::string>& work_ids) {
 
 pool_status pool_board::status() const {
   std::lock_guard guard{mtx_};
-  pool_status result{name_, max_held_, ttl_, {}};
+  auto result = pool_;
   result.units.reserve(units_.size());
   for (auto& [work_id, unit] : units_)
     result.units.push_back(unit);
@@ -45,10 +45,12 @@ void pool_board::on_acquire(std::string_view work_id, const token& tok,
   auto* unit = find(work_id);
   if (unit == nullptr)
     return;
-  if (info.code == ec::lease_held) {
+  if (info.code == ec::lease_held || info.code == ec::not_due) {
     unit->number = 0;
-    if (unit->phase != unit_phase::elsewhere)
-      enter(*unit, unit_phase::elsewhere);
+    auto phase
+      = info.code == ec::not_due ? unit_phase::idle : unit_phase::elsewhere;
+    if (unit->phase != phase)
+      enter(*unit, phase);
   } else if (info.code == ec::none) {
     unit->number = tok.number();
     extend(*unit, info.took);
@@ -167,6 +169,28 @@ void pool_board::note_quarantine(const token& tok, std::uint32_t failures,
   unit->failures_in_a_row = failures;
 }
 
+void pool_board::note_elsewhere(std::string_view work_id) {
+  result_info refusal;
+  refusal.code = ec::lease_held;
+  on_acquire(work_id, {}, {}, refusal);
+}
+
+void pool_board::note_share(std::uint32_t members, std::uint32_t share) {
+  std::lock_guard guard{mtx_};
+  pool_.members = members;
+  pool_.share = share;
+}
+
+void pool_board::note_interrupt(release_reason reason) {
+  std::lock_guard guard{mtx_};
+  ++(reason == release_reason::pause ? pool_.pauses : pool_.handovers);
+}
+
+void pool_board::note_next_due(std::int64_t time_us) {
+  std::lock_guard guard{mtx_};
+  pool_.next_due_us = time_us;
+}
+
 unit_status* pool_board::find(std::string_view work_id) {
   auto pos = units_.find(work_id);
   return pos == units_.end() ? nullptr : &pos->second;
@@ -179,7 +203,7 @@ unit_status* pool_board::find(const token& tok) {
 
 // As a LEASE counts: from before the request was sent.
 void pool_board::extend(unit_status& unit, duration took) const {
-  unit.window_end = steady_clock::now() - took + ttl_ - margin_;
+  unit.window_end = steady_clock::now() - took + pool_.ttl - margin_;
 }
 
 void pool_board::enter(unit_status& unit, unit_phase phase) {

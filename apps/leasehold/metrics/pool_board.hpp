@@ -56,6 +56,15 @@ public:
   void note_quarantine(const token& tok, std::uint32_t failures,
                        std::string_view detail);
 
+  /// Another holder has it, which the pool has learnt without an attempt.
+  void note_elsewhere(std::string_view work_id);
+
+  void note_share(std::uint32_t members, std::uint32_t share);
+
+  void note_interrupt(release_reason reason);
+
+  void note_next_due(std::int64_t time_us);
+
 private:
   /// Null for units that left the pool.
   unit_status* find(std::string_view work_id);
@@ -68,9 +77,8 @@ private:
 
   static void enter(unit_status& unit, unit_phase phase);
 
-  std::string name_;
-  std::uint32_t max_held_;
-  duration ttl_;
+  /// Without its units.
+  pool_status pool_;
   duration margin_;
   mutable std::mutex mtx_;
   std::map<std::string, unit_status, std::less<>> units_;

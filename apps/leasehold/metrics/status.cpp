@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/metrics/status.hpp"
 
+#include "leasehold/text/fleet.hpp"
+
 #include <algorithm>
 
 namespace leasehold::app {
@@ -55,6 +57,26 @@ std::vector<health_check> check_health(const process_status& x) {
 
 bool is_ready(const std::vector<health_check>& checks) {
   return std::ranges::all_of(checks, &health_check::good);
+}
+
+void mark_paused(process_status& x) {
+  for (auto& pool : x.pools)
+    for (auto& unit : pool.units) {
+      auto* wish = pause_of(x.view, unit.work_id);
+      if (wish == nullptr || unit.number != 0
+          || unit.phase == unit_phase::stopping
+          || unit.phase == unit_phase::retired
+          || unit.phase == unit_phase::dead)
+        continue;
+      unit.phase = unit_phase::paused;
+      unit.problem = wish_note(x.view, unit.work_id);
+      unit.since = std::max<steady_time>(
+        unit.since, x.now
+                      - duration{std::max<std::int64_t>(
+                        x.view.now_us - wish->since_us, 0)});
+    }
+  for (auto& each : x.elections)
+    each.paused = pause_of(x.view, each.name) != nullptr;
 }
 
 } // namespace leasehold::app

@@ -7,6 +7,7 @@
 #include "leasehold/duration.hpp"
 #include "leasehold/error.hpp"
 #include "leasehold/exit_mode.hpp"
+#include "leasehold/fleet/view.hpp"
 #include "leasehold/metrics/session_board.hpp"
 
 #include <array>
@@ -37,11 +38,13 @@ enum class unit_phase : std::uint8_t {
   dead,
   /// Kept without running, after too many failures.
   quarantined,
+  /// Not started, because an operator has paused it.
+  paused,
 };
 
-inline constexpr std::array<std::string_view, 9> unit_phase_names{
-  "acquiring", "elsewhere", "idle", "running",    "backoff",
-  "stopping",  "retired",   "dead", "quarantined"};
+inline constexpr std::array<std::string_view, 10> unit_phase_names{
+  "acquiring", "elsewhere", "idle", "running",     "backoff",
+  "stopping",  "retired",   "dead", "quarantined", "paused"};
 
 inline std::string_view name_of(unit_phase x) {
   return unit_phase_names.at(static_cast<std::size_t>(x));
@@ -77,6 +80,14 @@ struct pool_status {
   duration ttl{0};
   /// By work ID.
   std::vector<unit_status> units;
+  /// How many processes share the units, and how many of these are ours.
+  std::uint32_t members = 0;
+  std::uint32_t share = 0;
+  /// How many runs were stopped for a handover, and for a pause.
+  std::uint64_t handovers = 0;
+  std::uint64_t pauses = 0;
+  /// The next time of its schedule; 0 if it has none.
+  std::int64_t next_due_us = 0;
 };
 
 /// An election that this process takes part in.
@@ -98,6 +109,7 @@ struct election_status {
   std::uint64_t relinquished = 0;
   /// The work is done for good: there will be no other leader.
   bool over = false;
+  bool paused = false;
 };
 
 /// How many units of a pool are in which phase.
@@ -155,7 +167,12 @@ struct process_status {
   std::vector<election_status> elections;
   /// Oldest first.
   std::vector<std::string> events;
+  /// As last read.
+  fleet::view view;
 };
+
+/// Marks the units and elections that a pause keeps from starting.
+void mark_paused(process_status& x);
 
 /// One thing that must be well for a process to be ready.
 struct health_check {

@@ -26,11 +26,11 @@ public:
     outages_.note(outage_log::call::acquire, info);
     if (info.code == ec::none)
       held_.grant(pool_, tok, ttl_);
-    if (info.code != ec::lease_held)
+    if (info.code != ec::lease_held && info.code != ec::not_due)
       return;
     held_.end(work_id);
     // Contention is expected: not worth a line unless somebody looks for it.
-    log_.write(log_level::debug, "held",
+    log_.write(log_level::debug, info.code == ec::not_due ? "not_due" : "held",
                {{"pool", pool_}, {"work", std::string{work_id}}});
   }
 
@@ -130,7 +130,8 @@ public:
        {"token", number_of(tok)},
        {"prior", to_string(found.exit)},
        {"prior_holder", found.holder_id.empty() ? "-" : found.holder_id},
-       {"state_bytes", std::to_string(found.state ? found.state->size() : 0)}});
+       {"state_bytes", std::to_string(found.state ? found.state->size() : 0)},
+       {"prior_reason", to_string(found.reason)}});
   }
 
   void on_slot_lost(const token& tok, ec cause, std::string_view) override {
@@ -212,7 +213,8 @@ public:
        {"token", number_of(tok)},
        {"prior", to_string(found.exit)},
        {"prior_holder", found.holder_id.empty() ? "-" : found.holder_id},
-       {"state_bytes", std::to_string(found.state ? found.state->size() : 0)}});
+       {"state_bytes", std::to_string(found.state ? found.state->size() : 0)},
+       {"prior_reason", to_string(found.reason)}});
   }
 
   void on_lost(const token& tok, ec cause, std::string_view) override {

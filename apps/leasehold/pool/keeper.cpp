@@ -199,6 +199,12 @@ private:
       end(false);
     } else if (stopping_) {
       end(true);
+    } else if (code == ec::paused || code == ec::handover) {
+      own_.log->write(log_level::info, "interrupted",
+                      {{"election", own_.name},
+                       {"reason", code == ec::paused ? "pause" : "handover"},
+                       {"detail", detail_of(err)}});
+      elect_once();
     } else if (code == ec::fenced) {
       // Somebody else leads already; nothing of ours has failed.
       elect_once();

@@ -30,6 +30,7 @@ lease_options options_of(const config::file& settings, const config::pool& pool,
                          const std::string& holder) {
   lease_options options;
   options.holder_id = holder;
+  options.contact = pool.contact;
   options.ttl = pool.ttl;
   options.renew = pool.renew;
   options.margin = pool.margin;
@@ -93,6 +94,9 @@ running_pools::~running_pools() {
   if (vacuum_)
     caf::anon_send_exit(vacuum_, caf::exit_reason::user_shutdown);
   vacuum_ = nullptr;
+  if (fleet_reader_)
+    caf::anon_send_exit(fleet_reader_, caf::exit_reason::user_shutdown);
+  fleet_reader_ = nullptr;
   for (auto* group : {&pools_, &elections_})
     for (auto& each : *group)
       caf::anon_send_exit(each.keeper, caf::exit_reason::user_shutdown);
@@ -228,6 +232,7 @@ void running_pools::add_pool(const config::pool& x) {
   slots.work = pool_workers(context_, live, lost, watched);
   slots.timing = timing_of(x);
   slots.max_held = x.max_held;
+  slots.fleet = fleet_.options_for(x, watched.board);
   auto pool = checked(spawn_pool(*sys_, slots), x.name);
   activity_.begin();
   keeper_options keeping{x.name, slots.lease, &context_.log, &activity_,
@@ -238,6 +243,8 @@ void running_pools::add_pool(const config::pool& x) {
 }
 
 void running_pools::add_election(const config::pool& x) {
+  if (!fleet_reader_)
+    fleet_reader_ = fleet_.spawn_reader(*sys_, store_);
   auto board = context_.watch.add_election(x.name);
   auto live = std::make_shared<live_settings>(x);
   leader_options options;

@@ -5,6 +5,7 @@
 #include "leasehold/messages.hpp"
 #include "leasehold/observer.hpp"
 #include "leasehold/pool/context.hpp"
+#include "leasehold/pool/fleet_watch.hpp"
 #include "leasehold/pool/keeper.hpp"
 #include "leasehold/pool/listed_work.hpp"
 #include "leasehold/pool/live_settings.hpp"
@@ -119,10 +120,12 @@ private:
   /// Pools that never started because all their units were retired.
   std::map<std::string, std::vector<std::string>> done_;
   retired_filter retired_{context_.source};
+  fleet_watch fleet_{context_, settings_.store};
   program_config cfg_;
   std::unique_ptr<caf::actor_system> sys_;
   backend_actor store_;
   vacuum_actor vacuum_;
+  caf::actor fleet_reader_;
   members pools_;
   members elections_;
 };

@@ -2,6 +2,7 @@
 #include "leasehold/pool/status_log.hpp"
 
 #include "leasehold/log/log.hpp"
+#include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
 
 namespace leasehold::app {
@@ -54,6 +55,9 @@ void write_status(const process_status& x, logger& log) {
             {{"holder", x.holder_id},
              {"up", elapsed(x.now - x.started)},
              {"detail", problems.empty() ? "healthy" : problems}});
+  for (auto& wish : x.view.wishes)
+    log.write(log_level::info, "status",
+              {{"wish", to_string(wish.kind)}, {"detail", wish_text(wish)}});
   for (auto& pool : x.pools) {
     auto counts = count(pool);
     auto in = [&counts](unit_phase phase) {
@@ -67,7 +71,8 @@ void write_status(const process_status& x, logger& log) {
                {"backoff", in(unit_phase::backoff)},
                {"retired", in(unit_phase::retired)},
                {"dead", in(unit_phase::dead)},
-               {"quarantined", in(unit_phase::quarantined)}});
+               {"quarantined", in(unit_phase::quarantined)},
+               {"paused", in(unit_phase::paused)}});
     for (auto& unit : pool.units)
       if (is_worth_a_line(unit))
         write_unit(pool, unit, x.now, log);
@@ -76,6 +81,7 @@ void write_status(const process_status& x, logger& log) {
     log.write(log_level::info, "status",
               {{"election", each.name},
                {"state", each.number != 0     ? "leading"
+                         : each.paused        ? "paused"
                          : each.led_elsewhere ? "standby"
                                               : "not leading"},
                {"token", number_or_dash(each.number)},

@@ -2,8 +2,8 @@
 #include "leasehold/pool/workers.hpp"
 
 #include "leasehold/errors.hpp"
+#include "leasehold/store/choice.hpp"
 #include "leasehold/text/escape.hpp"
-#include "leasehold/worker/child_environment.hpp"
 #include "leasehold/worker/child_worker.hpp"
 #include "leasehold/worker/crash_book.hpp"
 

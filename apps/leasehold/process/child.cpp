@@ -143,15 +143,22 @@ void child::tell(guard_message::kind what, int number,
   message.what = what;
   message.number = number;
   message.time = at.count();
+  stop_reason_.copy(message.name, sizeof(message.name) - 1);
   // A stopped guard would not read the message.
   if (has_guard_ && what != guard_message::kill_at)
     ::kill(guard_, SIGCONT);
   ::send(line_.get(), &message, sizeof(message), MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
-void child::stop() {
+void child::note_reason(std::string_view reason) {
+  if (stop_reason_.empty())
+    stop_reason_ = spec_.window && !spec_.window->held() ? "lost" : reason;
+}
+
+void child::stop(std::string_view reason) {
   if (!alive() || is_stopping_)
     return;
+  note_reason(reason);
   is_stopping_ = true;
   if (phase_ < phase::leaving)
     result_.stop_requested = true;
@@ -165,6 +172,7 @@ void child::kill() {
     return;
   if (phase_ < phase::leaving)
     result_.killed = true;
+  note_reason("stop");
   start_killing();
 }
 
@@ -177,6 +185,7 @@ void child::ask_to_stop(int number) {
   if (!alive())
     return;
   asked_to_stop_ = number;
+  note_reason("stop");
   tell(guard_message::ask_all, number);
   if (phase_ == phase::leaving)
     await_leftovers();
@@ -203,11 +212,12 @@ void child::check() {
   if (auto& window = spec_.window) {
     auto left = window->until_end();
     if (left <= spec_.kill_before) {
+      note_reason("lost");
       kill();
       return;
     }
     if (!is_stopping_ && (left <= spec_.stop_before || !window->held())) {
-      stop(); // which comes back here
+      stop("lost"); // which comes back here
       return;
     }
     auto kill_at = now + left - spec_.kill_before;
@@ -254,6 +264,10 @@ void child::answer(child_request request, child_events::answer_function reply) {
       = std::chrono::duration_cast<duration>(spec_.window->left());
     result.max_state_bytes = context_.options.max_state_bytes;
     result.stop_requested |= !spec_.window->held();
+    if (result.stop_requested && stop_reason_.empty())
+      result.stop_reason = "lost";
+    else
+      result.stop_reason = stop_reason_;
   } else if (events_.on_request) {
     events_.on_request(std::move(request), std::move(reply));
     return;

@@ -71,7 +71,7 @@ public:
   /// May end the child at once, and with it this object.
   void start();
 
-  void stop();
+  void stop(std::string_view reason = "stop");
 
   void kill();
 
@@ -111,6 +111,8 @@ private:
 
   void tell(guard_message::kind what, int number = 0,
             window_time at = window_time{0}) noexcept;
+  /// The first reason stays.
+  void note_reason(std::string_view reason);
   void serve(socket_file socket);
   void answer(child_request request, child_events::answer_function reply);
   void on_status(bool ended);
@@ -139,6 +141,7 @@ private:
   /// The signal; 0 if it was not.
   int asked_to_stop_ = 0;
   bool is_stopping_ = false;
+  std::string stop_reason_;
   /// The guard has said that nothing is left.
   bool is_over_ = false;
   pid_t pid_ = 0;

@@ -237,8 +237,8 @@ child_id supervisor::start(child_spec spec, child_events events) {
   return impl_->start(std::move(spec), std::move(events));
 }
 
-void supervisor::stop(child_id id) {
-  impl_->post(id, [](child& x) { x.stop(); });
+void supervisor::stop(child_id id, std::string reason) {
+  impl_->post(id, [why = std::move(reason)](child& x) { x.stop(why); });
 }
 
 void supervisor::kill(child_id id) {

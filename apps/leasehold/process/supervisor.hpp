@@ -222,8 +222,8 @@ public:
 
   /// Sends SIGCONT and the stop signal to all that the child has started, and
   /// SIGKILL after the grace. Does nothing for a child that is stopping or
-  /// gone.
-  void stop(child_id child);
+  /// gone. `reason` is a word for the child and its stop command.
+  void stop(child_id child, std::string reason = "stop");
 
   /// Sends SIGKILL to all of it.
   void kill(child_id child);

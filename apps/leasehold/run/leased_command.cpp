@@ -32,6 +32,7 @@ child_plan leased_command::plan() {
   result.prepare = [this](auto& job) { return prepare_files(job); };
   result.spec = [this](auto& job) { return begin_term(job); };
   result.on_start = [this](auto child) { on_start(child); };
+  result.on_asked = [this](auto& why) { on_asked(why); };
   result.on_running = [this](pid_t pid) { terminal_.started(pid); };
   // Ctrl-C must reach us while leftover processes finish.
   result.on_rest = [this](auto& how) { reclaim_terminal(how); };
@@ -112,6 +113,15 @@ void leased_command::ask_to_stop(int signal) {
     children_.ask_to_stop(*term_.child, signal);
 }
 
+void leased_command::on_asked(const caf::error& why) {
+  std::lock_guard guard{mtx_};
+  for (auto code : {ec::paused, ec::handover})
+    if (matches(why, code)) {
+      term_.wish = code;
+      term_.wish_detail = detail_of(why);
+    }
+}
+
 // -- end ----------------------------------------------------------------------
 
 void leased_command::reclaim_terminal(const child_exit& how) {
@@ -136,6 +146,9 @@ work_result leased_command::collect_result(const child_exit& how) {
   config::command rules;
   rules.retired_codes = settings_.retired_codes;
   auto result = result_of(how, rules);
+  if (std::lock_guard guard{mtx_};
+      stop_signal_ != 0 && result.code != ec::retire)
+    result.reason = release_reason::stop;
   if (!state_out_ || how.how != child_exit::kind::exited)
     return result;
   if (auto code = state_out_->read(result.state)) {
@@ -171,12 +184,17 @@ void leased_command::complete(term_report& report, bool killed_by_user) {
     report.io_failed = std::exchange(seen.io_failed, false);
     return;
   }
+  // The RUNNER reports a wish only for a lease that it has released itself.
+  if (settings_.is_lock && term_.wish != ec::none && !seen.lost) {
+    report.code = term_.wish;
+    report.detail = term_.wish_detail;
+  }
   // The supervisor stops a command shortly before its window closes.
   auto was_cut_off
     = (seen.child->stop_requested || seen.child->killed) && !killed_by_user;
   auto code = report.code;
   seen.lost
-    = code != ec::none
+    = code != ec::none && !report.obeyed_wish()
       && (seen.lost || was_cut_off || code == ec::fenced
           || code == ec::lease_expired || code == ec::lease_window_exhausted);
   seen.code = code;

@@ -52,11 +52,15 @@ private:
     std::optional<process::child_id> child;
     std::vector<int> deferred_signals;
     std::string why_lost;
+    /// The pause or handover that has stopped the command, if any.
+    ec wish = ec::none;
+    std::string wish_detail;
   };
 
   std::string prepare_files(const assignment& job);
   process::child_spec begin_term(const assignment& job);
   void on_start(process::child_id child);
+  void on_asked(const caf::error& why);
   void reclaim_terminal(const process::child_exit& how);
   void on_exit(const process::child_exit& how);
   work_result collect_result(const process::child_exit& how);

@@ -37,14 +37,14 @@ const char* run_driver::name() const {
 
 caf::behavior run_driver::make_behavior() {
   begin_wait();
-  attempt(false);
+  begin_term();
   return {
     [this](const internal::wake&) {
       if (retry_at_ && clock().now() >= *retry_at_) {
         retry_at_.reset();
         if (obstacle_ == obstacle::none)
           begin_wait();
-        attempt(false);
+        begin_term();
       } else {
         refresh_display();
       }
@@ -67,6 +67,29 @@ void run_driver::begin_wait() {
         + std::max(*settings_.wait - settings_.waited, duration{1});
 }
 
+void run_driver::begin_term() {
+  waits_ = false;
+  reads_wishes_ = true;
+  auto go_on = [this](const backend::listing& got) {
+    if (!std::exchange(reads_wishes_, false))
+      return;
+    auto all = fleet::to_view(got);
+    if (is_outage(got.code))
+      on_failure(leasehold::fail(got.code, got.detail, got.also));
+    else if (auto* wish = fleet::pause_of(all, settings_.work_id))
+      on_failure(leasehold::fail(
+        ec::paused, fmt::format("{} is {}", printable(settings_.work_id),
+                                describe(*wish))));
+    else
+      attempt(false);
+  };
+  list_request request;
+  request.query = fleet::view_query();
+  post(this, std::move(request))
+    .request(store_, 2 * settings_.store_timeout)
+    .then(go_on, [go_on](const caf::error&) { go_on({}); });
+}
+
 // The first attempt does not wait, so that we learn who holds the lease.
 void run_driver::attempt(bool wait) {
   waits_ = wait;
@@ -76,7 +99,8 @@ void run_driver::attempt(bool wait) {
       std::chrono::duration_cast<duration>(*wait_deadline_ - clock().now()),
       duration{1});
   // No timeout: work may take days.
-  post(this, run_work{settings_.work_id, wait, poll_interval, limit, 0})
+  post(this, run_work{settings_.work_id, wait, poll_interval, limit, 0,
+                      settings_.at_most_every})
     .request(runner_, caf::infinite)
     .then([this](const run_result& got) { on_success(got); },
           [this](const caf::error& err) { on_failure(err); });
@@ -99,8 +123,9 @@ void run_driver::on_failure(const caf::error& err) {
   auto is_late = wait_deadline_ && clock().now() >= *wait_deadline_;
   auto may_wait = !report.child && !stopping_ && !is_late
                   && (!settings_.wait || wait_deadline_);
-  if (report.code == ec::lease_held && !waits_ && may_wait) {
-    wait_for(obstacle::holder, report.detail);
+  auto is_paused = report.code == ec::paused && settings_.waits_for_resume;
+  if ((report.code == ec::lease_held || is_paused) && !waits_ && may_wait) {
+    wait_for(is_paused ? obstacle::pause : obstacle::holder, report.detail);
     attempt(true);
     return;
   }
@@ -143,12 +168,14 @@ void run_driver::release_lock(term_report report) {
   auto is_new = report.prior == exit_mode::none;
   auto exit
     = is_new ? exit_mode::finished : internal::unused_exit(report.prior);
-  post(this, release_request{tok, exit})
+  post(this, release_request{tok, exit, release_reason::unused})
     .request(lease_, runner_options{}.cleanup)
     .then(
       [=, this](const confirmation&) mutable {
-        report.code = ec::none;
-        report.detail.clear();
+        if (!report.obeyed_wish()) {
+          report.code = ec::none;
+          report.detail.clear();
+        }
         report.recorded = exit;
         if (is_new)
           forget(tok, std::move(report));
@@ -252,7 +279,9 @@ void run_driver::refresh_display() {
     .request(store_, 2 * settings_.store_timeout)
     .then(
       [this, next](const backend::listing& got) {
-        if (got.code == ec::none && !got.rows.empty())
+        if (got.code == ec::none && !got.rows.empty()
+            && (obstacle_ != obstacle::pause
+                || state_of(got.rows.front(), got.now_us) == "held"))
           wait_reason_ = fmt::format("{} is {}", printable(settings_.work_id),
                                      standing(got.rows.front(), got.now_us));
         display_.update(wait_reason_);
@@ -263,8 +292,8 @@ void run_driver::refresh_display() {
 
 void run_driver::stop(stop_mode how) {
   stopping_ = true;
-  if (std::exchange(retry_at_, std::nullopt)) {
-    if (obstacle_ == obstacle::store) {
+  if (std::exchange(retry_at_, std::nullopt) || reads_wishes_) {
+    if (std::exchange(reads_wishes_, false) || obstacle_ == obstacle::store) {
       term_report report;
       report.code = ec::cancelled;
       conclude(report);

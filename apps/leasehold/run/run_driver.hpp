@@ -44,13 +44,17 @@ private:
 
   void begin_wait();
 
+  /// Starts a term. Looks for a pause first, to leave a paused record
+  /// untouched.
+  void begin_term();
+
   void attempt(bool wait);
 
   void on_success(const run_result& got);
 
   void on_failure(const caf::error& err);
 
-  enum class obstacle : std::uint8_t { none, holder, store };
+  enum class obstacle : std::uint8_t { none, holder, store, pause };
 
   /// Tells the user what we are waiting for.
   void wait_for(obstacle what, std::string text);
@@ -88,6 +92,7 @@ private:
   /// When waiting ends.
   std::optional<time_point> wait_deadline_;
   bool waits_ = false;
+  bool reads_wishes_ = false;
   bool refreshing_ = false;
   time_point next_refresh_;
   /// Who has the lease, as far as is known.

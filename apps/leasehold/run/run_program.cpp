@@ -11,8 +11,8 @@
 #include "leasehold/run/leased_command.hpp"
 #include "leasehold/run/run_driver.hpp"
 #include "leasehold/runner.hpp"
+#include "leasehold/store/choice.hpp"
 #include "leasehold/text/output.hpp"
-#include "leasehold/worker/child_environment.hpp"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -142,6 +142,7 @@ private:
   lease_options lease_setup() {
     lease_options options;
     options.holder_id = settings_.holder;
+    options.contact = settings_.contact;
     options.ttl = settings_.ttl;
     options.renew = settings_.renew;
     options.margin = settings_.margin;

@@ -15,6 +15,7 @@ struct run_settings {
   std::string work_id;
   std::vector<std::string> argv;
   std::string holder;
+  std::string contact;
 
   /// Stand by and run the command whenever we are the leader.
   bool is_election = false;
@@ -35,6 +36,11 @@ struct run_settings {
   /// How much of that has already passed.
   duration waited{0};
   int held_exit = 75;
+  /// Whether the wait includes a pause that is in force at the start.
+  bool waits_for_resume = true;
+
+  /// Run only if the last success began at least this long ago.
+  duration at_most_every{0};
 
   int stop_signal = SIGTERM;
   duration grace = std::chrono::seconds{10};

@@ -21,6 +21,8 @@ using kind = process::child_exit::kind;
 std::string cause_of(const term_report& x) {
   if (x.lost)
     return "lost";
+  if (x.obeyed_wish() || x.code == ec::not_due)
+    return to_string(x.code);
   if (x.gave_up != 0)
     return "gave_up";
   if (x.io_failed)
@@ -78,6 +80,10 @@ void print_notice(const term_report& x, const run_settings& settings) {
                          x.detail.empty() ? "the command finished" : x.detail,
                          // We cannot see a Ctrl-C that the command handled.
                          x.had_terminal ? " (press Ctrl-C now to quit)" : ""));
+  else if (x.obeyed_wish() && x.child)
+    complain(x.detail + "; the command was stopped");
+  else if (cause == "paused" || cause == "not_due")
+    complain(x.detail);
 }
 
 } // namespace
@@ -85,7 +91,7 @@ void print_notice(const term_report& x, const run_settings& settings) {
 int exit_code_of(const term_report& x, int held_exit) {
   if (x.lost)
     return exit_code::lost;
-  if (x.child)
+  if (x.child && !x.obeyed_wish())
     if (auto code = process::shell_exit_code(*x.child); code != 0)
       return code;
   if (x.gave_up != 0)

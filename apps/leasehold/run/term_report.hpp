@@ -45,10 +45,16 @@ struct term_report {
 
   /// The user ended the program, by a signal to us or a key for the command.
   bool stopped = false;
+
+  /// A pause or a handover has prevented or ended the run.
+  bool obeyed_wish() const {
+    return code == ec::paused || code == ec::handover;
+  }
 };
 
-/// What `run` exits with: 79 for a lost lease, else the command's own code,
-/// else why there was none. `held_exit` is for a lease held by someone else.
+/// What `run` exits with: 79 for a lost lease, 80 or 81 for a wish, else the
+/// command's own code, else why there was none. `held_exit` is for a lease held
+/// by someone else.
 int exit_code_of(const term_report& x, int held_exit);
 
 /// Explains the outcome on standard error, if it needs explaining.

@@ -141,4 +141,8 @@ std::string store_flags(const globals& flags) {
                                    : result + " -s " + shell_word(flags.store);
 }
 
+bool has_fencing_tokens(const backend::store_source& source) {
+  return source.display().find("layout=locks") == std::string::npos;
+}
+
 } // namespace leasehold::app

@@ -23,8 +23,10 @@ constexpr std::uint32_t page_rows = 5000;
 
 } // namespace
 
-backend::listing list_all(backend::store& from, const std::string& prefix) {
+backend::listing list_all(backend::store& from, const std::string& prefix,
+                          bool with_reserved) {
   backend::list_query query;
+  query.with_details = true;
   query.prefix = prefix;
   query.limit = page_rows;
   backend::listing result;
@@ -37,12 +39,22 @@ backend::listing list_all(backend::store& from, const std::string& prefix) {
     if (!got.detail.empty())
       result.detail = got.detail;
     auto full = got.rows.size() == page_rows;
+    if (full)
+      query.after = got.rows.back().work_id;
+    if (!with_reserved)
+      hide_reserved(got.rows, prefix);
     std::move(got.rows.begin(), got.rows.end(),
               std::back_inserter(result.rows));
     if (!full)
       return result;
-    query.after = result.rows.back().work_id;
   }
+}
+
+void hide_reserved(std::vector<backend::row>& rows, std::string_view prefix) {
+  if (!prefix.starts_with(reserved_prefix))
+    std::erase_if(rows, [](const backend::row& x) {
+      return x.work_id.starts_with(reserved_prefix);
+    });
 }
 
 backend::listing list_one(backend::store& from, const std::string& work_id,
@@ -50,6 +62,7 @@ backend::listing list_one(backend::store& from, const std::string& work_id,
   backend::list_query query;
   query.work_id = work_id;
   query.with_state = with_state;
+  query.with_details = true;
   return from.list(query);
 }
 
@@ -71,6 +84,19 @@ void require_work_id(const std::string& text) {
   if (auto problem = identifier_problem(text); !problem.empty())
     fail(exit_code::usage,
          fmt::format("work ID {} {}", printable(text), problem));
+}
+
+void require_unit(const std::string& text) {
+  if (auto problem = config::work_id_problem(text); !problem.empty())
+    fail(exit_code::usage,
+         fmt::format("work ID {} {}", printable(text), problem));
+}
+
+void require_text(std::string_view flag, const std::string& text) {
+  if (auto problem = identifier_problem(text);
+      !text.empty() && !problem.empty())
+    fail(exit_code::usage,
+         fmt::format("{} {} {}", flag, printable(text), problem));
 }
 
 void complain(const backend::store_source& source, std::string_view text) {

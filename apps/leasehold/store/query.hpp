@@ -24,7 +24,11 @@ struct finding {
 };
 
 /// All rows whose work IDs start with `prefix`, or the first failure.
-backend::listing list_all(backend::store& from, const std::string& prefix);
+backend::listing list_all(backend::store& from, const std::string& prefix,
+                          bool with_reserved = false);
+
+/// Removes the records of the fleet, unless `prefix` asks for them.
+void hide_reserved(std::vector<backend::row>& rows, std::string_view prefix);
 
 /// The row of one work ID, if it exists.
 backend::listing list_one(backend::store& from, const std::string& work_id,
@@ -36,6 +40,12 @@ std::string clock_warning(const backend::store_source& source);
 
 /// Fails unless `text` is a valid work ID.
 void require_work_id(const std::string& text);
+
+/// As `require_work_id`, and refuses reserved names.
+void require_unit(const std::string& text);
+
+/// Fails unless the value of a flag is empty or fit to be stored.
+void require_text(std::string_view flag, const std::string& text);
 
 /// Prints "leasehold: store URL: TEXT".
 void complain(const backend::store_source& source, std::string_view text);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/text/document.hpp"
 
+#include "leasehold/duration.hpp"
 #include "leasehold/text/escape.hpp"
 
 namespace leasehold::app {
@@ -76,6 +77,10 @@ std::string to_json_text(const json& what, int indent) {
 
 json text_or_null(const std::string& text) {
   return text.empty() ? json(nullptr) : json(text);
+}
+
+json time_or_null(std::int64_t time_us) {
+  return time_us == 0 ? json(nullptr) : json(rfc3339(time_us));
 }
 
 } // namespace leasehold::app

@@ -27,4 +27,7 @@ std::string to_json_text(const nlohmann::ordered_json& what, int indent);
 
 nlohmann::ordered_json text_or_null(const std::string& text);
 
+/// RFC 3339; null for 0.
+nlohmann::ordered_json time_or_null(std::int64_t time_us);
+
 } // namespace leasehold::app

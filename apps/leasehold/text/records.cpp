@@ -5,6 +5,7 @@
 #include "leasehold/identifier.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
+#include "leasehold/text/fleet.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/quantity.hpp"
 
@@ -81,6 +82,10 @@ nlohmann::ordered_json to_json(const backend::row& x, std::int64_t now_us) {
   result["previous_holder_id"] = text_or_null(x.previous_holder_id);
   result["state_bytes"] = x.state_bytes ? nlohmann::ordered_json(*x.state_bytes)
                                         : nlohmann::ordered_json(nullptr);
+  result["contact"] = text_or_null(x.details.contact);
+  result["exit_reason"] = to_string(x.details.reason);
+  result["last_success_began_at"] = time_or_null(x.details.success_began_us);
+  result["last_success_ended_at"] = time_or_null(x.details.success_ended_us);
   return result;
 }
 
@@ -123,7 +128,8 @@ cell exit_cell(exit_mode mode, const canvas& on) {
 }
 
 void print_records(const globals& flags, const std::vector<backend::row>& rows,
-                   std::int64_t now_us, const std::vector<std::string>& when) {
+                   std::int64_t now_us, const std::vector<std::string>& when,
+                   const fleet::view& all) {
   auto on = canvas_of(flags);
   auto wide = flags.output == "wide";
   // The work ID is neither dropped nor shortened.
@@ -140,6 +146,16 @@ void print_records(const globals& flags, const std::vector<backend::row>& rows,
   }
   for (auto& x : rows)
     lines.push_back(to_cells(x, now_us, wide, on));
+  auto note_of = [&all](auto& x) { return wish_note(all, x.work_id); };
+  if (std::ranges::any_of(rows, [&](auto& x) { return !note_of(x).empty(); })) {
+    elastic.push_back(lines[0].size());
+    lines[0].push_back({"NOTE"});
+    for (std::size_t i = 0; i < rows.size(); ++i) {
+      auto note = note_of(rows[i]);
+      lines[i + 1].push_back(note.empty() ? cell{"-"}
+                                          : cell{note, tone::attention});
+    }
+  }
   if (!when.empty()) {
     for (std::size_t i = 0; i < lines.size(); ++i)
       lines[i].insert(lines[i].begin(), cell{i == 0 ? "WHEN" : when[i - 1]});

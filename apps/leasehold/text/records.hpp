@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/backend/store.hpp"
+#include "leasehold/fleet/view.hpp"
 #include "leasehold/text/table.hpp"
 
 #include <nlohmann/json.hpp>
@@ -37,9 +38,10 @@ cell state_cell(std::string_view state, const canvas& on);
 cell exit_cell(exit_mode mode, const canvas& on);
 
 /// Prints the table of `list`. `when`, if not empty, labels each row in an
-/// extra first column.
+/// extra first column. Wishes that apply to a row go in an extra last one.
 void print_records(const globals& flags, const std::vector<backend::row>& rows,
                    std::int64_t now_us,
-                   const std::vector<std::string>& when = {});
+                   const std::vector<std::string>& when = {},
+                   const fleet::view& all = {});
 
 } // namespace leasehold::app

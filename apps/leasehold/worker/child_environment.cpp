@@ -46,8 +46,4 @@ void withhold_variables(process::child_spec& spec, const config::command& run) {
   }
 }
 
-bool has_fencing_tokens(const backend::store_source& source) {
-  return source.display().find("layout=locks") == std::string::npos;
-}
-
 } // namespace leasehold::app

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/backend/open.hpp"
 #include "leasehold/config/options.hpp"
 #include "leasehold/process/supervisor.hpp"
 
@@ -12,9 +11,5 @@ namespace leasehold::app {
 /// under another user all but a few that every program needs. What
 /// `run.pass-environment` names stays.
 void withhold_variables(process::child_spec& spec, const config::command& run);
-
-/// Whether its tokens grow, so that others can tell a late write by them: those
-/// of plain locks do not.
-bool has_fencing_tokens(const backend::store_source& source);
 
 } // namespace leasehold::app

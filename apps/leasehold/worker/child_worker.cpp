@@ -3,7 +3,9 @@
 
 #include "leasehold/internal/text.hpp"
 #include "leasehold/slot.hpp"
+#include "leasehold/text/output.hpp"
 #include "leasehold/worker/child_environment.hpp"
+#include "leasehold/worker/state_tracker.hpp"
 
 #include <algorithm>
 #include <csignal>
@@ -99,6 +101,9 @@ void add_lease(process::child_spec& spec, const assignment& job,
     spec.removed_environment.emplace_back("LEASEHOLD_TOKEN");
   set("LEASEHOLD_PRIOR_EXIT", to_string(job.found.exit));
   set("LEASEHOLD_PRIOR_HOLDER", job.found.holder_id);
+  set("LEASEHOLD_PRIOR_REASON", to_string(job.found.reason));
+  // Only for the stop command, which gets it from the guard.
+  spec.removed_environment.emplace_back("LEASEHOLD_STOP_REASON");
   // May hold a password, and is no business of the work.
   spec.removed_environment.emplace_back("LEASEHOLD_STORE");
   spec.state = job.found.state;
@@ -111,7 +116,7 @@ public:
                std::shared_ptr<const child_plan> plan,
                process::supervisor& children)
     : caf::event_based_actor(cfg), job_(std::move(job)), plan_(std::move(plan)),
-      children_(children), watches_(this) {
+      children_(children), watches_(this), tracker_(job_.found.state) {
     // nop
   }
 
@@ -141,33 +146,20 @@ protected:
       this,
       [this](caf::exit_msg& msg) {
         asked_ = true;
+        if (!ended_ && plan_->on_asked)
+          plan_->on_asked(msg.reason);
         // What was to be the last state must not come too late.
-        store_waiting();
+        settle_waiting();
+        if (is_concluding_)
+          return;
         if (ended_)
           report();
         else if (msg.reason == caf::exit_reason::user_shutdown)
-          children_.stop(child_);
+          children_.stop(child_, stop_reason());
         else
           children_.kill(child_);
       },
-      [this](child_ended& x) {
-        ended_ = true;
-        store_waiting();
-        result_ = plan_->result(x.how);
-        was_started_ = x.how.how != process::child_exit::kind::not_started;
-        if (stuck_ && !asked_ && !lease_ended_)
-          result_ = failed("no checkpoint within "
-                           + format_duration(plan_->progress_within)
-                           + " (progress.within), so it was stopped");
-        // Ended by nobody but the end of its window: then the lease is as good
-        // as lost, and the run ends when that is said.
-        if (!asked_ && !lease_ended_ && result_.code == ec::cancelled)
-          post(this, internal::wake{})
-            .delay(std::chrono::ceil<duration>(job_.window->until_end()))
-            .send(caf::actor{this});
-        else
-          report();
-      },
+      [this](child_ended& x) { on_end(x.how); },
       // The loss is told by the HOLD; here only a renewal that came at the very
       // last moment is of interest.
       [this](const internal::wake&) {
@@ -175,7 +167,7 @@ protected:
           report();
       },
       [this](child_asks& x) { answer(std::move(x)); },
-      [this](const checkpoint_due&) { store_waiting(); },
+      [this](const checkpoint_due&) { settle_waiting(); },
       [this](const check_progress&) { look_for_progress(); });
   }
 
@@ -209,6 +201,73 @@ private:
     look_for_progress();
   }
 
+  std::string stop_reason() const {
+    auto why = job_.control->stop_reason();
+    return to_string(why == release_reason::none ? release_reason::stop : why);
+  }
+
+  /// Notices a state that the command has stored in a transaction of its own.
+  void look_at_state(const std::function<void()>& then) {
+    post(this, read_request{job_.tok})
+      .request(job_.lease, answer_limit)
+      .then(
+        [this, then, begun = tracker_.begin_read(),
+         serial = puts_](const prior& x) {
+          auto changed = tracker_.end_read(begun, x.state);
+          if (changed.value_or(false)) {
+            new_state_ = true;
+            last_progress_ = steady_clock::now();
+            if (looked_after_ == serial)
+              overtaken_ = serial;
+          }
+          if (changed.has_value())
+            looked_after_ = serial;
+          then();
+        },
+        [then](const caf::error&) { then(); });
+  }
+
+  void on_end(const process::child_exit& how) {
+    ended_ = true;
+    result_ = plan_->result(how);
+    was_started_ = how.how != process::child_exit::kind::not_started;
+    if (stuck_ && !asked_ && !lease_ended_)
+      result_ = failed("no checkpoint within "
+                       + format_duration(plan_->progress_within)
+                       + " (progress.within), so it was stopped");
+    // Stopped for its window: exit code 0 does not mean that it is done.
+    if (how.stop_requested && !asked_ && result_.code == ec::none)
+      result_.reason = release_reason::stop;
+    auto may_be_quarantined
+      = plan_->quarantines && result_.code == ec::work_failed && !new_state_;
+    is_concluding_
+      = job_.window->held()
+        && (result_.state || may_be_quarantined || !waiting_.empty());
+    if (is_concluding_)
+      look_at_state([this] { conclude(); });
+    else
+      conclude();
+  }
+
+  void conclude() {
+    is_concluding_ = false;
+    store_waiting();
+    // The file may be older than the data that were committed.
+    if (result_.state && tracker_.by_transaction()) {
+      result_.state.reset();
+      complain("--state-out was not stored, because the command stored its "
+               "state in a transaction");
+    }
+    // Ended by nobody but the end of its window: then the lease is as good as
+    // lost, and the run ends when that is said.
+    if (!asked_ && !lease_ended_ && result_.code == ec::cancelled)
+      post(this, internal::wake{})
+        .delay(std::chrono::ceil<duration>(job_.window->until_end()))
+        .send(caf::actor{this});
+    else
+      report();
+  }
+
   void report() {
     if (plan_->on_lost && job_.window->why_lost() != ec::none)
       plan_->on_lost(job_);
@@ -224,7 +283,7 @@ private:
     finish(this, job_, std::move(result_));
   }
 
-  void look_for_progress() {
+  void look_for_progress(bool has_read = false) {
     auto limit = plan_->progress_within;
     if (limit <= duration::zero() || asked_ || lease_ended_ || ended_)
       return;
@@ -235,28 +294,53 @@ private:
         .send(caf::actor{this});
       return;
     }
+    if (!has_read) {
+      look_at_state([this] { look_for_progress(true); });
+      return;
+    }
     stuck_ = true;
     if (plan_->on_stuck)
       plan_->on_stuck(job_);
-    children_.stop(child_);
+    children_.stop(child_, "stuck");
   }
 
   // Now, or when its turn comes: a newer state takes the place of one that
   // waits, and both are answered.
   void put(child_asks asked) {
     waiting_.push_back(std::move(asked));
+    ++puts_;
     auto wait = last_put_ + plan_->min_interval - steady_clock::now();
-    if (wait <= wait.zero() || asked_ || job_.control->stop_requested())
+    if (wait <= wait.zero() || asked_ || job_.control->stop_requested()) {
       store_waiting();
-    else if (waiting_.size() == 1)
+      return;
+    }
+    // Whatever changes from now on is newer than this put.
+    look_at_state([] {});
+    if (waiting_.size() == 1)
       post(this, checkpoint_due{})
         .delay(std::chrono::ceil<duration>(wait))
         .send(caf::actor{this});
   }
 
+  void settle_waiting() {
+    if (!waiting_.empty())
+      look_at_state([this] { store_waiting(); });
+  }
+
+  process::child_reply success() const {
+    process::child_reply result;
+    result.stop_requested = job_.control->stop_requested();
+    return result;
+  }
+
   void store_waiting() {
     if (waiting_.empty())
       return;
+    if (overtaken_ == puts_) {
+      for (auto& each : std::exchange(waiting_, {}))
+        each.answer(success());
+      return;
+    }
     last_put_ = steady_clock::now();
     auto state = std::move(waiting_.back().request.state);
     auto replies
@@ -266,18 +350,20 @@ private:
     waiting_.clear();
     // Absent and empty are the same.
     auto is_new = state.value_or("") != job_.found.state.value_or("");
+    auto digest = state_tracker::digest_of(state);
+    tracker_.begin_put();
     post(this, checkpoint_request{job_.tok, std::move(state)})
       .request(job_.lease, answer_limit)
       .then(
-        [this, replies, is_new](const confirmation&) {
+        [this, replies, is_new, digest](const confirmation&) {
+          tracker_.end_put(digest);
           last_progress_ = steady_clock::now();
           new_state_ = new_state_ || is_new;
-          process::child_reply stored;
-          stored.stop_requested = job_.control->stop_requested();
           for (auto& reply : *replies)
-            reply(stored);
+            reply(success());
         },
         [this, replies](const caf::error& err) {
+          tracker_.end_put(std::nullopt);
           if (plan_->on_refused)
             plan_->on_refused(job_, err);
           for (auto& reply : *replies)
@@ -302,9 +388,8 @@ private:
       .request(job_.lease, answer_limit)
       .then(
         [this, reply = asked.answer](prior& found) {
-          process::child_reply got;
+          auto got = success();
           got.state = std::move(found.state);
-          got.stop_requested = job_.control->stop_requested();
           reply(got);
         },
         [reply = asked.answer](const caf::error& err) {
@@ -316,17 +401,25 @@ private:
   std::shared_ptr<const child_plan> plan_;
   process::supervisor& children_;
   watches watches_;
+  state_tracker tracker_;
   process::child_id child_{};
   work_result result_;
   bool asked_ = false;
   bool lease_ended_ = false;
   bool ended_ = false;
+  /// The command has ended, and the result waits for a read.
+  bool is_concluding_ = false;
   bool was_started_ = true;
   bool stuck_ = false;
   /// A state was stored that is not the one that the run began with.
   bool new_state_ = false;
   /// Checkpoints that come too soon after the last.
   std::vector<child_asks> waiting_;
+  /// Puts by number: the latest, the latest after which the state was read, and
+  /// the latest after which a transaction changed it.
+  std::uint64_t puts_ = 0;
+  std::uint64_t looked_after_ = 0;
+  std::uint64_t overtaken_ = 0;
   steady_clock::time_point last_put_{};
   steady_clock::time_point last_progress_{};
 };
@@ -334,7 +427,9 @@ private:
 /// Ends a run at once, with the exit that it found.
 caf::behavior retire_again(caf::event_based_actor* self,
                            const assignment& job) {
-  finish(self, job, retired());
+  auto result = retired();
+  result.reason = release_reason::unused;
+  finish(self, job, std::move(result));
   return {[](internal::wake) {}};
 }
 
@@ -403,6 +498,7 @@ worker_factory run_child(const config::pool& settings,
   };
   plan.min_interval = settings.min_interval;
   plan.progress_within = settings.progress_within;
+  plan.quarantines = settings.quarantine_after > 0;
   return run_child(std::move(plan), children);
 }
 

@@ -61,6 +61,8 @@ struct child_plan : child_listener {
   std::function<work_result(const process::child_exit&)> result;
   /// The child is about to start, or has even ended already; may be null.
   std::function<void(process::child_id)> on_start;
+  /// The running child is asked to stop, with this exit reason; may be null.
+  std::function<void(const caf::error&)> on_asked;
   /// In the supervisor's thread: the program runs.
   std::function<void(pid_t)> on_running;
   /// In the supervisor's thread; see process::child_events. May be null.
@@ -76,6 +78,8 @@ struct child_plan : child_listener {
   duration min_interval{0};
   /// Without a checkpoint for so long the work is stuck; 0: never.
   duration progress_within{0};
+  /// Whether `keeps_idle` depends on `new_state`, which may cost a read.
+  bool quarantines = false;
 };
 
 /// As below, for children that are made otherwise. `children` outlives all

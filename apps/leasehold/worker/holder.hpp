@@ -8,4 +8,7 @@ namespace leasehold::app {
 /// Who we are in the store unless somebody says otherwise: host:pid:random.
 std::string default_holder();
 
+/// Who runs this command: user@host.
+std::string operator_name();
+
 } // namespace leasehold::app

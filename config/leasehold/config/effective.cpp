@@ -81,7 +81,8 @@ bool is_unset(std::string_view key, const T& member) {
                          {"store.table", "name", "work.list", "run.command"});
   else
     return member <= T{}
-           && is_one_of(key, {"sweep.older", "work.every", "progress.within"});
+           && is_one_of(
+             key, {"sweep.older", "work.every", "progress.within", "weight"});
 }
 
 /// A field visitor that formats the member of one option.
@@ -90,8 +91,7 @@ auto format_into(std::string& result, std::string_view wanted) {
     if (key != wanted || is_unset(key, member))
       return;
     if constexpr (std::is_enum_v<T>)
-      result = internal::split(find_option(key)->bounds, ' ')
-                 .at(static_cast<std::size_t>(member));
+      result = internal::choices_of(key).at(static_cast<std::size_t>(member));
     else
       result = to_yaml(member);
   };
@@ -140,6 +140,9 @@ std::string value_of(const pool& x, std::string_view key) {
     return sigabbrev_np(x.stop.signal);
   if (key == "run.output")
     return output_yaml(x.run);
+  if (x.schedule == schedule_options{} ? key.starts_with("schedule.")
+                                       : key == "rerun")
+    return {};
   auto is_listed = x.source.range.empty() && x.source.file.empty()
                    && x.source.command.empty();
   if (key == "work.list" && !is_listed)

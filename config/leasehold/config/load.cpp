@@ -121,7 +121,7 @@ unit_list read_units(const std::string& path) {
     std::set<std::string_view> known;
     for (auto& [number, work_id, untrimmed] : *found) {
       auto why = known.insert(work_id).second
-                   ? std::string{identifier_problem(work_id)}
+                   ? std::string{work_id_problem(work_id)}
                    : "is listed twice";
       if (!why.empty()) {
         result.problem = "line " + std::to_string(number) + ": work "

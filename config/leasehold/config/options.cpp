@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/config/options.hpp"
 
+#include "leasehold/identifier.hpp"
 #include "leasehold/internal/text.hpp"
 
 #include <algorithm>
@@ -47,7 +48,8 @@ constexpr bool reloadable = false;
     "Delay before trying again when another holder has the lease.",            \
     "500ms"},                                                                  \
   option{prefix "rerun", duration, "1s", positive_duration,                    \
-    "Delay before the work runs again after a success.",                       \
+    "Delay before the work runs again after a success. In a pool it applies "  \
+    "to all processes; in an election, to the last leader only.",              \
     "1h"},                                                                     \
   option{prefix "backoff", duration, "1s", positive_duration,                  \
     "Delay before the work runs again after a failure.",                       \
@@ -56,6 +58,10 @@ constexpr bool reloadable = false;
     "Time allowed for the final checkpoint and the release, including "        \
     "retries.",                                                                \
     "3s"},                                                                     \
+  option{prefix "contact", text, "", "",                                       \
+    "The address at which this process can be reached. It is published with "  \
+    "each lease, and `leasehold where` prints it.",                            \
+    "http://node-a:8080"},                                                     \
   option{prefix "stop.signal", signal, "TERM", "TERM INT HUP QUIT USR1 USR2",  \
     "The signal that asks a command to stop.",                                 \
     "INT", reloadable},                                                        \
@@ -149,7 +155,8 @@ constexpr std::array options{
     "2s"},
   LEASEHOLD_SHARED("defaults."),
   option{"pools[].name", text, "", "",
-    "The name of the pool in logs and metrics.",
+    "The name of the pool in logs and metrics. Processes share the units of "
+    "pools that have the same name.",
     "shards", reloadable},
   option{"pools[].work.list", words, "", "",
     "The units of work, as a list of work IDs.",
@@ -175,6 +182,27 @@ constexpr std::array options{
   option{"pools[].max-held", count, "0", "0 1000000",
     "How many units this process works on at once; 0 means no limit.",
     "4"},
+  option{"pools[].share", choice, "", "greedy even move",
+    "How processes divide the units. greedy: take all that are free, but leave "
+    "some to processes that have none. even: take only a fair share. move: "
+    "also hand running work over to restore the balance. The default is "
+    "greedy, or even if weight is set.",
+    "move"},
+  option{"pools[].weight", count, "", "1 1000",
+    "The size of this process's share, relative to the others. A process "
+    "without a weight counts as 1.",
+    "2"},
+  option{"pools[].schedule.cron", text, "", "",
+    "When each unit runs, as the five fields of a crontab line. Each due time "
+    "is one successful run among all processes. Replaces rerun.",
+    "\"0 2 * * *\""},
+  option{"pools[].schedule.timezone", text, "", "",
+    "The time zone of schedule.cron. The default is UTC.",
+    "Europe/Berlin"},
+  option{"pools[].schedule.missed", choice, "", "once skip",
+    "What to do about due times at which a unit could not start: make up for "
+    "them with one run (once, the default), or wait for the next (skip).",
+    "skip"},
   LEASEHOLD_SHARED("pools[]."),
   LEASEHOLD_RUN("pools[]."),
   option{"pools[].quarantine.after", count, "0", "0 1000",
@@ -283,6 +311,12 @@ const option* find_option(std::string_view path) {
 
 std::span<const std::string_view> keys_of_other_versions() {
   return unavailable_keys;
+}
+
+std::string_view work_id_problem(std::string_view id) {
+  if (id.starts_with(reserved_prefix))
+    return "starts with \"leasehold:\", which is reserved; choose another name";
+  return identifier_problem(id);
 }
 
 } // namespace leasehold::config

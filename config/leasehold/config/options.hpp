@@ -67,6 +67,19 @@ struct work_source {
   bool operator==(const work_source&) const = default;
 };
 
+enum class share_mode : std::uint8_t { greedy, even, move };
+
+enum class missed_mode : std::uint8_t { once, skip };
+
+struct schedule_options {
+  /// Empty: there is no schedule.
+  std::string cron;
+  std::string timezone = "UTC";
+  missed_mode missed = missed_mode::once;
+
+  bool operator==(const schedule_options&) const = default;
+};
+
 struct pool {
   std::string name;
   std::vector<std::string> work;
@@ -90,6 +103,12 @@ struct pool {
   /// After so many crashes in a row without new state the work is not run
   /// again; 0: never.
   std::uint32_t quarantine_after = 0;
+  share_mode share = share_mode::greedy;
+  /// 0: not set, which counts as 1.
+  std::uint32_t weight = 0;
+  schedule_options schedule = {};
+  /// Published with each lease; empty: nothing is.
+  std::string contact = {};
 };
 
 enum class schema_policy : std::uint8_t { check, apply, off };
@@ -211,5 +230,8 @@ const option* find_option(std::string_view path);
 
 /// Keys that other versions of the program may have and this one has not.
 std::span<const std::string_view> keys_of_other_versions();
+
+/// What is wrong with the ID of a unit of work; empty if it may be run.
+std::string_view work_id_problem(std::string_view id);
 
 } // namespace leasehold::config

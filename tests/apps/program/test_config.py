@@ -3,6 +3,7 @@
 
 import json
 import os
+import re
 import subprocess
 
 import worlds
@@ -166,6 +167,13 @@ class ConfigExplainTest(worlds.ProgramTest):
         pool.await_event("released", work="eu", exit="finished")
         pool.await_event("elected", election="scheduler")
         self.assertEqual(pool.stop(), 0)
+
+    def test_the_groups_of_the_sample_can_be_uncommented(self):
+        text = re.sub(r"(?m)^( *)# ([a-z-]+:$|  \S)", r"\1\2",
+                      self.explain("--sample"))
+        self.assertIn("\n      timezone: ", text)
+        got = self.world.run("config", "check", self.world.write("f", text))
+        self.assertNotRegex(got.err, "duplicate|unknown|schedule")
 
     def test_the_schema_knows_good_and_bad_files(self):
         schema = self.world.write("schema.json", self.explain("--json-schema"))

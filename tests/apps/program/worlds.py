@@ -289,6 +289,10 @@ class World:
             self.table = "t_" + uuid.uuid4().hex[:12]
             self.url = (os.environ["LEASEHOLD_TEST_MYSQL_POOL"]
                         + "?table=" + self.table)
+        elif STORE == "redis":
+            self.table = "t_" + uuid.uuid4().hex[:12]
+            self.url = (os.environ["LEASEHOLD_TEST_REDIS"]
+                        + "?table=" + self.table)
         else:
             self.url = f"sqlite://{self.folder}/leases.db"
 

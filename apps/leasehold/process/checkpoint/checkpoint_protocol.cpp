@@ -242,6 +242,8 @@ std::string format_reply(checkpoint_op op, const child_reply& reply) {
         = std::chrono::duration<double>{reply.window_left}.count();
       result["max_state_bytes"] = reply.max_state_bytes;
       result["stop_requested"] = reply.stop_requested;
+      if (!reply.stop_reason.empty())
+        result["stop_reason"] = reply.stop_reason;
       break;
     default:
       result["stop_requested"] = reply.stop_requested;
@@ -265,6 +267,7 @@ std::optional<checkpoint_result> parse_reply(std::string_view line) {
     return std::nullopt;
   checkpoint_result result;
   result.stop_requested = member(document, "stop_requested", false);
+  result.stop_reason = member(document, "stop_reason", std::string{});
   if (!document["ok"].get<bool>()) {
     auto code = member(document, "exit_code", exit_software);
     result.exit_code = code > 0 && code < 256 ? code : exit_software;

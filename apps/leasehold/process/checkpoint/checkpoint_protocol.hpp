@@ -51,6 +51,8 @@ struct child_reply {
   duration window_left{0};
   std::size_t max_state_bytes = 0;
   bool stop_requested = false;
+  /// For `window`; empty unless the child is being stopped.
+  std::string stop_reason = {};
 };
 
 /// A request, or the line that refuses it.
@@ -94,6 +96,7 @@ struct checkpoint_result {
   /// The runner refuses more; 0 if it does not say.
   std::size_t max_state_bytes = 0;
   bool stop_requested = false;
+  std::string stop_reason = {};
 
   bool ok() const noexcept {
     return exit_code == 0;

@@ -15,6 +15,7 @@
 
 #include <cerrno>
 #include <csignal>
+#include <cstdlib>
 #include <cstring>
 #include <ctime>
 #include <initializer_list>
@@ -132,6 +133,8 @@ private:
   }
 
   void obey(const guard_message& heard) noexcept {
+    if (heard.name[0] != '\0')
+      std::memcpy(reason_, heard.name, sizeof(reason_) - 1);
     switch (heard.what) {
       case guard_message::pass_signal:
         signal_group(heard.number);
@@ -389,6 +392,7 @@ private:
     ::sigprocmask(SIG_SETMASK, &none, nullptr);
     // Whose PATH counts.
     environ = const_cast<char**>(task_.environment);
+    ::setenv("LEASEHOLD_STOP_REASON", is_resting_ ? "failed" : reason_, 1);
     ::execvp(task_.stop_command[0], task_.stop_command);
     ::_exit(127);
   }
@@ -436,6 +440,8 @@ private:
   }
 
   guard_task task_;
+  /// An owner that is dead or stalled cannot give a reason.
+  char reason_[sizeof(guard_message::name)] = "lost";
   bool has_ended_ = false;
   /// It has ended by itself, and so has its work elsewhere.
   bool is_done_ = false;

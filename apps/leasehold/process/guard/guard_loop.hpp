@@ -12,7 +12,7 @@ namespace leasehold::process {
 /// One write on the line between a guard and its owner.
 struct guard_message {
   enum kind : char {
-    // To the guard.
+    // To the guard. `name`: why the command is being stopped, if it is.
     /// `number`: a signal for the command's process group.
     pass_signal = 's',
     /// `number`: a signal for all that the command has started; they are

@@ -25,7 +25,7 @@ auto assign_from(const scope& options) {
     if constexpr (std::is_same_v<T, bool>) {
       member = std::get<std::string>(found->what) == "true";
     } else if constexpr (std::is_enum_v<T>) {
-      auto words = split(find_option(key)->bounds, ' ');
+      auto words = choices_of(key);
       auto word = std::ranges::find(words, std::get<std::string>(found->what));
       member = static_cast<T>(word - words.begin());
     } else if constexpr (std::is_integral_v<T>) {
@@ -48,6 +48,7 @@ pool check_section(scope options, std::string_view kind,
     options.error("name", "this ", kind, " needs a name");
   find_work(options, x);
   check_timing(options, store, x);
+  check_fleet(options, x);
   check_run(options, x);
   return x;
 }

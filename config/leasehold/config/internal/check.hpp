@@ -96,6 +96,8 @@ void check_timing(const scope& options, const store_options& store, pool& x);
 /// renewal in every pool and election.
 duration default_store_timeout(check_context& context);
 
+void check_fleet(const scope& options, pool& x);
+
 void check_run(const scope& options, pool& x);
 
 /// Resolves the program of the command `key` and checks that it can be run in

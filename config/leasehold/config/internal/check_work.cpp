@@ -50,7 +50,7 @@ void add_unit(const scope& options, pool& x, std::string id, position where,
     options.context.report.error(where, line_prefix(x, line), "work ",
                                  printable(id), " ", parts...);
   };
-  if (auto reason = identifier_problem(id); !reason.empty())
+  if (auto reason = work_id_problem(id); !reason.empty())
     return reject(reason);
   auto [owner, is_new] = options.context.work_owners.emplace(id, options.title);
   if (is_new)

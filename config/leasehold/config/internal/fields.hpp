@@ -6,9 +6,18 @@
 // The enumerators of a choice are in the order of its declared words.
 #pragma once
 
+#include "leasehold/config/internal/strings.hpp"
 #include "leasehold/config/options.hpp"
 
 namespace leasehold::config::internal {
+
+/// The words of the choice that a visitor is called with.
+inline std::vector<std::string> choices_of(std::string_view key) {
+  auto* decl = find_option(key);
+  if (decl == nullptr)
+    decl = find_option(concat("pools[].", key));
+  return split(decl->bounds, ' ');
+}
 
 /// Calls `visit(path, member)` for the options outside pools and elections.
 template <class File, class Visitor>
@@ -49,6 +58,12 @@ void for_each_pool_field(Pool& x, Visitor visit) {
   visit("work.command", x.source.command);
   visit("work.every", x.source.every);
   visit("max-held", x.max_held);
+  visit("share", x.share);
+  visit("weight", x.weight);
+  visit("schedule.cron", x.schedule.cron);
+  visit("schedule.timezone", x.schedule.timezone);
+  visit("schedule.missed", x.schedule.missed);
+  visit("contact", x.contact);
   visit("ttl", x.ttl);
   visit("renew", x.renew);
   visit("margin", x.margin);

@@ -29,7 +29,9 @@ constexpr std::pair<std::string_view, std::string_view> key_synonyms[]
      {"url", "dsn uri"},
      {"listen", "address bind"},
      {"ttl", "lease"},
-     {"renew", "heartbeat"}};
+     {"renew", "heartbeat"},
+     {"schedule", "cron"},
+     {"timezone", "tz zone"}};
 
 using key_tree = std::map<std::string, std::vector<std::string>>;
 

@@ -18,10 +18,10 @@ namespace {
 /// The option that a group is short for when it has a value instead of keys:
 /// `log: debug` means `log: {level: debug}`.
 constexpr std::pair<std::string_view, std::string_view> shorthands[]
-  = {{"node", "holder"},      {"store", "url"},   {"http", "listen"},
-     {"log", "level"},        {"stop", "signal"}, {"progress", "within"},
-     {"quarantine", "after"}, {"work", "list"},   {"run", "command"},
-     {"network", "listen"}};
+  = {{"node", "holder"},      {"store", "url"},    {"http", "listen"},
+     {"log", "level"},        {"stop", "signal"},  {"progress", "within"},
+     {"quarantine", "after"}, {"work", "list"},    {"run", "command"},
+     {"network", "listen"},   {"schedule", "cron"}};
 
 /// Null if `node` cannot stand in for the group.
 const option* shorthand_option(const std::string& group,

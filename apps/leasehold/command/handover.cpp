@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/command/command.hpp"
+#include "leasehold/command/interrupt.hpp"
+#include "leasehold/identifier.hpp"
+#include "leasehold/store/fleet.hpp"
+#include "leasehold/text/document.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/quantity.hpp"
+#include "leasehold/text/table.hpp"
+#include "leasehold/worker/holder.hpp"
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+#include <map>
+
+namespace leasehold::app {
+
+namespace {
+
+using namespace std::chrono_literals;
+using fleet::handover_result;
+
+struct handover_options {
+  fleet::handover_request request;
+  std::string wait = "60s";
+  std::string drain = "1h";
+};
+
+/// Why a unit is not where it was asked to go; empty if all is well.
+std::string_view handover_problem(const fleet::handed_unit& x,
+                                  const fleet::handover_request& request) {
+  switch (x.result) {
+    case handover_result::moved:
+      return request.to.empty() || x.to == request.to
+               ? ""
+               : "taken by another holder than --to; check that one's work "
+                 "list and max-held";
+    case handover_result::not_held:
+      return request.from.empty() ? "not held, so there is nothing to hand "
+                                    "over; see leasehold list"
+                                  : "";
+    case handover_result::no_successor:
+      return "released, but no other holder took over; start another process, "
+             "or check max-held and pauses with leasehold members";
+    case handover_result::ignored:
+      return "the holder is alive but has not let go; if the work is slow to "
+             "stop, use a longer --wait; an older version must be stopped "
+             "instead";
+    case handover_result::silent:
+      return "the holder has neither released nor renewed the lease; if it is "
+             "dead, wait for the lease to lapse or use leasehold break";
+    case handover_result::lapsed:
+      return "the lease lapsed, so the holder is dead or cut off; the next one "
+             "resumes from the last checkpoint";
+    default:
+      return "";
+  }
+}
+
+void print_handover(const globals& flags, const fleet::handover_report& got) {
+  using nlohmann::ordered_json;
+  auto units = ordered_json::array();
+  std::vector<std::vector<std::string>> lines;
+  if (!flags.no_headers)
+    lines.push_back({"WORK", "RESULT", "FROM", "TO", "TOOK"});
+  for (auto& x : got.units) {
+    auto moved = x.result == handover_result::moved;
+    if (wants_document(flags))
+      units.push_back(
+        {{"work_id", x.work_id},
+         {"result", to_string(x.result)},
+         {"from", text_or_null(x.from)},
+         {"to", text_or_null(x.to)},
+         {"took_seconds", moved ? ordered_json(to_seconds(x.took)) : nullptr}});
+    else if (flags.output != "name")
+      lines.push_back({shown_id(x.work_id), to_string(x.result),
+                       x.from.empty() ? "-" : shown_id(x.from),
+                       x.to.empty() ? "-" : shown_id(x.to),
+                       moved ? short_time(x.took) : "-"});
+    else if (moved)
+      print(as_name(x.work_id) + '\n');
+  }
+  if (wants_document(flags))
+    print(to_document({{"units", std::move(units)}}, flags.output));
+  else if (flags.output != "name" && !got.units.empty())
+    print_table(lines);
+}
+
+/// Prints one line for each kind of problem, and returns the exit code.
+int judge_handover(const fleet::handover_report& got,
+                   const fleet::handover_request& request) {
+  std::map<std::string_view, std::vector<std::string_view>> problems;
+  for (auto& x : got.units)
+    if (auto why = handover_problem(x, request); !why.empty())
+      problems[why].emplace_back(x.work_id);
+  for (auto& [why, ids] : problems)
+    complain(fmt::format(
+      "{}{}: {}", printable(ids.front()),
+      ids.size() > 1 ? fmt::format(" and {} more", ids.size() - 1) : "", why));
+  return problems.empty() ? exit_code::ok : exit_code::no;
+}
+
+fleet::handover_request checked_handover(const handover_options& options) {
+  auto request = options.request;
+  if (request.work_ids.empty() && request.from.empty())
+    fail(exit_code::usage, "missing WORK; usage: leasehold handover WORK..., "
+                           "or: leasehold handover --from HOLDER");
+  for (auto& id : request.work_ids)
+    require_unit(id);
+  require_text("--from", request.from);
+  require_text("--to", request.to);
+  require_text("--reason", request.reason);
+  request.by = operator_name();
+  request.timeout = duration_flag("--wait", options.wait, 1s, max_duration);
+  request.drain = duration_flag("--for", options.drain, 1s, max_duration);
+  return request;
+}
+
+int hand_over_work(const globals& flags, const handover_options& options) {
+  auto request = checked_handover(options);
+  auto source = choose_store(flags);
+  require_leases(source, "handover");
+  catch_interrupts();
+  auto session = source.open();
+  auto answer = fleet::hand_over(*session, request, wait_unless_interrupted);
+  auto code = interrupted_exit;
+  if (answer.matches(ec::cancelled)) {
+    complain("interrupted; work that was already asked to stop still does");
+  } else {
+    auto got = require_value(source, std::move(answer));
+    print_handover(flags, got);
+    code = judge_handover(got, request);
+  }
+  if (request.from.empty() || flags.quiet || wants_document(flags))
+    return code;
+  for (auto& x : try_view(source, *session).wishes)
+    if (x.kind == fleet::wish_kind::drain && x.subject == request.from)
+      tell(fmt::format(
+        "{} leaves its work to others for {}, or until it restarts\n"
+        "  end that with: leasehold resume --holder {}{}",
+        printable(x.subject), format_duration(request.drain),
+        shell_word(as_name(x.subject)), store_flags(flags)));
+  return code;
+}
+
+} // namespace
+
+void add_handover(CLI::App& app, globals& flags, chosen& run) {
+  auto* cmd
+    = app.add_subcommand("handover", "Move running work to other holders");
+  cmd->group("Act");
+  cmd->footer(R"(Examples:
+  leasehold handover shard-7 --to node-c
+  leasehold handover --from node-b --reason "kernel update"
+
+The work gets its usual stop signal and grace period, and the successor resumes
+from its last checkpoint. handover returns once the successors hold the leases,
+or says why they do not and exits 1. For a dead holder, use break.)");
+  auto& options = set_action(*cmd, flags, run, hand_over_work);
+  auto& request = options.request;
+  auto* work = cmd->add_option("work", request.work_ids, "The work IDs");
+  auto* from = cmd
+                 ->add_option("--from", request.from,
+                              "Move all work of this holder, and drain it: its "
+                              "pools then take only what nobody else does")
+                 ->excludes(work);
+  cmd->add_option("--to", request.to, "Give this holder a head start of 5s");
+  cmd->add_option("--reason", request.reason,
+                  "Why; shown in the holders' logs");
+  cmd->add_option("--wait", options.wait, "How long the work may take to stop")
+    ->capture_default_str();
+  cmd
+    ->add_option("--for", options.drain,
+                 "How long the drain lasts, unless the holder restarts")
+    ->capture_default_str()
+    ->needs(from);
+}
+
+} // namespace leasehold::app

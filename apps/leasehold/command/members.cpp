@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/command/command.hpp"
+#include "leasehold/store/fleet.hpp"
+#include "leasehold/text/document.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/fleet.hpp"
+#include "leasehold/text/table.hpp"
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <set>
+#include <tuple>
+
+namespace leasehold::app {
+
+namespace {
+
+void print_members(const globals& flags, const fleet::view& all) {
+  std::vector<std::vector<cell>> lines;
+  if (!flags.no_headers)
+    lines.push_back({{"POOL"},
+                     {"HOLDER"},
+                     {"STATE"},
+                     {"HELD"},
+                     {"UNITS"},
+                     {"WEIGHT"},
+                     {"MAX-HELD"},
+                     {"UP"},
+                     {"VERSION"},
+                     {"CONTACT"}});
+  auto or_dash
+    = [](const std::string& x) { return cell{x.empty() ? "-" : shown_id(x)}; };
+  for (auto& x : all.members)
+    lines.push_back(
+      {or_dash(x.pool),
+       or_dash(x.holder_id),
+       x.drained ? cell{"drained", tone::attention} : cell{"active"},
+       {std::to_string(x.held)},
+       {std::to_string(x.units)},
+       {std::to_string(x.weight)},
+       {x.max_held == 0 ? "-" : std::to_string(x.max_held)},
+       {approximate(duration{all.now_us - x.started_us})},
+       or_dash(x.version),
+       or_dash(x.contact)});
+  constexpr std::array<std::size_t, 4> minor{8, 6, 7, 9};
+  print(to_table(lines, minor, {}, canvas_of(flags)));
+  if (!flags.quiet)
+    for (auto& wish : all.wishes)
+      tell(wish_text(wish));
+}
+
+int list_members(const globals& flags) {
+  auto source = choose_store(flags);
+  require_leases(source, "members");
+  auto all = require_value(source, fleet::read_view(*source.open()));
+  std::ranges::stable_sort(all.members, {}, [](const fleet::member& x) {
+    return std::tie(x.pool, x.holder_id);
+  });
+  if (flags.output == "name") {
+    std::set<std::string> seen;
+    for (auto& x : all.members)
+      if (seen.insert(x.holder_id).second)
+        print(as_name(x.holder_id) + '\n');
+  } else if (wants_document(flags)) {
+    print(to_document(
+      {{"members", to_json(all.members)}, {"wishes", to_json(all.wishes)}},
+      flags.output));
+  } else {
+    print_members(flags, all);
+  }
+  return exit_code::ok;
+}
+
+} // namespace
+
+void add_members(CLI::App& app, globals& flags, chosen& run) {
+  auto* cmd
+    = app.add_subcommand("members", "List the running pools of all processes");
+  cmd->group("Look");
+  cmd->footer(R"(Example:
+  leasehold members -c leasehold.yaml
+
+The counts are about a second old. A process that has crashed is listed until
+its membership lapses. Single runs, elections and older versions are not listed.)");
+  set_action(*cmd, run, [&flags] { return list_members(flags); });
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `pause` and `resume`.
+#include "leasehold/command/command.hpp"
+#include "leasehold/command/interrupt.hpp"
+#include "leasehold/identifier.hpp"
+#include "leasehold/store/fleet.hpp"
+#include "leasehold/text/document.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/fleet.hpp"
+#include "leasehold/text/quantity.hpp"
+#include "leasehold/text/table.hpp"
+#include "leasehold/worker/holder.hpp"
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace leasehold::app {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+struct pause_options {
+  fleet::pause_request request;
+  bool all = false;
+  std::string period;
+  std::string wait = "60s";
+};
+
+struct resume_options {
+  fleet::resume_request request;
+  bool all = false;
+};
+
+/// An unset shell variable must not select all work.
+void require_prefix(std::string_view verb, const std::string& prefix,
+                    bool all) {
+  if (prefix.empty() && !all)
+    fail(exit_code::usage,
+         fmt::format("missing PREFIX; usage: leasehold {0} PREFIX, or for all "
+                     "work: leasehold {0} --all",
+                     verb));
+  if (!prefix.empty())
+    require_unit(prefix);
+}
+
+std::string resume_command(const globals& flags, const std::string& prefix) {
+  return fmt::format("leasehold resume{} {}{}", store_flags(flags),
+                     prefix.starts_with('-') ? "-- " : "",
+                     prefix.empty() ? "--all" : shell_word(as_name(prefix)));
+}
+
+void print_running(const globals& flags, const fleet::pause_report& got) {
+  if (wants_document(flags)) {
+    auto running = nlohmann::ordered_json::array();
+    for (auto& x : got.running)
+      running.push_back({{"work_id", x.work_id},
+                         {"holder_id", x.holder_id},
+                         {"is_member", x.is_member}});
+    print(to_document({{"pause", to_json(got.written)},
+                       {"stopped", got.stopped},
+                       {"running", std::move(running)}},
+                      flags.output));
+  } else if (flags.output == "name") {
+    for (auto& x : got.running)
+      print(as_name(x.work_id) + '\n');
+  } else if (!got.running.empty()) {
+    std::vector<std::vector<std::string>> lines;
+    if (!flags.no_headers)
+      lines.push_back({"STILL RUNNING", "HOLDER", "OBEYS"});
+    for (auto& x : got.running)
+      lines.push_back({shown_id(x.work_id), shown_id(x.holder_id),
+                       x.is_member ? "yes" : "unknown"});
+    print_table(lines);
+  }
+}
+
+void explain_pause(const globals& flags, const fleet::pause_report& got) {
+  auto& prefix = got.written.subject;
+  tell(wish_text(got.written));
+  if (prefix.ends_with('*'))
+    tell("* is no wildcard here; the prefix alone matches all that follows it");
+  if (got.written.stop)
+    tell(fmt::format("{} stopped, {} still running", got.stopped,
+                     got.running.size()));
+  else if (!got.running.empty())
+    tell("running work continues to its end; add --stop to stop it");
+  if (!std::ranges::all_of(got.running, &fleet::running_unit::is_member))
+    tell("unknown: not a pool of this version. run, lead, lock and elections "
+         "obey; older versions and plain C++ leases and locks do not");
+  tell("end the pause with: " + resume_command(flags, prefix));
+}
+
+int pause_work(const globals& flags, const pause_options& options) {
+  auto request = options.request;
+  require_prefix("pause", request.prefix, options.all);
+  require_text("--reason", request.reason);
+  request.by = operator_name();
+  request.timeout = duration_flag("--wait", options.wait, 1ms, max_duration);
+  if (!options.period.empty())
+    request.period = duration_flag("--for", options.period, 1s, max_duration);
+  auto source = choose_store(flags);
+  require_leases(source, "pause");
+  catch_interrupts();
+  auto answer = fleet::pause(*source.open(), request, wait_unless_interrupted);
+  if (answer.matches(ec::cancelled))
+    fail(interrupted_exit, "interrupted; to end the pause too: "
+                             + resume_command(flags, request.prefix));
+  auto got = require_value(source, std::move(answer));
+  print_running(flags, got);
+  if (!flags.quiet && !wants_document(flags))
+    explain_pause(flags, got);
+  return request.stop && !got.running.empty() ? exit_code::no : exit_code::ok;
+}
+
+int resume_work(const globals& flags, const resume_options& options) {
+  auto& [prefix, holder] = options.request;
+  require_text("--holder", holder);
+  if (holder.empty())
+    require_prefix("resume", prefix, options.all);
+  auto source = choose_store(flags);
+  require_leases(source, "resume");
+  auto got
+    = require_value(source, fleet::resume(*source.open(), options.request));
+  if (wants_document(flags)) {
+    print(to_document({{"withdrawn", to_json(got.withdrawn)},
+                       {"remaining", to_json(got.remaining)}},
+                      flags.output));
+  } else if (!flags.quiet) {
+    auto what = holder.empty() ? "pause of " + prefix_text(prefix)
+                               : "drain of " + printable(holder);
+    tell(got.withdrawn.empty() ? "there was no " + what : "ended the " + what);
+    for (auto& x : got.remaining)
+      tell(fmt::format("{}\n  end that with: {}", wish_text(x),
+                       resume_command(flags, x.subject)));
+  }
+  // Safe to repeat, but not a success if it has missed the pause in force.
+  return holder.empty() && got.withdrawn.empty() && !got.remaining.empty()
+           ? exit_code::no
+           : exit_code::ok;
+}
+
+} // namespace
+
+void add_pause(CLI::App& app, globals& flags, chosen& run) {
+  auto* cmd
+    = app.add_subcommand("pause", "Keep all processes from starting some work");
+  cmd->group("Act");
+  cmd->footer(R"(Examples:
+  leasehold pause shard- --for 2h --reason "database migration"
+  leasehold pause --all --stop
+
+Pools, elections, run, lead and lock obey a pause, even if they start later.
+Work that is still running is listed. With --stop, that makes pause exit 1.
+A second pause of the same prefix replaces the first.)");
+  auto& options = set_action(*cmd, flags, run, pause_work);
+  auto& request = options.request;
+  auto* prefix = cmd->add_option("prefix", request.prefix,
+                                 "Pause all work IDs with this prefix");
+  cmd->add_flag("--all", options.all, "Pause all work")->excludes(prefix);
+  cmd->add_option("--for", options.period,
+                  "End the pause after this long (default: at resume)");
+  cmd->add_option("--reason", request.reason,
+                  "Why; shown wherever the pause is");
+  auto* stop
+    = cmd->add_flag("--stop", request.stop,
+                    "Also stop running work, with its usual grace period");
+  cmd->add_option("--wait", options.wait, "How long to wait for it to stop")
+    ->capture_default_str()
+    ->needs(stop);
+}
+
+void add_resume(CLI::App& app, globals& flags, chosen& run) {
+  auto* cmd
+    = app.add_subcommand("resume", "End a pause, or the drain of a holder");
+  cmd->group("Act");
+  cmd->footer(R"(Examples:
+  leasehold resume shard-
+  leasehold resume --holder node-b
+
+Ends the pause of exactly this prefix, and lists other pauses that apply to the
+same work. Exits 1 if there are only such others.)");
+  auto& options = set_action(*cmd, flags, run, resume_work);
+  auto* prefix = cmd->add_option("prefix", options.request.prefix,
+                                 "The prefix that was paused");
+  auto* all
+    = cmd->add_flag("--all", options.all, "Undo pause --all")->excludes(prefix);
+  cmd
+    ->add_option("--holder", options.request.holder_id,
+                 "Let this holder take work again after handover --from")
+    ->excludes(prefix)
+    ->excludes(all);
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/command/command.hpp"
+#include "leasehold/identifier.hpp"
+#include "leasehold/store/fleet.hpp"
+#include "leasehold/text/document.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/quantity.hpp"
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+namespace leasehold::app {
+
+namespace {
+
+struct where_options {
+  std::string work_id;
+};
+
+int print_contact(const globals& flags, const where_options& options) {
+  require_work_id(options.work_id);
+  auto source = choose_store(flags);
+  require_leases(source, "where");
+  auto x = require_value(source,
+                         fleet::read_holder(*source.open(), options.work_id));
+  if (wants_document(flags)) {
+    using nlohmann::ordered_json;
+    ordered_json document;
+    document["work_id"] = options.work_id;
+    document["holder_id"] = text_or_null(x.holder_id);
+    document["contact"] = text_or_null(x.contact);
+    document["token"] = x.held() ? ordered_json(x.number) : nullptr;
+    document["left_seconds"]
+      = x.held() ? ordered_json(to_seconds(x.left)) : nullptr;
+    print(to_document(document, flags.output));
+  } else if (!x.contact.empty()) {
+    print(as_name(x.contact) + '\n');
+  } else if (!flags.quiet) {
+    auto work = printable(options.work_id);
+    complain(x.held()
+               ? fmt::format("{} is held by {}, which has published no "
+                             "address; start it with --contact",
+                             work, printable(x.holder_id))
+               : fmt::format("nobody holds {} in {}", work, source.display()));
+  }
+  return x.contact.empty() ? exit_code::no : exit_code::ok;
+}
+
+} // namespace
+
+void add_where(CLI::App& app, globals& flags, chosen& run) {
+  auto* cmd
+    = app.add_subcommand("where", "Print the address of a lease's holder");
+  cmd->group("Look");
+  cmd->footer(R"(Example:
+  leasehold lead api --contact http://node-a:8080 -- ./api &
+  url=$(leasehold where api) && curl "$url/jobs"
+
+Exits 1 if nobody holds the lease, or if its holder has published no address.
+The address of an earlier holder is never printed.)");
+  auto& options = set_action(*cmd, flags, run, print_contact);
+  cmd->add_option("work", options.work_id, "The work ID")->required();
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/fleet/options.hpp"
+#include "leasehold/messages.hpp"
+#include "leasehold/pool/context.hpp"
+
+#include <memory>
+#include <mutex>
+#include <vector>
+
+namespace leasehold::app {
+
+/// Passes what the pools of a process learn about the fleet to its monitor and
+/// its log. Thread-safe; outlives the actors.
+class fleet_watch {
+public:
+  fleet_watch(const pool_context& context, const config::store_options& store)
+    : context_(context), store_(store) {
+    // nop
+  }
+
+  /// The fleet options of a pool, with an observer that reports here.
+  fleet::options options_for(const config::pool& x,
+                             std::shared_ptr<pool_board> board);
+
+  /// Reads the fleet whenever no pool does, for the sake of elections.
+  caf::actor spawn_reader(caf::actor_system& sys, const backend_actor& store);
+
+private:
+  class observer;
+  class reader;
+
+  /// Logs each wish once, however many pools see it.
+  void note(const fleet::view& all);
+
+  bool is_fresh();
+
+  const pool_context& context_;
+  const config::store_options& store_;
+  std::mutex mtx_;
+  std::vector<fleet::wish> wishes_;
+  std::int64_t seen_us_ = 0;
+  steady_time seen_at_;
+};
+
+} // namespace leasehold::app

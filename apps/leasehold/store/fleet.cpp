@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/store/fleet.hpp"
+
+#include "leasehold/identifier.hpp"
+
+#include <fmt/format.h>
+
+namespace leasehold::app {
+
+void require_leases(const backend::store_source& source,
+                    std::string_view what) {
+  if (!has_fencing_tokens(source))
+    fail(exit_code::bad_config,
+         fmt::format("{} does not work with layout=locks, which stores only an "
+                     "owner and an expiry; use a store URL without it",
+                     what));
+}
+
+void require_new_table(const backend::store_source& source,
+                       const backend::failure& found, std::string_view what) {
+  if (found.also != ec::schema_outdated)
+    return;
+  complain(source, fmt::format("cannot use {}: {}", what, found.detail));
+  throw command_failed{exit_code::bad_data};
+}
+
+void require_support(const backend::store_source& source,
+                     const config::file& settings,
+                     const backend::failure& found) {
+  for (auto* group : {&settings.pools, &settings.elections})
+    for (auto& x : *group) {
+      auto option = [&x](const char* key) {
+        return fmt::format("the {} of {}", key, printable(x.name));
+      };
+      if (x.share != config::share_mode::greedy)
+        require_leases(source, option("share"));
+      if (!x.contact.empty())
+        require_leases(source, option("contact"));
+      if (!x.schedule.cron.empty()) {
+        require_leases(source, option("schedule"));
+        require_new_table(source, found, option("schedule"));
+      }
+    }
+}
+
+fleet::view try_view(const backend::store_source& source,
+                     backend::store& from) {
+  if (!has_fencing_tokens(source))
+    return {};
+  auto got = fleet::read_view(from);
+  if (got.ok())
+    return std::move(got).value();
+  complain(source, "pauses and handovers are not shown: " + got.why().detail);
+  return {};
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a fleet needs of a store, and blocking calls for its records.
+#pragma once
+
+#include "leasehold/fleet/control.hpp"
+#include "leasehold/store/query.hpp"
+#include "leasehold/text/output.hpp"
+
+#include <string_view>
+#include <utility>
+
+namespace leasehold::app {
+
+/// Fails if the store has plain locks only. `what` needs more.
+void require_leases(const backend::store_source& source, std::string_view what);
+
+/// Fails if a check of the schema has `found` a table of an older version.
+void require_new_table(const backend::store_source& source,
+                       const backend::failure& found, std::string_view what);
+
+/// Both of these, for the options in a file.
+void require_support(const backend::store_source& source,
+                     const config::file& settings,
+                     const backend::failure& found = {});
+
+/// For commands that are useful without it: after a failure, it warns and
+/// returns an empty view.
+fleet::view try_view(const backend::store_source& source, backend::store& from);
+
+/// Reports the error and fails unless the call has succeeded.
+template <class T>
+T require_value(const backend::store_source& source, blocking::result<T> got) {
+  if (got.matches(ec::invalid_argument))
+    fail(exit_code::usage, got.why().detail);
+  require_ok(source, got.why());
+  return std::move(got).value();
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How members and wishes are shown, to people and to programs.
+#pragma once
+
+#include "leasehold/fleet/view.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace leasehold::app {
+
+/// `work that starts with "shard-"`, or `all work`.
+std::string prefix_text(std::string_view prefix);
+
+/// One line that says what a wish applies to, who made it, why and until when.
+std::string wish_text(const fleet::wish& x);
+
+/// The prefix of a pause or the holder of a drain; empty for a handover.
+std::string subject_of(const fleet::wish& x);
+
+/// The pause or handover of a unit, short enough for a table; or empty.
+std::string wish_note(const fleet::view& all, std::string_view work_id);
+
+nlohmann::ordered_json to_json(const fleet::wish& x);
+
+nlohmann::ordered_json to_json(const std::vector<fleet::wish>& all);
+
+nlohmann::ordered_json to_json(const std::vector<fleet::member>& all);
+
+/// A lease with the wishes that apply to it.
+nlohmann::ordered_json to_json(const backend::row& x, std::int64_t now_us,
+                               const fleet::view& all);
+
+} // namespace leasehold::app
