@@ -2,7 +2,8 @@ separate_arguments(test_flags UNIX_COMMAND "${LEASEHOLD_TEST_FLAGS}")
 add_compile_options(${test_flags})
 find_package(Boost 1.74 REQUIRED COMPONENTS unit_test_framework)
 
-foreach(folder backends conformance actors config apps lint simulation chaos fuzz)
+foreach(folder backends conformance actors config apps network lint simulation
+  chaos fuzz)
   add_subdirectory(${folder})
 endforeach()
 

@@ -1,5 +1,5 @@
 foreach(name batch_gain handoff hold_leases lock_pairs pool_slots)
   add_executable(${name} ${name}.cpp)
   target_link_libraries(${name} PRIVATE
-    leasehold::actors leasehold::sql leasehold_warnings)
+    leasehold::network leasehold_warnings)
 endforeach()

@@ -13,6 +13,7 @@
 #include "leasehold/backend/open.hpp"
 #include "leasehold/backend_actor.hpp"
 #include "leasehold/lease_actor.hpp"
+#include "leasehold/network/options.hpp"
 
 #include <malloc.h>
 #include <sys/resource.h>
@@ -82,7 +83,10 @@ long resident_kib() {
 }
 
 std::string work_id_of(long i) {
-  return "bench/orders-2026/shard-" + std::to_string(i);
+  // Several processes can share a store.
+  static const auto prefix
+    = "bench/run-" + std::to_string(getpid()) + "/shard-";
+  return prefix + std::to_string(i);
 }
 
 /// What a row of the memory store takes.
@@ -109,6 +113,7 @@ int main(int argc, char** argv) {
   }
   // Whoever watches wants to know when the leases are there.
   std::setvbuf(stdout, nullptr, _IOLBF, 0);
+  enable_node_urls();
   auto leases = std::atol(argv[2]);
   auto ttl = std::chrono::seconds{std::atol(argv[3])};
   auto run = std::chrono::seconds{std::atol(argv[4])};

@@ -22,6 +22,7 @@ SHOWN = {
     "docs/guides/embed.md": [("blocking", whole), ("quickstart", whole),
                              ("worker", excerpt)],
     "docs/guides/locks.md": [("lock", whole)],
+    "docs/guides/nodes.md": [("nodes", excerpt), ("nodes", excerpt)],
 }
 
 

@@ -5,6 +5,7 @@
 
 #include "leasehold/backend_actor.hpp"
 #include "leasehold/internal/drivers.hpp"
+#include "leasehold/internal/text.hpp"
 #include "leasehold/internal/url_reader.hpp"
 #include "leasehold/network/remote_store.hpp"
 
@@ -75,7 +76,8 @@ internal::source_parts read_node_url(const std::string& text,
     auto got = open()->list(query);
     return backend::failure{got.code, got.also, got.detail};
   };
-  return {in.display("leasehold://" + in.hosts), "", open, probe, probe};
+  auto shown = in.display("leasehold://" + in.hosts);
+  return {internal::replace_all(shown, "%2F", "/"), "", open, probe, probe};
 }
 
 } // namespace

@@ -1,0 +1,20 @@
+leasehold_add_test(network
+  SOURCES conformance_test.cpp guard_test.cpp
+  LINK leasehold::network CAF::io
+  LABELS network realtime)
+
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+if(TARGET leasehold)
+  add_test(NAME network.program
+    COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/test_nodes.py"
+            $<TARGET_FILE:leasehold> -v)
+  set_tests_properties(network.program PROPERTIES
+    LABELS "network;realtime" COST 100 TIMEOUT 900)
+endif()
+if(TARGET nodes)
+  add_test(NAME examples.nodes
+    COMMAND "${Python3_EXECUTABLE}" "${PROJECT_SOURCE_DIR}/examples/nodes/demo.py"
+            $<TARGET_FILE:nodes>)
+  set_tests_properties(examples.nodes PROPERTIES
+    LABELS "examples;realtime" TIMEOUT 300)
+endif()

@@ -1,0 +1,388 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a node refuses, and how clients cope with nodes that fail.
+#define LEASEHOLD_WITH_IO
+
+#include "leasehold/backend/memory.hpp"
+#include "leasehold/backend/open.hpp"
+#include "leasehold/backend_actor.hpp"
+#include "leasehold/compat/network/inbox.hpp"
+#include "leasehold/network/client.hpp"
+#include "leasehold/network/connect.hpp"
+#include "leasehold/network/node.hpp"
+#include "leasehold/network/rules.hpp"
+
+#include "support/printing.hpp"
+
+#include <boost/test/unit_test.hpp>
+#include <fcntl.h>
+
+#include <array>
+#include <atomic>
+#include <random>
+
+using namespace leasehold;
+using namespace leasehold::network;
+using namespace std::chrono_literals;
+using backend::operation;
+
+namespace {
+
+deadline soon() {
+  return limit_clock::now() + 60s;
+}
+
+/// A store whose replies a test can hold back.
+struct gated_store : backend::store {
+  gated_store(backend::store_ptr inner, std::mutex& mtx)
+    : real(std::move(inner)), gate(mtx) {
+    // nop
+  }
+
+  std::vector<backend::outcome>
+  execute(std::span<const operation> ops) override {
+    auto result = real->execute(ops);
+    std::lock_guard lock{gate};
+    return result;
+  }
+
+  backend::listing list(const backend::list_query& query) override {
+    return real->list(query);
+  }
+
+  backend::sweep_result sweep(const backend::sweep_query& query) override {
+    return real->sweep(query);
+  }
+
+  backend::store_ptr real;
+  std::mutex& gate;
+};
+
+/// A client that can send any bytes after its handshake.
+struct raw_client {
+  explicit raw_client(const node& to)
+    : fd(dial(parse_endpoint(to.address()), soon(), -1)) {
+    ::fcntl(fd.get(), F_SETFL, 0);
+    write(session.take_output());
+    while (!session.is_ready() && receive())
+      parse();
+    write(session.take_output());
+  }
+
+  template <class T>
+  std::string frame(T what) {
+    session.request(++last_id, caf::make_message(std::move(what)));
+    return session.take_output();
+  }
+
+  void write(const std::string& bytes) const {
+    ::send(fd.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
+  }
+
+  bool receive() {
+    std::array<char, 4096> buffer{};
+    auto got = ::recv(fd.get(), buffer.data(), buffer.size(), 0);
+    input.append(buffer.data(), got > 0 ? static_cast<std::size_t>(got) : 0);
+    return got > 0;
+  }
+
+  std::optional<packet> parse() {
+    std::string_view rest{input};
+    auto result = session.read(rest);
+    input = std::string{rest};
+    return result;
+  }
+
+  /// Empty once the node has closed the connection.
+  caf::message next() {
+    do {
+      if (auto got = parse())
+        return got->content;
+    } while (receive());
+    return {};
+  }
+
+  template <class Reply>
+  Reply expect() {
+    auto got = next();
+    BOOST_REQUIRE(got.match_elements<Reply>());
+    return got.get_as<Reply>(0);
+  }
+
+  unique_fd fd;
+  basp_session session{side::client, SIZE_MAX};
+  std::string input;
+  std::uint64_t last_id = 0;
+};
+
+struct io_config : config_base<caf::id_block::leasehold> {
+  io_config() {
+    // Registers the middleman's types, whichever test ran first.
+    basp_session::prepare();
+    load<caf::io::middleman>();
+  }
+};
+
+struct guard_fixture {
+  std::unique_ptr<node> serve(node_options options = {}, bool is_gated = true) {
+    options.listen = "127.0.0.1:0";
+    backend::store_ptr store = root.share();
+    if (is_gated)
+      store = std::make_unique<gated_store>(std::move(store), gate);
+    return std::make_unique<node>(sys, spawn_backend(sys, std::move(store)),
+                                  options);
+  }
+
+  static backend::store_ptr open(const std::string& hosts,
+                                 duration timeout = 60s) {
+    enable_node_urls();
+    backend::store_options options;
+    options.timeout = timeout;
+    return backend::store_source{"leasehold://" + hosts, options}.open();
+  }
+
+  static backend::outcome run(backend::store& on, const operation& op) {
+    return on.execute({&op, 1}).at(0);
+  }
+
+  token take(const std::string& work_id, const std::string& holder) {
+    auto got = run(root, operation::acquire(work_id, holder, 1h));
+    BOOST_REQUIRE(got.ok());
+    return internal::token_access::make(work_id, holder, got.number, 0);
+  }
+
+  static std::string names(backend::store& on, backend::list_query query) {
+    auto got = on.list(query);
+    BOOST_REQUIRE(got.code == ec::none && got.now_us > 0);
+    std::string result;
+    for (auto& row : got.rows)
+      result.append(row.work_id).append(" ");
+    return result;
+  }
+
+  const node_options group{.rights = {"a-", {"z/", "a/", "a/x"}}};
+  const operation claim = operation::acquire("job", "ann", 1h, 7);
+  backend::memory_store root;
+  std::mutex gate;
+  io_config cfg;
+  caf::actor_system sys{cfg};
+};
+
+} // namespace
+
+BOOST_FIXTURE_TEST_SUITE(node_guard_suite, guard_fixture)
+
+BOOST_AUTO_TEST_CASE(a_plain_caf_program_can_use_the_published_actor) {
+  auto server = serve();
+  auto store
+    = sys.middleman().remote_actor<backend_actor>("127.0.0.1", server->port());
+  BOOST_REQUIRE(store);
+  caf::scoped_actor self{sys};
+  post(self, watch_freed{caf::actor_cast<freed_sink>(caf::actor{self})})
+    .send(*store);
+  self->receive([](const freed& x) { BOOST_TEST(x.work_ids.empty()); });
+  // A point on the sender's clock, long past on ours, is no deadline.
+  auto release = operation::release(take("job", "ann"), exit_mode::finished);
+  post(self, store_request{{release}, 1})
+    .request(*store, 60s)
+    .receive([](const store_reply& x) { BOOST_TEST(x.outcomes.at(0).ok()); },
+             [](const caf::error& why) { BOOST_FAIL(render(why)); });
+  self->receive([](const freed& x) { BOOST_TEST(x.work_ids.at(0) == "job"); });
+}
+
+BOOST_AUTO_TEST_CASE(other_messages_and_other_receivers_close_the_connection) {
+  auto server = serve({.max_silence = 1h});
+  raw_client killer{*server};
+  killer.write(killer.frame(caf::exit_msg{nullptr, caf::exit_reason::kill}));
+  BOOST_TEST(killer.next().empty());
+  raw_client stray{*server};
+  auto bytes = stray.frame(store_request{{claim}});
+  // The last byte of the header is part of the receiver's ID.
+  --bytes[31];
+  stray.write(bytes);
+  BOOST_TEST(stray.next().empty());
+  BOOST_TEST(names(*open(server->address()), {}) == "");
+}
+
+BOOST_AUTO_TEST_CASE(damaged_requests_never_touch_the_lease_of_another_group) {
+  auto tok = take("b/job", "b-1");
+  auto before = root.list({}).rows;
+  auto server = serve(group);
+  std::mt19937 dice{1};
+  for (int i = 0; i < 1500; ++i) {
+    raw_client peer{*server};
+    auto bytes
+      = i % 4 == 0 ? peer.frame(list_request{})
+        : i % 4 == 1
+          ? peer.frame(watch_freed{})
+          : peer.frame(store_request{{operation::checkpoint(tok, 1s, "x"),
+                                      operation::acquire("a/job", "a-1", 1s)}});
+    for (auto n = 1 + dice() % 3; n > 0; --n)
+      bytes[dice() % bytes.size()]
+        = static_cast<char>(dice() % 2 == 0 ? dice() : 0 - dice() % 2);
+    peer.write(bytes);
+    ::shutdown(peer.fd.get(), SHUT_WR);
+    while (peer.receive())
+      BOOST_REQUIRE(peer.input.find("b-1") == std::string::npos);
+  }
+  backend::list_query query;
+  query.prefix = "b/";
+  BOOST_TEST((root.list(query).rows == before));
+  BOOST_TEST(
+    run(*open(server->address()), operation::acquire("z/new", "a-1", 1s)).ok());
+}
+
+BOOST_AUTO_TEST_CASE(a_header_that_announces_4_gib_is_refused_at_once) {
+  auto server = serve();
+  raw_client peer{*server};
+  peer.write(peer.frame(store_request{}).replace(4, 4, 4, '\xFF'));
+  BOOST_TEST(peer.expect<backend::outcome>().code == ec::state_too_large);
+}
+
+BOOST_AUTO_TEST_CASE(a_state_over_the_limit_of_the_node_fails_alone) {
+  auto server = serve({.max_state_bytes = 10});
+  auto tok = take("job", "ann");
+  auto got = open(server->address())
+               ->execute(std::vector{
+                 operation::checkpoint(tok, 1h, std::string(11, 'x')),
+                 operation::checkpoint(tok, 1h, std::string(5 * mebibyte, 'x')),
+                 operation::checkpoint(tok, 1h, "fits")});
+  BOOST_TEST(got.at(0).code == ec::state_too_large);
+  BOOST_TEST(got.at(1).code == ec::state_too_large);
+  BOOST_TEST(got.at(2).code == ec::none);
+}
+
+BOOST_AUTO_TEST_CASE(batches_and_lists_have_a_limit) {
+  auto server = serve();
+  raw_client peer{*server};
+  store_request batch;
+  for (std::uint32_t i = 0; i <= max_batch; ++i)
+    batch.ops.push_back(operation::acquire(std::to_string(i), "ann", 1h));
+  peer.write(peer.frame(batch));
+  BOOST_TEST(peer.expect<backend::outcome>().code == ec::invalid_argument);
+  peer.write(
+    peer.frame(store_request{std::vector(max_state_copies + 1, claim)}));
+  BOOST_TEST(peer.expect<store_reply>().outcomes.at(0).code
+             == ec::invalid_argument);
+  BOOST_TEST(names(root, {}) == "");
+  root.execute(batch.ops);
+  peer.write(peer.frame(list_request{}));
+  BOOST_TEST(peer.expect<backend::listing>().code == ec::invalid_argument);
+}
+
+BOOST_AUTO_TEST_CASE(a_peer_has_a_limit_of_unanswered_requests) {
+  auto server = serve();
+  raw_client peer{*server};
+  std::unique_lock stall{gate};
+  for (std::size_t i = 0; i <= max_outstanding; ++i)
+    peer.write(peer.frame(store_request{{claim}}));
+  BOOST_TEST(peer.expect<store_reply>().outcomes.at(0).code == ec::unavailable);
+  stall.unlock();
+  for (std::size_t i = 0; i < max_outstanding; ++i)
+    BOOST_TEST(peer.expect<store_reply>().outcomes.at(0).ok());
+}
+
+BOOST_AUTO_TEST_CASE(a_full_node_keeps_its_clients_and_drops_idle_newcomers) {
+  auto server = serve({.max_connections = 1, .max_silence = 1h});
+  raw_client idle{*server};
+  auto store = open(server->address());
+  BOOST_TEST(run(*store, claim).ok());
+  BOOST_TEST(idle.next().empty());
+  BOOST_TEST(run(*open(server->address()), claim).code == ec::unavailable);
+  BOOST_TEST(run(*store, claim).ok());
+}
+
+BOOST_AUTO_TEST_CASE(only_a_peer_without_heartbeats_is_dropped) {
+  std::atomic<int> dropped = 0;
+  auto server = serve({.max_connections = 2,
+                       .max_silence = 3s,
+                       .on_refused = [&](auto&, auto&) { ++dropped; }});
+  auto store = open(server->address());
+  BOOST_TEST(run(*store, claim).ok());
+  BOOST_TEST(raw_client{*server}.next().empty());
+  BOOST_TEST(dropped == 1);
+  // The idle client still has its place.
+  auto second = open(server->address());
+  BOOST_TEST(run(*second, claim).ok());
+  BOOST_TEST(run(*open(server->address()), claim).code == ec::unavailable);
+}
+
+BOOST_AUTO_TEST_CASE(a_group_writes_only_its_own_work_and_memberships) {
+  auto server = serve(group);
+  auto store = open(server->address());
+  auto own = take("a/job", "a-1");
+  for (auto& tok :
+       {take("b/job", "a-1"), take("a/other", "b-1"),
+        take("leasehold:member/1", "b-1"), take("leasehold:pause/a/", "a-1")})
+    for (auto& op : {operation::acquire(tok.work_id(), tok.holder_id(), 1s),
+                     operation::read(tok), operation::checkpoint(tok, 1s, "x"),
+                     operation::renew(tok, 1s),
+                     operation::release(tok, exit_mode::retired),
+                     operation::forget(tok), operation::fence(tok)}) {
+      auto got = store->execute(std::vector{op, operation::renew(own, 1h)});
+      BOOST_TEST(got.at(0).code == ec::store_failed);
+      BOOST_TEST(got.at(1).code == ec::none);
+    }
+  BOOST_TEST(
+    run(*store, operation::acquire("leasehold:member/2", "a-1", 1s)).ok());
+  BOOST_TEST(store->sweep({1s, true}).code == ec::store_failed);
+}
+
+BOOST_AUTO_TEST_CASE(a_group_sees_only_its_own_work_and_the_fleet) {
+  for (auto* id :
+       {"a", "a/1", "a/x1", "b/1", "leasehold:pause/b", "z/1", "z/2"})
+    take(id, "ann");
+  auto server = serve(group);
+  auto store = open(server->address());
+  BOOST_TEST(names(*store, {}) == "a/1 a/x1 leasehold:pause/b z/1 z/2 ");
+  BOOST_TEST(names(*store, {"a", "", ""}) == "a/1 a/x1 ");
+  BOOST_TEST(names(*store, {"", "", "a/1", 3})
+             == "a/x1 leasehold:pause/b z/1 ");
+  BOOST_TEST(names(*store, {"b", "", ""}) == "");
+  BOOST_TEST(names(*store, {"a/", "b/1", ""}) == "");
+  BOOST_TEST(names(*store, {"b/", "a/1", ""}) == "a/1 ");
+}
+
+BOOST_AUTO_TEST_CASE(a_slow_node_leaves_a_grant_that_was_recovered_elsewhere) {
+  auto slow = serve();
+  auto other = serve({}, false);
+  auto store = open(slow->address() + ',' + other->address(), 1s);
+  std::unique_lock stall{gate};
+  BOOST_TEST(run(*store, claim).code == ec::unknown_outcome);
+  BOOST_TEST(run(*store, claim).ok());
+  // This takes its whole timeout, so the first request is surely overdue.
+  auto rival = operation::acquire("job", "bob", 1h);
+  BOOST_TEST(is_outage(run(*open(slow->address(), 200ms), rival).code));
+  stall.unlock();
+  BOOST_TEST(run(*open(slow->address()), rival).holder_id == "ann");
+}
+
+BOOST_AUTO_TEST_CASE(a_call_passes_over_nodes_that_are_gone_or_silent) {
+  endpoint silent{"127.0.0.1", 0};
+  auto never_accepts = listen_on(silent, false);
+  auto first = serve();
+  auto last = serve();
+  auto store = open(
+    first->address() + ',' + to_string(silent) + ',' + last->address(), 4s);
+  BOOST_TEST(run(*store, claim).ok());
+  first.reset();
+  BOOST_TEST(run(*store, claim).ok());
+  last.reset();
+  auto got = run(*store, claim);
+  BOOST_TEST(got.code == ec::unavailable);
+  BOOST_TEST(got.detail.find(to_string(silent) + ": no answer")
+             != std::string::npos);
+}
+
+BOOST_AUTO_TEST_CASE(bad_options_are_refused_at_the_start) {
+  auto store = spawn_backend(sys, root.share());
+  for (auto* address : {"0.0.0.0:0", "[::]:0", "4800", "127.0.0.1:65536", ""})
+    BOOST_CHECK_THROW((node{sys, store, {.listen = address}}),
+                      std::runtime_error);
+  for (auto* address : {"", ":1", "a:b", "::1:4800", "a:0", "tcp://a:1"})
+    BOOST_TEST(!connect(sys, {address}), address);
+  BOOST_TEST(!connect(sys, {}));
+  BOOST_TEST(!connect(sys, {"a:1"}, {.tls = {.ca = "/no/such/file"}}));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
