@@ -48,4 +48,4 @@ endif()
 
 # What the label `unit` runs: no network, no processes, no real time.
 add_custom_target(unit-tests DEPENDS actors_test backends_test checker_test
-  config_test)
+  config_test fleet_test)

@@ -47,6 +47,7 @@ struct gated_store : backend::store {
   }
 
   backend::listing list(const backend::list_query& query) override {
+    std::lock_guard lock{gate};
     return real->list(query);
   }
 
@@ -273,13 +274,20 @@ BOOST_AUTO_TEST_CASE(batches_and_lists_have_a_limit) {
 BOOST_AUTO_TEST_CASE(a_peer_has_a_limit_of_unanswered_requests) {
   auto server = serve();
   raw_client peer{*server};
-  std::unique_lock stall{gate};
-  for (std::size_t i = 0; i <= max_outstanding; ++i)
-    peer.write(peer.frame(store_request{{claim}}));
-  BOOST_TEST(peer.expect<store_reply>().outcomes.at(0).code == ec::unavailable);
-  stall.unlock();
-  for (std::size_t i = 0; i < max_outstanding; ++i)
-    BOOST_TEST(peer.expect<store_reply>().outcomes.at(0).ok());
+  auto tok = take("job", "ann");
+  // A small request for a large reply has the lower limit.
+  for (auto& [op, limit] :
+       {std::pair{operation::renew(tok, 1h), max_outstanding},
+        {operation::read(tok), max_state_copies}}) {
+    std::unique_lock stall{gate};
+    for (std::size_t i = 0; i <= limit; ++i)
+      peer.write(peer.frame(store_request{{op}}));
+    BOOST_TEST(peer.expect<store_reply>().outcomes.at(0).code
+               == ec::unavailable);
+    stall.unlock();
+    for (std::size_t i = 0; i < limit; ++i)
+      BOOST_TEST(peer.expect<store_reply>().outcomes.at(0).ok());
+  }
 }
 
 BOOST_AUTO_TEST_CASE(a_full_node_keeps_its_clients_and_drops_idle_newcomers) {
@@ -372,6 +380,25 @@ BOOST_AUTO_TEST_CASE(a_call_passes_over_nodes_that_are_gone_or_silent) {
   BOOST_TEST(got.code == ec::unavailable);
   BOOST_TEST(got.detail.find(to_string(silent) + ": no answer")
              != std::string::npos);
+}
+
+BOOST_AUTO_TEST_CASE(a_call_passes_over_nodes_whose_database_fails_or_hangs) {
+  std::atomic<ec> told = ec::none;
+  backend::store_source missing{"sqlite:///no/such/directory/leases.db"};
+  node broken{sys,
+              spawn_backend(sys, missing.open()),
+              {.listen = "127.0.0.1:0",
+               .on_store = [&](ec code, auto&) { told = code; }}};
+  auto hanging = serve();
+  auto good = serve({}, false);
+  BOOST_TEST(
+    run(*open(broken.address()), claim)
+      .detail.starts_with("node " + broken.address() + ": its database: "));
+  BOOST_TEST(told.load() == ec::store_failed);
+  BOOST_TEST(run(*open(broken.address() + ',' + good->address()), claim).ok());
+  std::lock_guard stall{gate};
+  BOOST_TEST(names(*open(hanging->address() + ',' + good->address(), 3s), {})
+             == "job ");
 }
 
 BOOST_AUTO_TEST_CASE(bad_options_are_refused_at_the_start) {

@@ -118,6 +118,8 @@ class Serving(NodeTest):
                 ({"tls": {"ca": "ca.pem"}}, "network.tls.key is missing"),
                 ({"tls": {**TLS, "key": "client.key"}}, "does not belong"),
                 ({"tls": {**TLS, "ca": "ca.key"}}, "has no certificate"),
+                ({"tls": {**TLS, "certificate": "client.pem",
+                          "key": "client.key"}}, "not for servers"),
                 ({"work-prefixes": []}, "work-prefixes"),
                 ({"holder-prefix": ""}, "holder-prefix")):
             self.expect(78, text, self.world.url,

@@ -43,7 +43,7 @@ std::optional<tls_session> node_list::start_tls(const endpoint& to) {
     return std::nullopt;
   std::lock_guard lock{mtx_};
   if (!tls_)
-    tls_.emplace(options.tls);
+    tls_.emplace(options.tls, false);
   try {
     tls_->refresh();
   } catch (const certificate_error&) {
@@ -77,7 +77,18 @@ void client::connect(std::size_t which, deadline end) {
            : "that it uses TLS")
       + ", and see its log"};
   }
-  nodes_->preferred = index_;
+  is_proven_ = false;
+}
+
+std::size_t client::choose() {
+  if (is_proven_ && index_ != nodes_->recommended)
+    link_.reset();
+  return link_ ? index_ : nodes_->preferred.load();
+}
+
+void client::recommend() {
+  if (!std::exchange(is_proven_, true))
+    nodes_->recommended = nodes_->preferred = index_;
 }
 
 void client::move_on() {

@@ -31,6 +31,9 @@ public:
   /// The index of the endpoint for the next connection.
   std::atomic<std::size_t> preferred{0};
 
+  /// That of the endpoint which a new connection last found working.
+  std::atomic<std::size_t> recommended{0};
+
 private:
   std::mutex mtx_;
   std::optional<tls_context> tls_;
@@ -51,6 +54,12 @@ public:
   std::size_t index() const noexcept {
     return index_;
   }
+
+  /// The endpoint to try first. Disconnects if another session has had to move.
+  std::size_t choose();
+
+  /// Notes that this node and its database work.
+  void recommend();
 
   void connect(std::size_t which, deadline end);
 
@@ -81,6 +90,7 @@ private:
   std::size_t index_ = 0;
   std::optional<connection> link_;
   bool has_sent_ = false;
+  bool is_proven_ = false;
 };
 
 } // namespace leasehold::network

@@ -8,6 +8,7 @@
 #include "leasehold/internal/text.hpp"
 #include "leasehold/internal/url_reader.hpp"
 #include "leasehold/network/remote_store.hpp"
+#include "leasehold/network/rules.hpp"
 
 #include <sstream>
 #include <utility>
@@ -44,7 +45,8 @@ connect_options take_parameters(internal::url_reader& in) {
 
 internal::source_parts read_node_url(const std::string& text,
                                      const backend::store_options& options) {
-  internal::url_reader in{text, options, true};
+  internal::url_reader in{internal::replace_all(text, ",leasehold://", ","),
+                          options, true};
   auto path = in.database("leasehold://node-a:4800,node-b:4800");
   if (in.user || in.has("password"))
     in.refuse("has a user or password, but nodes accept only certificates; use "
@@ -71,9 +73,7 @@ internal::source_parts read_node_url(const std::string& text,
   auto open = [nodes] { return network::open_remote_store(nodes); };
   // The table is the node's business. A client can only see whether it works.
   auto probe = [open] {
-    backend::list_query query;
-    query.work_id = reserved_prefix;
-    auto got = open()->list(query);
+    auto got = open()->list(network::probe_query());
     return backend::failure{got.code, got.also, got.detail};
   };
   auto shown = in.display("leasehold://" + in.hosts);

@@ -68,7 +68,8 @@ guard::guard(caf::actor_system& sys, const backend_actor& store,
              const node_options& options,
              std::function<void(const freed&)> announce)
   : rules_(options.rights), max_state_bytes_(options.max_state_bytes),
-    announce_(std::move(announce)), mail_(std::make_shared<mail>()),
+    on_store_(options.on_store), announce_(std::move(announce)),
+    mail_(std::make_shared<mail>()),
     store_(caf::actor_cast<caf::strong_actor_ptr>(store)),
     self_(inbox::make(sys, std::bind_front(&mail::push, mail_))) {
   if (!store)
@@ -77,7 +78,8 @@ guard::guard(caf::actor_system& sys, const backend_actor& store,
 
 caf::message guard::refusal(caf::message& request, ec code,
                             const std::string& detail) {
-  backend::failure why{code, ec::none, detail};
+  backend::failure why{code, code == ec::store_failed ? not_allowed : ec::none,
+                       detail};
   if (request.match_elements<list_request>())
     return caf::make_message(result_of<listing>(why));
   if (request.match_elements<sweep_request>())
@@ -135,7 +137,7 @@ void guard::execute(store_request request, const on_reply& reply) {
   for (auto& op : request.ops) {
     auto verdict = backend::check(op, max_state_bytes_);
     if (auto why = rules_.objection(op); verdict.ok() && !why.empty())
-      verdict = result_of({ec::store_failed, ec::none, std::move(why)});
+      verdict = result_of({ec::store_failed, not_allowed, std::move(why)});
     if (verdict.ok()) {
       // A BACKEND releases a grant that comes after the deadline. By then the
       // client may have recovered it through another node, and be working.
@@ -169,8 +171,7 @@ void guard::list(list_request request, const on_reply& reply) {
   auto& query = request.query;
   auto prefixes = rules_.visible_parts(query.prefix);
   if (query.work_id.empty() ? prefixes.empty() : !rules_.may_see(query.work_id))
-    // No record has this name, but the reply has the store's time.
-    query.work_id = reserved_prefix;
+    query = probe_query();
   if (!query.work_id.empty())
     prefixes = {""};
   // One more row shows whether the answer would be incomplete.
@@ -228,9 +229,27 @@ int guard::fd() const noexcept {
   return mail_->event.get();
 }
 
+template <class Answer>
+void guard::note_health(std::span<Answer> answers) {
+  if (answers.empty())
+    return;
+  auto is_fault = [](auto& x) { return is_store_fault(x.code, x.also); };
+  auto is_down = std::all_of(answers.begin(), answers.end(), is_fault);
+  if (on_store_)
+    on_store_(is_down ? answers[0].code : ec::none,
+              is_down ? answers[0].detail : std::string{});
+  for (auto& x : answers)
+    if (is_fault(x))
+      x.detail.insert(0, "its database: ");
+}
+
 void guard::deliver() {
   for (auto& [id, what] : mail_->take()) {
     if (auto entry = waiting_.extract(id)) {
+      if (auto* reply = content_as<store_reply>(what))
+        note_health(std::span{reply->outcomes});
+      else if (auto* rows = content_as<listing>(what))
+        note_health(std::span{rows, 1});
       entry.mapped()(std::move(what));
     } else if (auto* notice = content_as<freed>(what)) {
       store_announces_ = true;

@@ -56,8 +56,13 @@ private:
 
   void list_next(const std::shared_ptr<partial_list>& job);
 
+  /// Reports faults of the store, and marks them as such for the client.
+  template <class Answer>
+  void note_health(std::span<Answer> answers);
+
   access_rules rules_;
   std::size_t max_state_bytes_;
+  decltype(node_options::on_store) on_store_;
   std::function<void(const freed&)> announce_;
   std::shared_ptr<mail> mail_;
   caf::strong_actor_ptr store_;

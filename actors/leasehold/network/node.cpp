@@ -18,6 +18,7 @@
 #include <map>
 #include <set>
 #include <thread>
+#include <unordered_set>
 #include <utility>
 
 namespace leasehold {
@@ -53,6 +54,8 @@ struct peer {
   std::string address;
   deadline accepted = limit_clock::now();
   std::size_t outstanding = 0;
+  /// For each state that those requests may return, the hash of its work ID.
+  std::unordered_multiset<std::size_t> states;
   /// Its part of the node's `buffered_`.
   std::size_t buffered = 0;
   bool waits_to_write = false;
@@ -80,7 +83,7 @@ public:
       = std::min(options_.max_state_bytes, 512 * mebibyte);
     options_.max_silence = std::min(options_.max_silence, max_duration);
     if (!options_.tls.empty())
-      tls_.emplace(options_.tls);
+      tls_.emplace(options_.tls, true);
     basp_session::prepare();
     listener_ = listen_on(where_, tls_.has_value());
     or_errno(watch(EPOLL_CTL_ADD, listener_.get(), listener_event, EPOLLIN));
@@ -276,18 +279,30 @@ private:
     auto* batch = content_as<store_request>(request.content);
     auto weight
       = request.bytes + 512 * (batch != nullptr ? batch->ops.size() + 1 : 128);
+    std::vector<std::size_t> states;
+    auto is_greedy = x.outstanding >= max_outstanding;
+    if (batch != nullptr)
+      for (auto& op : batch->ops)
+        if (may_return_state(op) && !is_greedy && states.size() < max_batch) {
+          states.push_back(std::hash<std::string>{}(op.work_id));
+          x.states.insert(states.back());
+          is_greedy = x.outstanding > 0
+                      && x.states.count(states.back()) > max_state_copies;
+        }
     auto* excuse = end_ ? "the node is shutting down"
-                   : x.outstanding >= max_outstanding
+                   : is_greedy
                      ? "too many requests of this client are unanswered"
                    : in_flight_ > memory_budget ? "the node is overloaded"
                                                 : nullptr;
     ++x.outstanding;
     in_flight_ += weight;
-    auto reply = [this, id, weight, to = request.sender,
+    auto reply = [this, id, weight, states, to = request.sender,
                   answer = request.id.response_id()](const caf::message& what) {
       in_flight_ -= weight;
       with_peer(id, [&](peer& asker) {
         --asker.outstanding;
+        for (auto hash : states)
+          asker.states.erase(asker.states.find(hash));
         asker.link.session().send(to, answer, what);
       });
     };

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/duration.hpp"
+#include "leasehold/error.hpp"
 #include "leasehold/identifier.hpp"
 
 #include <chrono>
@@ -62,6 +63,9 @@ struct node_options {
   /// the node's thread; must not block or throw.
   std::function<void(const std::string& peer, const std::string& why)>
     on_refused = {};
+
+  /// Told after each call whether the store failed, or `none`. Likewise.
+  std::function<void(ec code, const std::string& detail)> on_store = {};
 };
 
 struct connect_options {

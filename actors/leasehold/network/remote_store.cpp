@@ -22,15 +22,14 @@ namespace {
 using backend::failure;
 using internal::result_of;
 
-/// Whether a node did nothing because it cannot reach its database.
+/// The parts of a reply that have a code and a detail.
 template <class Reply>
-bool is_unavailable(const Reply& x) {
-  return x.code == ec::unavailable;
+std::span<Reply> answers_in(Reply& x) {
+  return {&x, 1};
 }
 
-bool is_unavailable(const store_reply& x) {
-  return std::all_of(x.outcomes.begin(), x.outcomes.end(),
-                     is_unavailable<backend::outcome>);
+std::span<backend::outcome> answers_in(store_reply& x) {
+  return x.outcomes;
 }
 
 class remote_store : public backend::store {
@@ -140,9 +139,13 @@ private:
     client_.keep_alive();
     auto message = caf::make_message(std::move(request));
     auto count = nodes_->endpoints.size();
-    auto first
-      = client_.is_connected() ? client_.index() : nodes_->preferred.load();
+    auto first = client_.choose();
     failure result{ec::store_failed, ec::none, {}};
+    auto note = [&](const std::exception& error) {
+      result.detail.append(result.detail.empty() ? "" : "; ")
+        .append(node_name())
+        .append(error.what());
+    };
     auto has_reply = false;
     for (std::size_t i = 0; i < count; ++i) {
       auto now = limit_clock::now();
@@ -150,31 +153,31 @@ private:
         result.code = ec::unavailable;
         break;
       }
+      auto is_last = i + 1 == count;
       auto is_unanswered = false;
-      auto note = [&](const std::exception& error) {
-        result.detail.append(result.detail.empty() ? "node " : "; node ")
-          .append(to_string(nodes_->endpoints[client_.index()]))
-          .append(": ")
-          .append(error.what());
-      };
       try {
-        if (!client_.is_connected())
-          connect(first + i, now + (end - now) / static_cast<int>(count - i));
+        if (!client_.is_connected()) {
+          auto share = now + (end - now) / static_cast<int>(count - i);
+          connect(first + i, share);
+          // Every command starts with a read. If this node's database hangs,
+          // find out while there is time for the next node.
+          if (!writes && !is_last)
+            round_trip(caf::make_message(list_request{probe_query()}), share);
+        }
         content_as<Request>(message)->not_after = within(
           std::chrono::duration_cast<duration>(end - limit_clock::now()));
-        client_.session().request(++last_id_, message);
         is_unanswered = true;
-        auto got = await_reply(end);
+        caf::message got = round_trip(message, end);
         if (auto* refused = content_as<backend::outcome>(got);
             refused != nullptr && !refused->ok())
           return {refused->code, refused->also, refused->detail};
-        if (!got.template match_elements<Reply>())
+        if (!got.match_elements<Reply>())
           throw std::runtime_error{"it sent a reply of the wrong type"};
         reply = std::move(*content_as<Reply>(got));
         has_reply = true;
-        is_unanswered = false;
-        if (i + 1 == count || !is_unavailable(reply))
+        if (is_final(answers_in(reply), is_last))
           return {};
+        is_unanswered = false;
       } catch (const certificate_error& error) {
         note(error);
       } catch (const std::exception& error) {
@@ -190,7 +193,31 @@ private:
     return has_reply ? failure{} : result;
   }
 
-  caf::message await_reply(deadline end) {
+  /// Judges a node by its answers. False if the next one should be asked.
+  template <class Answer>
+  bool is_final(std::span<Answer> answers, bool is_last) {
+    auto works = false;
+    auto may_have_acted = false;
+    for (auto& x : answers) {
+      if (is_store_fault(x.code, x.also))
+        x.detail.insert(0, node_name());
+      else
+        works = true;
+      may_have_acted = may_have_acted || x.code == ec::unknown_outcome;
+    }
+    if (works)
+      client_.recommend();
+    else if (may_have_acted && nodes_->endpoints.size() > 1)
+      client_.move_on();
+    return works || may_have_acted || is_last;
+  }
+
+  std::string node_name() const {
+    return "node " + to_string(nodes_->endpoints[client_.index()]) + ": ";
+  }
+
+  caf::message round_trip(const caf::message& request, deadline end) {
+    client_.session().request(++last_id_, request);
     auto got = client_.wait(end);
     if (!got)
       throw std::runtime_error{std::string{internal::too_late}};

@@ -10,7 +10,6 @@ namespace leasehold::network {
 
 std::size_t batch_length(std::span<const backend::operation> ops,
                          std::size_t max_bytes) {
-  using backend::op_kind;
   constexpr std::size_t fixed_bytes = 128;
   std::unordered_map<std::string_view, int> copies;
   std::size_t count = 0;
@@ -18,10 +17,8 @@ std::size_t batch_length(std::span<const backend::operation> ops,
   for (auto& op : ops) {
     bytes += fixed_bytes + op.work_id.size() + op.holder_id.size()
              + op.contact.size() + (op.state ? op.state->size() : 0);
-    auto returns_state
-      = op.kind == op_kind::acquire || op.kind == op_kind::read;
     if (count == max_batch || (count > 0 && bytes > max_bytes)
-        || (returns_state && ++copies[op.work_id] > max_state_copies))
+        || (may_return_state(op) && ++copies[op.work_id] > max_state_copies))
       break;
     ++count;
   }

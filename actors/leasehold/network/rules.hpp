@@ -20,7 +20,8 @@ inline constexpr std::size_t mebibyte = std::size_t{1} << 20;
 /// Operations in a request, and rows in a reply.
 inline constexpr std::uint32_t max_batch = 4096;
 
-/// Acquires and reads of one work ID in a request: each may return its state.
+/// Acquires and reads of one work ID that a connection has in flight: each may
+/// return the state.
 inline constexpr int max_state_copies = 8;
 
 /// Unanswered requests on one connection.
@@ -28,6 +29,24 @@ inline constexpr std::size_t max_outstanding = 64;
 
 /// A message may be this much larger than the largest state.
 inline constexpr std::size_t message_allowance = 4 * mebibyte;
+
+inline bool may_return_state(const backend::operation& op) noexcept {
+  return op.kind == backend::op_kind::acquire
+         || op.kind == backend::op_kind::read;
+}
+
+/// The second code of a `store_failed` that comes from the node's rights.
+inline constexpr auto not_allowed = ec::invalid_argument;
+
+/// Whether an answer blames the node or its database, and not the request.
+inline bool is_store_fault(ec code, ec also) noexcept {
+  return is_outage(code) || (code == ec::store_failed && also != not_allowed);
+}
+
+/// Matches no record, but shows that the store answers, and its time.
+inline backend::list_query probe_query() {
+  return {{}, std::string{reserved_prefix}, {}};
+}
 
 /// How many of the first `ops` fit into a request of about `max_bytes`. At
 /// least one, unless there is none.

@@ -48,7 +48,7 @@ std::string stamp_of(const std::string& role, const std::string& path) {
          + std::to_string(info.st_ctim.tv_nsec) + ';';
 }
 
-std::shared_ptr<SSL_CTX> load_files(const tls_files& files) {
+std::shared_ptr<SSL_CTX> load_files(const tls_files& files, bool is_server) {
   std::shared_ptr<SSL_CTX> result{SSL_CTX_new(TLS_method()), SSL_CTX_free};
   auto* ctx = result.get();
   if (ctx == nullptr)
@@ -80,12 +80,18 @@ std::shared_ptr<SSL_CTX> load_files(const tls_files& files) {
   if (X509_cmp_current_time(X509_get0_notAfter(SSL_CTX_get0_certificate(ctx)))
       < 0)
     bad_file("certificate", files.certificate, "has expired; renew it");
+  auto purpose = is_server ? X509_PURPOSE_SSL_SERVER : X509_PURPOSE_SSL_CLIENT;
+  if (X509_check_purpose(SSL_CTX_get0_certificate(ctx), purpose, 0) != 1)
+    bad_file("certificate", files.certificate,
+             is_server ? "is not for servers; it needs the usage serverAuth"
+                       : "is not for clients; it needs the usage clientAuth");
   return result;
 }
 
 } // namespace
 
-tls_context::tls_context(tls_files files) : files_(std::move(files)) {
+tls_context::tls_context(tls_files files, bool is_server)
+  : files_(std::move(files)), is_server_(is_server) {
   refresh();
 }
 
@@ -95,7 +101,7 @@ void tls_context::refresh() {
   stamps += stamp_of("key", files_.key);
   if (stamps == stamps_)
     return;
-  native_ = load_files(files_);
+  native_ = load_files(files_, is_server_);
   stamps_ = std::move(stamps);
 }
 

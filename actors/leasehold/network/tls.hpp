@@ -23,7 +23,7 @@ struct certificate_error : std::runtime_error {
 class tls_context {
 public:
   /// @throws certificate_error
-  explicit tls_context(tls_files files);
+  tls_context(tls_files files, bool is_server);
 
   /// Loads the files again if they have changed.
   /// @throws certificate_error, and then keeps the old ones.
@@ -33,6 +33,7 @@ private:
   friend class tls_session;
 
   tls_files files_;
+  bool is_server_;
   std::string stamps_;
   std::shared_ptr<SSL_CTX> native_;
 };
