@@ -218,7 +218,7 @@ class Transactions(unittest.TestCase):
         self.pipe(text)
         announce = text.split("deletes:")[1].replace("--", "").replace(
             ":work_id, :token", "?, ?")
-        write = "insert into imported values (1, ?, ?)"
+        write = "insert into imported (n, shard, fencing_token) values (1,?,?)"
         for values in ("a", 9), ("a", 10), ("a", 10), ("b", 1):
             self.sql(write, *values)
         self.sql(announce, "b", 2)

@@ -154,7 +154,7 @@ BOOST_AUTO_TEST_CASE(other_clients_get_their_own_placeholders) {
 
 BOOST_AUTO_TEST_CASE(tables_with_long_names_have_their_own_routines) {
   for (auto last : {'a', 'b'}) {
-    auto table = std::string(55, 't') + last;
+    auto table = std::string(53, 't') + last;
     backend::store_source source{world.url, {.table = table, .timeout = 20s}};
     BOOST_TEST(source.apply_schema().detail == "");
     st = source.open();
