@@ -245,7 +245,7 @@ BOOST_AUTO_TEST_CASE(a_router_keeps_renewals_and_lists_apart) {
     backend_actor{aut},
     store_request{{backend::operation::renew(tok, 30s),
                    backend::operation::acquire("b", "a", 30s),
-                   backend::operation::read(tok),
+                   backend::operation::acquire("d", "a", 30s),
                    backend::operation::acquire("c", "a", 30s)},
                   0});
   BOOST_TEST_REQUIRE(reply.outcomes.size() == 4u);
@@ -255,7 +255,12 @@ BOOST_AUTO_TEST_CASE(a_router_keeps_renewals_and_lists_apart) {
   BOOST_TEST(work->seen.size() == 4u);
   BOOST_TEST(bulk->seen.empty());
   auto rows = ask<backend::listing>(backend_actor{aut}, list_request{});
-  BOOST_TEST(rows.rows.size() == 3u);
+  BOOST_TEST(rows.rows.size() == 4u);
+  // Unless a renewal must keep its place among the operations on its work ID.
+  ask<store_reply>(backend_actor{aut},
+                   store_request{{backend::operation::forget(tok),
+                                  backend::operation::renew(tok, 30s)}});
+  BOOST_TEST(renewals->seen.size() == 1u);
 }
 
 BOOST_AUTO_TEST_CASE(a_router_sends_one_work_id_to_one_session) {

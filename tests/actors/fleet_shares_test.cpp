@@ -137,6 +137,7 @@ BOOST_AUTO_TEST_CASE(members_that_have_their_shares_ask_for_no_more) {
   for (auto* holder : {"a", "b", "c"})
     join(holder);
   advance(15s);
+  BOOST_TEST(heard->elsewhere == 600);
   script->seen.clear();
   script->rows_listed = 0;
   advance(30s);

@@ -7,7 +7,7 @@ target_link_libraries(proof_checker
   PUBLIC leasehold::backends
   PRIVATE nlohmann_json::nlohmann_json leasehold_warnings)
 # It reads millions of lines, whatever LEASEHOLD_TEST_FLAGS say.
-target_compile_options(proof_checker PRIVATE -O2)
+target_compile_options(proof_checker PRIVATE $<$<NOT:$<CONFIG:None>>:-O2>)
 
 add_executable(leasehold-check check.cpp)
 target_link_libraries(leasehold-check PRIVATE proof_checker leasehold_warnings)
@@ -19,11 +19,12 @@ leasehold_add_test(checker
 
 # The simulator, over the real actors.
 add_library(simulator STATIC
-  environment.cpp buggy_store.cpp node.cpp simulation.cpp users.cpp)
+  environment.cpp buggy_store.cpp fleet_scenes.cpp fleet_users.cpp
+  node.cpp simulation.cpp users.cpp)
 target_link_libraries(simulator
   PUBLIC proof_checker leasehold::actors $<TARGET_NAME_IF_EXISTS:CAF::test>
   PRIVATE Boost::unit_test_framework leasehold_warnings)
-target_compile_options(simulator PRIVATE -O2)
+target_compile_options(simulator PRIVATE $<$<NOT:$<CONFIG:None>>:-O2>)
 leasehold_unity(simulator)
 
 add_executable(simulate simulate.cpp)
@@ -38,7 +39,8 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(planted "${CMAKE_CURRENT_BINARY_DIR}/planted_actors.cpp")
 file(GLOB_RECURSE originals CONFIGURE_DEPENDS
   "${PROJECT_SOURCE_DIR}/actors/leasehold/*.cpp")
-list(FILTER originals EXCLUDE REGEX "/(blocking/[^/]+|type_ids.cpp)$")
+list(FILTER originals EXCLUDE REGEX
+  "/(blocking|network)/|/(actor_store|fleet_actor|schedule|type_ids).cpp$")
 add_custom_command(OUTPUT "${planted}"
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/plant.py"
           "${PROJECT_SOURCE_DIR}" "${planted}" ${originals}
@@ -46,6 +48,7 @@ add_custom_command(OUTPUT "${planted}"
   VERBATIM)
 add_executable(simulate_bugs simulate.cpp "${planted}")
 target_compile_definitions(simulate_bugs PRIVATE
+  LEASEHOLD_VERSION="${PROJECT_VERSION}"
   LEASEHOLD_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 target_link_libraries(simulate_bugs
   PRIVATE simulator leasehold::sql leasehold_warnings)
@@ -60,3 +63,6 @@ add_simulation(seeds simulate --seeds 1-500)
 add_simulation(same_seed_same_run simulate --seeds 501-520 --times 2)
 add_simulation(sqlite simulate --seeds 1-20 --store sqlite)
 add_simulation(planted_bugs simulate_bugs --seeds 1-200 --bug all)
+add_simulation(fleet simulate --scene fleet --seeds 1-100)
+add_simulation(rolling_restart simulate --scene rolling --seeds 1-10)
+add_simulation(nights simulate --scene nights --seeds 1)

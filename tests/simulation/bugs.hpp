@@ -49,7 +49,16 @@
   X(pause_never_ends, "a slot that pauses is not woken")                       \
   X(waiter_is_forgotten, "who waits does not look again")                      \
   X(stop_waits_for_a_lease, "a slot that waits for a lease does not stop")     \
-  X(leader_hears_both, "a leader that lost also relinquishes")
+  X(leader_hears_both, "a leader that lost also relinquishes")                 \
+  X(weights_are_ignored, "all members get the same share")                     \
+  X(orphans_stay, "a unit that nobody took is left to others for ever")        \
+  X(surplus_is_kept, "nobody gives up what exceeds its share")                 \
+  X(units_move_for_ever, "members trade units although shares are even")       \
+  X(wishes_are_not_checked, "work starts without a look at the wishes")        \
+  X(successor_has_no_room, "a named successor keeps to its share")             \
+  X(due_rule_is_not_sent, "each process has its own idea of what is due")      \
+  X(stop_counts_as_success, "a stopped run is taken for a complete one")       \
+  X(due_time_is_overslept, "a unit that is done skips the next due time")
 
 namespace leasehold::proof {
 
@@ -59,6 +68,9 @@ enum class bug : std::uint8_t {
   LEASEHOLD_BUGS(LEASEHOLD_BUG)
 #undef LEASEHOLD_BUG
 };
+
+/// This and all later ones show in the scene "fleet".
+inline constexpr bug first_fleet_bug = bug::weights_are_ignored;
 
 /// The one that is planted in this run.
 inline bug planted = bug::none;

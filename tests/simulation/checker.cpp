@@ -261,6 +261,8 @@ private:
           exits.clear();
         if (c->exit)
           exits.insert(*c->exit);
+        if (c->reason == release_reason::unused && before.won->exit)
+          exits.insert(*before.won->exit);
       }
       if (c->op == op_kind::fence && c->got != answer::refused)
         ended = true;

@@ -140,6 +140,7 @@ void environment::send(std::size_t who, std::vector<backend::operation> ops,
       c.state = *op.state;
     if (op.kind == op_kind::release)
       c.exit = op.exit;
+    c.reason = op.reason;
     story_.calls.push_back(std::move(c));
   }
   x->ops = std::move(ops);
@@ -223,8 +224,39 @@ void environment::send(std::size_t who, std::vector<backend::operation> ops,
   });
 }
 
+void environment::list(std::size_t who, const backend::list_query& query,
+                       std::function<void(backend::listing&)> then) {
+  auto place = members_.at(who).place;
+  after(latency(place), [this, place, query, reply = std::move(then)] {
+    backend::listing got;
+    auto back = latency(place);
+    if (is(fault_kind::cut, place)
+        || luck_.chance(rate(fault_kind::lose_replies, place))) {
+      got.code = ec::unknown_outcome;
+      back = how_.limit;
+    } else if (is(fault_kind::down, place)) {
+      got.code = ec::unavailable;
+    } else {
+      got = list_now(query);
+      rows_listed += got.rows.size();
+    }
+    after(back, [reply, page = std::move(got)]() mutable { reply(page); });
+  });
+}
+
+std::vector<backend::outcome>
+environment::execute_now(std::span<const backend::operation> ops) {
+  flight x;
+  x.ops.assign(ops.begin(), ops.end());
+  return apply(x, true);
+}
+
 std::vector<backend::outcome> environment::apply(const flight& x, bool tell) {
   auto got = execute(x.ops);
+  operations += got.size();
+  for (std::size_t i = 0; audit && i < got.size(); ++i)
+    if (got[i].ok())
+      audit(x.ops[i], got[i]);
   for (std::size_t i = 0; tell && i < got.size(); ++i)
     if (got[i].ok()
         && (x.ops[i].kind == op_kind::release

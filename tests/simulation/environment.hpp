@@ -125,6 +125,24 @@ public:
   void send(std::size_t who, std::vector<backend::operation> ops,
             on_reply then);
 
+  void list(std::size_t who, const backend::list_query& query,
+            std::function<void(backend::listing&)> then);
+
+  /// For an operator: at once, and past all faults.
+  std::vector<backend::outcome>
+  execute_now(std::span<const backend::operation> ops);
+
+  backend::listing list_now(const backend::list_query& query) {
+    return how_.store->list(query);
+  }
+
+  /// Sees each operation that took effect.
+  std::function<void(const backend::operation&, const backend::outcome&)> audit;
+
+  /// How many operations and listed rows the processes have cost the store.
+  std::uint64_t operations = 0;
+  std::uint64_t rows_listed = 0;
+
   // -- faults -----------------------------------------------------------------
 
   void begin(const fault& x);

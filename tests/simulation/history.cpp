@@ -124,6 +124,8 @@ std::string history_reader::add(std::string_view line) {
     x.state = in.text("state");
     if (x.op == backend::op_kind::release)
       in.word("exit", x.exit.emplace());
+    if (in.has("reason"))
+      in.word("reason", x.reason);
     if (!in.problem.empty())
       return in.problem;
     if (!calls_.emplace(key_of(by, id), out_.calls.size()).second)
@@ -202,6 +204,8 @@ void write(std::ostream& out, const history& what) {
       begin["state"] = x.state;
     if (x.op == backend::op_kind::release && x.exit)
       begin["exit"] = to_string(*x.exit);
+    if (x.reason != release_reason::none)
+      begin["reason"] = to_string(x.reason);
     lines.push_back({x.begin, 0, std::move(begin)});
     if (x.end == never)
       continue;

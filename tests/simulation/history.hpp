@@ -71,6 +71,9 @@ struct call {
   /// When exactly it took effect, which only a simulator knows; 0 = somewhere
   /// between `begin` and `end`.
   instant effect = 0;
+
+  /// release: with `unused`, the successor finds what this holder found.
+  release_reason reason = release_reason::none;
 };
 
 enum class mark_kind : std::uint8_t {

@@ -9,6 +9,7 @@
 #include "leasehold/worker.hpp"
 
 #include "simulation/bugs.hpp"
+#include "simulation/fleet_users.hpp"
 #include "simulation/users.hpp"
 #include "support/world.hpp"
 
@@ -82,6 +83,7 @@ struct mailroom {
   };
 
   std::vector<letter> arrived;
+  std::vector<std::pair<std::uint64_t, backend::listing>> listed;
   std::vector<std::string> freed;
   /// Null before the start and after the end.
   internal::backend_impl owner;
@@ -116,8 +118,13 @@ protected:
                       });
         return promise;
       },
-      [](const list_request&) -> caf::result<backend::listing> {
-        return backend::listing{};
+      [this](const list_request& x) -> caf::result<backend::listing> {
+        auto id = ++last_id_;
+        outside_.list(me_, x.query, [id, mail = mail_](backend::listing& got) {
+          mail->listed.emplace_back(id, std::move(got));
+          mail->ring();
+        });
+        return listing_[id] = make_response_promise<backend::listing>();
       },
       [](const sweep_request&) -> caf::result<backend::sweep_result> {
         return backend::sweep_result{};
@@ -127,6 +134,8 @@ protected:
         for (auto& x : std::exchange(mail_->arrived, {}))
           if (auto node = waiting_.extract(x.id))
             node.mapped().deliver(store_reply{std::move(x.outcomes)});
+        for (auto& [id, got] : std::exchange(mail_->listed, {}))
+          listing_.extract(id).mapped().deliver(std::move(got));
         auto ids = std::exchange(mail_->freed, {});
         if (!ids.empty())
           for (auto& whom : listeners_)
@@ -139,6 +148,7 @@ protected:
     mail_->owner = nullptr;
     listeners_.clear();
     waiting_.clear();
+    listing_.clear();
   }
 
 private:
@@ -147,6 +157,9 @@ private:
   std::shared_ptr<mailroom> mail_;
   std::unordered_map<std::uint64_t, caf::typed_response_promise<store_reply>>
     waiting_;
+  std::unordered_map<std::uint64_t,
+                     caf::typed_response_promise<backend::listing>>
+    listing_;
   std::vector<freed_sink> listeners_;
   std::uint64_t last_id_ = 0;
 };
@@ -356,7 +369,9 @@ private:
       pool_options pool;
       pool.lease = lease;
       pool.work_ids = plan_.units;
-      pool.work = simulated_work(site_);
+      pool.work = plan_.book != nullptr ? steady_work(site_, *plan_.book)
+                                        : simulated_work(site_);
+      pool.fleet = plan_.fleet;
       pool.timing.idle = plan_.idle;
       pool.timing.rerun = plan_.rerun;
       pool.timing.backoff = plan_.backoff;
@@ -372,6 +387,7 @@ private:
       leader_options leader;
       leader.lease = lease;
       leader.work = simulated_work(site_);
+      leader.obeys_wishes = plan_.fleet.enabled;
       leader.idle = plan_.idle;
       leader.backoff = plan_.backoff;
       leader.grace = plan_.grace;
@@ -381,6 +397,15 @@ private:
       own(hdl);
       for (auto& name : plan_.elections)
         add_user(spawn_candidate(sys, site_, hdl, name));
+    }
+    if (plan_.has_cron) {
+      runner_options runner;
+      runner.lease = lease;
+      runner.work = steady_work(site_, *plan_.book);
+      runner.random = randomness();
+      auto hdl = *spawn_runner(sys, std::move(runner));
+      own(hdl);
+      own(spawn_cron(sys, site_, *plan_.book, hdl, plan_.cron_delay));
     }
     for (auto& name : plan_.locks) {
       lock_settings settings;

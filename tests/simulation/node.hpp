@@ -4,7 +4,10 @@
 // LOCK actors in an actor system of their own, with clocks of their own.
 #pragma once
 
+#include "leasehold/fleet/options.hpp"
+
 #include "simulation/environment.hpp"
+#include "simulation/ledger.hpp"
 
 #include <cstdint>
 #include <memory>
@@ -35,6 +38,17 @@ struct node_plan {
   std::vector<std::string> elections;
   std::vector<std::string> locks;
   std::vector<std::string> by_hand;
+
+  /// If it is not enabled, the process acts like one of a version without
+  /// fleets: it ignores wishes and is no member.
+  leasehold::fleet::options fleet{.enabled = false};
+
+  /// If set, work is steady and writes its runs into this.
+  ledger* book = nullptr;
+
+  /// Whether cron starts a job each night, and how late its wall clock is.
+  bool has_cron = false;
+  ticks cron_delay = 0;
 };
 
 class node {

@@ -63,6 +63,43 @@ BUGS = {
         "{ options_.observer->on_lost(got.tok, got.lost, got.detail);"
         " if (BUG) options_.observer->on_relinquished("
         "got.tok, exit_mode::finished); }"),
+    "weights_are_ignored": (
+        "actors/leasehold/fleet/internal/agent.cpp",
+        "self_.weight = ",
+        "self_.weight = BUG ? 1u : "),
+    "orphans_stay": (
+        "actors/leasehold/fleet/internal/survey.cpp",
+        "permits_.enqueue(x, true);",
+        "permits_.enqueue(x, !BUG);"),
+    "surplus_is_kept": (
+        "actors/leasehold/fleet/internal/shares.cpp",
+        "if (self.held <= own.share)",
+        "if (BUG || self.held <= own.share)"),
+    "units_move_for_ever": (
+        "actors/leasehold/fleet/internal/agent.cpp",
+        "void agent::give_surplus() {",
+        "void agent::give_surplus() { if (BUG && io_.now() / 1s % 20 == 0)"
+        " { plan_.surplus = 1; for (auto& x : permits_.units) x.given_in = 0; }"),
+    "wishes_are_not_checked": (
+        "actors/leasehold/fleet/internal/lookout.cpp",
+        "checks_.push_back(std::move(then));",
+        "if (BUG) then(); else checks_.push_back(std::move(then));"),
+    "successor_has_no_room": (
+        "actors/leasehold/fleet/internal/wishes.cpp",
+        "return !x.to.empty()",
+        "if (BUG) { return false; } return !x.to.empty()"),
+    "due_rule_is_not_sent": (
+        "actors/leasehold/internal/acquirer.cpp",
+        "op.due = x.request.due;",
+        "op.due = BUG ? backend::due_rule{} : x.request.due;"),
+    "stop_counts_as_success": (
+        "actors/leasehold/lease_actor.cpp",
+        "op.reason = request.reason;",
+        "if (!BUG) op.reason = request.reason;"),
+    "due_time_is_overslept": (
+        "actors/leasehold/fleet/internal/agent.cpp",
+        "x.done_us = x.tried_us;",
+        "x.done_us = BUG ? timetable_->next_us() : x.tried_us;"),
 }
 
 

@@ -25,12 +25,18 @@ using namespace leasehold::proof;
 namespace {
 
 constexpr const char* usage
-  = "Usage: simulate [--seeds FIRST-LAST] [--store memory|sqlite]\n"
+  = "Usage: simulate [--seeds FIRST-LAST] [--store memory|sqlite] [--scene "
+    "NAME]\n"
     "                [--jobs N] [--times N] [--save FILE] [--bug "
     "NAME|all|list]\n"
     "\n"
     "Runs one virtual hour for each seed and prints what was broken.\n"
     "\n"
+    "  --scene NAME  leases: that hour (default)\n"
+    "                fleet: minutes of shares, wishes and due times\n"
+    "                rolling: a rolling restart of 3 members with 40 units\n"
+    "                nights: 1,000 nights of three crons\n"
+    "                crowd: 50 members with 10,000 units\n"
     "  --store       sqlite: the real one, which has to do what memory does\n"
     "  --times N     run each seed so often, and compare what happened\n"
     "  --save FILE   write the history of the last seed, for leasehold-check\n"
@@ -44,6 +50,7 @@ struct settings {
   unsigned jobs = std::max(1u, std::thread::hardware_concurrency());
   int times = 1;
   bool sqlite = false;
+  std::string scene = "leases";
   std::string save;
   std::string bug_name;
 };
@@ -84,6 +91,7 @@ backend::store_ptr open_sqlite(const store_clock& clock) {
 run_options options_for(const settings& how, std::uint64_t seed) {
   run_options result;
   result.seed = seed;
+  result.scene = planted >= first_fleet_bug ? "fleet" : how.scene;
   if (how.sqlite)
     result.open = open_sqlite;
   return result;
@@ -166,6 +174,7 @@ int run_seeds(const settings& how) {
                     << std::flush;
         }
       }
+      std::cout << got.figures << std::flush;
       ++sum.seeds;
       sum.calls += got.story.calls.size();
       sum.steps += got.steps;
@@ -184,9 +193,9 @@ int run_seeds(const settings& how) {
     return sum;
   });
   std::chrono::duration<double> took = std::chrono::steady_clock::now() - began;
-  std::cout << all.seeds << " seeds of one hour in " << took.count()
-            << " s: " << all.steps << " messages, " << all.calls << " calls, "
-            << all.faults << " faults; " << all.broken << " seeds broke\n";
+  std::cout << all.seeds << " seeds in " << took.count() << " s: " << all.steps
+            << " messages, " << all.calls << " calls, " << all.faults
+            << " faults; " << all.broken << " seeds broke\n";
   return all.broken == 0 ? 0 : 1;
 }
 
@@ -253,6 +262,10 @@ int main(int argc, char** argv) {
         how.times = number;
     } else if (name == "--store" && (value == "memory" || value == "sqlite")) {
       how.sqlite = value == "sqlite";
+    } else if (name == "--scene"
+               && (value == "leases" || value == "fleet" || value == "rolling"
+                   || value == "nights" || value == "crowd")) {
+      how.scene = value;
     } else if (name == "--save" && !value.empty()) {
       how.save = value;
     } else if (name == "--bug" && !value.empty()) {

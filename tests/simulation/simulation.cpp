@@ -1,35 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "simulation/simulation.hpp"
 
-#include "leasehold/backend/memory.hpp"
-
-#include "simulation/node.hpp"
+#include "simulation/stage.hpp"
 
 #include <algorithm>
 #include <memory>
-#include <set>
 #include <utility>
 
 namespace leasehold::proof {
 
 namespace {
-
-/// What a seed decides before anything happens.
-struct plan {
-  explicit plan(std::uint64_t seed, ticks length);
-
-  duration ttl{0};
-  bool tells_releases = false;
-  /// Whether a process that starts again has the same name.
-  bool same_names = false;
-  /// How probably the same process, or the oldest message, comes next.
-  double in_bursts = 0;
-  double in_order = 0;
-  std::vector<node_plan> nodes;
-  std::vector<fault> faults;
-  /// For the scheduler and the network.
-  dice luck{0};
-};
 
 std::vector<std::string>
 some_of(dice& luck, const std::vector<std::string>& all, double p) {
@@ -39,6 +19,8 @@ some_of(dice& luck, const std::vector<std::string>& all, double p) {
       result.push_back(x);
   return result;
 }
+
+} // namespace
 
 plan::plan(std::uint64_t seed, ticks length) {
   // Neighbouring seeds shall have nothing in common.
@@ -80,21 +62,27 @@ plan::plan(std::uint64_t seed, ticks length) {
     x.elections = some_of(all, {"leader"}, 0.5);
     x.locks = some_of(all, {"lock"}, 0.5);
     x.by_hand = some_of(all, {"hand", "Hand"}, 0.4);
+    // Members poll, which is costly over an hour of short leases.
+    x.fleet.enabled = seed % 25 == 0 && x.seed % 4 != 0;
+    x.fleet.poll = ttl / 2;
     nodes.push_back(std::move(x));
   }
+  add_faults(all, length * 4 / 5, 8);
+}
+
+void plan::add_faults(dice& all, ticks until, int most) {
   // Each kind of fault is left out half of the time.
-  auto until = length * 4 / 5;
   auto whole = ttl.count() * microsecond;
   for (int i = 0; i <= static_cast<int>(last_fault_kind); ++i) {
     auto kind = static_cast<fault_kind>(i);
     auto wanted = all.chance(0.5);
-    auto many = all.between(1, 8);
+    auto many = all.between(1, most);
     for (std::int64_t n = 0; n < many; ++n) {
       fault x;
       x.kind = kind;
       x.at = all.between(2 * second, until);
       x.lasts = all.between(whole / 20, whole * 2);
-      x.who = all.below(processes + 1);
+      x.who = all.below(nodes.size() + 1);
       x.rate = static_cast<double>(all.between(5, 60)) / 100;
       auto always = kind == fault_kind::cut || kind >= fault_kind::down;
       if (always)
@@ -110,261 +98,7 @@ plan::plan(std::uint64_t seed, ticks length) {
                    [](auto& a, auto& b) { return a.at < b.at; });
 }
 
-/// The world of one run.
-class stage {
-public:
-  stage(const run_options& how, plan what)
-    : plan_(std::move(what)), luck_(plan_.luck.split()),
-      outside_(plan_.luck.split(), options_for(how)), length_(how.length) {
-    for (std::size_t i = 0; i < plan_.nodes.size(); ++i) {
-      places_.emplace_back();
-      start(i);
-    }
-    auto calm = length_ * 4 / 5;
-    for (auto& x : plan_.faults) {
-      at(x.at, [this, &x] { begin(x); });
-      if (x.kind < fault_kind::clock_forward)
-        at(std::min(x.at + x.lasts, calm), [this, &x] { outside_.end(x); });
-    }
-    at(calm, [this] { want(); });
-    // Enough for what is still on its way.
-    at(length_ - 60 * second, [this] { stop_all(); });
-  }
-
-  void run() {
-    while (true) {
-      if (auto* x = next()) {
-        ++steps_;
-        auto pick = luck_.chance(plan_.in_order) ? 0 : luck_.next();
-        x->step(pick);
-        continue;
-      }
-      if (look_for_ended())
-        continue;
-      auto when = outside_.next_event();
-      for (auto& x : places_)
-        if (x.now && x.awake)
-          when = std::min(when, x.now->next_timer());
-      if (when > length_ + 60 * second)
-        break;
-      if (when > outside_.now())
-        same_time_ = 0;
-      outside_.advance(when);
-      for (auto& x : places_)
-        if (x.now && x.awake && x.now->next_timer() <= outside_.now())
-          x.now->fire_timers();
-    }
-    for (auto& x : places_)
-      if (x.now)
-        end(x);
-  }
-
-  run_report report() {
-    run_report result;
-    result.hash = outside_.hash() ^ (steps_ * 0x9e3779b97f4a7c15);
-    result.steps = steps_;
-    result.faults = plan_.faults;
-    result.story = std::move(outside_.story());
-    // Whoever found a lease held by another one tells nothing new.
-    std::erase_if(result.story.calls,
-                  [](auto& x) { return x.code == ec::lease_held; });
-    result.violations = check(result.story, {0});
-    for (auto& x : problems_)
-      result.violations.push_back(std::move(x));
-    return result;
-  }
-
-private:
-  struct place {
-    std::unique_ptr<node> now;
-    bool awake = true;
-    /// How often a process was started here.
-    int lives = 0;
-    bool stopping = false;
-    /// To be started again when it has ended.
-    bool again = false;
-    std::size_t who = 0;
-  };
-
-  environment::options options_for(const run_options& how) {
-    environment::options result;
-    store_clock clock = [this] { return outside_.store_time(); };
-    result.store = how.open != nullptr
-                     ? how.open(clock)
-                     : std::make_unique<backend::memory_store>(clock);
-    result.ttl = plan_.ttl;
-    result.tells_releases = plan_.tells_releases;
-    result.processes = plan_.nodes.size();
-    return result;
-  }
-
-  void at(ticks when, std::function<void()> what) {
-    outside_.after(std::max<ticks>(when - outside_.now(), 0), std::move(what));
-  }
-
-  // -- processes --------------------------------------------------------------
-
-  void start(std::size_t i) {
-    auto& x = places_[i];
-    ++x.lives;
-    x.awake = true;
-    x.stopping = false;
-    auto plan = plan_.nodes[i];
-    auto name = plan.holder_id + "#" + std::to_string(x.lives);
-    if (!plan_.same_names)
-      plan.holder_id = name;
-    plan.seed += static_cast<std::uint64_t>(x.lives);
-    x.who = started_++;
-    x.now = start_node(outside_, i, name, std::move(plan));
-  }
-
-  void end(place& x) {
-    if (auto left = x.now->crash(); left > 0)
-      problems_.push_back({"shutdown",
-                           {},
-                           outside_.at(),
-                           std::to_string(left) + " actors of "
-                             + outside_.name_of(x.who) + " did not end"});
-    x.now = nullptr;
-  }
-
-  void stop(std::size_t i) {
-    auto& x = places_[i];
-    if (!x.now || x.stopping)
-      return;
-    x.stopping = true;
-    x.now->stop();
-    outside_.note(mark_kind::stopping, x.who, {}, 0,
-                  outside_.instant_of(outside_.now() + x.now->stop_limit()));
-  }
-
-  void stop_all() {
-    for (std::size_t i = 0; i < places_.size(); ++i) {
-      places_[i].again = false;
-      stop(i);
-    }
-  }
-
-  /// Returns whether that gave somebody something to do.
-  bool look_for_ended() {
-    auto result = false;
-    for (std::size_t i = 0; i < places_.size(); ++i) {
-      auto& x = places_[i];
-      if (!x.stopping || !x.now || !x.awake)
-        continue;
-      if (x.now->ended()) {
-        end(x);
-        if (std::exchange(x.again, false))
-          start(i);
-      }
-      result = result || (x.now && x.now->can_run());
-    }
-    return result;
-  }
-
-  /// Somebody who can do something, or nobody.
-  node* next() {
-    if (++same_time_ > 1'000'000) {
-      if (problems_.empty())
-        problems_.push_back({"idle", {}, outside_.at(), "time stands still"});
-      return nullptr;
-    }
-    auto able = [](place& x) { return x.now && x.awake && x.now->can_run(); };
-    if (last_ < places_.size() && able(places_[last_])
-        && luck_.chance(plan_.in_bursts))
-      return places_[last_].now.get();
-    std::size_t count = 0;
-    for (std::size_t i = 0; i < places_.size(); ++i)
-      if (able(places_[i]) && luck_.below(++count) == 0)
-        last_ = i;
-    return count == 0 ? nullptr : places_[last_].now.get();
-  }
-
-  // -- faults -----------------------------------------------------------------
-
-  void begin(const fault& x) {
-    if (x.kind < fault_kind::pause) {
-      outside_.begin(x);
-      return;
-    }
-    auto i = x.who % places_.size();
-    auto& victim = places_[i];
-    if (!victim.now || !victim.awake)
-      return;
-    if (x.kind == fault_kind::crash) {
-      end(victim);
-      outside_.after(std::max(x.lasts, millisecond), [this, i] { start(i); });
-    } else if (x.kind == fault_kind::restart) {
-      victim.again = true;
-      stop(i);
-    } else if (!victim.stopping) {
-      victim.awake = false;
-      auto since = outside_.now();
-      auto life = victim.lives;
-      auto sleeps = x.kind == fault_kind::suspend;
-      outside_.after(
-        std::max(x.lasts, millisecond), [this, i, since, life, sleeps] {
-          auto& up = places_[i];
-          if (up.lives != life)
-            return;
-          up.awake = true;
-          if (sleeps)
-            up.now->slept(outside_.now() - since);
-          // A suspend is noticed a little later.
-          auto ttl = plan_.ttl.count() * microsecond;
-          auto late = std::max(ttl / 30, 110 * millisecond);
-          auto until = outside_.now() + (sleeps ? late : 0);
-          outside_.story().marks.push_back({mark_kind::resumed,
-                                            outside_.instant_of(until),
-                                            outside_.name_of(up.who),
-                                            {},
-                                            0,
-                                            outside_.instant_of(since),
-                                            0});
-        });
-    }
-  }
-
-  /// Nothing is broken any more: all that is free and wanted must be taken.
-  void want() {
-    std::int64_t back = 0;
-    for (auto& x : plan_.faults)
-      if (x.kind == fault_kind::clock_back)
-        back += x.lasts;
-    std::set<std::string> all;
-    duration pause{0};
-    for (auto& x : places_) {
-      if (!x.now || x.stopping)
-        continue;
-      for (auto& unit : x.now->wants())
-        all.insert(unit);
-    }
-    for (auto& x : plan_.nodes)
-      pause = std::max({pause, x.idle, x.rerun, x.backoff});
-    // What nobody knows of lapses; then there are a poll, and two calls that
-    // may have been on their way.
-    auto limit = back
-                 + (2 * plan_.ttl.count() + pause.count() * 2) * microsecond
-                 + 15 * second;
-    if (outside_.now() + limit > length_ - 60 * second)
-      return;
-    for (auto& unit : all)
-      outside_.story().marks.push_back(
-        {mark_kind::wanted, outside_.at(), "everybody", unit, 0, 0,
-         outside_.instant_of(outside_.now() + limit)});
-  }
-
-  plan plan_;
-  dice luck_;
-  environment outside_;
-  ticks length_;
-  std::vector<place> places_;
-  std::size_t started_ = 0;
-  std::size_t last_ = 0;
-  std::uint64_t steps_ = 0;
-  std::uint64_t same_time_ = 0;
-  std::vector<violation> problems_;
-};
+namespace {
 
 bool breaks(const run_report& x, const std::string& rule) {
   return std::any_of(x.violations.begin(), x.violations.end(),
@@ -374,9 +108,9 @@ bool breaks(const run_report& x, const std::string& rule) {
 } // namespace
 
 run_report simulate(const run_options& how) {
+  if (how.scene != "leases")
+    return simulate_fleet(how);
   plan what{how.seed, how.length};
-  if (how.faults)
-    what.faults = *how.faults;
   auto world = std::make_unique<stage>(how, std::move(what));
   world->run();
   return world->report();

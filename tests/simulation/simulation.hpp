@@ -24,6 +24,9 @@ struct run_options {
   backend::store_ptr (*open)(const store_clock& clock) = nullptr;
 
   ticks length = 3600 * second;
+
+  /// See the usage of `simulate`. All others decide their own length.
+  std::string scene = "leases";
 };
 
 struct run_report {
@@ -33,11 +36,16 @@ struct run_report {
   std::vector<fault> faults;
   std::vector<violation> violations;
   history story;
+  /// What the scene has measured, if anything.
+  std::string figures;
 };
 
 /// Runs it: faults for four fifths of the time, then none, then everybody is
 /// told to end. Then checks what happened.
 run_report simulate(const run_options& how);
+
+/// The scenes other than "leases".
+run_report simulate_fleet(const run_options& how);
 
 /// Leaves out faults without which the run still breaks the same rule.
 std::vector<fault> shrink(run_options how, const run_report& failed);

@@ -15,6 +15,11 @@ struct recording_fleet_observer : fleet::observer {
   std::vector<ec> warnings;
   std::string wishes;
   int interrupts = 0;
+  int elsewhere = 0;
+
+  void on_elsewhere(std::string_view) override {
+    ++elsewhere;
+  }
 
   void on_warning(ec code, std::string_view) override {
     warnings.push_back(code);

@@ -38,7 +38,8 @@ class observer {
 public:
   virtual ~observer() = default;
 
-  /// After each poll. Includes the members of other pools.
+  /// After each poll, and each change of the wishes. Includes the members of
+  /// other pools.
   virtual void on_view(const view& /*all*/) {
   }
 
@@ -48,6 +49,10 @@ public:
 
   /// A wish has come into force, or has ended. It may concern other pools.
   virtual void on_wish(const wish& /*what*/, bool /*in_force*/) {
+  }
+
+  /// Another holder has a unit, which the pool therefore does not try.
+  virtual void on_elsewhere(std::string_view /*work_id*/) {
   }
 
   /// A run is asked to stop, for a handover or a pause.

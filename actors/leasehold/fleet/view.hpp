@@ -98,7 +98,7 @@ struct wish {
 };
 
 /// `paused by "ann" since 2027-01-05T10:00:00.000Z until ...: "migration"`.
-/// Safe to print.
+/// Safe to print; a long name or reason is cut.
 std::string describe(const wish& x);
 
 /// The live members, oldest first, and the wishes in force.

@@ -27,7 +27,8 @@ actor_time limit_for(Self* self, const backend_actor& store, duration limit) {
 /// read release reasons and due rules.
 template <class Self, class Handle>
 bool is_remote(Self* self, const Handle& whom) {
-  return whom && whom->node() != self->system().node();
+  auto is_ours = !whom || whom->node() == self->system().node();
+  return !is_ours;
 }
 
 /// Leaves out of a reply what such an actor may not be able to read.

@@ -257,7 +257,7 @@ void agent::on_news(const lookout::news& what) {
   } else if (is_member && polled_us_ && what.former != nullptr) {
     replan();
   }
-  if (what.is_poll)
+  if (what.is_poll || what.former != nullptr)
     how_.wanted.observer->on_view(lookout_.seen());
   tick();
 }
@@ -365,6 +365,10 @@ void agent::replan() {
     how_.max_held != 0 ? std::min(how_.max_held, self_.units) : self_.units);
   self_.room = most - std::min(most, self_.held + failing);
   survey_.plan(waiting, plan_.held_by_others, plan_.members, self_.held < most);
+  for (auto& x : permits_.units)
+    if (x.is_waiting() && (x.elsewhere || waiting <= plan_.held_by_others)
+        && !std::exchange(x.told_elsewhere, true))
+      how_.wanted.observer->on_elsewhere(*x.id);
 }
 
 void agent::set_limit(std::optional<std::uint32_t> limit) {

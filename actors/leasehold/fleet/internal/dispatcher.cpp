@@ -67,7 +67,7 @@ unit* dispatcher::next() {
   move(x, stage::trying);
   x.permit = true;
   x.waits = max_held_ == 0 && !limit;
-  x.hinted = x.elsewhere = false;
+  x.hinted = x.elsewhere = x.told_elsewhere = false;
   ++permits_;
   return &x;
 }

@@ -45,8 +45,9 @@ struct unit {
   bool waits = false;
   /// It was reported free during its attempt.
   bool hinted = false;
-  /// It rests because another holder has it.
+  /// Another holder had it since its last attempt; and the observer knows.
   bool elsewhere = false;
+  bool told_elsewhere = false;
   /// Its run was asked to stop.
   bool interrupted = false;
   /// An operator has sent its run here.

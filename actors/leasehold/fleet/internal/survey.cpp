@@ -96,6 +96,7 @@ void survey::judge(unit& x, const backend::row* record, std::int64_t now_us) {
                                -max_duration, max_duration);
     if (is_held(*record, now_us)) {
       permits_.move(x, stage::parked);
+      x.elsewhere = true;
       x.queued_on_time = false;
       if (has_room_)
         next_at_ = std::min(next_at_, expiry + 1ms);

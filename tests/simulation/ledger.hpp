@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "simulation/environment.hpp"
+
+#include <map>
+#include <string>
+#include <vector>
+
+namespace leasehold::proof {
+
+inline constexpr ticks night = 86'400 * second;
+
+/// What the work of a fleet does, and what it did. Outlives all processes.
+struct ledger {
+  struct run {
+    std::string work;
+    std::string holder;
+    /// 0 and `never` until they happen.
+    ticks began = 0;
+    ticks ended = never;
+    /// The work reached its end.
+    bool complete = false;
+    /// By the store's clock: its grant, and the success that was recorded.
+    std::int64_t granted_us = 0;
+    std::int64_t succeeded_us = 0;
+  };
+
+  /// The longest run; zero = until it is stopped.
+  duration run_time{0};
+  double failure_rate = 0;
+
+  /// By fencing token.
+  std::map<std::int64_t, run> runs;
+
+  /// By night: crons that ended with 0, and those that have not ended.
+  std::map<std::int64_t, int> content_crons;
+  int busy_crons = 0;
+};
+
+} // namespace leasehold::proof

@@ -1,0 +1,323 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/backend/memory.hpp"
+
+#include "simulation/node.hpp"
+#include "simulation/simulation.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <set>
+#include <utility>
+
+namespace leasehold::proof {
+
+/// What a seed decides before anything happens.
+struct plan {
+  plan() = default;
+
+  explicit plan(std::uint64_t seed, ticks length);
+
+  /// Up to `most` of each kind, all over by `until`.
+  void add_faults(dice& all, ticks until, int most);
+
+  duration ttl{0};
+  bool tells_releases = false;
+  /// Whether a process that starts again has the same name.
+  bool same_names = false;
+  /// How probably the same process, or the oldest message, comes next.
+  double in_bursts = 0;
+  double in_order = 0;
+  std::vector<node_plan> nodes;
+  std::vector<fault> faults;
+  /// For the scheduler and the network.
+  dice luck{0};
+};
+
+/// The world of one run.
+class stage {
+public:
+  stage(const run_options& how, plan what)
+    : plan_(std::move(what)), luck_(plan_.luck.split()),
+      outside_(plan_.luck.split(), options_for(how)), length_(how.length) {
+    for (std::size_t i = 0; i < plan_.nodes.size(); ++i) {
+      places_.emplace_back();
+      start(i);
+    }
+    if (how.faults)
+      plan_.faults = *how.faults;
+    for (auto& x : plan_.faults) {
+      at(x.at, [this, &x] { begin(x); });
+      if (x.kind < fault_kind::clock_forward)
+        at(x.at + x.lasts, [this, &x] { outside_.end(x); });
+    }
+  }
+
+  void run() {
+    at(length_ * 4 / 5, [this] { want(); });
+    // Enough for what is still on its way.
+    at(length_ - 60 * second, [this] { stop_all(); });
+    run_until(length_ + 60 * second);
+  }
+
+  void run_until(ticks limit) {
+    at(limit, [] {});
+    while (true) {
+      if (auto* x = next()) {
+        ++steps_;
+        auto pick = luck_.chance(plan_.in_order) ? 0 : luck_.next();
+        x->step(pick);
+        continue;
+      }
+      if (look_for_ended())
+        continue;
+      auto when = outside_.next_event();
+      for (auto& x : places_)
+        if (x.now && x.awake)
+          when = std::min(when, x.now->next_timer());
+      if (when > limit)
+        break;
+      if (when > outside_.now())
+        same_time_ = 0;
+      outside_.advance(when);
+      for (auto& x : places_)
+        if (x.now && x.awake && x.now->next_timer() <= outside_.now())
+          x.now->fire_timers();
+    }
+  }
+
+  environment& outside() {
+    return outside_;
+  }
+
+  /// Changes to a process apply from its next start.
+  plan& script() {
+    return plan_;
+  }
+
+  /// Stops a process in good order, and starts it again.
+  void restart(std::size_t i) {
+    places_[i].again = true;
+    stop(i);
+  }
+
+  void complain(std::string rule, std::string work, std::string text) {
+    problems_.push_back(
+      {std::move(rule), std::move(work), outside_.at(), std::move(text)});
+  }
+
+  /// Ends the processes that are left, and checks the history.
+  run_report report() {
+    for (auto& x : places_)
+      if (x.now)
+        end(x);
+    run_report result;
+    result.hash = outside_.hash() ^ (steps_ * 0x9e3779b97f4a7c15);
+    result.steps = steps_;
+    result.faults = plan_.faults;
+    result.story = std::move(outside_.story());
+    // Whoever found a lease held by another one tells nothing new, and the
+    // records of the fleet guard no work.
+    std::erase_if(result.story.calls, [](auto& x) {
+      return x.code == ec::lease_held || x.code == ec::not_due
+             || x.work.starts_with(reserved_prefix);
+    });
+    result.violations = check(result.story, {0});
+    for (auto& x : problems_)
+      result.violations.push_back(std::move(x));
+    return result;
+  }
+
+private:
+  struct place {
+    std::unique_ptr<node> now;
+    bool awake = true;
+    /// How often a process was started here.
+    int lives = 0;
+    bool stopping = false;
+    /// To be started again when it has ended.
+    bool again = false;
+    std::size_t who = 0;
+  };
+
+  environment::options options_for(const run_options& how) {
+    environment::options result;
+    store_clock clock = [this] { return outside_.store_time(); };
+    result.store = how.open != nullptr
+                     ? how.open(clock)
+                     : std::make_unique<backend::memory_store>(clock);
+    result.ttl = plan_.ttl;
+    result.tells_releases = plan_.tells_releases;
+    result.processes = plan_.nodes.size();
+    return result;
+  }
+
+  void at(ticks when, std::function<void()> what) {
+    outside_.after(std::max<ticks>(when - outside_.now(), 0), std::move(what));
+  }
+
+  // -- processes --------------------------------------------------------------
+
+  void start(std::size_t i) {
+    auto& x = places_[i];
+    ++x.lives;
+    x.awake = true;
+    x.stopping = false;
+    auto plan = plan_.nodes[i];
+    auto name = plan.holder_id + "#" + std::to_string(x.lives);
+    if (!plan_.same_names)
+      plan.holder_id = name;
+    plan.seed += static_cast<std::uint64_t>(x.lives);
+    x.who = started_++;
+    x.now = start_node(outside_, i, name, std::move(plan));
+  }
+
+  void end(place& x) {
+    if (auto left = x.now->crash(); left > 0)
+      problems_.push_back({"shutdown",
+                           {},
+                           outside_.at(),
+                           std::to_string(left) + " actors of "
+                             + outside_.name_of(x.who) + " did not end"});
+    x.now = nullptr;
+  }
+
+  void stop(std::size_t i) {
+    auto& x = places_[i];
+    if (!x.now || x.stopping)
+      return;
+    x.stopping = true;
+    x.now->stop();
+    outside_.note(mark_kind::stopping, x.who, {}, 0,
+                  outside_.instant_of(outside_.now() + x.now->stop_limit()));
+  }
+
+  void stop_all() {
+    for (std::size_t i = 0; i < places_.size(); ++i) {
+      places_[i].again = false;
+      stop(i);
+    }
+  }
+
+  /// Returns whether that gave somebody something to do.
+  bool look_for_ended() {
+    auto result = false;
+    for (std::size_t i = 0; i < places_.size(); ++i) {
+      auto& x = places_[i];
+      if (!x.stopping || !x.now || !x.awake)
+        continue;
+      if (x.now->ended()) {
+        end(x);
+        if (std::exchange(x.again, false))
+          start(i);
+      }
+      result = result || (x.now && x.now->can_run());
+    }
+    return result;
+  }
+
+  /// Somebody who can do something, or nobody.
+  node* next() {
+    if (++same_time_ > 1'000'000) {
+      if (problems_.empty())
+        problems_.push_back({"idle", {}, outside_.at(), "time stands still"});
+      return nullptr;
+    }
+    auto able = [](place& x) { return x.now && x.awake && x.now->can_run(); };
+    if (last_ < places_.size() && able(places_[last_])
+        && luck_.chance(plan_.in_bursts))
+      return places_[last_].now.get();
+    std::size_t count = 0;
+    for (std::size_t i = 0; i < places_.size(); ++i)
+      if (able(places_[i]) && luck_.below(++count) == 0)
+        last_ = i;
+    return count == 0 ? nullptr : places_[last_].now.get();
+  }
+
+  // -- faults -----------------------------------------------------------------
+
+  void begin(const fault& x) {
+    if (x.kind < fault_kind::pause) {
+      outside_.begin(x);
+      return;
+    }
+    auto i = x.who % places_.size();
+    auto& victim = places_[i];
+    if (!victim.now || !victim.awake)
+      return;
+    if (x.kind == fault_kind::crash) {
+      end(victim);
+      outside_.after(std::max(x.lasts, millisecond), [this, i] { start(i); });
+    } else if (x.kind == fault_kind::restart) {
+      restart(i);
+    } else if (!victim.stopping) {
+      victim.awake = false;
+      auto since = outside_.now();
+      auto life = victim.lives;
+      auto sleeps = x.kind == fault_kind::suspend;
+      outside_.after(
+        std::max(x.lasts, millisecond), [this, i, since, life, sleeps] {
+          auto& up = places_[i];
+          if (up.lives != life)
+            return;
+          up.awake = true;
+          if (sleeps)
+            up.now->slept(outside_.now() - since);
+          // A suspend is noticed a little later.
+          auto ttl = plan_.ttl.count() * microsecond;
+          auto late = std::max(ttl / 30, 110 * millisecond);
+          auto until = outside_.now() + (sleeps ? late : 0);
+          outside_.story().marks.push_back({mark_kind::resumed,
+                                            outside_.instant_of(until),
+                                            outside_.name_of(up.who),
+                                            {},
+                                            0,
+                                            outside_.instant_of(since),
+                                            0});
+        });
+    }
+  }
+
+  /// Nothing is broken any more: all that is free and wanted must be taken.
+  void want() {
+    std::int64_t back = 0;
+    for (auto& x : plan_.faults)
+      if (x.kind == fault_kind::clock_back)
+        back += x.lasts;
+    std::set<std::string> all;
+    duration pause{0};
+    for (auto& x : places_) {
+      if (!x.now || x.stopping)
+        continue;
+      for (auto& unit : x.now->wants())
+        all.insert(unit);
+    }
+    for (auto& x : plan_.nodes)
+      pause = std::max({pause, x.idle, x.rerun, x.backoff});
+    // What nobody knows of lapses; then there are a poll, and two calls that
+    // may have been on their way.
+    auto limit = back
+                 + (2 * plan_.ttl.count() + pause.count() * 2) * microsecond
+                 + 15 * second;
+    if (outside_.now() + limit > length_ - 60 * second)
+      return;
+    for (auto& unit : all)
+      outside_.story().marks.push_back(
+        {mark_kind::wanted, outside_.at(), "everybody", unit, 0, 0,
+         outside_.instant_of(outside_.now() + limit)});
+  }
+
+  plan plan_;
+  dice luck_;
+  environment outside_;
+  ticks length_;
+  std::vector<place> places_;
+  std::size_t started_ = 0;
+  std::size_t last_ = 0;
+  std::uint64_t steps_ = 0;
+  std::uint64_t same_time_ = 0;
+  std::vector<violation> problems_;
+};
+
+} // namespace leasehold::proof
