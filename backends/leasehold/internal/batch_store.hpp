@@ -38,7 +38,7 @@ protected:
 
   /// How long a lapsed lease is said to last while its holder's transaction
   /// has the row locked, and so how soon waiters ask again.
-  static constexpr std::int64_t open_transaction_us = 200'000;
+  static constexpr std::int64_t open_transaction_us = 50'000;
 
   /// A record that matches the token of an operation.
   struct match {
