@@ -56,9 +56,7 @@ void print_rows(const std::vector<backend::row>& rows, std::int64_t now_us,
     auto all = nlohmann::ordered_json::array();
     for (auto& x : rows)
       all.push_back(to_json(x, now_us, view));
-    print(to_document(
-      {{"leases", std::move(all)}, {"wishes", to_json(view.wishes)}},
-      flags.output));
+    print(to_document({{"leases", std::move(all)}}, flags.output));
   } else {
     print_records(flags, rows, now_us, {}, view);
     if (flags.quiet)

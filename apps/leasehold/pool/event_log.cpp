@@ -3,6 +3,7 @@
 
 #include "leasehold/run_end.hpp"
 
+#include <atomic>
 #include <utility>
 
 namespace leasehold::app {
@@ -29,8 +30,18 @@ public:
     if (info.code != ec::lease_held && info.code != ec::not_due)
       return;
     held_.end(work_id);
+    if (info.code == ec::not_due) {
+      // The first explains why a restarted pool does nothing.
+      log_.write(told_not_due_.exchange(true) ? log_level::debug
+                                              : log_level::info,
+                 "not_due",
+                 {{"pool", pool_},
+                  {"work", std::string{work_id}},
+                  {"detail", std::string{info.detail}}});
+      return;
+    }
     // Contention is expected: not worth a line unless somebody looks for it.
-    log_.write(log_level::debug, info.code == ec::not_due ? "not_due" : "held",
+    log_.write(log_level::debug, "held",
                {{"pool", pool_}, {"work", std::string{work_id}}});
   }
 
@@ -109,6 +120,7 @@ private:
   held_leases& held_;
   std::string pool_;
   duration ttl_;
+  std::atomic<bool> told_not_due_{false};
 };
 
 class pool_log final : public pool_observer {

@@ -168,7 +168,12 @@ void run_driver::release_lock(term_report report) {
   auto is_new = report.prior == exit_mode::none;
   auto exit
     = is_new ? exit_mode::finished : internal::unused_exit(report.prior);
-  post(this, release_request{tok, exit, release_reason::unused})
+  // Never a success of that unit. `unused` hides the grant from the successor,
+  // so it serves only if the exit stays the same.
+  auto reason = exit == report.prior ? release_reason::unused
+                : is_new             ? release_reason::stop
+                                     : release_reason::none;
+  post(this, release_request{tok, exit, reason})
     .request(lease_, runner_options{}.cleanup)
     .then(
       [=, this](const confirmation&) mutable {

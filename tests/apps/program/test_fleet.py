@@ -126,6 +126,7 @@ class SingleRuns(fleets.FleetTest):
 
     def test_a_dead_holder_is_told_from_a_slow_one(self):
         self.world.insert_held(1)
+        self.world.sql("update leasehold_leases set updated_at = 1")
         got = self.call("handover", "shard-00001", "x", "--wait=1s", code=1)
         self.assertRegex(got.out, r"shard-00001 +silent.*\nx +not_held")
         self.assertIn("leasehold break", got.err)

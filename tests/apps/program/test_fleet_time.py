@@ -15,6 +15,8 @@ class Periods(fleets.FleetTest):
     stores = fleets.ALL_STORES
 
     def test_only_a_success_counts(self):
+        self.call("lock", "w", "--shell", "--",
+                  "echo 0 | leasehold checkpoint put")
         self.call(*NIGHTLY, "--", "false", code=1)
         self.call("lock", "w", "--", "true")
         first = self.start("a", *NIGHTLY, "--", self.relay)
@@ -37,7 +39,7 @@ class Periods(fleets.FleetTest):
         self.call(*NIGHTLY, "--", "true", code=80)
 
     def test_rerun_outlasts_the_process(self):
-        path = self.config(["true"], rerun="1h", top={"log": "debug"})
+        path = self.config(["true"], rerun="1h")
         first = self.world.pool(path)
         first.await_event("released")
         self.assertEqual(first.stop(), 0)
@@ -88,6 +90,8 @@ class Schedules(fleets.FleetTest):
         self.set_clock("2031-01-10T00:59:58")
         self.stop_after(pools, 2)
         self.assertEqual(sorted(self.world.lines("runs")), ["o", "s"])
+        # As after a reboot; otherwise the records would move with the clock.
+        self.world.sql("update leasehold_clock set run = 'earlier'")
         self.set_clock("2031-01-13T12:00:00")
         self.stop_after([self.nightly(*x) for x in kinds], 1)
         self.assertEqual(self.world.lines("runs")[2:], ["o"])

@@ -14,7 +14,9 @@ ODD = ["plain", 'say "hi"', "two\nlines", "tab\there", "caf\u00e9 \U0001f600",
 
 FIELDS = {"work_id", "state", "holder_id", "last_holder_id", "token",
           "expires_at", "left_seconds", "acquired_at", "updated_at", "exit",
-          "previous_exit", "previous_holder_id", "state_bytes"}
+          "previous_exit", "previous_holder_id", "state_bytes", "contact",
+          "exit_reason", "last_success_began_at", "last_success_ended_at",
+          "pause", "handover"}
 
 
 class Look(worlds.ProgramTest):

@@ -265,6 +265,7 @@ pools:
             self.assertEqual(pool.stop(), 0)
             self.assertEqual(self.world.run("list", "-o", "name").out,
                              "eu\nus\n")
+            self.world.make_due()
 
     def test_no_file(self):
         for command in ("pool",), ("list",), ("config", "check"):

@@ -188,6 +188,7 @@ class OutputFile(worlds.ProgramTest):
                  or pool.having("dead"), 10, pool.told)
         self.assertEqual(pool.stop(), 0 if pool.having("released", exit=(
             "finished")) else pool.process.returncode)
+        self.world.make_due()
         return pool
 
     def test_links_lead_nowhere_that_the_user_could_not_go(self):

@@ -336,7 +336,7 @@ _leasehold; printf '%s\\n' "${{COMPREPLY[@]}}"
             return got.stdout.decode().split()
         self.assertEqual(replies("leasehold li"), ["list"])
         self.assertEqual(replies("leasehold schema "),
-                         ["print", "check", "apply"])
+                         ["print", "check", "apply", "guard"])
         self.assertEqual(replies("leasehold list --so"), ["--sort"])
 
     def manual(self, *words):

@@ -6,6 +6,8 @@ users run it. Whatever is still alive at the end of a test is killed.
 """
 
 import contextlib
+import functools
+import itertools
 import json
 import os
 import re
@@ -108,8 +110,10 @@ def without_leasehold(environment):
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(HERE)))
 SCHEMA = os.path.join(ROOT, "docs", "reference", "leasehold.schema.json")
+VALIDATIONS = itertools.count()
 
 
+@functools.cache
 def python_with_jsonschema():
     """The interpreter that runs the tests need not be Debian's, which has it."""
     for python in sys.executable, "/usr/bin/python3":
@@ -121,9 +125,11 @@ def python_with_jsonschema():
 
 def validate(definition, *documents):
     """Holds documents to what is shipped for those who read them."""
+    # Checking the schema itself takes most of the time; once is enough.
     code = ("import json, sys, jsonschema\n"
             "schema = json.load(open(sys.argv[1]))\n"
-            "jsonschema.Draft202012Validator.check_schema(schema)\n"
+            f"if {next(VALIDATIONS)} == 0:\n"
+            "    jsonschema.Draft202012Validator.check_schema(schema)\n"
             "schema['$ref'] = '#/$defs/' + sys.argv[2]\n"
             "valid = jsonschema.Draft202012Validator(schema)\n"
             "for document in json.load(sys.stdin):\n"
@@ -416,6 +422,11 @@ class World:
             if process.returncode is None:
                 os.waitid(os.P_PID, process.pid,
                           os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
+    def make_due(self):
+        """As if all runs were long ago: a restart does not end `rerun`."""
+        self.sql(f"update {self.table} set updated_at = 1, "
+                 "success_ended_at = 1")
 
     def steal(self, work="w"):
         """Gives a lease to somebody else for an hour."""
