@@ -61,6 +61,10 @@ public:
                 {"share", std::to_string(share)}});
   }
 
+  void on_elsewhere(std::string_view work_id) override {
+    board_->note_elsewhere(work_id);
+  }
+
   void on_interrupt(std::string_view work_id, release_reason reason,
                     std::string_view detail) override {
     board_->note_interrupt(reason);
