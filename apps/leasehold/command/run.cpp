@@ -352,6 +352,10 @@ run_words& add_shared_options(CLI::App& cmd, globals& flags, chosen& run,
   cmd
     .add_option("--ttl", words->ttl, "How long the lease lasts without renewal")
     ->capture_default_str();
+  cmd
+    .add_option("--holder", words->settings.holder,
+                "Holder ID of this process (default: host:pid:random)")
+    ->envname("LEASEHOLD_HOLDER");
   cmd.add_option("--contact", words->settings.contact,
                  "Address to publish with the lease, for `leasehold where`");
   cmd.callback([&flags, &run, words] {
@@ -405,7 +409,8 @@ void add_process_options(CLI::App& cmd, run_words& words) {
 
 void add_lease_options(CLI::App& cmd, run_words& words) {
   auto leads = words.settings.is_election;
-  cmd.get_option("--ttl")->group("Lease");
+  for (auto* name : {"--ttl", "--holder", "--contact"})
+    cmd.get_option(name)->group("Lease");
   cmd.option_defaults()->group("Lease");
   words.wait_option = cmd.add_option(
     "--wait", words.wait,
@@ -418,10 +423,6 @@ void add_lease_options(CLI::App& cmd, run_words& words) {
               leads ? "Do not stand by" : "Do not wait (default)")
     ->excludes(words.wait_option);
   add_held_exit(cmd, words, "--held-exit");
-  cmd
-    .add_option("--holder", words.settings.holder,
-                "Holder ID of this process (default: host:pid:random)")
-    ->envname("LEASEHOLD_HOLDER");
   cmd.add_option("--renew", words.renew,
                  "Time between renewals (default: ttl / 2)");
   cmd.add_option("--margin", words.margin,

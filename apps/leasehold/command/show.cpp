@@ -54,9 +54,18 @@ void print_details(const backend::row& x, std::int64_t now_us, bool all,
     line("exit reason", to_string(x.details.reason));
   if (x.details.success_ended_us != 0)
     line("last success", ago(x.details.success_ended_us));
-  for (auto* wish : {pause_of(view, x.work_id), handover_of(view, x.work_id)})
-    if (wish != nullptr)
-      line(to_string(wish->kind), wish_text(*wish));
+  for (auto* wish : {pause_of(view, x.work_id), handover_of(view, x.work_id)}) {
+    if (wish == nullptr)
+      continue;
+    line(to_string(wish->kind), "by " + on_one_line(wish->by));
+    line("  reason", wish->reason.empty() ? "-" : on_one_line(wish->reason));
+    line("  since", ago(wish->since_us));
+    if (wish->kind == fleet::wish_kind::pause) {
+      line("  until",
+           wish->until_us == 0 ? "it is resumed" : rfc3339(wish->until_us));
+      line("  applies to", prefix_text(wish->subject));
+    }
+  }
   line("previous exit", to_text(exit_cell(x.previous_exit, on), on));
   line("previous holder",
        x.previous_holder_id.empty() ? "-" : shown_id(x.previous_holder_id));

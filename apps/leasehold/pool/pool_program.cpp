@@ -124,7 +124,7 @@ public:
     }
     if (!settings_.network.listen.empty()) {
       node_ = start_serving(pools_.system(), pools_.store(), settings_.network,
-                            log_);
+                            log_, outages_);
       if (!node_)
         return exit_code::bad_config;
     }

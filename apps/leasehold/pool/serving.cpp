@@ -9,7 +9,7 @@ namespace leasehold::app {
 
 std::unique_ptr<node> start_serving(caf::actor_system& sys, backend_actor store,
                                     const config::network_options& settings,
-                                    logger& log) {
+                                    logger& log, outage_log& outages) {
   node_options options;
   options.listen = settings.listen;
   options.tls = {settings.ca, settings.certificate, settings.key};
@@ -19,6 +19,12 @@ std::unique_ptr<node> start_serving(caf::actor_system& sys, backend_actor store,
   options.on_refused = [&log](const std::string& peer, const std::string& why) {
     log.write(log_level::warning, "client_refused",
               {{"peer", peer}, {"detail", why}});
+  };
+  options.on_store = [&outages](ec code, const std::string& detail) {
+    result_info info;
+    info.code = code;
+    info.detail = detail;
+    outages.note(outage_log::call::acquire, info);
   };
   try {
     auto result = std::make_unique<node>(sys, std::move(store), options);

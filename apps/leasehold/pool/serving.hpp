@@ -2,7 +2,7 @@
 #pragma once
 
 #include "leasehold/config/options.hpp"
-#include "leasehold/log/log.hpp"
+#include "leasehold/log/log_observer.hpp"
 #include "leasehold/network/node.hpp"
 
 #include <memory>
@@ -13,6 +13,6 @@ namespace leasehold::app {
 /// then returns null.
 std::unique_ptr<node> start_serving(caf::actor_system& sys, backend_actor store,
                                     const config::network_options& settings,
-                                    logger& log);
+                                    logger& log, outage_log& outages);
 
 } // namespace leasehold::app

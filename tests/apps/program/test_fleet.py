@@ -82,7 +82,7 @@ class SingleRuns(fleets.FleetTest):
         run = self.start("a", "run", "r", "--report", report, "--", self.relay)
         lock = self.start("b", "lock", "k", "--", self.relay, "3")
         self.start("c", "lead", "l", "--", self.relay)
-        wait_for(lambda: len(self.world.lines("starts")) == 3, 10, "starts")
+        self.await_running(a=1, b=1, c=1)
         self.assertRegex(self.call("pause", "--all").out, r"r +a +unknown")
         self.call("pause", "--all", "--stop", "--reason", "audit")
         self.assert_ends(run, 80)
@@ -162,7 +162,7 @@ class Looks(fleets.FleetTest):
         pool = self.pool("a", top=HTTP)
         at = Endpoint(pool)
         self.await_running(a=1)
-        reason = "audit\n\x1b[2J" + NASTY
+        reason = "audit\n\x1b[2J" + NASTY + "." * 64 + "the end"
         wish = self.document("pause", "w", "--stop", "--for", "2h",
                              "--reason", reason)["pause"]
         pool.await_event("wish", by=wish["by"], reason=reason,
@@ -172,6 +172,7 @@ class Looks(fleets.FleetTest):
         self.assertEqual(status["wishes"], [wish])
         self.assertEqual(self.document("list")["leases"][0]["pause"], wish)
         self.assertEqual(self.document("show", "w")["exit_reason"], "pause")
+        self.assertIn("the end", self.call("show", "w").out)
         calls = ["list"], ["show", "w"], ["status", "--via", at.url]
         page = at.text("/")
         self.assertNotIn("<img", page)
@@ -246,3 +247,5 @@ class Mistakes(fleets.FleetTest):
                 ({"work": ["leasehold:x"]}, "reserved")):
             got = self.call("config", "check", self.config(pool=pool), code=78)
             self.assertIn(text, got.err)
+        path = self.config(top={"network": {"tls": {}}})
+        self.assertIn("empty", self.call("config", "check", path, code=78).err)

@@ -110,6 +110,9 @@ struct tree_reader {
         read_option(node, *decl, into);
       } else if (path == "pools" || path == "elections") {
         read_sections(node, path, path == "pools" ? doc.pools : doc.elections);
+      } else if (path == "network.tls" && node.IsMap() && node.size() == 0) {
+        reject(node, path, into, path,
+               " is empty; set ca, certificate and key, or remove it");
       } else if (node.IsMap()) {
         read_map(node, path, into);
       } else {
