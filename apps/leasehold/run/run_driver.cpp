@@ -123,9 +123,14 @@ void run_driver::on_failure(const caf::error& err) {
   auto is_late = wait_deadline_ && clock().now() >= *wait_deadline_;
   auto may_wait = !report.child && !stopping_ && !is_late
                   && (!settings_.wait || wait_deadline_);
-  auto is_paused = report.code == ec::paused && settings_.waits_for_resume;
-  if ((report.code == ec::lease_held || is_paused) && !waits_ && may_wait) {
-    wait_for(is_paused ? obstacle::pause : obstacle::holder, report.detail);
+  if (report.code == ec::paused && settings_.waits_for_resume && may_wait) {
+    wait_for(obstacle::pause, report.detail);
+    auto next = clock().now() + poll_interval;
+    pause(std::min(next, wait_deadline_.value_or(next)) - clock().now());
+    return;
+  }
+  if (report.code == ec::lease_held && !waits_ && may_wait) {
+    wait_for(obstacle::holder, report.detail);
     attempt(true);
     return;
   }
@@ -285,8 +290,7 @@ void run_driver::refresh_display() {
     .then(
       [this, next](const backend::listing& got) {
         if (got.code == ec::none && !got.rows.empty()
-            && (obstacle_ != obstacle::pause
-                || state_of(got.rows.front(), got.now_us) == "held"))
+            && obstacle_ != obstacle::pause)
           wait_reason_ = fmt::format("{} is {}", printable(settings_.work_id),
                                      standing(got.rows.front(), got.now_us));
         display_.update(wait_reason_);
@@ -298,7 +302,7 @@ void run_driver::refresh_display() {
 void run_driver::stop(stop_mode how) {
   stopping_ = true;
   if (std::exchange(retry_at_, std::nullopt) || reads_wishes_) {
-    if (std::exchange(reads_wishes_, false) || obstacle_ == obstacle::store) {
+    if (std::exchange(reads_wishes_, false) || obstacle_ != obstacle::none) {
       term_report report;
       report.code = ec::cancelled;
       conclude(report);

@@ -31,7 +31,7 @@ fleet::view try_view(const backend::store_source& source, backend::store& from);
 /// Reports the error and fails unless the call has succeeded.
 template <class T>
 T require_value(const backend::store_source& source, blocking::result<T> got) {
-  if (got.matches(ec::invalid_argument))
+  if (got.why().code == ec::invalid_argument)
     fail(exit_code::usage, got.why().detail);
   require_ok(source, got.why());
   return std::move(got).value();
