@@ -125,7 +125,8 @@ BOOST_AUTO_TEST_CASE(reports_all_problems_at_once_in_order) {
      "f:12:20: error: pools[].run.command must be a list such as [one, two], "
      "not a map",
      "f:13:1: error: unknown key \"colour\" in the file; valid keys: "
-     "defaults, elections, http, log, node, pools, store, sweep, version"});
+     "defaults, elections, http, log, network, node, pools, store, sweep, "
+     "version"});
   BOOST_TEST(summary(got.problems) == "9 errors");
   BOOST_TEST(!got.ok());
 }
