@@ -56,6 +56,10 @@ struct lock_options {
   /// by then. It may call the lock, but must not destroy it, and must not
   /// throw. Not called for a release, nor when the manager is closed.
   std::function<void(const blocking::failure&)> on_lost{};
+
+  /// Only for a manager: the start of its otherwise random holder ID, for a
+  /// node that requires one.
+  std::string holder_prefix{};
 };
 
 /// Keeps the locks of a process on one store. Thread-safe; copies are the same

@@ -469,6 +469,15 @@ BOOST_AUTO_TEST_CASE(a_late_unlock_is_of_the_lock_that_was_lost) {
   BOOST_TEST(rows().empty());
 }
 
+BOOST_AUTO_TEST_CASE(a_manager_may_have_a_holder_prefix) {
+  lock_manager web{store(), {.holder_prefix = "web-"}};
+  named_lock one{web, "x"};
+  BOOST_TEST(one.acquire().ok());
+  BOOST_TEST(rows().at(0).holder_id.starts_with("web-"));
+  BOOST_CHECK_THROW(lock_manager(store(), {.holder_prefix = "\xff"}),
+                    blocking::error);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 } // namespace lock_test

@@ -78,8 +78,10 @@ BUGS = {
     "units_move_for_ever": (
         "actors/leasehold/fleet/internal/agent.cpp",
         "void agent::give_surplus() {",
-        "void agent::give_surplus() { if (BUG && io_.now() / 1s % 20 == 0)"
-        " { plan_.surplus = 1; for (auto& x : permits_.units) x.given_in = 0; }"),
+        "void agent::give_surplus() {"
+        " if (BUG && io_.now() / 1s % 20 == 0)"
+        " { plan_.surplus = 1;"
+        " for (auto& x : permits_.units) x.given_in = 0; }"),
     "wishes_are_not_checked": (
         "actors/leasehold/fleet/internal/lookout.cpp",
         "checks_.push_back(std::move(then));",

@@ -193,14 +193,17 @@ lock_manager::lock_manager(const blocking::store_factory& open,
                            lock_options defaults) {
   blocking::client_options options;
   auto random = system_random();
-  options.holder_id = random_holder_id(*random);
+  options.holder_id = defaults.holder_prefix + random_holder_id(*random);
   options.random = random;
   auto sessions = blocking::open_sessions(open, 1);
   // Report invalid defaults now, not at the first lock.
   if (auto err = check("x", to_settings(defaults, random)))
     throw blocking::error{blocking::to_failure(err)};
-  impl_ = blocking::make_host<impl>(blocking::to_lease_options(options),
-                                    std::move(sessions), std::move(defaults));
+  auto real = blocking::to_lease_options(options);
+  if (auto err = check(real))
+    throw blocking::error{blocking::to_failure(err)};
+  impl_ = blocking::make_host<impl>(std::move(real), std::move(sessions),
+                                    std::move(defaults));
 }
 
 result<void> lock_manager::close(std::optional<duration> limit) {
