@@ -12,6 +12,7 @@ leasehold_add_component(actors
     leasehold/alarms.hpp
     leasehold/backend_actor.hpp
     leasehold/blocking.hpp
+    leasehold/blocking/result.hpp
     leasehold/caf.hpp
     leasehold/codec/binary.hpp
     leasehold/codec/work.hpp
@@ -68,4 +69,4 @@ set_source_files_properties(${sources} PROPERTIES UNITY_GROUP actors_all)
 set_source_files_properties(leasehold/internal/type_ids.cpp PROPERTIES
   SKIP_UNITY_BUILD_INCLUSION ON)
 
-include(leasehold/network/network.cmake OPTIONAL)
+include(leasehold/network/network.cmake)

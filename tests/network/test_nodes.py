@@ -79,8 +79,10 @@ class Serving(NodeTest):
                 ("finished", "list"), ("finished", "show", "job"),
                 ("", "pause", "job"), ("", "resume", "job"),
                 ("", "sweep", "--older", "1h", "--yes"),
-                ("", "schema", "check"), ("", "forget", "job", "--yes")):
+                ("", "schema", "check")):
             self.expect(0, text, node.url, *command)
+        self.expect(0, "", node.url, "forget", "job", "--yes",
+                    "--expect-token", str(self.world.show("job")["token"]))
         self.assertEqual(node.stop(), 0)
         self.assertEqual(node.having("client_refused"), [])
         self.expect(69, "Connection refused", node.url, "list")

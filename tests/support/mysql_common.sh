@@ -172,11 +172,19 @@ if ! as_owner test -x "$server"; then
     "may run" >&2
   exit 77
 fi
+# Other threads keep serving until one of them has received the signal.
+freeze() {
+  local pid
+  pid=$(server_pid)
+  kill -STOP "$pid"
+  while grep -qs '^State:.[RS]' /proc/"$pid"/task/*/status; do sleep 0.01; done
+}
+
 case ${1:-} in
   run) shift; run "$@" ;;
   start) start ;;
   stop) stop "${2:+KILL}" ;;
-  freeze) kill -STOP "$(server_pid)" ;;
+  freeze) freeze ;;
   thaw) kill -CONT "$(server_pid)" ;;
   *) echo "usage: $(basename "$0") run COMMAND | start | stop | freeze | thaw" >&2
      exit 2 ;;

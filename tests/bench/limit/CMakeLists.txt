@@ -21,7 +21,8 @@ if(TARGET leasehold)
     COMMAND "${support}/postgres_server" run ${bars})
   add_test(NAME bench.mysql COMMAND "${support}/mariadb_server" run ${bars})
   add_test(NAME bench.redis COMMAND "${support}/redis_server" run ${bars})
+  # Each puts its store under full load, and would starve the others.
   set_tests_properties(
     bench.sqlite bench.postgres bench.mysql bench.redis PROPERTIES
-    LABELS "bench;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
+    LABELS "bench;realtime" RUN_SERIAL ON TIMEOUT 600 SKIP_RETURN_CODE 77)
 endif()

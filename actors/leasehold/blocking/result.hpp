@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How the calls of the blocking API end.
+#pragma once
+
+#include "leasehold/error.hpp"
+
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <utility>
+
+namespace leasehold::blocking {
+
+/// Why a call failed. error.hpp says what to do about each code.
+struct failure {
+  /// `none` if nothing failed.
+  ec code = ec::none;
+
+  /// A second code that says more, or `none`: lease_expired beside
+  /// lease_window_exhausted, schema_missing beside store_failed.
+  ec also = ec::none;
+
+  /// Human-readable; contains no state and no secrets.
+  std::string detail;
+
+  /// Whether one of the codes is `wanted`, or of the family that it names.
+  bool matches(ec wanted) const noexcept {
+    return leasehold::matches(code, wanted) || leasehold::matches(also, wanted);
+  }
+};
+
+/// "lease_held: shard-7 is held by node-b for another 18s".
+std::string render(const failure& x);
+
+/// Thrown by the constructors of `client`, and by `result::value` of a call
+/// that failed; nothing else here throws, but for std::bad_alloc and
+/// std::system_error where the machine has no memory or no threads left.
+class error : public std::runtime_error {
+public:
+  explicit error(failure why);
+
+  const failure& why() const noexcept {
+    return *why_;
+  }
+
+private:
+  // Shared, so that copies do not throw.
+  std::shared_ptr<const failure> why_;
+};
+
+/// The result of a call: a value, or a failure. Not convertible to bool: the
+/// errors of the actor interface are true when something is wrong, and code
+/// that moves between the two must not change its meaning.
+template <class T>
+class [[nodiscard]] result {
+public:
+  result(T value) : value_(std::move(value)) {
+    // nop
+  }
+
+  result(failure why) : why_(std::move(why)) {
+    // nop
+  }
+
+  bool ok() const noexcept {
+    return value_.has_value();
+  }
+
+  /// Whether it failed with this code; see failure.
+  bool matches(ec code) const noexcept {
+    return !ok() && why_.matches(code);
+  }
+
+  /// Code `none` if it did not fail.
+  const failure& why() const noexcept {
+    return why_;
+  }
+
+  /// Throws `error` if the call failed.
+  T& value() & {
+    check();
+    return *value_;
+  }
+
+  const T& value() const& {
+    check();
+    return *value_;
+  }
+
+  T&& value() && {
+    check();
+    return std::move(*value_);
+  }
+
+  /// @pre ok()
+  T& operator*() noexcept {
+    return *value_;
+  }
+
+  const T& operator*() const noexcept {
+    return *value_;
+  }
+
+  T* operator->() noexcept {
+    return &*value_;
+  }
+
+  const T* operator->() const noexcept {
+    return &*value_;
+  }
+
+private:
+  void check() const {
+    if (!ok())
+      throw blocking::error{why_};
+  }
+
+  std::optional<T> value_;
+  failure why_;
+};
+
+template <>
+class [[nodiscard]] result<void> {
+public:
+  result() = default;
+
+  result(failure why) : why_(std::move(why)) {
+    // nop
+  }
+
+  bool ok() const noexcept {
+    return why_.code == ec::none;
+  }
+
+  bool matches(ec code) const noexcept {
+    return !ok() && why_.matches(code);
+  }
+
+  const failure& why() const noexcept {
+    return why_;
+  }
+
+  /// Throws `error` if the call failed.
+  void value() const {
+    if (!ok())
+      throw blocking::error{why_};
+  }
+
+private:
+  failure why_;
+};
+
+} // namespace leasehold::blocking
