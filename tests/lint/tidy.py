@@ -13,6 +13,8 @@ import shlex
 import subprocess
 from pathlib import Path
 
+TESTS = Path(__file__).resolve().parents[1]
+
 #: Steps per function. The default spends minutes per unit inside std::string.
 ANALYZER_BUDGET = ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000"]
 
@@ -36,7 +38,9 @@ def units(build, files):
     left = set(files)
     result = []
     for sources, flags in compiled(build):
-        folders = {x.parent for x in sources}
+        # A directory of tests has several targets, and headers that are only
+        # fragments. Those are checked where they are included.
+        folders = {x.parent for x in sources if TESTS not in x.parents}
         chosen = sorted(x for x in left if x in sources
                         or x.suffix == ".hpp" and x.parent in folders)
         if chosen:

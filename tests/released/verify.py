@@ -37,7 +37,8 @@ def main():
 
     # It is usable before the upgrade, too.
     call("schema", "check", "-q")
-    assert len(json.loads(call("list", "-o", "json"))["leases"]) == len(RECORDS)
+    listed = json.loads(call("list", "-o", "json"))["leases"]
+    assert len(listed) == len(RECORDS)
     call("schema", "apply", "-q")
     said = subprocess.run([program, "schema", "check"], check=True,
                           capture_output=True).stderr

@@ -13,7 +13,8 @@ def client(url):
     """The command of the database's own client."""
     at = urlsplit(url)
     return {"postgresql": ["psql", "-Xq", "-vON_ERROR_STOP=1", url],
-            "mysql": ["mariadb", "--no-defaults", "-h127.0.0.1", f"-P{at.port}",
+            "mysql": ["mariadb", "--no-defaults", "-h127.0.0.1",
+                      f"-P{at.port}",
                       "-ulease", "-please", "lease"],
             "sqlite": ["sqlite3", "-bail", "-cmd", ".timeout 30000", at.path],
             }[at.scheme]
@@ -42,7 +43,8 @@ class Session:
                 password=at.password, database="lease", autocommit=True)
         else:
             import sqlite3
-            self.connection = sqlite3.connect(at.path, 30, isolation_level=None)
+            self.connection = sqlite3.connect(at.path, 30,
+                                              isolation_level=None)
         self.Error = self.connection.Error
 
     def __call__(self, text, *values):

@@ -38,7 +38,8 @@ FENCED = "superseded or released"
 
 
 def leasehold(*words):
-    return subprocess.run([PROGRAM, *words], check=True, timeout=120, text=True,
+    return subprocess.run([PROGRAM, *words], check=True, timeout=120,
+                          text=True,
                           stdin=subprocess.DEVNULL,
                           stdout=subprocess.PIPE).stdout
 
@@ -89,7 +90,8 @@ class Transactions(unittest.TestCase):
         """Runs a pool until the script exits with 10."""
         Path("work").write_text(self.store + script)
         Path("pool.yaml").write_text(json.dumps({
-            "version": 1, "store": {"url": self.url}, "log": {"level": "error"},
+            "version": 1, "store": {"url": self.url},
+            "log": {"level": "error"},
             "pools": [{"name": "p", "work": {"list": ["job"]},
                        "backoff": "10ms", **settings,
                        "run": {"command": ["sh", "work"],
@@ -129,7 +131,8 @@ class Transactions(unittest.TestCase):
     @unittest.skipIf(SERVER, "the same on every store")
     def test_the_runner_quarantines_no_unit_that_progresses(self):
         self.pool("""n=$(leasehold checkpoint get || true); store "x$n"
-                  [ "$n" = xxx ] || exit 1; exit 10""", quarantine={"after": 2})
+                  [ "$n" = xxx ] || exit 1; exit 10""",
+                  quarantine={"after": 2})
 
     @unittest.skipIf(SERVER, "the same on every store")
     def test_the_runner_stops_no_unit_that_progresses(self):
@@ -192,7 +195,8 @@ class Transactions(unittest.TestCase):
         worker.call("checkpoint", "job", token, "1")
         # Whoever could apply the schema of version 1 still can.
         self.sql("alter table leasehold_leases drop column exit_reason")
-        got = subprocess.run([PROGRAM, "schema", "apply", "-s", url_of("pool")],
+        got = subprocess.run([PROGRAM, "schema", "apply", "-s",
+                              url_of("pool")],
                              check=True, capture_output=True, text=True)
         self.assertIn("stays at format version 1", got.stderr)
 
@@ -236,7 +240,8 @@ class Transactions(unittest.TestCase):
 
     @unittest.skipIf(SERVER, "needs no store")
     def test_bad_names_are_refused(self):
-        for words in (["guard", "a;b", "--work=c"], ["guard", "a", "--work=c'"],
+        for words in (["guard", "a;b", "--work=c"],
+                      ["guard", "a", "--work=c'"],
                       ["guard", "a", "--work=c", "--dialect=redis"],
                       ["print", "--transaction", "-s", "memory:"]):
             got = subprocess.run([PROGRAM, "schema", *words],
