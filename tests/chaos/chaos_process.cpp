@@ -102,6 +102,11 @@ public:
     auto first = next_.fetch_add(static_cast<std::int64_t>(ops.size()));
     auto id = first;
     for (auto& op : ops) {
+      // The history is about work, not about the records of the fleet.
+      if (op.work_id.starts_with(reserved_prefix)) {
+        ++id;
+        continue;
+      }
       lines += begin("call", now()) + number("id", id++) + word("work", op.work_id)
                + word("op", to_string(op.kind)) + number("ttl", op.ttl.count());
       if (op.kind != backend::op_kind::acquire)
@@ -120,6 +125,10 @@ public:
               const std::vector<backend::outcome>& results) {
     std::string lines;
     for (std::size_t i = 0; i < results.size(); ++i) {
+      if (ops[i].work_id.starts_with(reserved_prefix)) {
+        ++id;
+        continue;
+      }
       auto& x = results[i];
       auto is_unknown = x.code == ec::unknown_outcome;
       auto event = x.ok() ? "ok" : (is_unknown ? "unknown" : "refused");
