@@ -114,7 +114,8 @@ public:
       if (op.state)
         lines += word("state", *op.state);
       if (op.kind == backend::op_kind::release)
-        lines += word("exit", to_string(op.exit));
+        lines += word("exit", to_string(op.exit))
+                 + word("reason", to_string(op.reason));
       lines += "}\n";
     }
     file_.add(lines);
