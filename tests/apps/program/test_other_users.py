@@ -133,7 +133,9 @@ class Variables(worlds.ProgramTest):
             "MINE_A": "a"})
         got = wait_for(lambda: self.world.read("env"), 10, pool.told)
         os.remove(self.world.path("env"))
+        pool.await_event("released")
         self.assertEqual(pool.stop(), 0)
+        self.world.make_due()
         return dict(x.split("=", 1) for x in got.decode().split("\0") if x)
 
     def test_those_of_the_store_are_not_for_commands(self):
