@@ -155,13 +155,15 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
   if (got.ok())
     tok = token_access::make(work_id, options_.holder_id, got.number,
                              got.expires_us);
+  auto pos = acquisitions_.find(id);
+  if (got.code == ec::not_due && pos != acquisitions_.end())
+    got.detail = describe_due(work_id, pos->second.request.due, got);
   options_.observer->on_acquire(work_id, tok, got.previous,
                                 outbox_.info_of(got, sent));
   // Even an attempt that never reached the store may be the retry of one that
   // did, so keep its request ID until the store answers.
   if (is_outage(got.code))
     unanswered_[work_id] = attempted;
-  auto pos = acquisitions_.find(id);
   if (pos == acquisitions_.end()) {
     // Timed out or cancelled meanwhile.
     if (got.ok())
@@ -200,11 +202,9 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
   } else if (got.code == ec::lease_held) {
     refuse(id, fail(ec::lease_held, describe_holder(work_id, got)));
   } else {
-    if (got.code == ec::not_due) {
-      got.detail = describe_due(work_id, x.request.due, got);
-      // It is free, so the next waiter need not wait for its poll.
+    // It is free, so the next waiter need not wait for its poll.
+    if (got.code == ec::not_due)
       x.freed_meanwhile = true;
-    }
     refuse(id, to_error(got));
   }
 }

@@ -44,7 +44,7 @@ class Periods(fleets.FleetTest):
         first.await_event("released")
         self.assertEqual(first.stop(), 0)
         second = self.world.pool(path)
-        second.await_event("not_due")
+        self.assertIn("for another", second.await_event("not_due")["detail"])
         self.assertEqual(second.having("acquired"), [])
 
 
