@@ -116,6 +116,17 @@ int pause_work(const globals& flags, const pause_options& options) {
   return request.stop && !got.running.empty() ? exit_code::no : exit_code::ok;
 }
 
+void reject_drained_holder(const globals& flags, const fleet::view& all,
+                           const std::string& prefix) {
+  for (auto& x : all.wishes)
+    if (x.kind == fleet::wish_kind::drain && x.subject == prefix)
+      fail(exit_code::usage,
+           fmt::format("{} is a drained holder, not a paused prefix; use: "
+                       "leasehold resume{} --holder {}",
+                       printable(prefix), store_flags(flags),
+                       shell_word(as_name(prefix))));
+}
+
 int resume_work(const globals& flags, const resume_options& options) {
   auto& [prefix, holder] = options.request;
   require_text("--holder", holder);
@@ -123,8 +134,10 @@ int resume_work(const globals& flags, const resume_options& options) {
     require_prefix("resume", prefix, options.all);
   auto source = choose_store(flags);
   require_leases(source, "resume");
-  auto got
-    = require_value(source, fleet::resume(*source.open(), options.request));
+  auto store = source.open();
+  auto got = require_value(source, fleet::resume(*store, options.request));
+  if (!prefix.empty() && got.withdrawn.empty())
+    reject_drained_holder(flags, try_view(source, *store), prefix);
   if (wants_document(flags)) {
     print(to_document({{"withdrawn", to_json(got.withdrawn)},
                        {"remaining", to_json(got.remaining)}},

@@ -27,6 +27,7 @@ class OnEveryStore(fleets.FleetTest):
         self.assertEqual([(x["weight"], x["drained"])
                           for x in self.document("members")["members"]],
                          [(1, False), (2, True)])
+        self.assertIn("--holder b", self.call("resume", "b", code=64).err)
         self.call("resume", "--holder", "b")
         if worlds.STORE == "sqlite":
             self.await_running(a=1, b=2)
