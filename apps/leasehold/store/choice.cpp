@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <filesystem>
 #include <utility>
 
 namespace leasehold::app {
@@ -32,6 +33,18 @@ backend::store_source parse_store(const std::string& url,
   if (auto* bad = std::get_if<backend::failure>(&parsed))
     fail(exit_code::bad_config, bad->detail);
   return std::get<backend::store_source>(std::move(parsed));
+}
+
+/// The same for different spellings of one URL.
+std::string display_of(std::string url) {
+  constexpr std::string_view file = "sqlite:";
+  std::error_code ignored;
+  if (url.starts_with(file) && url[file.size()] != '/')
+    url.insert(file.size(),
+               "//" + std::filesystem::current_path(ignored).string() + "/");
+  auto parsed = backend::store_source::parse(url);
+  auto* source = std::get_if<backend::store_source>(&parsed);
+  return source != nullptr ? source->display() : url;
 }
 
 bool has_password(std::string_view url) {
@@ -117,8 +130,8 @@ bool is_file_given(const globals& flags) {
 bool use_given_store(const globals& flags, config::file& settings) {
   if (flags.store.empty())
     return false;
-  auto is_other
-    = !settings.store.url.empty() && flags.store != settings.store.url;
+  auto is_other = !settings.store.url.empty()
+                  && display_of(flags.store) != display_of(settings.store.url);
   settings.store.url = flags.store;
   settings.store.url_file.clear();
   return is_other && giver_of_store(flags) == "LEASEHOLD_STORE";

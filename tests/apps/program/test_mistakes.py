@@ -166,6 +166,15 @@ class CommandLine(worlds.ProgramTest):
         self.refuses(78, ["/no/file", "/no does not exist"], "list",
                      "--config", config, store=False)
 
+    def test_the_same_relative_store_overrides_nothing(self):
+        url = "sqlite:same.db"
+        got = self.world.run(
+            "schema", "apply", "-c",
+            self.world.config(command=["true"], url=url),
+            env={"LEASEHOLD_STORE": url})
+        self.assertEqual(got.code, 0, got.err)
+        self.assertNotIn("overrides", got.err)
+
     def test_stores(self):
         self.refuses(78, ['"foo"', "sqlite:, postgresql://, mysql://, "
                           "redis://, memory:"],
