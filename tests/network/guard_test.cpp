@@ -110,7 +110,7 @@ struct raw_client {
     return got.get_as<Reply>(0);
   }
 
-  unique_fd fd;
+  descriptor fd;
   basp_session session{side::client, SIZE_MAX};
   std::string input;
   std::uint64_t last_id = 0;

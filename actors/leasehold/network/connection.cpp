@@ -17,7 +17,7 @@ void compact(std::string& buffer, std::size_t& used) {
 
 } // namespace
 
-connection::connection(unique_fd fd, std::optional<tls_session> tls, side ours,
+connection::connection(descriptor fd, std::optional<tls_session> tls, side ours,
                        std::size_t max_message_bytes)
   : fd_(std::move(fd)), tls_(std::move(tls)),
     session_(ours, max_message_bytes) {

@@ -24,7 +24,7 @@ struct connection_closed : std::runtime_error {
 /// std::runtime_error, after which it must be destroyed. Not thread-safe.
 class connection {
 public:
-  connection(unique_fd fd, std::optional<tls_session> tls, side ours,
+  connection(descriptor fd, std::optional<tls_session> tls, side ours,
              std::size_t max_message_bytes);
 
   int fd() const noexcept {
@@ -60,7 +60,7 @@ public:
 private:
   void write_output();
 
-  unique_fd fd_;
+  descriptor fd_;
   std::optional<tls_session> tls_;
   basp_session session_;
   std::string input_;

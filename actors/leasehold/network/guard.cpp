@@ -36,7 +36,7 @@ actor_time relative_only(actor_time limit) {
 
 /// Filled by the store's threads, which may outlive the guard.
 struct guard::mail {
-  unique_fd event{or_errno(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK))};
+  descriptor event{or_errno(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK))};
   std::mutex mtx;
   std::vector<std::pair<std::uint64_t, caf::message>> items;
 

@@ -45,7 +45,7 @@ using peer_id = std::uint64_t;
 enum : peer_id { listener_event, store_event, stop_event };
 
 struct peer {
-  peer(unique_fd fd, std::optional<tls_session> tls, std::size_t max_bytes)
+  peer(descriptor fd, std::optional<tls_session> tls, std::size_t max_bytes)
     : link(std::move(fd), std::move(tls), side::server, max_bytes) {
     // nop
   }
@@ -136,7 +136,7 @@ private:
       guard_.deliver();
     } else if (id == stop_event) {
       end_ = limit_clock::now() + max_drain_time;
-      listener_ = unique_fd{};
+      listener_ = descriptor{};
     } else {
       read_from(id);
     }
@@ -230,7 +230,7 @@ private:
     close(*group.begin(), "it sent no request while others were waiting");
   }
 
-  void admit(unique_fd fd, const endpoint& from) {
+  void admit(descriptor fd, const endpoint& from) {
     std::optional<tls_session> tls;
     if (tls_) {
       refresh_certificates();
@@ -371,9 +371,9 @@ private:
   endpoint where_;
   guard guard_;
   std::optional<tls_context> tls_;
-  unique_fd epoll_{or_errno(::epoll_create1(EPOLL_CLOEXEC))};
-  unique_fd stop_{or_errno(::eventfd(0, EFD_CLOEXEC))};
-  unique_fd listener_;
+  descriptor epoll_{or_errno(::epoll_create1(EPOLL_CLOEXEC))};
+  descriptor stop_{or_errno(::eventfd(0, EFD_CLOEXEC))};
+  descriptor listener_;
   std::map<peer_id, peer> peers_;
   peer_id last_peer_ = stop_event;
   std::set<peer_id> silent_;

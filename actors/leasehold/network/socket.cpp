@@ -47,8 +47,8 @@ struct socket_address {
     return {host.data(), ntohs(start.sin_port)};
   }
 
-  unique_fd open() const {
-    return unique_fd{
+  descriptor open() const {
+    return descriptor{
       or_errno(::socket(storage.ss_family, SOCK_STREAM | socket_flags, 0))};
   }
 };
@@ -101,12 +101,12 @@ address_list resolve(const endpoint& x, deadline end) {
   return result.get();
 }
 
-void switch_on(const unique_fd& fd, int level, int option) {
+void switch_on(const descriptor& fd, int level, int option) {
   int on = 1;
   ::setsockopt(fd.get(), level, option, &on, sizeof on);
 }
 
-unique_fd dial_address(socket_address& to, deadline end, int stop) {
+descriptor dial_address(socket_address& to, deadline end, int stop) {
   auto fd = to.open();
   switch_on(fd, IPPROTO_TCP, TCP_NODELAY);
   auto error = ::connect(fd.get(), to.get(), to.size) == 0 ? 0 : errno;
@@ -163,7 +163,7 @@ int or_errno(int result) {
   return result;
 }
 
-unique_fd listen_on(endpoint& where, bool has_tls) {
+descriptor listen_on(endpoint& where, bool has_tls) {
   if (where.host == "localhost")
     where.host = "127.0.0.1";
   auto address
@@ -184,15 +184,15 @@ unique_fd listen_on(endpoint& where, bool has_tls) {
   return fd;
 }
 
-unique_fd accept_from(int listener, endpoint& peer) {
+descriptor accept_from(int listener, endpoint& peer) {
   socket_address from;
-  unique_fd fd{::accept4(listener, from.get(), &from.size, socket_flags)};
+  descriptor fd{::accept4(listener, from.get(), &from.size, socket_flags)};
   if (fd.get() >= 0)
     peer = from.numeric();
   return fd;
 }
 
-unique_fd dial(const endpoint& to, deadline end, int stop) {
+descriptor dial(const endpoint& to, deadline end, int stop) {
   auto all = resolve(to, end);
   for (auto pos = all.begin();; ++pos) {
     auto left = all.end() - pos;

@@ -12,15 +12,6 @@
 
 namespace leasehold::process {
 
-void descriptor::reset(int fd) noexcept {
-  if (auto old = std::exchange(fd_, fd); old >= 0) {
-    auto saved = errno;
-    // Never repeated after EINTR: Linux has freed the number by then.
-    ::close(old);
-    errno = saved;
-  }
-}
-
 descriptor above_stdio(descriptor fd) noexcept {
   if (fd.get() < 0 || fd.get() > STDERR_FILENO)
     return fd;

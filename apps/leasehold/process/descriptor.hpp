@@ -1,55 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/internal/descriptor.hpp"
+
 #include <optional>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 namespace leasehold::process {
 
-/// Owns one file descriptor. Not thread-safe; moves like a unique_ptr.
-class descriptor {
-public:
-  descriptor() noexcept = default;
-
-  explicit descriptor(int fd) noexcept : fd_(fd) {
-    // nop
-  }
-
-  descriptor(descriptor&& other) noexcept : fd_(other.release()) {
-    // nop
-  }
-
-  descriptor& operator=(descriptor&& other) noexcept {
-    if (this != &other)
-      reset(other.release());
-    return *this;
-  }
-
-  ~descriptor() {
-    reset();
-  }
-
-  /// The number, or -1 while nothing is owned.
-  int get() const noexcept {
-    return fd_;
-  }
-
-  explicit operator bool() const noexcept {
-    return fd_ >= 0;
-  }
-
-  int release() noexcept {
-    return std::exchange(fd_, -1);
-  }
-
-  /// Closes what is owned and takes `fd` instead. Keeps errno.
-  void reset(int fd = -1) noexcept;
-
-private:
-  int fd_ = -1;
-};
+using leasehold::internal::descriptor;
 
 /// Moves a descriptor out of the range 0 to 2, where a program that was
 /// started with closed standard streams gets its first descriptors. The result

@@ -200,7 +200,7 @@ private:
     print_outcome(x, settings_, source_);
     if (report_file_)
       if (auto error
-          = write_all(report_file_, to_json_line(x, settings_, code)))
+          = process::write_all(report_file_, to_json_line(x, settings_, code)))
         complain(
           fmt::format("cannot write the report: {}", std::strerror(error)));
     return code;

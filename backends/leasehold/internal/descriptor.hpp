@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <utility>
+
+namespace leasehold::internal {
+
+/// Owns one file descriptor. Not thread-safe; moves like a unique_ptr.
+class descriptor {
+public:
+  descriptor() noexcept = default;
+
+  explicit descriptor(int fd) noexcept : fd_(fd) {
+    // nop
+  }
+
+  descriptor(descriptor&& other) noexcept : fd_(other.release()) {
+    // nop
+  }
+
+  descriptor& operator=(descriptor&& other) noexcept {
+    if (this != &other)
+      reset(other.release());
+    return *this;
+  }
+
+  ~descriptor() {
+    reset();
+  }
+
+  /// The number, or -1 while nothing is owned.
+  int get() const noexcept {
+    return fd_;
+  }
+
+  explicit operator bool() const noexcept {
+    return fd_ >= 0;
+  }
+
+  int release() noexcept {
+    return std::exchange(fd_, -1);
+  }
+
+  /// Closes what is owned and takes `fd` instead. Keeps errno.
+  void reset(int fd = -1) noexcept {
+    if (auto old = std::exchange(fd_, fd); old >= 0) {
+      auto saved = errno;
+      // Never repeated after EINTR: Linux has freed the number by then.
+      ::close(old);
+      errno = saved;
+    }
+  }
+
+private:
+  int fd_ = -1;
+};
+
+} // namespace leasehold::internal
