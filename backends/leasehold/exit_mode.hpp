@@ -46,7 +46,7 @@ enum class release_reason : std::uint8_t {
   pause,
   /// The holder was told to stop.
   stop,
-  /// The work never started. The exit mode repeats that of the predecessor.
+  /// The work never started. The next holder finds what this one found.
   unused,
 };
 

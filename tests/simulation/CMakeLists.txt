@@ -7,7 +7,7 @@ target_link_libraries(proof_checker
   PUBLIC leasehold::backends
   PRIVATE nlohmann_json::nlohmann_json leasehold_warnings)
 # It reads millions of lines, whatever LEASEHOLD_TEST_FLAGS say.
-target_compile_options(proof_checker PRIVATE $<$<NOT:$<CONFIG:None>>:-O2>)
+target_compile_options(proof_checker PRIVATE -O2)
 
 add_executable(leasehold-check check.cpp)
 target_link_libraries(leasehold-check PRIVATE proof_checker leasehold_warnings)
@@ -24,7 +24,7 @@ add_library(simulator STATIC
 target_link_libraries(simulator
   PUBLIC proof_checker leasehold::actors $<TARGET_NAME_IF_EXISTS:CAF::test>
   PRIVATE Boost::unit_test_framework leasehold_warnings)
-target_compile_options(simulator PRIVATE $<$<NOT:$<CONFIG:None>>:-O2>)
+target_compile_options(simulator PRIVATE -O2)
 leasehold_unity(simulator)
 
 add_executable(simulate simulate.cpp)

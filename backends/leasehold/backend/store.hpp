@@ -66,7 +66,7 @@ bool from_integer(std::uint8_t raw, op_kind& kind);
 /// the store's clock. A *success* is a release as finished or retired whose
 /// reason is `none`.
 struct due_rule {
-  /// The last success ended at least this long ago.
+  /// The last success ended at least this long ago, or the work is retired.
   duration since_end{0};
 
   /// The last success began at least this long ago.
