@@ -18,6 +18,14 @@ if(CONSUMER_JSON)
   add_executable(consumer_json consumer_json.cpp)
   target_link_libraries(consumer_json PRIVATE leasehold::json)
 endif()
+
+option(CONSUMER_NETWORK "Serve leases, which needs CAF's io library" OFF)
+if(CONSUMER_NETWORK)
+  find_package(leasehold 0.1 REQUIRED COMPONENTS network)
+  add_executable(nodes ../../examples/nodes/nodes.cpp)
+  target_link_libraries(nodes PRIVATE leasehold::network)
+endif()
+
 # Knows nothing of actors.
 add_executable(blocking "${CMAKE_CURRENT_SOURCE_DIR}/../../examples/blocking/blocking.cpp")
 target_link_libraries(blocking PRIVATE leasehold::actors leasehold::sql)
