@@ -87,6 +87,12 @@ class Serving(NodeTest):
         self.assertEqual(node.having("client_refused"), [])
         self.expect(69, "Connection refused", node.url, "list")
 
+    def test_a_node_logs_that_its_database_fails(self):
+        node = self.node()
+        self.world.sql(f"alter table {self.world.table} rename to elsewhere")
+        self.expect(65, "its database", node.url, "show", "job")
+        node.await_event("store_down")
+
     def test_a_pool_still_serves_when_its_own_work_is_done(self):
         path = Path(self.world.config(command=["sh", "-c", "exit 10"],
                                       run={"exit-codes": {"retired": [10]}}))

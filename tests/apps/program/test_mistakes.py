@@ -171,7 +171,8 @@ class CommandLine(worlds.ProgramTest):
         got = self.world.run(
             "schema", "apply", "-c",
             self.world.config(command=["true"], url=url),
-            env={"LEASEHOLD_STORE": url})
+            env={"LEASEHOLD_STORE": url},
+            prefix=["env", "-C", self.world.folder])
         self.assertEqual(got.code, 0, got.err)
         self.assertNotIn("overrides", got.err)
 
