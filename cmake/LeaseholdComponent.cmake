@@ -79,6 +79,7 @@ function(leasehold_add_test name)
   target_link_libraries(${target} PRIVATE ${arg_LINK}
     Boost::unit_test_framework leasehold_warnings)
   target_include_directories(${target} PRIVATE "${PROJECT_SOURCE_DIR}/tests")
+  target_compile_features(${target} PRIVATE cxx_std_20)
   # Suites are found in the sources, so that a new one cannot be forgotten.
   set(suites)
   foreach(source IN LISTS arg_SOURCES)
