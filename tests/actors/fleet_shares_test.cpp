@@ -132,6 +132,16 @@ BOOST_AUTO_TEST_CASE(a_broken_member_does_not_keep_its_share_from_running) {
   BOOST_TEST(heard->interrupts == 0);
 }
 
+BOOST_AUTO_TEST_CASE(a_member_with_a_list_of_its_own_has_a_share) {
+  next.fleet.name = "same";
+  use_units(1, share_mode::even);
+  join("a");
+  next.work_ids = {"x"};
+  join("b");
+  advance(5s);
+  BOOST_TEST(shares() == "1 1");
+}
+
 BOOST_AUTO_TEST_CASE(members_that_have_their_shares_ask_for_no_more) {
   use_units(300, share_mode::even);
   for (auto* holder : {"a", "b", "c"})

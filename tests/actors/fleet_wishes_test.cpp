@@ -156,6 +156,79 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(shares() == "13 14 13");
 }
 
+// contract 327
+BOOST_AUTO_TEST_CASE(a_drained_holder_stays_empty_after_an_outage) {
+  use_units(6, share_mode::greedy);
+  join("a");
+  advance(3s);
+  join("b");
+  advance(3s);
+  fleet::hand_over(desk, {.from = "a"}, waiting).value();
+  script->refuse_lists = ec::unavailable;
+  refuse(ec::unavailable, ec::none, [](auto&) { return true; });
+  advance(1min);
+  script->refuse_lists = ec::none;
+  script->filter = nullptr;
+  advance(1min);
+  BOOST_TEST(shares() == "0 6");
+}
+
+// contract 327
+BOOST_AUTO_TEST_CASE(a_drained_holder_stands_in_only_while_nobody_else_can) {
+  use_units(6, share_mode::move);
+  join("a");
+  join("b");
+  advance(5s);
+  fleet::hand_over(desk, {.from = "a"}, waiting).value();
+  leave("b");
+  advance(5s);
+  BOOST_TEST(shares() == "0");
+  advance(15s);
+  BOOST_TEST(shares() == "6");
+  join("b");
+  advance(20s);
+  BOOST_TEST(shares() == "0 6");
+}
+
+BOOST_AUTO_TEST_CASE(the_units_of_a_drained_holder_are_balanced_again) {
+  use_units(6, share_mode::move);
+  join("a");
+  join("b");
+  advance(5s);
+  BOOST_TEST(hand_over({.from = "a", .to = "b"}) == "moved b");
+  leave("a");
+  join("a");
+  join("c");
+  advance(30s);
+  BOOST_TEST(shares() == "2 2 2");
+}
+
+// contract 326
+BOOST_AUTO_TEST_CASE(a_named_successor_ends_its_backoff) {
+  next.timing.backoff = 5min;
+  join("a");
+  tell("w", failed("x"));
+  join("b");
+  advance(5s);
+  BOOST_TEST(hand_over({.work_ids = {"w"}, .to = "a"}) == "moved a");
+}
+
+BOOST_AUTO_TEST_CASE(paused_work_is_not_stopped_for_a_handover) {
+  join("a");
+  fleet::pause(desk, {}).value();
+  BOOST_TEST(
+    fleet::hand_over(desk, {{"w"}}, waiting).matches(ec::invalid_argument));
+  BOOST_TEST(heard->interrupts == 0);
+}
+
+BOOST_AUTO_TEST_CASE(a_run_that_begins_after_a_pause_has_not_ignored_it) {
+  join("a");
+  auto slowly = [this](duration) { return waiting(10s); };
+  auto got = fleet::pause(desk, {.period = 3s, .stop = true}, slowly).value();
+  BOOST_TEST(starts == 2);
+  BOOST_TEST(got.stopped == 1u);
+}
+
 // contract 328
 BOOST_AUTO_TEST_CASE(a_handover_says_why_a_unit_did_not_move) {
   join("a");

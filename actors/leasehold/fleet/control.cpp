@@ -16,7 +16,7 @@ namespace {
 
 using grants = std::map<std::string, transfer>;
 
-void drop_ended(session& steps, grants& running) {
+void drop_ended(session& steps, grants& running, const wish& pause) {
   std::vector<std::string> ids;
   ids.reserve(running.size());
   for (auto& x : running)
@@ -24,7 +24,9 @@ void drop_ended(session& steps, grants& running) {
   for (row_finder finder{std::move(ids)}; !finder.done();)
     finder.take(steps.list(finder.query()),
                 [&](auto& id, const backend::row* x) {
-                  if (x == nullptr || !is_held(*x, steps.now_us()))
+                  if (x == nullptr || !is_held(*x, steps.now_us())
+                      || (pause.until_us != 0
+                          && x->acquired_us >= pause.until_us))
                     running.erase(id);
                   else
                     running[id] = {x->holder_id, x->number};
@@ -79,7 +81,7 @@ pause(backend::store& store, const pause_request& request, const waiter& wait) {
     auto end = steps.now_us() + request.timeout.count();
     while (request.stop && !running.empty() && steps.now_us() < end) {
       steps.rest(running.size());
-      drop_ended(steps, running);
+      drop_ended(steps, running, report.written);
     }
     report.stopped = static_cast<std::uint32_t>(at_first - running.size());
     auto all = to_view(steps.list(view_query()));

@@ -74,6 +74,10 @@ private:
     auto& from = request_.from;
     auto all = to_view(steps_.list(view_query()));
     find(request_.work_ids, [this](auto& id, auto* x) { add(id, x); });
+    for (auto& [id, unit] : wish_.units)
+      if (auto* paused = pause_of(all, id))
+        reject(printable(id) + " is " + describe(*paused)
+               + ", so nobody could continue it; resume it first");
     auto drains = is_member(all, from);
     auto among_members = drains
                          || (!wish_.units.empty()

@@ -18,6 +18,14 @@ namespace leasehold::app {
 
 namespace {
 
+/// A drain whose holder has stopped or restarted since.
+bool is_spent(const fleet::view& all, const fleet::wish& wish) {
+  return wish.kind == fleet::wish_kind::drain
+         && std::ranges::none_of(all.members, [&](const fleet::member& x) {
+              return x.drained && x.holder_id == wish.subject;
+            });
+}
+
 void print_members(const globals& flags, const fleet::view& all) {
   std::vector<std::vector<cell>> lines;
   if (!flags.no_headers)
@@ -49,7 +57,8 @@ void print_members(const globals& flags, const fleet::view& all) {
   print(to_table(lines, minor, {}, canvas_of(flags)));
   if (!flags.quiet)
     for (auto& wish : all.wishes)
-      tell(wish_text(wish));
+      if (!is_spent(all, wish))
+        tell(wish_text(wish));
 }
 
 int list_members(const globals& flags) {

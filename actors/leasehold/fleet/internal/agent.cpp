@@ -192,7 +192,8 @@ void agent::on_grant(const internal::slot_asks& what) {
     auto& x = permits_.units[what.index];
     if (x.at != stage::checking || x.number != what.number)
       return;
-    x.pinned = is_invited(lookout_.seen(), *x.id, how_.holder_id);
+    x.pinned = is_invited(lookout_.seen(), *x.id, how_.holder_id)
+               && !is_evacuated(lookout_.seen(), *x.id);
     if (plan_.drained && !x.urgent)
       pool_.order(x, {x.number, ec::handover});
     else
@@ -270,6 +271,9 @@ void agent::on_failure(const backend::listing& got) {
   } else if (!polled_us_) {
     // Let the slots try, so that they report the outage.
     set_limit(is_greedy() ? std::nullopt : std::optional{1u});
+  } else {
+    // The others could not take anything either.
+    survey_.be_patient_from(io_.now());
   }
   pool_.proceed();
 }
@@ -420,6 +424,10 @@ void agent::follow_handovers() {
       if (x == nullptr)
         continue;
       ++count;
+      // Being named ends the backoff after a failure, once.
+      if (what.to == how_.holder_id && x->number < what.number
+          && std::exchange(x->failed_at, long_ago) != long_ago)
+        x->elsewhere = true;
       if (x->at == stage::running)
         review(*x);
       else if (x->at == stage::trying && x->waits && !store_notifies_)

@@ -42,6 +42,10 @@ greedy_limit(member_list members, const member& self, std::int64_t now_us) {
   return most;
 }
 
+bool can_receive(const member& x, const member& self, std::int64_t gave_us) {
+  return &x != &self && x.digest == self.digest && x.updated_us > gave_us;
+}
+
 std::uint32_t surplus_of(const member& self, const member_list& members,
                          const std::vector<portion>& portions,
                          std::int64_t gave_us) {
@@ -53,8 +57,7 @@ std::uint32_t surplus_of(const member& self, const member_list& members,
   auto is_uneven = self.held > own.most;
   for (std::size_t i = 0; i < members.size(); ++i) {
     auto& x = *members[i];
-    if (x.digest != self.digest || x.held >= portions[i].share
-        || x.updated_us <= gave_us)
+    if (!can_receive(x, self, gave_us) || x.held >= portions[i].share)
       continue;
     room += std::min(x.room, portions[i].share - x.held);
     is_uneven = is_uneven || x.held < portions[i].least;
@@ -129,21 +132,28 @@ share_plan plan_share(const view& all, const member& self, share_mode mode,
   if (position(members, self) == members.size())
     members.push_back(&self);
   plan.members = static_cast<std::uint32_t>(members.size());
-  if (plan.members > 1 && is_drained(all, self)) {
+  for (auto* x : members)
+    plan.epoch = plan.epoch * 1'000'003 + static_cast<std::uint64_t>(x->number);
+  // Even if it sees no others: after an outage their records have lapsed.
+  if (is_drained(all, self)) {
     --plan.members;
     plan.drained = true;
     plan.limit = 0;
+    for (auto* x : members)
+      if (mode == share_mode::move && can_receive(*x, self, gave_us))
+        plan.surplus += std::min(x->room, self.held - plan.surplus);
     return plan;
   }
   auto portions = divide(self.units, members);
   plan.share = portions[position(members, self)].share;
-  plan.epoch = plan.share;
-  for (auto* x : members)
-    plan.epoch = plan.epoch * 1'000'003 + static_cast<std::uint64_t>(x->number);
+  plan.epoch = plan.epoch * 1'000'003 + plan.share;
+  // Members with other units cannot do its work for it.
+  auto is_unique
+    = std::ranges::count(members, self.digest, &member::digest) == 1;
   if (mode == share_mode::greedy)
     plan.limit = greedy_limit(members, self, all.now_us);
   else if (plan.members > 1)
-    plan.limit = plan.share;
+    plan.limit = std::max(plan.share, is_unique ? 1u : 0u);
   if (plan.limit >= self.units)
     plan.limit.reset();
   if (mode == share_mode::move)

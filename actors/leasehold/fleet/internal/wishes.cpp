@@ -5,6 +5,16 @@
 
 namespace leasehold::fleet {
 
+namespace {
+
+bool has_drained_pool(const view& all, std::string_view holder_id) {
+  return std::ranges::any_of(all.members, [&](const member& who) {
+    return who.holder_id == holder_id && is_drained(all, who);
+  });
+}
+
+} // namespace
+
 bool is_drained(const view& all, const member& who) {
   return std::ranges::any_of(all.wishes, [&](const wish& x) {
     return x.kind == wish_kind::drain && x.subject == who.holder_id
@@ -34,6 +44,12 @@ const wish* interruption(const view& all, std::string_view work_id,
   return found->units.find(work_id)->second.number == number ? found : nullptr;
 }
 
+bool is_evacuated(const view& all, std::string_view work_id) {
+  auto* found = handover_of(all, work_id);
+  return found != nullptr
+         && has_drained_pool(all, found->units.find(work_id)->second.from);
+}
+
 bool is_invited(const view& all, std::string_view work_id,
                 std::string_view holder_id) {
   auto* found = handover_of(all, work_id);
@@ -42,10 +58,8 @@ bool is_invited(const view& all, std::string_view work_id,
   auto& x = found->units.find(work_id)->second;
   // The shares of the others grow by that of a drained holder.
   return !x.to.empty()
-         || std::ranges::none_of(all.members, [&](const member& who) {
-              return (who.holder_id == x.from || who.holder_id == holder_id)
-                     && is_drained(all, who);
-            });
+         || !(has_drained_pool(all, x.from)
+              || has_drained_pool(all, holder_id));
 }
 
 internal::slot_order to_order(const wish* cause, std::string_view work_id,

@@ -19,6 +19,9 @@ const wish* obstacle(const view& all, std::string_view work_id,
 const wish* interruption(const view& all, std::string_view work_id,
                          std::int64_t number, std::int64_t known_us);
 
+/// Whether a handover takes a unit from a drained holder.
+bool is_evacuated(const view& all, std::string_view work_id);
+
 /// Whether a handover asks a holder to take a unit even beyond its share.
 bool is_invited(const view& all, std::string_view work_id,
                 std::string_view holder_id);
