@@ -127,8 +127,9 @@ BOOST_AUTO_TEST_CASE(
   next.fleet.missed = fleet::missed_mode::skip;
   next.work_ids = {"v", "w"};
   next.max_held = 1;
+  advance(1min);
   join("a");
-  advance(13min);
+  advance(12min);
   tell("v", retired());
   BOOST_TEST(starts == 2);
   advance(10min);
@@ -137,6 +138,15 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(starts == 2);
   advance(1min);
   BOOST_TEST(starts == 3);
+}
+
+// contract 333
+BOOST_AUTO_TEST_CASE(skip_leaves_out_nothing_for_a_short_restart) {
+  every_ten_minutes();
+  next.fleet.missed = fleet::missed_mode::skip;
+  join("a");
+  advance(1s);
+  BOOST_TEST(starts == 1);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -129,8 +129,21 @@ BOOST_AUTO_TEST_CASE(a_missed_time_is_due_if_begun_or_on_the_same_schedule) {
   BOOST_TEST(missed(0).expires_us == 0);
   end_run(missed(ours), exit_mode::abandoned);
   end_run(missed(0), exit_mode::abandoned);
+  // A run by hand does not make the store forget the schedule.
+  release(take("job"));
   pass(1h);
-  BOOST_TEST(missed(ours).code == ec::not_due);
+  BOOST_TEST(missed(ours).ok());
+}
+
+BOOST_AUTO_TEST_CASE(a_run_that_is_handed_over_goes_on_past_a_missed_time) {
+  for (auto reason : {release_reason::stop, release_reason::handover}) {
+    auto granted = acquire_if({});
+    pass(60s);
+    auto at = st->list({}).now_us - 30'000'000;
+    end_run(granted, exit_mode::abandoned, reason);
+    BOOST_TEST(acquire_if({.at_us = at, .missed_us = at + 1}).ok()
+               == (reason == release_reason::handover));
+  }
 }
 
 BOOST_AUTO_TEST_CASE(each_acquire_of_a_batch_has_its_own_rule) {

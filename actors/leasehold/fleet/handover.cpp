@@ -74,7 +74,7 @@ private:
     auto& from = request_.from;
     auto all = to_view(steps_.list(view_query()));
     find(request_.work_ids, [this](auto& id, auto* x) { add(id, x); });
-    for (auto& [id, unit] : wish_.units)
+    for (auto& [id, grant] : wish_.units)
       if (auto* paused = pause_of(all, id))
         reject(printable(id) + " is " + describe(*paused)
                + ", so nobody could continue it; resume it first");

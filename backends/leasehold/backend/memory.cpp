@@ -72,9 +72,10 @@ outcome acquire(table& rows, std::int64_t& last_number, const operation& op,
     return result;
   }
   auto& details = rec.details;
+  auto is_handed_over = details.reason == release_reason::handover;
   internal::past_runs past{details.success_began_us, details.success_ended_us,
-                           rec.acquired_us, rec.schedule,
-                           rec.exit == exit_mode::retired};
+                           is_handed_over ? rec.updated_us : rec.acquired_us,
+                           rec.schedule, rec.exit == exit_mode::retired};
   if (auto refusal = internal::refuse_unless_due(op.due, past, now)) {
     if (fresh)
       rows.erase(pos);
@@ -88,7 +89,8 @@ outcome acquire(table& rows, std::int64_t& last_number, const operation& op,
   }
   details.reason = release_reason::none;
   details.contact = op.contact;
-  rec.schedule = op.due.schedule;
+  if (op.due.schedule != 0)
+    rec.schedule = op.due.schedule;
   rec.holder_id = op.holder_id;
   rec.number = ++last_number;
   rec.request = op.request;

@@ -77,10 +77,10 @@ struct due_rule {
   std::int64_t at_us = 0;
 
   /// After this time `at_us` is missed. It is then due only if the last grant
-  /// began at or after it, or had the same nonzero `schedule`. 0 = never.
+  /// began or was handed over since, or `schedule` is as stored. 0 = never.
   std::int64_t missed_us = 0;
 
-  /// Identifies the schedule; stored with the grant.
+  /// Identifies the schedule; a grant stores it, unless it is 0.
   std::int64_t schedule = 0;
 
   friend bool operator==(const due_rule&, const due_rule&) = default;

@@ -156,7 +156,7 @@ protected:
 
   /// Refuses acquire `i`, or notes the version of the record that it may claim.
   /// The columns from 1 on are the time, %version, expiry, holder, %began,
-  /// %ended, acquisition, %schedule and exit.
+  /// %ended, %attempted, %schedule and exit.
   template <class Row>
   void decide_due(std::size_t i, const Row& row) {
     auto& result = results_[i];

@@ -57,13 +57,17 @@ std::string expand_details(std::string_view sql, bool has_details) {
          "case when %succeeded then l.updated_at else l.success_ended_at end")},
       {"%succeeded",
        "l.exit_mode in ('finished', 'retired') and %reason is null"},
+      // See past_runs::attempted_us.
+      {"%attempted",
+       "[[case when %reason = 'handover' then l.updated_at else ]]"
+       "l.acquired_at[[ end]]"},
       {"%reason",
        value(
          "case when l.exit_token = l.fencing_token then l.exit_reason end")},
       {"%prior_reason",
        value("case when %current then l.prev_exit_reason end")},
       {"%contact", value("case when %current then l.grant_contact end")},
-      {"%schedule", value("case when %current then l.grant_schedule end")},
+      {"%schedule", value("l.grant_schedule")},
       {"%current", "l.grant_token = l.fencing_token"},
       // Changes with every grant and every release.
       {"%version", "case when l.exit_mode is null then l.fencing_token else "

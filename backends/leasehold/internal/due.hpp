@@ -16,8 +16,10 @@ struct past_runs {
   std::int64_t success_began_us = 0;
   std::int64_t success_ended_us = 0;
 
-  // Of the last grant.
-  std::int64_t acquired_us = 0;
+  /// When the last grant began or, if it was handed over, ended.
+  std::int64_t attempted_us = 0;
+
+  /// Of the last grant that had one.
   std::int64_t schedule = 0;
 
   /// Lifts `since_end`: pools learn of a retirement by acquiring.
@@ -44,7 +46,7 @@ refuse_unless_due(const backend::due_rule& rule, const past_runs& past,
   if (past.success_ended_us != 0 && rule.since_begin.count() != 0)
     due_us = std::max(due_us, past.success_began_us + rule.since_begin.count());
   auto is_missed = rule.missed_us != 0 && now_us > rule.missed_us
-                   && past.acquired_us < rule.at_us
+                   && past.attempted_us < rule.at_us
                    && (rule.schedule == 0 || rule.schedule != past.schedule);
   auto is_over
     = rule.at_us != 0 && (is_missed || past.success_began_us >= rule.at_us);

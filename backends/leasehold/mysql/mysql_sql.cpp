@@ -36,7 +36,7 @@ straight_join <table> l force index (primary) on l.work_id = unhex(j.i);
 // For batch_store::decide_due.
 constexpr std::string_view pasts_sql = R"(
 select j.o, <now>, %version, l.expires_at, l.holder_id, %began, %ended,
-  l.acquired_at, %schedule, l.exit_mode
+  %attempted, %schedule, l.exit_mode
 from json_table('<rows>', '$[*]' columns (o int path '$[0]',
   i varchar(1024) character set latin1 path '$[1]')) j
 left join <table> l force index (primary) on l.work_id = unhex(j.i);
@@ -110,7 +110,8 @@ update json_table(@lh_out, '$[*]' columns (n for ordinality,
     l.updated_at = @lh_now, l.request_id = nullif(g.q, 0),
     l.checkpoint_seq = null[[, l.grant_token = @lh_last + g.n,
     l.grant_ttl = g.e - @lh_now, l.grant_contact = unhex(nullif(g.c, '')),
-    l.grant_schedule = nullif(g.s, 0), l.prev_exit_reason = unhex(g.r),
+    l.grant_schedule = coalesce(nullif(g.s, 0), l.grant_schedule),
+    l.prev_exit_reason = unhex(g.r),
     l.success_began_at = nullif(g.b, 0), l.success_ended_at = nullif(g.d, 0)]];
 commit;
 select g.o, @lh_now, @lh_last + g.n, g.e, g.x, unhex(g.p), g.b,

@@ -78,7 +78,7 @@ with p as materialized (
     @inherit,[[
     grant_ttl = excluded.grant_ttl,
     grant_contact = excluded.grant_contact,
-    grant_schedule = excluded.grant_schedule,]]
+    grant_schedule = coalesce(excluded.grant_schedule, l.grant_schedule),]]
     acquired_at = excluded.acquired_at,
     updated_at = excluded.updated_at{,
     request_id = excluded.request_id,
@@ -134,7 +134,7 @@ set holder_id = i.holder_id,
   @set_token,
   expires_at = statement_timestamp() + i.ttl * interval '1 microsecond',
   @inherit,[[
-  grant_ttl = i.ttl, grant_contact = null, grant_schedule = null,]]
+  grant_ttl = i.ttl, grant_contact = null,]]
   acquired_at = statement_timestamp(),
   updated_at = statement_timestamp(){,
   request_id = nullif(i.request, 0),
@@ -152,7 +152,7 @@ returning 1, l.updated_at, l.work_id, l.fencing_token, l.expires_at,
 // For batch_store::decide_due.
 constexpr std::string_view pasts_sql = R"(
 select i.ord, statement_timestamp(), %version, l.expires_at, l.holder_id,
-  %began, %ended, l.acquired_at, %schedule, l.exit_mode
+  %began, %ended, %attempted, %schedule, l.exit_mode
 from @rows(work_id text)
 left join @table l on l.work_id between i.work_id and i.work_id
 )";
@@ -275,7 +275,7 @@ update @table l
 set @set_token,
   expires_at = least(l.expires_at, statement_timestamp() + i.ttl),
   updated_at = statement_timestamp(){, request_id = null,
-  checkpoint_seq = null}[[, grant_contact = null, grant_schedule = %schedule,
+  checkpoint_seq = null}[[, grant_contact = null,
   prev_exit_reason = %prior_reason]]
 from @rows(work_id text, holder_id text, number bigint, ttl interval)
 where l.work_id between i.work_id and i.work_id and l.holder_id = i.holder_id

@@ -22,11 +22,10 @@ local function details(key, updated, exit, owner)
     'reason', 'grant_token', 'contact', 'schedule', 'previous_reason')
   local token = string.match(owner, '^%d+')
   local d = {acquired = f[1] or '0', began = f[2] or '0', ended = f[3] or '0',
-    reason = f[4] == token and f[5] or '', contact = '', schedule = '0',
+    reason = f[4] == token and f[5] or '', contact = '', schedule = f[8],
     previous_reason = ''}
-  if f[6] == token then
-    d.contact, d.schedule, d.previous_reason = f[7], f[8], f[9]
-  end
+  if f[6] == token then d.contact, d.previous_reason = f[7], f[9] end
+  d.attempted = d.reason == 'handover' and updated or d.acquired
   -- An older program leaves its success in the record alone.
   if d.reason == '' and (exit == 'finished' or exit == 'retired')
       and d.ended ~= updated then
@@ -141,7 +140,7 @@ end
 
 local run = {}
 
-local no_past = {acquired = '0', began = '0', ended = '0', reason = ''}
+local no_past = {attempted = '0', began = '0', ended = '0', reason = ''}
 
 -- As refuse_unless_due in internal/due.hpp. Also returns the rule's schedule.
 local function not_due(rule, past, exit)
@@ -150,7 +149,7 @@ local function not_due(rule, past, exit)
     = string.match(rule, '(%d+) (%d+) (%d+) (%d+) (.+)')
   local due = tonumber(time)
   if due > 0 and (tonumber(past.began) >= due or missed ~= '0'
-      and now > tonumber(missed) and tonumber(past.acquired) < due
+      and now > tonumber(missed) and tonumber(past.attempted) < due
       and (schedule == '0' or schedule ~= past.schedule)) then
     return {'not_due', '0', '0'}
   end
@@ -177,7 +176,7 @@ local function acquire(key, expires, updated, exit, owner, holder, ttl, request,
   if answer then return answer end
   -- Even if the key belongs to another program, so that lists report it.
   if not owner and not full then redis.call('ZADD', KEYS[2], 0, key) end
-  if not owner then redis.call('HDEL', key, 'began', 'ended') end
+  if not owner then redis.call('HDEL', key, 'began', 'ended', 'schedule') end
   if full then return {'error', full} end
   local number = draw()
   if not number then return {'exhausted'} end
@@ -190,9 +189,10 @@ local function acquire(key, expires, updated, exit, owner, holder, ttl, request,
   if past.unsaved then
     redis.call('HSET', key, 'began', past.began, 'ended', past.ended)
   end
-  if contact ~= '' or schedule ~= '0' or reason ~= '' then
+  if schedule ~= '0' then redis.call('HSET', key, 'schedule', schedule) end
+  if contact ~= '' or reason ~= '' then
     redis.call('HSET', key, 'grant_token', number, 'contact', contact,
-      'schedule', schedule, 'previous_reason', reason)
+      'previous_reason', reason)
   end
   redis.call('HSET', key, 'previous_exit', exit or 'none', 'previous_holder',
     before or '', 'request', request, 'sequence', '0', 'acquired', at)

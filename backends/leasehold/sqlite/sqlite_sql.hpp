@@ -46,7 +46,7 @@ struct inheritance {
   std::string reason;
   long long began_us = 0;
   long long ended_us = 0;
-  long long acquired_us = 0;
+  long long attempted_us = 0;
   long long schedule = 0;
 };
 
@@ -128,10 +128,10 @@ struct statements {
     (sql.prepare << expand(
        "select coalesce(%next_exit, 'none'), coalesce(%next_holder, ''),"
        " coalesce(%next_reason, ''), coalesce(%began, 0),"
-       " coalesce(%ended, 0), coalesce(acquired_at, 0),"
+       " coalesce(%ended, 0), coalesce(%attempted, 0),"
        " coalesce(%schedule, 0) from <table> where work_id = :id"),
      into(next.exit), into(next.holder_id), into(next.reason),
-     into(next.began_us), into(next.ended_us), into(next.acquired_us),
+     into(next.began_us), into(next.ended_us), into(next.attempted_us),
      into(next.schedule), use(work_id, "id"))};
 
   prepared select_reason{
@@ -207,7 +207,7 @@ private:
         acquired_at = :now, updated_at = :now, request_id = excluded.request_id,
         checkpoint_seq = null[[, grant_token = :number,
         grant_ttl = excluded.grant_ttl, grant_contact = excluded.grant_contact,
-        grant_schedule = excluded.grant_schedule,
+        grant_schedule = coalesce(excluded.grant_schedule, l.grant_schedule),
         prev_exit_reason = %next_reason, success_began_at = %began,
         success_ended_at = %ended]])");
     auto stmt

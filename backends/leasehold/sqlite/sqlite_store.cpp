@@ -220,7 +220,7 @@ private:
     past_runs past;
     if (auto& next = sql_->next; row != nullptr && sql_->select_next.run())
       past = {within_calendar(next.began_us), within_calendar(next.ended_us),
-              next.acquired_us, next.schedule, row->exit == "retired"};
+              next.attempted_us, next.schedule, row->exit == "retired"};
     return refuse_unless_due(op.due, past, now);
   }
 

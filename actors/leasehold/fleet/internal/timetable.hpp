@@ -47,12 +47,12 @@ public:
   backend::due_rule rule(bool was_known, bool was_queued) const {
     backend::due_rule result;
     result.at_us = at_us_;
-    if (missed_ == missed_mode::once)
+    if (missed_ == missed_mode::once) {
       result.schedule = times_.id();
-    if (!was_known)
-      result.missed_us = at_us_;
-    else if (missed_ == missed_mode::skip && !was_queued)
-      result.missed_us = missed_us();
+      result.missed_us = was_known ? 0 : at_us_;
+    } else {
+      result.missed_us = was_queued ? 0 : missed_us();
+    }
     return result;
   }
 
