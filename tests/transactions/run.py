@@ -44,6 +44,10 @@ def leasehold(*words):
                           stdout=subprocess.PIPE).stdout
 
 
+def guard(column):
+    return leasehold("schema", "guard", "imported", "--work", column, "-q")
+
+
 class Transactions(unittest.TestCase):
     def setUp(self):
         os.chdir(self.enterContext(tempfile.TemporaryDirectory()))
@@ -218,7 +222,7 @@ class Transactions(unittest.TestCase):
 
     def test_a_guard_refuses_late_writers(self):
         self.sql("alter table imported add column shard varchar(20)")
-        text = leasehold("schema", "guard", "imported", "--work=shard", "-q")
+        text = guard("shard")
         self.pipe(text)
         announce = text.split("deletes:")[1].replace("--", "").replace(
             ":work_id, :token", "?, ?")
@@ -237,6 +241,31 @@ class Transactions(unittest.TestCase):
                 "run", "a", "-s", f"sqlite:{name}.db?tokens=clock", "--",
                 "printenv", "LEASEHOLD_TOKEN").strip())
         self.assertEqual(self.sql("select sum(n) from imported")[0], 6)
+
+    def test_a_guard_with_a_wrong_column_changes_nothing(self):
+        careless = [x for x in database.client(self.url)
+                    if x not in ("-bail", "-vON_ERROR_STOP=1")]
+        got = subprocess.run(careless, input=guard("typo"), text=True,
+                             capture_output=True)
+        self.assertIn("typo", got.stderr)
+        self.sql("insert into imported values (1)")
+        self.pipe(guard("n"))
+        write = "insert into imported (n, fencing_token) values (1, ?)"
+        self.sql(write, 9)
+        self.assertRaisesRegex(self.sql.Error, FENCED, self.sql, write, 8)
+
+    @unittest.skipUnless(SERVER, "SQLite has neither")
+    def test_a_guard_holds_with_any_search_path_or_character_set(self):
+        is_mysql = self.sql.kind == "mysql"
+        self.sql("alter table imported add column shard varchar(20)"
+                 + (" character set latin1" if is_mysql else ""))
+        self.pipe(guard("shard") * 2)
+        self.sql("insert into imported_fence values ('ü', 9)")
+        if not is_mysql:
+            self.sql("create temporary table imported_fence"
+                     " (like imported_fence including all)")
+        self.assertRaisesRegex(self.sql.Error, FENCED, self.sql,
+                               "insert into imported values (1, 'ü', 8)")
 
     @unittest.skipIf(SERVER, "needs no store")
     def test_bad_names_are_refused(self):

@@ -10,25 +10,23 @@ namespace leasehold::internal {
 
 namespace {
 
-// A blank line ends a statement.
+// A blank line ends a statement. With a wrong column nothing may change, even
+// though psql and sqlite3 go on after an error.
 
 constexpr std::string_view postgres_guard
-  = R"(alter table <table> add column if not exists <token> bigint
-
+  = R"(do $guard$ begin
+perform from <table> t where t.<work> is null limit 0;
+alter table <table> add column if not exists <token> bigint;
 create table if not exists <fence> (
-  work_id text primary key, token bigint not null)
-
+  work_id text primary key, token bigint not null);
 create or replace function <schema><check>() returns trigger
 language plpgsql as $$ begin
   raise sqlstate '<sqlstate>' using
     message = '<fenced>';
-end $$
-
-drop trigger if exists <check> on <fence>
-
+end $$;
+drop trigger if exists <check> on <fence>;
 create trigger <check> before update on <fence>
-for each row when (new.token < old.token) execute function <schema><check>()
-
+for each row when (new.token < old.token) execute function <schema><check>();
 create or replace function <schema><write>() returns trigger
 language plpgsql as $$ begin
   if new.<work> is null or new.<token> is null then
@@ -36,22 +34,35 @@ language plpgsql as $$ begin
   end if;
   <call>;
   return new;
-end $$
-
-drop trigger if exists <write> on <table>
-
+end $$;
+drop trigger if exists <write> on <table>;
 create trigger <write> before insert or update on <table>
-for each row execute function <schema><write>()
+for each row execute function <schema><write>();
+execute format(
+  'alter function <schema><write>() set search_path = %s, pg_temp',
+  (select relnamespace::regnamespace from pg_class
+    where oid = '<fence>'::regclass));
+end $guard$
 
 )";
 
 constexpr std::string_view mysql_guard
-  = R"(alter table <table> add column <token> bigint
+  = R"(do (select t.<work> from <table> t limit 0)
 
-create table <fence> (
+set @leasehold = if(exists(select 1 from information_schema.columns
+    where table_schema = <database> and table_name = '<base>'
+      and column_name = '<token_name>'),
+  'do 0', 'alter table <table> add column <token> bigint')
+
+prepare leasehold from @leasehold
+
+execute leasehold
+
+create table if not exists <fence> (
   work_id varbinary(512) primary key, token bigint not null) engine = InnoDB
 
-create trigger <schema><check> before update on <fence> for each row
+create trigger /*!80029 if not exists */ /*M! if not exists */
+  <schema><check> before update on <fence> for each row
 if new.token < old.token then
   signal sqlstate '<sqlstate>' set message_text =
     '<fenced>';
@@ -60,7 +71,8 @@ end if
 )";
 
 constexpr std::string_view mysql_guard_event
-  = R"(create trigger <schema><write> before <event> on <table> for each row
+  = R"(create trigger /*!80029 if not exists */ /*M! if not exists */
+  <schema><write> before <event> on <table> for each row
 begin
   if new.<work> is null or new.<token> is null then
     signal sqlstate '23000' set message_text = '<unset>';
@@ -71,9 +83,13 @@ end
 )";
 
 constexpr std::string_view sqlite_guard
-  = R"(alter table <table> add column <token> bigint
+  = R"(begin immediate
 
-create table <fence> (
+select t.<work> from <table> t limit 0
+
+alter table <table> add column <token> bigint
+
+create table if not exists <fence> (
   work_id text not null primary key,
   token bigint not null check (typeof(token) = 'integer'))
 
@@ -95,6 +111,20 @@ begin
 end
 
 )";
+
+constexpr std::string_view sqlite_guard_end
+  = R"(insert or rollback into <fence> select null, null where not exists (
+  select 1 from pragma_table_xinfo('<base>')
+  where name = '<work_name>' collate nocase)
+
+commit
+
+)";
+
+// Work IDs are UTF-8, whatever the column's character set is.
+constexpr std::string_view mysql_guard_values = R"(
+    if(charset(new.<work>) = 'binary', cast(new.<work> as binary),
+      cast(convert(new.<work> using utf8mb4) as binary)), new.<token>)";
 
 } // namespace
 
@@ -119,6 +149,8 @@ std::string guard_call(dialect kind, const table_name& table,
 std::vector<std::string> guard_statements(dialect kind, const table_name& table,
                                           std::string_view work_column,
                                           std::string_view token_column) {
+  auto is_mysql = kind == dialect::mysql;
+  auto values = is_mysql ? mysql_guard_values : "new.<work>, new.<token>";
   auto mark = quote_of(kind);
   auto quoted
     = [mark](std::string_view name) { return mark + std::string{name} + mark; };
@@ -126,7 +158,12 @@ std::vector<std::string> guard_statements(dialect kind, const table_name& table,
   auto add = [&](std::string_view sql, const std::string& event = "write") {
     auto text = substitute(
       sql,
-      {{"<call>", guard_call(kind, table, "new.<work>, new.<token>")},
+      {{"<call>", guard_call(kind, table, values)},
+       {"<base>", table.base},
+       {"<database>",
+        table.schema.empty() ? "database()" : "'" + table.schema + "'"},
+       {"<work_name>", work_column},
+       {"<token_name>", token_column},
        {"<table>", table.quoted(mark)},
        {"<schema>", table.schema.empty() ? "" : quoted(table.schema) + "."},
        {"<fence>", named_after(table, "fence").quoted(mark)},
@@ -148,10 +185,11 @@ std::vector<std::string> guard_statements(dialect kind, const table_name& table,
     add(postgres_guard);
     return result;
   }
-  auto is_mysql = kind == dialect::mysql;
   add(is_mysql ? mysql_guard : sqlite_guard);
   for (auto* event : {"insert", "update"})
     add(is_mysql ? mysql_guard_event : sqlite_guard_event, event);
+  if (!is_mysql)
+    add(sqlite_guard_end);
   return result;
 }
 
