@@ -204,6 +204,15 @@ class Transactions(unittest.TestCase):
                              check=True, capture_output=True, text=True)
         self.assertIn("stays at format version 1", got.stderr)
 
+    @unittest.skipUnless("postgres" in SERVER, "only it renames schemas")
+    def test_the_routines_follow_a_renamed_schema(self):
+        self.sql("create schema before")
+        leasehold("schema", "apply", "-qs", self.url + "?table=before.t")
+        self.sql("alter schema before rename to after")
+        leasehold("schema", "apply", "-qs", self.url + "?table=after.t")
+        self.assertRaisesRegex(self.sql.Error, FENCED, self.sql,
+                               "select after.t_verify('job', 1)")
+
     @unittest.skipUnless(OPTIONS.full and "postgres" in SERVER, "a benchmark")
     def test_a_checkpoint_is_cheap(self):
         token = self.hold()[1]

@@ -16,6 +16,8 @@ statement_fault classify(unsigned number, bool& shows_values) {
   switch (number) {
     case 1205: // lock wait timeout
       fault.locked_row = true;
+      result.detail
+        = "look for an open transaction in information_schema.innodb_trx";
       [[fallthrough]];
     case 1020: // the record has changed since it was read
     case 1213: // deadlock; on a Galera cluster also a lost certification
@@ -89,6 +91,9 @@ statement_fault classify(unsigned number, bool& shows_values) {
     case 1143:
       result.detail = "grant the user select, insert, update and delete on the "
                       "table and on its counter";
+      break;
+    case 1059: // the name of a constraint, which begins with the table's
+      result.detail = "choose a table name of at most 54 characters";
       break;
     case 1665:
       result.detail = "set binlog_format to row or mixed on the server";

@@ -148,7 +148,10 @@ private:
                              "t.relnamespace = p.pronamespace where t.oid = "
                                + oid_of(table) + " and p.proname in ('"
                                + named_after(table, "checkpoint").base + "', '"
-                               + named_after(table, "verify").base + "')",
+                               + named_after(table, "verify").base
+                               // They name the schema, which may be renamed.
+                               + "') and strpos(p.prosrc, 'update ' || "
+                                 "t.relnamespace::regnamespace || '.') > 0",
                              end_);
     if (result_view{res.result.get()}.rows() >= std::ssize(all))
       return {};
