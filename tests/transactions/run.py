@@ -153,6 +153,17 @@ class Transactions(unittest.TestCase):
                   checkpoint={"min-interval": "3s"})
         self.assertEqual(self.state(), "c")
 
+    @unittest.skipIf(SERVER, "its locks are fair")
+    def test_transactions_without_a_gap_cost_no_lease(self):
+        process, token = self.hold(ttl="4s")
+        self.sql.connection.create_function("work", 1, time.sleep)
+        self.sql.connection.executescript(16 * f"""begin immediate;
+            select work(0.4);
+            insert into leasehold_leases_verify values ('job', {token});
+            commit;""")
+        process.communicate()
+        self.assertEqual(process.returncode, 0)
+
     @unittest.skipUnless(SERVER, "SQLite has one writer")
     def test_a_long_transaction_costs_no_lease(self):
         ttl, seconds = ("10s", 60) if OPTIONS.full else ("2s", 2.5)

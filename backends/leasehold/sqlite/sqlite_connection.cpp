@@ -12,6 +12,7 @@
 #include <string_view>
 #include <system_error>
 #include <thread>
+#include <utility>
 
 namespace leasehold::internal {
 
@@ -204,6 +205,15 @@ bool sqlite_connection::is_current() noexcept {
   auto rc = sqlite_api::sqlite3_file_control(handle(), "main",
                                              SQLITE_FCNTL_HAS_MOVED, &moved);
   return rc == SQLITE_OK && moved == 0;
+}
+
+bool sqlite_connection::try_begin_write(
+  limit_clock::time_point until) noexcept {
+  auto end = std::exchange(end_, until);
+  auto rc = sqlite_api::sqlite3_exec(handle(), "begin immediate", nullptr,
+                                     nullptr, nullptr);
+  end_ = end;
+  return rc == SQLITE_OK;
 }
 
 void sqlite_connection::roll_back() noexcept {

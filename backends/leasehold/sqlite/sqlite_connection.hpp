@@ -60,6 +60,9 @@ public:
   /// would give a lease two holders.
   bool is_current() noexcept;
 
+  /// Begins a write transaction, if it gets the lock by `until`.
+  bool try_begin_write(limit_clock::time_point until) noexcept;
+
   /// Ends the open transaction, if there is one.
   void roll_back() noexcept;
 

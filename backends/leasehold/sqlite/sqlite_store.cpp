@@ -125,9 +125,8 @@ private:
     if (chunk.empty())
       return;
     auto why = guarded([&] {
-      if (only_reads(ops, chunk, results))
+      if (only_reads(ops, chunk, results) || !lock(ops, chunk, results))
         return;
-      sql_->begin_write.run();
       // Read under the lock, so that all earlier writes are in the past.
       auto now = clock_.now();
       for (auto i : chunk)
@@ -150,6 +149,43 @@ private:
     }
     for (auto i : chunk)
       results[i] = result_of(why);
+  }
+
+  /// Takes the write lock, or answers without it and returns false. Work that
+  /// runs transactions back to back leaves no gap for a renewal, but their
+  /// checkpoints extend its lease just as well.
+  bool lock(std::span<const operation> ops, std::span<const std::size_t> chunk,
+            std::vector<outcome>& results) {
+    auto renews = std::ranges::any_of(
+      chunk, [&](auto i) { return ops[i].kind == op_kind::renew; });
+    auto began = renews ? clock_.now() : 0;
+    auto slice = options_.timeout / 20;
+    for (auto until = limit_clock::now() + slice; renews && until < end_;
+         until += slice) {
+      if (connection_->try_begin_write(until))
+        return true;
+      std::size_t extended = 0;
+      for (auto i : chunk) {
+        results[i] = answer_while_locked(ops[i], began);
+        extended += results[i].ok() ? 1u : 0u;
+      }
+      // The others get half the time.
+      if (extended == chunk.size()
+          || (extended > 0 && end_ - until < options_.timeout / 2))
+        return false;
+    }
+    sql_->begin_write.run();
+    return true;
+  }
+
+  outcome answer_while_locked(const operation& op, std::int64_t began) {
+    bind(op, began);
+    auto* row = op.kind == op_kind::renew ? find() : nullptr;
+    if (row != nullptr && row->number == op.number
+        && row->holder_id == op.holder_id && !row->released()
+        && row->expires_us >= began + op.ttl.count())
+      return answer(ec::none, began, op.number, began + op.ttl.count());
+    return result_of({ec::unavailable, ec::none, "SQLite: database is locked"});
   }
 
   /// Tries to answer without taking the write lock: reads, and claims that
