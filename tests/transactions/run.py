@@ -78,11 +78,11 @@ class Transactions(unittest.TestCase):
                              capture_output=True)
         self.assertEqual(got.returncode, 0, got.stderr)
 
-    def hold(self, work="job", ttl="60s"):
+    def hold(self, work="job", ttl="60s", *options):
         """A process that holds a lease until its input ends, and its token."""
         process = self.enterContext(subprocess.Popen(
-            [PROGRAM, "run", "-q", work, "--ttl", ttl, "--wait=1m", "--", "sh",
-             "-c", "echo $LEASEHOLD_TOKEN; cat"],
+            [PROGRAM, "run", "-q", work, "--ttl", ttl, "--wait=1m", *options,
+             "--", "sh", "-c", "echo $LEASEHOLD_TOKEN; cat"],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE))
         return process, int(process.stdout.readline())
 
@@ -131,6 +131,19 @@ class Transactions(unittest.TestCase):
             printf c | leasehold checkpoint put; leasehold checkpoint get
             echo older >out; store d""")
         self.assertEqual((got, self.state()), ("bc", "d"))
+
+    def test_the_runner_puts_no_file_over_a_late_commit(self):
+        # The second lasts longer than the runner waits for the store.
+        for seconds in 0.5, 6:
+            process, token = self.hold("job", "60s", "--state-out=out")
+            Path("out").write_text("older")
+            self.sql("begin")
+            self.sql.call("checkpoint", "job", token, str(token))
+            process.stdin.close()
+            time.sleep(seconds)
+            self.sql("commit")
+            self.assertIn(process.wait(), (0, 69))
+            self.assertEqual(self.state(), str(token))
 
     @unittest.skipIf(SERVER, "the same on every store")
     def test_the_runner_quarantines_no_unit_that_progresses(self):

@@ -25,6 +25,9 @@ using namespace std::chrono_literals;
 // A LEASE answers within its store timeout; this only bounds one that died.
 constexpr auto answer_limit = 2min;
 
+// How long a final state waits for a store that is down.
+constexpr auto final_check_limit = 4s;
+
 bool contains(const std::vector<int>& codes, int code) {
   return std::find(codes.begin(), codes.end(), code) != codes.end();
 }
@@ -163,7 +166,9 @@ protected:
       // The loss is told by the HOLD; here only a renewal that came at the very
       // last moment is of interest.
       [this](const internal::wake&) {
-        if (job_.window->held())
+        if (is_concluding_)
+          check_final_state();
+        else if (job_.window->held())
           report();
       },
       [this](child_asks& x) { answer(std::move(x)); },
@@ -207,7 +212,7 @@ private:
   }
 
   /// Notices a state that the command has stored in a transaction of its own.
-  void look_at_state(const std::function<void()>& then) {
+  void look_at_state(const std::function<void(const caf::error&)>& then) {
     post(this, read_request{job_.tok})
       .request(job_.lease, answer_limit)
       .then(
@@ -222,9 +227,9 @@ private:
           }
           if (changed.has_value())
             looked_after_ = serial;
-          then();
+          then({});
         },
-        [then](const caf::error&) { then(); });
+        [then](const caf::error& err) { then(err); });
   }
 
   void on_end(const process::child_exit& how) {
@@ -243,10 +248,39 @@ private:
     is_concluding_
       = job_.window->held()
         && (result_.state || may_be_quarantined || !waiting_.empty());
-    if (is_concluding_)
-      look_at_state([this] { conclude(); });
+    ended_at_ = steady_clock::now();
+    if (is_concluding_ && result_.state)
+      check_final_state();
+    else if (is_concluding_)
+      look_at_state([this](auto&) { conclude(); });
     else
       conclude();
+  }
+
+  /// Unlike a read, the renewal waits for a commit that is on its way.
+  void check_final_state() {
+    post(this, renew_request{job_.tok})
+      .request(job_.lease, answer_limit)
+      .then(
+        [this](const confirmation&) {
+          look_at_state([this](auto& err) { on_final_check(err); });
+        },
+        [this](const caf::error& err) { on_final_check(err); });
+  }
+
+  void on_final_check(const caf::error& err) {
+    if (!err || !job_.window->held())
+      return conclude();
+    auto code = code_of(err);
+    if (is_outage(code)
+        && steady_clock::now() - ended_at_ < final_check_limit) {
+      post(this, internal::wake{}).delay(100ms).send(caf::actor{this});
+      return;
+    }
+    result_.state.reset();
+    if (result_.code == ec::none || result_.code == ec::retire)
+      result_ = {code, render(err), {}, result_.reason};
+    conclude();
   }
 
   void conclude() {
@@ -295,7 +329,7 @@ private:
       return;
     }
     if (!has_read) {
-      look_at_state([this] { look_for_progress(true); });
+      look_at_state([this](auto&) { look_for_progress(true); });
       return;
     }
     stuck_ = true;
@@ -315,7 +349,7 @@ private:
       return;
     }
     // Whatever changes from now on is newer than this put.
-    look_at_state([] {});
+    look_at_state([](auto&) {});
     if (waiting_.size() == 1)
       post(this, checkpoint_due{})
         .delay(std::chrono::ceil<duration>(wait))
@@ -324,7 +358,7 @@ private:
 
   void settle_waiting() {
     if (!waiting_.empty())
-      look_at_state([this] { store_waiting(); });
+      look_at_state([this](auto&) { store_waiting(); });
   }
 
   process::child_reply success() const {
@@ -356,14 +390,14 @@ private:
       .request(job_.lease, answer_limit)
       .then(
         [this, replies, is_new, digest](const confirmation&) {
-          tracker_.end_put(digest);
+          tracker_.end_put(digest, true);
           last_progress_ = steady_clock::now();
           new_state_ = new_state_ || is_new;
           for (auto& reply : *replies)
             reply(success());
         },
-        [this, replies](const caf::error& err) {
-          tracker_.end_put(std::nullopt);
+        [this, replies, digest](const caf::error& err) {
+          tracker_.end_put(digest, false);
           if (plan_->on_refused)
             plan_->on_refused(job_, err);
           for (auto& reply : *replies)
@@ -420,6 +454,7 @@ private:
   std::uint64_t puts_ = 0;
   std::uint64_t looked_after_ = 0;
   std::uint64_t overtaken_ = 0;
+  steady_clock::time_point ended_at_{};
   steady_clock::time_point last_put_{};
   steady_clock::time_point last_progress_{};
 };

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -20,7 +21,7 @@ public:
     return std::hash<std::string_view>{}(x ? *x : std::string_view{});
   }
 
-  explicit state_tracker(const state& found) : known_(digest_of(found)) {
+  explicit state_tracker(const state& found) : possible_{digest_of(found)} {
     // nop
   }
 
@@ -28,11 +29,14 @@ public:
     ++puts_;
   }
 
-  /// `stored` is absent if the put has failed, which may have stored it too.
-  void end_put(std::optional<std::size_t> stored) {
+  /// A put that has failed may have stored its state too.
+  void end_put(std::size_t digest, bool is_confirmed) {
     ++ended_puts_;
-    known_ = stored;
-    by_transaction_ = by_transaction_ && !stored;
+    if (is_confirmed) {
+      possible_.clear();
+      by_transaction_ = false;
+    }
+    possible_.insert(digest);
   }
 
   /// The argument for `end_read`.
@@ -46,8 +50,8 @@ public:
     if (begun != puts_)
       return std::nullopt;
     auto digest = digest_of(found);
-    auto changed = known_ && *known_ != digest;
-    known_ = digest;
+    auto changed = !possible_.contains(digest);
+    possible_ = {digest};
     by_transaction_ = by_transaction_ || changed;
     return changed;
   }
@@ -58,7 +62,8 @@ public:
   }
 
 private:
-  std::optional<std::size_t> known_;
+  /// What the state may be, unless a transaction has changed it.
+  std::set<std::size_t> possible_;
   std::uint64_t puts_ = 0;
   std::uint64_t ended_puts_ = 0;
   bool by_transaction_ = false;
