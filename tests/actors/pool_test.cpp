@@ -303,7 +303,7 @@ BOOST_AUTO_TEST_CASE(a_grant_that_was_long_on_its_way_is_not_lost) {
   slow.store_timeout = 10min;
   auto options = options_for_pool({"w"});
   options.lease = spawn_lease(slow);
-  script->during = [this] { advance(3min); };
+  script->during = [this] { stall(3min); };
   run_it(make(options));
   BOOST_TEST(starts == 1);
   BOOST_TEST(log->events.size() == 1u);

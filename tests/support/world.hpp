@@ -234,6 +234,15 @@ public:
     return fired;
   }
 
+  /// As `advance`, but no actor runs: for use inside a message handler.
+  void stall(clock::duration_type delta) {
+    auto target = this->now() + delta;
+    for (auto due = this->next_timer(); due && *due <= target;
+         due = this->next_timer())
+      this->fire_next_timer();
+    this->set_time(target);
+  }
+
   /// Sends a request, processes messages, returns the response or fails.
   template <class R, class Handle, class... Ts>
   R ask(const Handle& to, Ts... xs) {
