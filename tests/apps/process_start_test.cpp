@@ -184,6 +184,31 @@ BOOST_AUTO_TEST_CASE(a_thousand_starts_leave_nothing_behind) {
   BOOST_TEST(std::distance(fs::directory_iterator{folder.path()}, {}) == 1);
 }
 
+BOOST_AUTO_TEST_CASE(a_stop_does_not_wait_for_the_starts_before_it) {
+  child_spec what;
+  what.argv = {"/bin/true"};
+  // Holds the supervisor's thread until all requests are made.
+  std::promise<void> held;
+  std::promise<void> asked;
+  child_events first;
+  first.on_exit = [&](const child_exit&) {
+    held.set_value();
+    asked.get_future().wait();
+  };
+  aut->start(what, first);
+  held.get_future().wait();
+  std::vector<std::unique_ptr<observed>> all(10);
+  for (auto& x : all)
+    x = start(what);
+  auto last = start(what);
+  aut->stop(last->id);
+  asked.set_value();
+  auto end = last->result();
+  BOOST_TEST((end.how == child_exit::kind::not_started && end.stop_requested));
+  for (auto& x : all)
+    BOOST_TEST((x->result().how == child_exit::kind::exited));
+}
+
 BOOST_AUTO_TEST_CASE(the_destructor_kills_and_reports) {
   auto first = start(spec({"stubborn", "2"}));
   auto pids = numbers_in(output->wait_for("ready"));

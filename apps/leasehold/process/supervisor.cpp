@@ -63,12 +63,18 @@ public:
     auto id = child_id{++last_id_};
     auto prepared = std::make_shared<prepared_child>(
       prepare_child(id, std::move(spec), std::move(events), folder_));
-    inbox().post([this, id, prepared] { add(id, std::move(*prepared)); });
+    inbox().post([this, id, prepared] {
+      queued_.emplace(id, std::move(*prepared));
+      if (!is_starting_)
+        start_next();
+    });
     return id;
   }
 
-  void post(child_id id, std::function<void(child&)> what) {
-    inbox().post([this, id, what = std::move(what)] {
+  /// A child that is still queued starts now, or never if `what` `ends` it.
+  void post(child_id id, std::function<void(child&)> what, bool ends = false) {
+    inbox().post([this, id, ends, what = std::move(what)] {
+      dequeue(id, ends);
       if (auto at = children_.find(id); at != children_.end())
         what(*at->second);
     });
@@ -134,13 +140,28 @@ private:
     }
   }
 
-  void add(child_id id, prepared_child prepared) {
+  // One in each round of the loop. Thousands of starts take many seconds, and
+  // the children that run must be answered and stopped meanwhile.
+  void start_next() {
+    is_starting_ = !queued_.empty();
+    if (!is_starting_)
+      return;
+    dequeue(queued_.begin()->first, ending_);
+    inbox().post([this] { start_next(); });
+  }
+
+  void dequeue(child_id id, bool is_cancelled) {
+    auto entry = queued_.extract(id);
+    if (!entry)
+      return;
+    auto& prepared = entry.mapped();
     if (prepared.log)
       relay_output(prepared);
-    if (ending_ && !prepared.failure) {
+    if (is_cancelled && !prepared.failure) {
       prepared.failure.emplace();
       prepared.failure->code = ECANCELED;
-      prepared.failure->detail = "not started: shutting down";
+      prepared.failure->detail = "not started";
+      prepared.failure->stop_requested = true;
     }
     auto x = std::make_unique<child>(context_, id, std::move(prepared));
     auto& ref = *x;
@@ -189,13 +210,15 @@ private:
   void shut_down() {
     ending_ = true;
     flush_until_ = loop_.now() + options_.drain_limit;
+    while (!queued_.empty())
+      dequeue(queued_.begin()->first, true);
     for (auto& [id, x] : children_)
       x->kill();
     end_if_idle();
   }
 
   void end_if_idle() {
-    if (!ending_ || !children_.empty())
+    if (!ending_ || !children_.empty() || !queued_.empty())
       return;
     if ((pumps_.empty() && sink_.pending() == 0)
         || loop_.now() >= flush_until_) {
@@ -214,6 +237,8 @@ private:
   task_thread codec_;
   std::optional<file_relay> relay_;
   child_context context_;
+  std::map<child_id, prepared_child> queued_;
+  bool is_starting_ = false;
   std::map<child_id, std::unique_ptr<child>> children_;
   std::unordered_map<pid_t, child*> guards_;
   std::map<output_pump*, kept_pump> pumps_;
@@ -238,11 +263,12 @@ child_id supervisor::start(child_spec spec, child_events events) {
 }
 
 void supervisor::stop(child_id id, std::string reason) {
-  impl_->post(id, [why = std::move(reason)](child& x) { x.stop(why); });
+  impl_->post(
+    id, [why = std::move(reason)](child& x) { x.stop(why); }, true);
 }
 
 void supervisor::kill(child_id id) {
-  impl_->post(id, [](child& x) { x.kill(); });
+  impl_->post(id, &child::kill, true);
 }
 
 void supervisor::signal(child_id id, int number) {
