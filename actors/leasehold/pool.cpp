@@ -381,7 +381,8 @@ private:
   }
 
   void order(const fleet::unit& whom, slot_order what) override {
-    post(this, std::move(what)).send(members_[whom.index].actor);
+    // If an observer throws in the slot, CAF 1.1 would end the sender too.
+    post_anon(members_[whom.index].actor, std::move(what));
   }
 
   void hint(std::vector<std::string> work_ids) override {

@@ -202,8 +202,9 @@ private:
       return;
     after_check(what.index, [this, what](running& x) {
       x.number = what.number;
-      post(this, lookout_->verdict(x.call.work_id, holder_id_, x.number))
-        .send(x.actor);
+      // If an observer throws in the slot, CAF 1.1 would end the sender too.
+      post_anon(x.actor,
+                lookout_->verdict(x.call.work_id, holder_id_, x.number));
     });
   }
 
