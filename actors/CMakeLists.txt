@@ -27,6 +27,7 @@ leasehold_add_component(actors
     leasehold/events.hpp
     leasehold/fleet/control.hpp
     leasehold/fleet/options.hpp
+    leasehold/fleet/overview.hpp
     leasehold/fleet/requests.hpp
     leasehold/fleet/view.hpp
     leasehold/fleet_actor.hpp

@@ -1,7 +1,7 @@
 # The core needs no database client. Every other folder is part of the stores.
 leasehold_sources(core_sources leasehold)
 set(store_sources ${core_sources})
-set(core "^leasehold/([a-z_]+|backend/(memory|store)|internal/text)[.]cpp$")
+set(core "^leasehold/([a-z_]+|backend/(memory|store)|internal/(run_lines|text))[.]cpp$")
 list(FILTER core_sources INCLUDE REGEX "${core}")
 list(FILTER store_sources EXCLUDE REGEX "${core}")
 
@@ -20,6 +20,8 @@ leasehold_add_component(backends
     leasehold/nearest.hpp
     leasehold/observer.hpp
     leasehold/random.hpp
+    leasehold/run_history.hpp
+    leasehold/run_note.hpp
     leasehold/token.hpp
   SOURCES ${core_sources})
 

@@ -25,6 +25,7 @@
 #include "leasehold/observer.hpp"
 #include "leasehold/random.hpp"
 #include "leasehold/retry.hpp"
+#include "leasehold/run_history.hpp"
 #include "leasehold/token.hpp"
 
 #include <algorithm>
@@ -519,8 +520,9 @@ public:
                const std::function<void(const fleet::holder_info&)>& changed,
                std::stop_token stop);
 
-  /// See fleet/control.hpp for these four.
+  /// See fleet/control.hpp for these five.
   result<fleet::view> read_view();
+  result<std::vector<run_record>> read_history(std::string_view work_id);
   result<fleet::pause_report> pause(const fleet::pause_request& request,
                                     std::stop_token stop = {});
   result<fleet::resume_report> resume(const fleet::resume_request& request);

@@ -142,6 +142,8 @@ private:
     std::int64_t sequence = 0;
     /// A release with this mode got no answer.
     exit_mode unanswered_release = exit_mode::none;
+    /// The last that its holder has stored; mostly null.
+    std::unique_ptr<const run_note> note;
     /// Replies deferred until the HOLD is down, so that a worker gets its down
     /// message first.
     std::vector<std::function<void()>> after_down;
@@ -189,6 +191,9 @@ private:
       return;
     entry->hold = nullptr;
     auto why = entry->window->why_lost();
+    if (why != ec::none)
+      outbox_.annotate(tok,
+                       loss_note(why, entry->note ? *entry->note : run_note{}));
     auto error = why == ec::fenced
                    ? fenced_error(tok)
                    : fail(why,
@@ -346,6 +351,7 @@ private:
     auto repeat = valid && known->unanswered_release == request.exit;
     auto op = backend::operation::release(request.tok, request.exit, repeat);
     op.reason = request.reason;
+    auto op_note = op.note = encode_note(request.note);
     // Cannot be left to the store: an invalid mode must not stop the renewal.
     if (!valid)
       if (auto bad = check(op, options_.max_state_bytes); !bad.ok())
@@ -353,22 +359,35 @@ private:
     if (known != nullptr)
       stop(*known);
     auto promise = make_promise(nullptr);
-    outbox_.submit(std::move(op), [this, promise, tok = request.tok,
-                                   mode = request.exit](backend::outcome& got,
-                                                        const send_time& sent) {
-      options_.observer->on_release(tok, mode, outbox_.info_of(got, sent));
-      if (auto* entry = find(tok)) {
-        if (got.code == ec::unknown_outcome)
-          entry->unanswered_release = mode;
-        else if (is_released(got.code))
-          erase(tok.work_id());
-      }
-      settle(tok, "Release", got, sent, promise);
-      if (got.ok())
-        acquirer_.on_free(tok.work_id());
-    });
+    outbox_.submit(
+      std::move(op),
+      [this, promise, tok = request.tok, mode = request.exit,
+       note = op_note](backend::outcome& got, const send_time& sent) {
+        options_.observer->on_release(tok, mode, outbox_.info_of(got, sent));
+        note_release(tok, got.code, note);
+        if (auto* entry = find(tok)) {
+          if (got.code == ec::unknown_outcome)
+            entry->unanswered_release = mode;
+          else if (is_released(got.code))
+            erase(tok.work_id());
+        }
+        settle(tok, "Release", got, sent, promise);
+        if (got.ok())
+          acquirer_.on_free(tok.work_id());
+      });
     acquirer_.hand_off(request.tok.work_id());
     return *promise;
+  }
+
+  /// A lease whose release fails will lapse, which must not look like a crash.
+  void note_release(const token& tok, ec code, const std::string& sent) {
+    if (code == ec::none)
+      return outbox_.forget_note(tok);
+    auto note = loss_note(code, decode_note(sent));
+    if (is_outage(code))
+      outbox_.annotate_later(tok, note);
+    else if (is_released(code))
+      outbox_.annotate(tok, note);
   }
 
   caf::result<confirmation> forget(forget_request& request) {
@@ -391,6 +410,20 @@ private:
 
   caf::result<prior> read(read_request& request) {
     auto promise = make_response_promise<prior>();
+    if (request.note) {
+      if (auto* entry = find(request.tok))
+        entry->note = std::make_unique<run_note>(*request.note);
+      outbox_.annotate(
+        request.tok, *request.note,
+        [promise](backend::outcome& got, const send_time&) mutable {
+          // A store that knows no notes has read the record instead.
+          if (got.ok() || got.code == ec::fenced)
+            promise.deliver(prior{});
+          else
+            promise.deliver(to_error(got));
+        });
+      return promise;
+    }
     outbox_.submit(backend::operation::read(request.tok),
                    [this, promise, tok = request.tok](
                      backend::outcome& got, const send_time& sent) mutable {

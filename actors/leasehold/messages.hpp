@@ -15,6 +15,7 @@
 #include "leasehold/lease_terms.hpp"
 #include "leasehold/lease_window.hpp"
 #include "leasehold/lock_view.hpp"
+#include "leasehold/run_note.hpp"
 #include "leasehold/token.hpp"
 
 #include <algorithm>
@@ -177,6 +178,10 @@ struct stop_request {
 
 struct read_request {
   token tok;
+
+  /// If set, nothing is read: this becomes the note of the run, to report its
+  /// progress for example. If the store is down, it is sent again later.
+  std::optional<run_note> note = {};
 };
 
 /// Stores progress and extends the lease, both or neither.
@@ -197,6 +202,9 @@ struct release_request {
 
   /// With any reason, the run does not count as a success.
   release_reason reason = release_reason::none;
+
+  /// For the history.
+  run_note note = {};
 };
 
 /// Deletes the lease's record.
@@ -282,6 +290,9 @@ struct work_result {
 
   /// For work that was cut short by something other than its slot.
   release_reason reason = release_reason::none;
+
+  /// For the history. The slot adds `detail`, and when the unit is due again.
+  run_note note = {};
 };
 
 /// How urgently to stop. A more urgent request overrides an earlier one.

@@ -99,7 +99,8 @@ public:
     : pool_impl::base(cfg), permits_(options.max_held), watches_(this) {
     shared_ = share({std::move(options.lease), std::move(options.work),
                      options.timing, std::move(options.observer),
-                     std::move(options.random)});
+                     std::move(options.random), true, options.fleet.name,
+                     options.fleet.schedule});
     auto* facts = fleet::facts_of(shared_->lease);
     if (options.fleet.enabled && facts != nullptr
         && io_.emplace(this, *facts).store())

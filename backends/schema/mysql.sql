@@ -31,7 +31,11 @@ create table if not exists leasehold_leases (
   exit_reason varchar(16),
   success_began_at bigint,
   success_ended_at bigint,
-  last_transaction varbinary(48)
+  last_transaction varbinary(48),
+  run_note_token bigint,
+  run_note varbinary(768),
+  past_runs mediumblob,
+  last_failed_run varbinary(2560)
 ) engine = InnoDB row_format = dynamic;
 create table if not exists leasehold_leases_seq (
   id tinyint not null primary key check (id = 1),

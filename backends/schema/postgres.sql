@@ -34,4 +34,8 @@ alter table leasehold_leases
   add column if not exists exit_token bigint,
   add column if not exists exit_reason text,
   add column if not exists success_began_at timestamptz,
-  add column if not exists success_ended_at timestamptz;
+  add column if not exists success_ended_at timestamptz,
+  add column if not exists run_note_token bigint,
+  add column if not exists run_note text,
+  add column if not exists past_runs text[],
+  add column if not exists last_failed_run text;

@@ -26,6 +26,10 @@ create table if not exists leasehold_leases (
   exit_reason text,
   success_began_at bigint,
   success_ended_at bigint,
+  run_note_token bigint,
+  run_note text,
+  past_runs text,
+  last_failed_run text,
   checkpoint blob
 ) without rowid;
 create table if not exists leasehold_leases_seq (

@@ -21,8 +21,8 @@ leasehold_add_test(actors
   LABELS unit)
 
 leasehold_add_test(fleet
-  SOURCES fleet_rules_test.cpp fleet_shares_test.cpp fleet_time_test.cpp
-          fleet_wishes_test.cpp
+  SOURCES fleet_overview_test.cpp fleet_rules_test.cpp fleet_shares_test.cpp
+          fleet_time_test.cpp fleet_wishes_test.cpp
   LINK leasehold::actors $<TARGET_NAME_IF_EXISTS:CAF::test>
   LABELS unit)
 

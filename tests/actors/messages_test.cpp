@@ -266,6 +266,17 @@ BOOST_AUTO_TEST_CASE(fields_of_fleets_travel_only_when_they_are_set) {
   row.details = {"host:1", release_reason::stop, 1, 2};
   check_wire(row);
   check_wire(backend::list_query{"pre", "w", "after", 7, false, true});
+  // Those of the history, with the others and without.
+  for (auto x : {op, some_operation()}) {
+    x.note = "exit=3";
+    check_wire(x);
+  }
+  for (auto x : {row, some_row()}) {
+    x.history = "";
+    check_wire(x);
+  }
+  check_wire(backend::list_query{"pre", "w", "after", 7, true, true, true});
+  check_wire(backend::list_query{.only_small_states = true});
   check_wire(backend::list_query{"pre", "w", "after", 7, true, true});
 }
 
@@ -286,16 +297,21 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   check_wire<2>(cancel_acquire{3, true});
   check_wire<1>(keep_request{tok});
   check_wire<1>(stop_request{tok});
-  check_wire<1>(read_request{tok});
+  const run_note note{
+    run_ending::lost, 1, 2, run_progress{3, 4}, "d", "b", "r", "p",
+    duration{5},      6, 7, duration{8}};
+  check_wire<2>(read_request{tok, note});
   check_wire<2>(checkpoint_request{tok, "state"});
   check_wire<2>(checkpoint_request{tok, ""});
   check_wire<2>(checkpoint_request{tok, std::nullopt});
   check_wire<1>(renew_request{tok});
-  check_wire<3>(release_request{tok, exit_mode::retired, release_reason::stop});
+  check_wire<4>(
+    release_request{tok, exit_mode::retired, release_reason::stop, note});
   check_wire<1>(forget_request{tok});
   check_wire<1>(confirmation{-4});
   check_wire<4>(drop{5, ec::fenced, ec::lease_expired, "x"});
-  check_wire<4>(work_result{ec::work_failed, "x", "", release_reason::stop});
+  check_wire<5>(
+    work_result{ec::work_failed, "x", "", release_reason::stop, note});
   check_wire<1>(slot_stop{stop_mode::now});
   check_wire<6>(run_work{"w", true, duration{1}, duration{2}, 3, duration{4}});
   check_wire<2>(stop_runs{4, stop_mode::now});

@@ -17,6 +17,7 @@ add_test(NAME conformance_postgres.${suite}.shared
           "${PROJECT_SOURCE_DIR}/tests/support/transaction_pooler"
           $<TARGET_FILE:conformance_postgres_test> --report_level=short
           --run_test=!${suite}/version_2
+          --run_test=!${suite}/version_3
           --run_test=!${suite}/a_repeated_acquire_*
           --run_test=!${suite}/a_delayed_checkpoint_*
           --run_test=!${suite}/a_large_checkpoint_*

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/backend/store.hpp"
+#include "leasehold/run_history.hpp"
 
 #include "support/printing.hpp"
 #include "support/wall_clock.hpp"
@@ -165,6 +166,24 @@ public:
     auto found = st->list(query);
     BOOST_TEST_REQUIRE(found.rows.size() == 1u, found.detail);
     return found.rows.front().details;
+  }
+
+  ec annotate(const token& tok, const run_note& note) {
+    return code(operation::annotate(tok, encode_note(note)));
+  }
+
+  std::vector<run_record> history_of(const std::string& work_id) {
+    auto found = st->list({.work_id = work_id, .with_history = true});
+    BOOST_TEST_REQUIRE(found.rows.size() == 1u, found.detail);
+    return runs_of(found.rows.front(), found.now_us);
+  }
+
+  /// Newest first: "running failed".
+  std::string endings_of(const std::string& work_id) {
+    std::string result;
+    for (auto& x : history_of(work_id))
+      result += (result.empty() ? "" : " ") + to_string(x.ending);
+    return result;
   }
 
   std::vector<std::string> ids(const backend::list_query& query) {

@@ -1066,3 +1066,4 @@ BOOST_AUTO_TEST_CASE(another_session_sees_what_was_done) {
 }
 
 #include "conformance/details_suite.hpp"
+#include "conformance/history_suite.hpp"

@@ -287,7 +287,10 @@ void environment::answer(const flight_ptr& x, std::vector<backend::outcome> got,
     c.now = y.now_us;
     hash_ = (hash_ ^ static_cast<std::uint64_t>(y.now_us + y.number))
             * 0x100000001b3;
-    if (!y.ok())
+    // A note reads nothing, and is accepted with any token.
+    if (x->ops[i].is_annotation())
+      c.got = answer::unknown;
+    if (c.got != answer::ok)
       continue;
     c.effect = effect;
     c.expires = y.expires_us;

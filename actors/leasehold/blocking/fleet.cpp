@@ -69,6 +69,11 @@ result<fleet::view> client::read_view() {
   return with_store(impl_, fleet::read_view);
 }
 
+result<std::vector<run_record>> client::read_history(std::string_view work_id) {
+  return with_store(
+    impl_, [&](auto& store) { return fleet::read_history(store, work_id); });
+}
+
 result<fleet::pause_report> client::pause(const fleet::pause_request& request,
                                           std::stop_token stop) {
   return with_store(impl_, [&](auto& store) {

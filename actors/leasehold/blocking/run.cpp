@@ -204,6 +204,7 @@ actors::run_report run_here(host& owner, const run_work& call,
     } catch (...) {
       thrown = std::current_exception();
       got.code = ec::work_threw;
+      got.detail = "the work threw an exception";
     }
     handoff->finish(to_actor_result(std::move(got)));
   }

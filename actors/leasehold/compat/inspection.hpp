@@ -175,17 +175,20 @@ template <class Tag>
 bool load_tag(std::uint8_t raw, Tag& tag) {
   if constexpr (std::is_enum_v<Tag>) {
     return from_integer(raw, tag);
+  } else if constexpr (std::is_same_v<Tag, std::uint8_t>) {
+    tag = raw; // for the caller, which has a flag of its own in it
+    return true;
   } else {
     tag = raw != 0;
     return raw <= 1;
   }
 }
 
-template <class Inspector, class T, class Tag, class Released, class... Ts>
+template <int flag, class Inspector, class T, class Tag, class Released,
+          class... Ts>
 inspect_result<Inspector> flagged_fields(Inspector& f, T& x, Tag& tag,
                                          Released& released,
                                          field_t<Ts>... added) {
-  constexpr int flag = 0x80;
   auto is_plain = ((added.value == Ts{}) && ...);
   auto raw
     = static_cast<std::uint8_t>(static_cast<int>(tag) | (is_plain ? 0 : flag));
@@ -213,9 +216,10 @@ inspect_result<Inspector> flagged_fields(Inspector& f, T& x, Tag& tag,
 
 /// Inspects a type whose binary form must stay as released while the fields
 /// `added` have their default values. Otherwise they follow the released ones,
-/// announced by the highest bit of `tag`: an enum or bool among those.
+/// announced by the bit `flag` of `tag`: an enum or bool among those.
 /// `released(tag, more...)` inspects the released fields, and then `more`.
-template <class Inspector, class T, class Tag, class Released, class... Ts>
+template <int flag = 0x80, class Inspector, class T, class Tag, class Released,
+          class... Ts>
 inspect_result<Inspector> extended_fields(Inspector& f, T& x, Tag& tag,
                                           Released& released,
                                           field_t<Ts>... added) {
@@ -226,7 +230,7 @@ inspect_result<Inspector> extended_fields(Inspector& f, T& x, Tag& tag,
 #endif
     return released(tag, added...);
   else
-    return detail::flagged_fields(f, x, tag, released, added...);
+    return detail::flagged_fields<flag>(f, x, tag, released, added...);
 }
 
 // -- bytes: CAF's binary format, without an actor system ----------------------

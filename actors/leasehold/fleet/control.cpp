@@ -22,15 +22,14 @@ void drop_ended(session& steps, grants& running, const wish& pause) {
   for (auto& x : running)
     ids.push_back(x.first);
   for (row_finder finder{std::move(ids)}; !finder.done();)
-    finder.take(steps.list(finder.query()),
-                [&](auto& id, const backend::row* x) {
-                  if (x == nullptr || !is_held(*x, steps.now_us())
-                      || (pause.until_us != 0
-                          && x->acquired_us >= pause.until_us))
-                    running.erase(id);
-                  else
-                    running[id] = {x->holder_id, x->number};
-                });
+    finder.take(
+      steps.list(finder.query()), [&](auto& id, const backend::row* x) {
+        if (x == nullptr || !is_held(*x, steps.now_us())
+            || (pause.until_us != 0 && x->acquired_us >= pause.until_us))
+          running.erase(id);
+        else
+          running[id] = {x->holder_id, x->number};
+      });
 }
 
 } // namespace
@@ -56,6 +55,18 @@ blocking::result<holder_info> read_holder(backend::store& store,
   return attempt([&] {
     check_work_id(work_id);
     return to_holder(work_id, session{store, {}}.list(holder_query(work_id)));
+  });
+}
+
+blocking::result<std::vector<run_record>>
+read_history(backend::store& store, std::string_view work_id) {
+  return attempt([&] {
+    check_work_id(work_id);
+    auto query = holder_query(work_id);
+    query.with_history = true;
+    auto got = session{store, {}}.list(query);
+    return got.rows.empty() ? std::vector<run_record>{}
+                            : runs_of(got.rows.front(), got.now_us);
   });
 }
 

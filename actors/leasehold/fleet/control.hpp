@@ -6,10 +6,12 @@
 
 #include "leasehold/blocking.hpp"
 #include "leasehold/fleet/requests.hpp"
+#include "leasehold/run_history.hpp"
 
 #include <functional>
 #include <stop_token>
 #include <string_view>
+#include <vector>
 
 namespace leasehold::fleet {
 
@@ -23,6 +25,10 @@ blocking::result<view> read_view(backend::store& store);
 
 blocking::result<holder_info> read_holder(backend::store& store,
                                           std::string_view work_id);
+
+/// The last runs of a unit, newest first; none if it has no record.
+blocking::result<std::vector<run_record>>
+read_history(backend::store& store, std::string_view work_id);
 
 /// Every run that can obey either sees the pause before it starts or is in the
 /// report. If the wait is cancelled, the pause stays.

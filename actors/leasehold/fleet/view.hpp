@@ -48,6 +48,15 @@ struct member {
   /// A drain applies to it.
   bool drained = false;
 
+  /// When its units are due: `rerun` after a success or, with a schedule, last
+  /// at `due_us` and next at `next_us`.
+  duration rerun{0};
+  std::int64_t due_us = 0;
+  std::int64_t next_us = 0;
+
+  /// Its work IDs in a short form. Only the oldest member with a digest has it.
+  std::string roster{};
+
   friend bool operator==(const member&, const member&) = default;
 };
 

@@ -36,6 +36,26 @@
   }                                                                            \
   LEASEHOLD_INSTANTIATE_INSPECT(LEASEHOLD_INSPECT_LINKAGE, type)
 
+// The same for types that gained the fields `later` in another release.
+#define LEASEHOLD_INSPECT_EXTENDED_TWICE(type, flagged, added, later, ...)     \
+  template <class Inspector>                                                   \
+  inspect_result<Inspector> inspect(Inspector& f, type& x) {                   \
+    auto first = [&](auto& tag, auto... more) {                                \
+      return fields(f, x, __VA_ARGS__, more...);                               \
+    };                                                                         \
+    auto second = [&](auto& tag, auto... more) {                               \
+      auto with = [&](auto... own) {                                           \
+        return extended_fields(f, x, tag, first, own..., more...);             \
+      };                                                                       \
+      return with added;                                                       \
+    };                                                                         \
+    auto with_all = [&](auto... more) {                                        \
+      return extended_fields<0x40>(f, x, flagged, second, more...);            \
+    };                                                                         \
+    return with_all later;                                                     \
+  }                                                                            \
+  LEASEHOLD_INSTANTIATE_INSPECT(LEASEHOLD_INSPECT_LINKAGE, type)
+
 // NOLINTEND(bugprone-macro-parentheses)
 
 namespace leasehold {
@@ -64,6 +84,14 @@ inspect_result<Inspector> inspect(Inspector& f, token& x) {
 
 LEASEHOLD_INSTANTIATE_INSPECT(LEASEHOLD_INSPECT_LINKAGE, token)
 
+LEASEHOLD_INSPECT(run_progress, field("done", x.done), field("total", x.total))
+LEASEHOLD_INSPECT(run_note, field("ending", x.ending),
+                  field("exit_code", x.exit_code), field("signal", x.signal),
+                  field("progress", x.progress), field("detail", x.detail),
+                  field("by", x.by), field("reason", x.reason),
+                  field("pool", x.pool), field("rerun", x.rerun),
+                  field("due_us", x.due_us), field("next_us", x.next_us),
+                  field("period", x.period))
 LEASEHOLD_INSPECT_EXTENDED(prior, x.exit, (field("reason", x.reason)),
                            field("state", x.state), field("exit", tag),
                            field("holder_id", x.holder_id))
@@ -78,32 +106,32 @@ LEASEHOLD_INSPECT(row_details, field("contact", x.contact),
                   field("reason", x.reason),
                   field("success_began_us", x.success_began_us),
                   field("success_ended_us", x.success_ended_us))
-LEASEHOLD_INSPECT_EXTENDED(operation, x.kind,
-                           (field("reason", x.reason),
-                            field("contact", x.contact), field("due", x.due)),
-                           field("kind", tag), field("work_id", x.work_id),
-                           field("holder_id", x.holder_id),
-                           field("number", x.number), field("ttl", x.ttl),
-                           field("request", x.request), field("state", x.state),
-                           field("sequence", x.sequence), field("exit", x.exit),
-                           field("repeat", x.repeat))
+LEASEHOLD_INSPECT_EXTENDED_TWICE(
+  operation, x.kind,
+  (field("reason", x.reason), field("contact", x.contact), field("due", x.due)),
+  (field("note", x.note)), field("kind", tag), field("work_id", x.work_id),
+  field("holder_id", x.holder_id), field("number", x.number),
+  field("ttl", x.ttl), field("request", x.request), field("state", x.state),
+  field("sequence", x.sequence), field("exit", x.exit),
+  field("repeat", x.repeat))
 LEASEHOLD_INSPECT(outcome, field("code", x.code), field("also", x.also),
                   field("number", x.number), field("now_us", x.now_us),
                   field("expires_us", x.expires_us),
                   field("previous", x.previous),
                   field("free_since_us", x.free_since_us),
                   field("holder_id", x.holder_id), field("detail", x.detail))
-LEASEHOLD_INSPECT_EXTENDED(list_query, x.with_state,
-                           (field("with_details", x.with_details)),
-                           field("prefix", x.prefix),
-                           field("work_id", x.work_id), field("after", x.after),
-                           field("limit", x.limit), field("with_state", tag))
-LEASEHOLD_INSPECT_EXTENDED(
-  row, x.exit, (field("details", x.details)), field("work_id", x.work_id),
-  field("holder_id", x.holder_id), field("number", x.number),
-  field("expires_us", x.expires_us), field("acquired_us", x.acquired_us),
-  field("updated_us", x.updated_us), field("exit", tag),
-  field("previous_exit", x.previous_exit),
+LEASEHOLD_INSPECT_EXTENDED_TWICE(
+  list_query, x.with_state, (field("with_details", x.with_details)),
+  (field("with_history", x.with_history),
+   field("only_small_states", x.only_small_states)),
+  field("prefix", x.prefix), field("work_id", x.work_id),
+  field("after", x.after), field("limit", x.limit), field("with_state", tag))
+LEASEHOLD_INSPECT_EXTENDED_TWICE(
+  row, x.exit, (field("details", x.details)), (field("history", x.history)),
+  field("work_id", x.work_id), field("holder_id", x.holder_id),
+  field("number", x.number), field("expires_us", x.expires_us),
+  field("acquired_us", x.acquired_us), field("updated_us", x.updated_us),
+  field("exit", tag), field("previous_exit", x.previous_exit),
   field("previous_holder_id", x.previous_holder_id),
   field("state_bytes", x.state_bytes), field("state", x.state))
 LEASEHOLD_INSPECT(listing, field("code", x.code), field("also", x.also),
@@ -135,18 +163,19 @@ LEASEHOLD_INSPECT(cancel_acquire, field("ticket", x.ticket),
                   field("after_attempt", x.after_attempt))
 LEASEHOLD_INSPECT(keep_request, field("tok", x.tok))
 LEASEHOLD_INSPECT(stop_request, field("tok", x.tok))
-LEASEHOLD_INSPECT(read_request, field("tok", x.tok))
+LEASEHOLD_INSPECT(read_request, field("tok", x.tok), field("note", x.note))
 LEASEHOLD_INSPECT(checkpoint_request, field("tok", x.tok),
                   field("state", x.state))
 LEASEHOLD_INSPECT(renew_request, field("tok", x.tok))
 LEASEHOLD_INSPECT(release_request, field("tok", x.tok), field("exit", x.exit),
-                  field("reason", x.reason))
+                  field("reason", x.reason), field("note", x.note))
 LEASEHOLD_INSPECT(forget_request, field("tok", x.tok))
 LEASEHOLD_INSPECT(confirmation, field("expires_us", x.expires_us))
 LEASEHOLD_INSPECT(drop, field("number", x.number), field("cause", x.cause),
                   field("also", x.also), field("detail", x.detail))
 LEASEHOLD_INSPECT(work_result, field("code", x.code), field("detail", x.detail),
-                  field("state", x.state), field("reason", x.reason))
+                  field("state", x.state), field("reason", x.reason),
+                  field("note", x.note))
 LEASEHOLD_INSPECT(slot_stop, field("how", x.how))
 LEASEHOLD_INSPECT(run_work, field("work_id", x.work_id), field("wait", x.wait),
                   field("poll", x.poll), field("timeout", x.timeout),

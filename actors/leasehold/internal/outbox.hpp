@@ -6,6 +6,7 @@
 #include "leasehold/messages.hpp"
 
 #include <functional>
+#include <map>
 #include <vector>
 
 namespace leasehold::internal {
@@ -38,6 +39,16 @@ public:
   /// `then` is called once, even if the store does not answer.
   void submit(backend::operation op, on_outcome then);
 
+  /// Stores a note for the history. After an outage it is sent again, once the
+  /// store has answered something else. `then` hears of the first attempt.
+  void annotate(const token& tok, const run_note& note, on_outcome then = {});
+
+  /// As `annotate` while the store is known to be down.
+  void annotate_later(const token& tok, const run_note& note);
+
+  /// Drops a note that has not been sent.
+  void forget_note(const token& tok);
+
   void on_flush();
 
   void on_wake();
@@ -49,11 +60,17 @@ public:
   result_info info_of(const backend::outcome& got, const send_time& sent) const;
 
 private:
+  void send_note(backend::operation op, on_outcome then);
+
+  void keep_note(backend::operation op);
+
   lease_impl::base* self_;
   const window_clock* clock_;
   store_requests requests_;
   std::vector<backend::operation> ops_;
   std::vector<on_outcome> callbacks_;
+  /// By fencing token.
+  std::map<std::int64_t, backend::operation> unsent_notes_;
 };
 
 } // namespace leasehold::internal

@@ -68,6 +68,19 @@ bool is_loss(ec code) {
   return code == ec::fenced || code == ec::lease_window_exhausted;
 }
 
+run_note loss_note(ec why, run_note last) {
+  if (last.ending != run_ending::running)
+    return last;
+  last.ending = run_ending::lost;
+  if (why == ec::fenced)
+    last.detail = "the store refused its token";
+  else if (is_outage(why) || why == ec::lease_expired)
+    last.detail = "its release did not reach the store in time";
+  else
+    last.detail = "no renewal was confirmed in time";
+  return last;
+}
+
 exit_mode unused_exit(exit_mode found) {
   return is_declarable(found) ? found : exit_mode::abandoned;
 }

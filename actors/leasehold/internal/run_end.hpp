@@ -7,6 +7,7 @@
 #include "leasehold/backend/store.hpp"
 #include "leasehold/error.hpp"
 #include "leasehold/exit_mode.hpp"
+#include "leasehold/run_note.hpp"
 
 namespace leasehold::internal {
 
@@ -49,6 +50,11 @@ ec after_release(const run_plan& plan, ec got);
 
 /// Whether `code` says that the lease itself was lost.
 bool is_loss(ec code);
+
+/// Tells the history that the holder of a lapsed lease has not crashed. `why`
+/// is `fenced`, `lease_window_exhausted`, or how its release failed. Keeps what
+/// the `last` note says, including an ending.
+run_note loss_note(ec why, run_note last = {});
 
 /// What to declare for a lease that was granted but not used: the exit that was
 /// found, so that work that was finished or retired does not read as a partial

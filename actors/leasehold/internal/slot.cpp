@@ -443,9 +443,35 @@ void slot::store_final_state() {
       });
 }
 
+run_note slot::note() const {
+  auto result = run_->result->note;
+  if (result.detail.empty() && run_->plan.result != ec::none)
+    result.detail = run_->detail;
+  if (!run_->order.detail.empty())
+    result.reason = run_->order.detail;
+  if (single_) {
+    result.period = single_->call.at_most_every;
+    return result;
+  }
+  result.pool = options_->pool;
+  if (auto& times = options_->schedule; times && go_.due.at_us != 0) {
+    result.due_us = go_.due.at_us;
+    result.next_us = times->next(go_.due.at_us);
+  } else {
+    result.rerun = options_->timing.rerun;
+  }
+  return result;
+}
+
 void slot::release() {
   auto left = run_->cleanup_end - clock().now();
   if (run_->plan.release == exit_mode::none) {
+    // Its lease is left to lapse, though this process lives.
+    if (run_->plan.result == ec::work_threw && !run_->detail.empty()) {
+      auto failure = note();
+      failure.ending = run_ending::failed;
+      post_anon(options_->lease, read_request{run_->held.tok, failure});
+    }
     settle(run_->plan.result);
     return;
   }
@@ -454,7 +480,8 @@ void slot::release() {
     return;
   }
   auto mode = run_->plan.release;
-  post(this, release_request{run_->held.tok, mode, run_->result->reason})
+  post(this,
+       release_request{run_->held.tok, mode, run_->result->reason, note()})
     .request(options_->lease, left)
     .then(
       [this, mode](const confirmation&) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/fleet/schedule.hpp"
 #include "leasehold/internal/run_end.hpp"
 #include "leasehold/slot.hpp"
 
@@ -20,6 +21,10 @@ struct slot_options {
   random_source_ptr random;
 
   bool obeys_wishes = true;
+
+  /// Of a pool, for the history.
+  std::string pool = {};
+  std::optional<fleet::schedule> schedule = {};
 };
 
 /// Fills in the defaults and caps all durations at max_duration.
@@ -151,6 +156,9 @@ private:
   bool tries_again(const caf::error& err, ec got);
 
   void store_final_state();
+
+  /// What the history is to say of the run that has ended.
+  run_note note() const;
 
   void release();
 

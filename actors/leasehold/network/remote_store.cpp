@@ -32,6 +32,22 @@ std::span<backend::outcome> answers_in(store_reply& x) {
   return x.outcomes;
 }
 
+/// Leaves out of a request what a node of an older version cannot read.
+void omit_history(store_request& x) {
+  for (auto& op : x.ops)
+    op.note.clear();
+}
+
+void omit_history(list_request& x) {
+  x.query.with_history = false;
+  if (std::exchange(x.query.only_small_states, false))
+    x.query.with_state = false;
+}
+
+void omit_history(sweep_request&) {
+  // nop
+}
+
 class remote_store : public backend::store {
 public:
   explicit remote_store(std::shared_ptr<node_list> nodes)
@@ -79,8 +95,8 @@ public:
     list_request request{query};
     for (std::size_t left = query.limit == 0 ? SIZE_MAX : query.limit;;) {
       // States can be large, and the node holds a whole page in memory.
-      auto size
-        = std::min<std::size_t>(left, query.with_state ? 256 : max_batch);
+      auto size = std::min<std::size_t>(
+        left, query.with_state && !query.only_small_states ? 256 : max_batch);
       request.query.limit = static_cast<std::uint32_t>(size);
       backend::listing page;
       if (auto why = call(request, page, end); !why.ok())
@@ -164,6 +180,8 @@ private:
           if (!writes && !is_last)
             round_trip(caf::make_message(list_request{probe_query()}), share);
         }
+        if (!client_.session().knows_history())
+          omit_history(*content_as<Request>(message));
         content_as<Request>(message)->not_after = within(
           std::chrono::duration_cast<duration>(end - limit_clock::now()));
         is_unanswered = true;

@@ -2,6 +2,7 @@
 #include "leasehold/backend/memory.hpp"
 
 #include "leasehold/internal/due.hpp"
+#include "leasehold/internal/run_lines.hpp"
 
 #include <algorithm>
 #include <map>
@@ -27,6 +28,11 @@ struct record {
   release_reason previous_reason = release_reason::none;
   std::int64_t schedule = 0;
   row_details details;
+  std::string note;
+  std::string past_runs;
+  std::string last_failed_run;
+  /// A fence has written the line of this run.
+  bool is_recorded = false;
 
   bool released() const noexcept {
     return exit != exit_mode::none;
@@ -55,6 +61,49 @@ prior prior_of(const record& rec) {
           rec.previous_reason};
 }
 
+row plain_row(const record& rec) {
+  row result;
+  result.holder_id = rec.holder_id;
+  result.number = rec.number;
+  result.expires_us = rec.expires_us;
+  result.acquired_us = rec.acquired_us;
+  result.updated_us = rec.updated_us;
+  result.exit = rec.exit;
+  result.previous_exit = rec.previous_exit;
+  result.previous_holder_id = rec.previous_holder_id;
+  if (rec.state)
+    result.state_bytes = rec.state->size();
+  return result;
+}
+
+/// The run that the record shows, unless it is none or has its line.
+std::optional<internal::run_line> newest_run(const record& rec) {
+  if (rec.is_recorded || rec.details.reason == release_reason::unused)
+    return std::nullopt;
+  auto shown = plain_row(rec);
+  shown.details.reason = rec.details.reason;
+  auto result = internal::line_of(shown);
+  result.note = rec.note;
+  return result;
+}
+
+void keep_run(record& rec, const internal::run_line& run) {
+  auto text = to_text(run);
+  rec.past_runs
+    = internal::first_lines(text + rec.past_runs, default_history_runs - 1);
+  if (!rec.released()
+      || (rec.exit == exit_mode::abandoned && run.reason.empty()))
+    rec.last_failed_run = std::move(text);
+}
+
+void annotate(record& rec, const operation& op) {
+  if (rec.number == op.number && rec.holder_id == op.holder_id
+      && !rec.released())
+    rec.note = op.note;
+  for (auto* lines : {&rec.past_runs, &rec.last_failed_run})
+    *lines = internal::mark_lost(*lines, op.number, op.note);
+}
+
 outcome acquire(table& rows, std::int64_t& last_number, const operation& op,
                 std::int64_t now) {
   auto [pos, fresh] = rows.try_emplace(op.work_id);
@@ -81,6 +130,10 @@ outcome acquire(table& rows, std::int64_t& last_number, const operation& op,
       rows.erase(pos);
     return std::move(*refusal);
   }
+  if (auto run = newest_run(rec); run && !fresh)
+    keep_run(rec, *run);
+  rec.note.clear();
+  rec.is_recorded = false;
   // An unused grant hands on the predecessor that it found.
   if (!fresh && details.reason != release_reason::unused) {
     rec.previous_exit = rec.released() ? rec.exit : exit_mode::expired;
@@ -132,6 +185,7 @@ outcome release(record& rec, const operation& op, std::int64_t now) {
     return answer(ec::lease_expired, now, rec);
   rec.exit = op.exit;
   rec.details.reason = op.reason;
+  rec.note = op.note;
   if (internal::is_success(op.exit, op.reason)) {
     rec.details.success_began_us = rec.acquired_us;
     rec.details.success_ended_us = now;
@@ -145,6 +199,14 @@ outcome fence(record& rec, std::int64_t& last_number, const operation& op,
               std::int64_t now) {
   if (rec.released())
     return answer(ec::lease_expired, now, rec);
+  if (auto run = newest_run(rec)) {
+    if (rec.is_held(now))
+      run->exit = internal::broken_exit;
+    run->note = op.note + '&' + run->note;
+    run->expires_us = std::min(rec.expires_us, now);
+    keep_run(rec, *run);
+  }
+  rec.is_recorded = true;
   rec.number = ++last_number;
   rec.details.contact.clear();
   rec.request = 0;
@@ -161,6 +223,11 @@ outcome apply(table& rows, std::int64_t& last_number, const operation& op,
   if (op.kind == op_kind::acquire)
     return acquire(rows, last_number, op, now);
   auto pos = rows.find(op.work_id);
+  if (op.is_annotation()) {
+    if (pos != rows.end())
+      annotate(pos->second, op);
+    return {};
+  }
   if (pos == rows.end() || pos->second.number != op.number
       || pos->second.holder_id != op.holder_id) {
     outcome fenced;
@@ -193,20 +260,16 @@ outcome apply(table& rows, std::int64_t& last_number, const operation& op,
 
 row to_row(const std::string& work_id, const record& rec,
            const list_query& query, std::int64_t now) {
-  row result;
+  auto result = plain_row(rec);
   result.work_id = work_id;
-  result.holder_id = rec.holder_id;
-  result.number = rec.number;
-  result.expires_us = rec.expires_us;
-  result.acquired_us = rec.acquired_us;
-  result.updated_us = rec.updated_us;
-  result.exit = rec.exit;
-  result.previous_exit = rec.previous_exit;
-  result.previous_holder_id = rec.previous_holder_id;
-  if (rec.state) {
-    result.state_bytes = rec.state->size();
-    if (query.with_state)
-      result.state = rec.state;
+  if (query.with_state
+      && (!query.only_small_states || result.state_bytes <= small_state_bytes))
+    result.state = rec.state;
+  if (query.with_history) {
+    auto run = newest_run(rec);
+    result.history = ((run ? to_text(*run) : "") + rec.past_runs)
+                       .append(internal::failure_mark)
+                       .append(rec.last_failed_run);
   }
   if (query.with_details) {
     result.details = rec.details;

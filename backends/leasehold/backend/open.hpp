@@ -61,6 +61,9 @@ struct [[nodiscard]] failure {
   /// of tokens is behind the records.
   bool heals = false;
 
+  /// With `schema_outdated`: the table lacks nothing but the history.
+  bool lacks_only_history = false;
+
   bool ok() const noexcept {
     return code == ec::none;
   }
@@ -103,6 +106,9 @@ struct [[nodiscard]] failure {
 /// With `tokens=clock` every new fencing token is at least the store's time
 /// in microseconds since 1970, which keeps a restored SQL store from repeating
 /// tokens. On PostgreSQL, `apply_schema` must have run with that URL.
+///
+/// With `history=N` each record keeps its last N runs instead of 10, and with
+/// `history=off` only the one that it shows anyway.
 ///
 /// With `layout=locks` the table (`distributed_locks` unless `table` says
 /// otherwise) holds plain locks: a name, an owner, and an expiry in

@@ -2,6 +2,7 @@
 #include "leasehold/backend/store.hpp"
 
 #include "leasehold/internal/enum_names.hpp"
+#include "leasehold/run_note.hpp"
 
 #include <algorithm>
 #include <numeric>
@@ -101,6 +102,13 @@ operation operation::fence(const token& tok, duration ttl) {
   return op;
 }
 
+operation operation::annotate(const token& tok, std::string note) {
+  auto op = with_token(op_kind::read, tok);
+  // An empty note would make it a read.
+  op.note = note.empty() ? "&" : std::move(note);
+  return op;
+}
+
 duration reach_of_fence(const operation& op) noexcept {
   return op.ttl > duration::zero() ? op.ttl : std::chrono::milliseconds{-1};
 }
@@ -132,6 +140,13 @@ outcome check(const operation& op, std::size_t max_state_bytes) {
       ec::invalid_argument,
       "a release cannot give " + to_string(op.reason)
         + " as its reason; use none, handover, pause, stop or unused");
+  if (op.note.size() > max_note_bytes
+      || std::ranges::any_of(op.note,
+                             [](char c) { return c < ' ' || c > '~'; }))
+    return refused(ec::invalid_argument,
+                   "the note for " + printable(op.work_id)
+                     + " is too long, or not printable ASCII; make it with "
+                       "encode_note");
   if (op.state && op.state->size() > max_state_bytes)
     return refused(ec::state_too_large,
                    "state of " + std::to_string(op.state->size())

@@ -29,7 +29,7 @@ enum class op_kind : std::uint8_t {
   /// number and the prior record, else `lease_held`. A refusal writes nothing.
   acquire,
   /// Reads the prior record: `fenced` without a matching row. Does not look at
-  /// expiry and does not extend.
+  /// expiry and does not extend. With a `note`, see `operation::annotate`.
   read,
   /// Stores `state` *and* moves the expiry to now + ttl, together or not at
   /// all. Revives a lapsed lease that nobody took. `fenced` without a matching
@@ -136,6 +136,9 @@ struct operation {
   /// nothing is written.
   due_rule due = {};
 
+  /// release, fence: for the history of the run, from `encode_note`.
+  std::string note = {};
+
   static operation acquire(std::string work_id, std::string holder_id,
                            duration ttl, std::int64_t request = 0);
   static operation read(const token& tok);
@@ -147,6 +150,17 @@ struct operation {
                            bool repeat = false);
   static operation forget(const token& tok);
   static operation fence(const token& tok, duration ttl = duration{0});
+
+  /// Replaces the note of a run that has not been released. If the run has
+  /// lapsed and has a successor, its history says from now on that it was lost.
+  /// Changes nothing else and returns nothing; ok even if there is no such run.
+  ///
+  /// Its kind is `read`, so a store that knows no notes does no harm with it.
+  static operation annotate(const token& tok, std::string note);
+
+  bool is_annotation() const noexcept {
+    return kind == op_kind::read && !note.empty();
+  }
 
   friend bool operator==(const operation&, const operation&) = default;
 };
@@ -205,13 +219,13 @@ using on_freed = std::function<void(std::span<const std::string>)>;
 /// Selects rows for `store::list`.
 struct list_query {
   /// Only work IDs that start with these bytes.
-  std::string prefix;
+  std::string prefix = {};
 
   /// Only this work ID; wins over `prefix`.
-  std::string work_id;
+  std::string work_id = {};
 
   /// Only work IDs greater (byte-wise) than this one: the cursor for paging.
-  std::string after;
+  std::string after = {};
 
   /// At most so many rows, in byte order of the work ID; 0 = no limit.
   std::uint32_t limit = 0;
@@ -222,8 +236,21 @@ struct list_query {
   /// Whether rows carry their `details`.
   bool with_details = false;
 
+  /// Whether rows carry their `history`. A server then reads up to
+  /// `history_page_rows` in one statement.
+  bool with_history = false;
+
+  /// With `with_state`: omit states of more than `small_state_bytes`.
+  bool only_small_states = false;
+
   friend bool operator==(const list_query&, const list_query&) = default;
 };
+
+inline constexpr std::uint32_t history_page_rows = 4096;
+inline constexpr std::uint32_t small_state_bytes = 4096;
+
+/// How many runs of each unit a store keeps, unless its URL says otherwise.
+inline constexpr std::uint32_t default_history_runs = 10;
 
 /// What format version 2 adds to a row. Empty on a table of version 1.
 struct row_details {
@@ -263,6 +290,9 @@ struct row {
 
   /// If the query asked for them.
   row_details details = {};
+
+  /// If the query asked for it and the store keeps one. `runs_of` reads it.
+  std::optional<std::string> history = {};
 
   friend bool operator==(const row&, const row&) = default;
 };

@@ -42,15 +42,21 @@ std::vector<outcome> batch_store::execute(std::span<const operation> ops) {
     next_part_ = &part == &parts.back() ? nullptr : &part + 1;
     std::array<indexes, static_cast<std::size_t>(backend::last_op_kind) + 1>
       by_kind;
+    indexes notes;
     for (auto i : part)
       if (results_[i].ok())
-        by_kind[static_cast<std::size_t>(ops[i].kind)].push_back(i);
+        (ops[i].is_annotation()
+           ? notes
+           : by_kind[static_cast<std::size_t>(ops[i].kind)])
+          .push_back(i);
     // Operations that keep leases alive go first.
     for (auto kind :
          {op_kind::renew, op_kind::checkpoint, op_kind::release,
           op_kind::forget, op_kind::fence, op_kind::acquire, op_kind::read})
       if (auto& all = by_kind[static_cast<std::size_t>(kind)]; !all.empty())
         run_kind(kind, std::move(all));
+    if (!notes.empty() && format_.has_history)
+      run_kind(op_kind::read, std::move(notes));
   }
   finish();
   ops_ = {};
@@ -72,6 +78,8 @@ void batch_store::run_chunk(op_kind kind, const indexes& chunk) {
   can_isolate_ = chunk.size() > 1;
   if (kind == op_kind::acquire)
     acquire(chunk);
+  else if (ops_[chunk.front()].is_annotation())
+    isolate(kind, chunk, annotate(chunk));
   else if (kind == op_kind::read)
     read(chunk);
   else
@@ -212,19 +220,20 @@ bool batch_store::is_acquired_next(const operation& op) const {
 
 listing batch_store::list(const list_query& query) {
   start_call();
-  if (query.with_details && format_.should_look(true))
+  if (extras_of(query) > 0 && format_.should_look(true))
     look_for_upgrade();
   listing result;
   auto& lowest = std::max(start_of(query), query.after);
   std::string cursor{valid_prefix(lowest)};
   std::size_t limit = query.work_id.empty() ? query.limit : 1;
+  std::size_t page_rows
+    = has_large_pages(query) ? backend::history_page_rows : limits_.rows;
   for (auto inclusive = query.after.empty() || cursor != query.after;;
        inclusive = false) {
-    auto wanted = limit == 0
-                    ? limits_.rows
-                    : std::min(limits_.rows, limit - result.rows.size());
-    auto page = list_page(query, cursor, inclusive, wanted,
-                          query.with_state ? max_inline_state : no_states);
+    auto wanted = limit == 0 ? page_rows
+                             : std::min(page_rows, limit - result.rows.size());
+    auto page
+      = list_page(query, cursor, inclusive, wanted, listed_state_limit(query));
     if (page.code != ec::none)
       return page;
     result.now_us = page.now_us;
@@ -235,7 +244,8 @@ listing batch_store::list(const list_query& query) {
         continue;
       if (ends_listing(query, result, cursor))
         return result;
-      if (query.with_state && row.state_bytes && !row.state) {
+      if (query.with_state && !query.only_small_states && row.state_bytes
+          && !row.state) {
         auto whole = list_page(query, cursor, true, 1, all_states);
         if (whole.code != ec::none)
           return whole;

@@ -74,7 +74,7 @@ protected:
     return {};
   }
 
-  /// Sets `format_` if a table of version 1 has been upgraded.
+  /// Sets `format_` if a table of an older version has been upgraded.
   virtual void look_for_upgrade() = 0;
 
   /// Why a table of version 1 takes no due rule.
@@ -102,6 +102,9 @@ protected:
 
   /// Answers renew, checkpoint, release, forget and fence.
   virtual statement_fault change(op_kind kind, const indexes& chunk) = 0;
+
+  /// Stores the notes of `operation::annotate`.
+  virtual statement_fault annotate(const indexes& chunk) = 0;
 
   /// Reads the records that match, by `token_of`.
   virtual matches find(const indexes& chunk, std::int64_t inline_limit) = 0;
@@ -177,12 +180,16 @@ protected:
     }
   }
 
-  /// Reads %contact, %reason, %began and %ended, from `first` on.
+  /// Reads what `query` asks for of `listed_extras`, from `first` on.
   template <class Row, class Column>
-  static backend::row_details read_details(const Row& row, Column first) {
-    return {std::string{row.bytes(first)},
-            reason_from_store(row.bytes(first + 1)), row.timestamp(first + 2),
-            row.timestamp(first + 3)};
+  static void read_extras(const Row& row, Column first, const list_query& query,
+                          backend::row& to) {
+    if (query.with_details)
+      to.details = {std::string{row.bytes(first)},
+                    reason_from_store(row.bytes(first + 1)),
+                    row.timestamp(first + 2), row.timestamp(first + 3)};
+    if (query.with_history && !row.is_null(first + 4))
+      to.history.emplace(row.bytes(first + 4));
   }
 
   /// Reads the four columns from `first` on: previous exit, previous holder,

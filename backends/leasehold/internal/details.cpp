@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/internal/details.hpp"
 
+#include "leasehold/internal/history_sql.hpp"
+
 #include <algorithm>
 #include <chrono>
 
@@ -27,11 +29,15 @@ std::vector<expected_column> detail_columns(dialect kind) {
   return result;
 }
 
-bool names_detail_column(std::string_view message) {
-  auto all = detail_columns(dialect::mysql);
-  return std::any_of(all.begin(), all.end(), [&](auto& column) {
-    return message.find(column.name) != std::string_view::npos;
-  });
+std::string keep_marked(std::string sql, std::string_view open,
+                        std::string_view close, bool kept) {
+  for (auto pos = sql.rfind(open); pos != std::string::npos;
+       pos = sql.rfind(open, pos)) {
+    auto end = sql.find(close, pos);
+    sql.erase(end, close.size());
+    sql.erase(pos, kept ? open.size() : end - pos);
+  }
+  return sql;
 }
 
 std::string expand_details(std::string_view sql, bool has_details) {
@@ -73,13 +79,7 @@ std::string expand_details(std::string_view sql, bool has_details) {
       {"%version", "case when l.exit_mode is null then l.fencing_token else "
                    "-l.fencing_token end"},
     });
-  for (auto pos = result.rfind("[["); pos != std::string::npos;
-       pos = result.rfind("[[", pos)) {
-    auto end = result.find("]]", pos);
-    result.erase(end, 2);
-    result.erase(pos, has_details ? 2 : end - pos);
-  }
-  return result;
+  return keep_marked(std::move(result), "[[", "]]", has_details);
 }
 
 std::string stored_reason(release_reason reason) {
@@ -101,15 +101,24 @@ void hide_stale_contact(backend::row& row, std::int64_t now_us) {
 failure outdated_table(const table_options& options, bool is_shared) {
   return {ec::store_failed, ec::schema_outdated,
           "table " + options.table.plain()
-            + " has format version 1, so it keeps no due times, contacts or "
-              "reasons for a release; "
+            + " has format version 1, so it keeps no due times, contacts, "
+              "reasons for a release or history; "
             + (is_shared ? "once no other program uses it, add the columns "
                            "that `leasehold schema print` shows"
                          : "run " + apply_command(options.display))};
 }
 
+failure table_without_history(const table_options& options) {
+  return {ec::none, ec::schema_outdated,
+          "table " + options.table.plain()
+            + " has format version 2, so it keeps no history of runs; run "
+            + apply_command(options.display),
+          false, true};
+}
+
 bool table_format::should_look(bool is_needed) {
-  if (has_details || (!is_needed && limit_clock::now() < next_look))
+  if (has_history
+      || ((has_details || !is_needed) && limit_clock::now() < next_look))
     return false;
   next_look = limit_clock::now() + std::chrono::seconds{1};
   return true;
@@ -117,12 +126,26 @@ bool table_format::should_look(bool is_needed) {
 
 bool table_format::should_look(std::span<const operation> ops) {
   auto is_renewal = [](auto& op) { return op.kind == op_kind::renew; };
-  if (has_details || std::all_of(ops.begin(), ops.end(), is_renewal))
+  if (has_history || std::all_of(ops.begin(), ops.end(), is_renewal))
     return false;
   return should_look(std::any_of(ops.begin(), ops.end(), [](auto& op) {
     return has_due_rule(op) || !op.contact.empty()
            || op.reason != release_reason::none;
   }));
+}
+
+bool table_format::note_missing(std::string_view message) {
+  auto names_any = [message](const std::vector<expected_column>& all) {
+    return std::any_of(all.begin(), all.end(), [&](auto& column) {
+      return message.find(column.name) != std::string_view::npos;
+    });
+  };
+  if (has_details && names_any(detail_columns(dialect::mysql)))
+    has_details = false;
+  else if (!has_history || !names_any(history_columns(dialect::mysql)))
+    return false;
+  has_history = false;
+  return true;
 }
 
 } // namespace leasehold::internal

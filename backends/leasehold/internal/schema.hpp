@@ -47,6 +47,9 @@ struct table_options {
   /// tokens=clock: a new token is at least the store's time in microseconds.
   bool clock_tokens = false;
 
+  /// history=N: how many runs a record keeps; 0 if the history is off.
+  std::uint32_t history_runs = backend::default_history_runs;
+
   /// The URL for messages.
   std::string display;
 };

@@ -2,6 +2,7 @@
 #include "leasehold/internal/schema_report.hpp"
 
 #include "leasehold/internal/details.hpp"
+#include "leasehold/internal/history_sql.hpp"
 
 #include <utility>
 
@@ -44,22 +45,33 @@ void schema_report::compare(const std::string& table,
 
 void schema_report::compare_details(dialect kind, const found_columns& found,
                                     bool is_shared) {
-  for (auto& column : detail_columns(kind)) {
-    if (found.contains(column.name)) {
-      compare(options_.table.plain(), {&column, 1}, found);
-      continue;
+  auto lacks_any = [&](const std::vector<expected_column>& wanted) {
+    auto result = false;
+    for (auto& column : wanted) {
+      if (found.contains(column.name)) {
+        compare(options_.table.plain(), {&column, 1}, found);
+        continue;
+      }
+      result = true;
+      if (!is_shared)
+        additions_.emplace_back(column.name).append(" ").append(column.type);
     }
+    return result;
+  };
+  auto lacks_details = lacks_any(detail_columns(kind));
+  if (lacks_any(history_columns(kind)))
+    outdated_ = table_without_history(options_);
+  if (lacks_details)
     outdated_ = outdated_table(options_, is_shared);
-    outdated_.code = ec::none;
-    if (!is_shared)
-      additions_.emplace_back(column.name).append(" ").append(column.type);
-  }
+  outdated_.code = ec::none;
 }
 
 failure schema_report::not_upgraded(const failure& why, bool is_denied) const {
+  auto has_details = outdated_.lacks_only_history;
   return {is_denied ? ec::none : why.code, ec::schema_outdated,
-          "table " + options_.table.plain()
-            + " stays at format version 1: " + why.detail};
+          "table " + options_.table.plain() + " stays at format version "
+            + (has_details ? "2: " : "1: ") + why.detail,
+          false, has_details};
 }
 
 void schema_report::add_difference(std::string line, bool heals) {

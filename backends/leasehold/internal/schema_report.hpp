@@ -41,8 +41,8 @@ public:
                std::span<const expected_column> expected,
                const found_columns& found);
 
-  /// Notes which columns of format version 2 the lease table lacks. That is no
-  /// error: the result has only the second code `schema_outdated`.
+  /// Notes which columns of later format versions the lease table lacks. That
+  /// is no error: the result has only the second code `schema_outdated`.
   void compare_details(dialect kind, const found_columns& found,
                        bool is_shared = false);
 

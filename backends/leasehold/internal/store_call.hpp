@@ -34,6 +34,18 @@ inline constexpr int max_attempts = 5;
 /// Larger states are fetched one at a time, which bounds the size of a reply.
 inline constexpr std::int64_t max_inline_state = std::int64_t{64} * 1024;
 
+/// The largest state that a page of a listing includes; -1 for none.
+inline std::int64_t listed_state_limit(const list_query& query) noexcept {
+  return !query.with_state         ? -1
+         : query.only_small_states ? backend::small_state_bytes
+                                   : max_inline_state;
+}
+
+/// Whether a page of a listing may have `history_page_rows`.
+inline bool has_large_pages(const list_query& query) noexcept {
+  return query.with_history && (!query.with_state || query.only_small_states);
+}
+
 /// An outcome, listing or sweep result that reports `why`.
 template <class Result = outcome>
 Result result_of(const failure& why) {

@@ -125,6 +125,23 @@ std::optional<lock_layout> url_reader::take_lock_prefix() {
   return names;
 }
 
+std::uint32_t url_reader::take_history() {
+  constexpr std::uint32_t most = 1000;
+  auto value = take("history", "on");
+  if (value == "on")
+    return backend::default_history_runs;
+  std::uint32_t runs = 0;
+  auto* end = value.data() + value.size();
+  auto got = std::from_chars(value.data(), end, runs);
+  if (value != "off"
+      && (got.ec != std::errc{} || got.ptr != end || runs > most))
+    refuse("has history=" + printable(value)
+           + "; use off, or the number of runs to keep for each unit, up to "
+           + std::to_string(most));
+  show("history", value);
+  return runs;
+}
+
 void url_reader::take_table(dialect kind, table_options& out) {
   auto name = take("table", default_table_);
   if (auto problem = parse_table_name(name, kind, out.table); !problem.empty())
@@ -132,6 +149,7 @@ void url_reader::take_table(dialect kind, table_options& out) {
   if (name != backend::store_options{}.table)
     show("table", name);
   out.clock_tokens = take_switch("tokens", "counter", "clock");
+  out.history_runs = take_history();
   out.max_state_bytes = options_.max_state_bytes;
   if (shown_layout_.empty())
     return;

@@ -50,7 +50,7 @@ public:
   /// Takes `layout`, and for plain locks the prefix of the keys.
   std::optional<lock_layout> take_lock_prefix();
 
-  /// Takes `table` and `tokens`. Call it after one of the two above.
+  /// Takes `table`, `tokens` and `history`. Call it after one of the two above.
   void take_table(dialect kind, table_options& out);
 
   void check_port(std::string_view port) const;
@@ -73,6 +73,8 @@ public:
 
 private:
   bool take_layout();
+
+  std::uint32_t take_history();
 
   const backend::store_options& options_;
   std::string default_table_;

@@ -135,7 +135,8 @@ std::vector<outcome> lock_store::execute(std::span<const operation> ops) {
           [&](const indexes& chunk) { run_all(verb, ops, chunk, results); });
     }
     for (auto i : part)
-      if (results[i].ok() && ops[i].kind == op_kind::read)
+      if (results[i].ok() && ops[i].kind == op_kind::read
+          && !ops[i].is_annotation())
         read(ops[i], results[i]);
   }
   return results;

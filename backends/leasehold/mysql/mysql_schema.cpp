@@ -192,7 +192,7 @@ failure add_details(mysql_connection& connection, const mysql_options& options,
   }
 }
 
-/// Brings tables that work to format version 2.
+/// Brings tables that work to the current format version.
 failure upgrade(mysql_connection& connection, const mysql_options& options,
                 const schema_report& report, bool are_new,
                 limit_clock::time_point end) {

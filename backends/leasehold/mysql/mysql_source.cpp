@@ -59,9 +59,10 @@ void add_parameters(url_reader& in, mysql_connection_options& connection) {
   for (auto& [key, value] : in.query) {
     auto known = soci_key(key);
     if (known.empty())
-      in.refuse("has an unknown parameter " + printable(key)
-                + "; use table, tokens, layout, durability, socket, ssl-ca, "
-                  "ssl-cert or ssl-key");
+      in.refuse(
+        "has an unknown parameter " + printable(key)
+        + "; use table, tokens, history, layout, durability, socket, ssl-ca, "
+          "ssl-cert or ssl-key");
     parameters += soci_parameter(known, value);
     connection.encrypted = connection.encrypted || key.starts_with("ssl-");
     in.show(key, value);

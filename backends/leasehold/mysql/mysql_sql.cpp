@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The SQL of the lease store. It follows the rules in README.md.
-// `expand_details` explains %names and [[text]].
+// `expand_details` and `expand_history` explain the marks other than <names>.
 #include "leasehold/mysql/mysql_sql.hpp"
 
-#include "leasehold/internal/details.hpp"
+#include "leasehold/internal/history_sql.hpp"
 
 #include <algorithm>
 #include <string_view>
@@ -79,7 +79,9 @@ select json_arrayagg(json_array(j.o, j.i, j.h, @lh_now + j.t, j.q,
     if(l.fencing_token = 0, null, hex(%next_holder)),
     coalesce(l.checkpoint_bytes, 0), l.expires_at[[,
     hex(%next_reason), j.c, coalesce(j.s, 0), coalesce(%began, 0),
-    coalesce(%ended, 0)]])), max(l.fencing_token)
+    coalesce(%ended, 0)]][|[+,
+    if(l.fencing_token <> 0 and $is_new, hex($line), ''),
+    if($has_failed, 1, 0)+]|])), max(l.fencing_token)
   from json_table(@lh_in, '$[*]' columns (o int path '$[0]',
     i varchar(1024) character set latin1 path '$[1]',
     h varchar(1024) character set latin1 path '$[2]',
@@ -102,7 +104,9 @@ update json_table(@lh_out, '$[*]' columns (n for ordinality,
     p varchar(1024) character set latin1 path '$[6]'[[,
     r varchar(128) character set latin1 path '$[9]',
     c varchar(1024) character set latin1 path '$[10]', s bigint path '$[11]',
-    b bigint path '$[12]', d bigint path '$[13]']])) g
+    b bigint path '$[12]', d bigint path '$[13]']][|[+,
+    u varchar(5120) character set latin1 path '$[14]',
+    f int path '$[15]'+]|])) g
   straight_join <table> l force index (primary) on l.work_id = unhex(g.i)
   set l.holder_id = unhex(g.h), l.fencing_token = @lh_last + g.n,
     l.expires_at = g.e, l.exit_mode = null, l.prev_exit_mode = g.x,
@@ -112,7 +116,10 @@ update json_table(@lh_out, '$[*]' columns (n for ordinality,
     l.grant_ttl = g.e - @lh_now, l.grant_contact = unhex(nullif(g.c, '')),
     l.grant_schedule = coalesce(nullif(g.s, 0), l.grant_schedule),
     l.prev_exit_reason = unhex(g.r),
-    l.success_began_at = nullif(g.b, 0), l.success_ended_at = nullif(g.d, 0)]];
+    l.success_began_at = nullif(g.b, 0), l.success_ended_at = nullif(g.d, 0)]][|,
+    l.run_note_token = null, l.run_note = null[+,
+    l.past_runs = if(g.u = '', l.past_runs, $push_given),
+    l.last_failed_run = if(g.u <> '' and g.f, unhex(g.u), l.last_failed_run)+]|];
 commit;
 select g.o, @lh_now, @lh_last + g.n, g.e, g.x, unhex(g.p), g.b,
     if(g.b <= <inline>, l.checkpoint, null), g.f, unhex(g.r)
@@ -240,25 +247,27 @@ select json_arrayagg(json_array(j.o, j.i,
       when l.exit_mode is not null or l.expires_at <= @lh_now then 1
       else 0 end,
     if(l.exit_mode is not null or l.expires_at <= @lh_now, l.expires_at,
-      @lh_now - 1000), j.m, j.y, j.s))
+      @lh_now - 1000), j.m, j.y, j.s, j.w))
   from json_table('<rows>', '$[*]' columns (o int path '$[0]',
     i varchar(1024) character set latin1 path '$[1]',
     h varchar(1024) character set latin1 path '$[2]',
     n bigint path '$[3]', m varchar(16) character set ascii path '$[4]',
     a int path '$[5]', y varchar(16) character set ascii path '$[6]',
-    s int path '$[7]')) j
+    s int path '$[7]', w varchar(1536) character set latin1 path '$[8]')) j
   straight_join <table> l force index (primary) on l.work_id = unhex(j.i)
   where l.holder_id = unhex(j.h) and l.fencing_token = j.n
   for update<of> into @lh_out;
 update json_table(@lh_out, '$[*]' columns (
     i varchar(1024) character set latin1 path '$[1]', r int path '$[2]',
     e bigint path '$[3]', m varchar(16) character set ascii path '$[4]',
-    y varchar(16) character set ascii path '$[5]', s int path '$[6]')) g
+    y varchar(16) character set ascii path '$[5]', s int path '$[6]',
+    w varchar(1536) character set latin1 path '$[7]')) g
   straight_join <table> l force index (primary) on l.work_id = unhex(g.i)
   set l.exit_mode = g.m, l.expires_at = g.e, l.updated_at = @lh_now[[,
     l.exit_token = l.fencing_token, l.exit_reason = nullif(g.y, ''),
     l.success_began_at = if(g.s, l.acquired_at, l.success_began_at),
-    l.success_ended_at = if(g.s, @lh_now, l.success_ended_at)]]
+    l.success_ended_at = if(g.s, @lh_now, l.success_ended_at)]][|,
+    l.run_note_token = l.fencing_token, l.run_note = unhex(nullif(g.w, ''))|]
   where g.r = 0;
 commit;
 <answer>
@@ -301,11 +310,13 @@ set @lh_now = <now>, @lh_out = null, @lh_most = null, @lh_last = null;
 start transaction;
 select json_arrayagg(json_array(j.o, j.i, if(l.exit_mode is not null, 1, 0),
     if(l.exit_mode is not null, l.expires_at,
-      least(l.expires_at, @lh_now + j.t)), j.n)), max(l.fencing_token)
+      least(l.expires_at, @lh_now + j.t)), j.n[|[+,
+    if($is_new, hex($broken_line), '')+]|])), max(l.fencing_token)
   from json_table('<rows>', '$[*]' columns (o int path '$[0]',
     i varchar(1024) character set latin1 path '$[1]',
     h varchar(1024) character set latin1 path '$[2]',
-    n bigint path '$[3]', t bigint path '$[4]')) j
+    n bigint path '$[3]', t bigint path '$[4]',
+    w varchar(1536) character set latin1 path '$[5]')) j
   straight_join <table> l force index (primary) on l.work_id = unhex(j.i)
   where l.holder_id = unhex(j.h) and l.fencing_token = j.n
   for update<of> into @lh_out, @lh_most;
@@ -315,15 +326,30 @@ select last_number - json_length(@lh_out) into @lh_last
   from <counter> where id = 1;
 update json_table(@lh_out, '$[*]' columns (n for ordinality,
     i varchar(1024) character set latin1 path '$[1]', r int path '$[2]',
-    e bigint path '$[3]', t bigint path '$[4]')) g
+    e bigint path '$[3]', t bigint path '$[4]',
+    u varchar(5120) character set latin1 path '$[5]')) g
   straight_join <table> l force index (primary) on l.work_id = unhex(g.i)
   set l.fencing_token = @lh_last + g.n, l.expires_at = g.e,
     l.updated_at = @lh_now, l.request_id = null, l.checkpoint_seq = null[[,
     l.grant_token = if(l.grant_token = g.t, @lh_last + g.n, null),
-    l.grant_contact = null]]
+    l.grant_contact = null]][|[+, l.run_note_token = 0,
+    l.past_runs = if(g.u = '', l.past_runs, $push_given),
+    l.last_failed_run = if(g.u = '', l.last_failed_run, unhex(g.u))+]|]
   where g.r = 0;
 commit;
 <answer>
+)";
+
+constexpr std::string_view annotate_sql = R"(
+start transaction;[|
+update json_table('<rows>', '$[*]' columns (
+    i varchar(1024) character set latin1 path '$[1]',
+    h varchar(1024) character set latin1 path '$[2]', n bigint path '$[3]',
+    w varchar(1536) character set latin1 path '$[4]')) j
+  straight_join <table> l force index (primary) on l.work_id = unhex(j.i)
+  set $add_note where $takes_note;|]
+commit;
+select 1;
 )";
 
 // MySQL refuses to lock the rows of a json_table. MariaDB reads a comment here.
@@ -402,10 +428,24 @@ mysql_packet make_packet(std::string_view sql, const mysql_options& options) {
 
 } // namespace
 
-mysql_packets::mysql_packets(const mysql_options& options, bool has_details) {
+mysql_packets::mysql_packets(const mysql_options& options,
+                             const table_format& format) {
   auto make = [&](std::string_view sql, substitutions values = {}) {
-    return make_packet(expand_details(substitute(sql, values), has_details),
-                       options);
+    auto text
+      = substitute(expand_history(substitute(sql, values), dialect::mysql,
+                                  format.has_history, options.history_runs),
+                   {{"$why", "unhex(j.w)"},
+                    {"$now", "@lh_now"},
+                    {"$number", "j.n"},
+                    {"$holder", "unhex(j.h)"},
+                    {"$text", "unhex(j.w)"}});
+    return make_packet(expand_details(text, format.has_details), options);
+  };
+  auto make_probe = [&](const std::vector<expected_column>& wanted) {
+    std::string columns;
+    for (auto& column : wanted)
+      columns.append(", ").append(column.name);
+    return make("select 1" + columns + " from <table> limit 0");
   };
   look = make(look_sql);
   claim = make(claim_sql, {{"<inline>", std::to_string(max_inline_state)}});
@@ -427,15 +467,13 @@ mysql_packets::mysql_packets(const mysql_options& options, bool has_details) {
   behind = make(behind_sql);
   catch_up = make(catch_up_sql);
   fence = make(fence_sql);
-  list = make(list_sql, {{"<details>", ""}});
-  list_details
-    = make(list_sql, {{"<details>", ", %contact, %reason, %began, %ended"}});
+  annotate = make(annotate_sql);
+  for (std::size_t i = 0; i < list.size(); ++i)
+    list[i] = make(list_sql, {{"<details>", listed_extras[i]}});
   pasts = make(pasts_sql);
   transactions = make(transactions_sql);
-  std::string columns;
-  for (auto& column : detail_columns(dialect::mysql))
-    columns.append(", ").append(column.name);
-  probe = make("select 1" + columns + " from <table> limit 0");
+  probe_details = make_probe(detail_columns(dialect::mysql));
+  probe_history = make_probe(history_columns(dialect::mysql));
   sweep = make(sweep_sql);
 }
 

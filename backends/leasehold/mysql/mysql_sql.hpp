@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/internal/details.hpp"
 #include "leasehold/mysql/mysql_store.hpp"
 
+#include <array>
 #include <cstddef>
 #include <optional>
 #include <string>
@@ -19,11 +21,14 @@ struct mysql_packet {
 
 /// The packets of the lease store, for one table.
 struct mysql_packets {
-  mysql_packets(const mysql_options& options, bool has_details);
+  mysql_packets(const mysql_options& options, const table_format& format);
 
   mysql_packet look, claim, locked, read, checkpoint, large_checkpoint, renew,
-    renew_alike, release, forget, behind, catch_up, fence, list, list_details,
-    sweep, pasts, transactions, probe;
+    renew_alike, release, forget, behind, catch_up, fence, annotate, sweep,
+    pasts, transactions, probe_details, probe_history;
+
+  /// For each of `listed_extras`.
+  std::array<mysql_packet, listed_extras.size()> list;
 };
 
 } // namespace leasehold::internal

@@ -82,7 +82,8 @@ public:
   explicit mysql_store(const mysql_options& options)
     : batch_store("MySQL", limits, options.connection.timeout,
                   options.max_state_bytes),
-      options_(options), connection_(options.connection), sql_(options, true) {
+      options_(options), connection_(options.connection),
+      sql_(options, format_) {
     // nop
   }
 
@@ -135,9 +136,8 @@ private:
     if (fault.reconnect
         || (sql.commit && !connection_.run("rollback", deadline_.end()).ok()))
       connection_.drop();
-    if (format_.has_details && res.number == 1054
-        && names_detail_column(res.message)) {
-      use_details(false); // also changes `sql`
+    if (res.number == 1054 && format_.note_missing(res.message)) {
+      sql_ = {options_, format_}; // also changes `sql`
       return true;
     }
     if (!fault.retry || (fault.locked_row && can_isolate_))
@@ -148,14 +148,13 @@ private:
     return deadline_.has_more_than(needed);
   }
 
-  void use_details(bool has_details) {
-    format_.has_details = has_details;
-    sql_ = {options_, has_details};
-  }
-
   void look_for_upgrade() override {
-    if (run(sql_.probe, {}).ok())
-      use_details(true);
+    auto had_details = format_.has_details;
+    format_.has_details = had_details || run(sql_.probe_details, {}).ok();
+    format_.has_history
+      = format_.has_details && run(sql_.probe_history, {}).ok();
+    if (format_.has_details != had_details || format_.has_history)
+      sql_ = {options_, format_};
   }
 
   failure outdated() const override {
@@ -402,6 +401,9 @@ private:
         rows.add_word(stored_reason(op.reason));
         rows.add(is_success(op.exit, op.reason) ? 1 : 0);
       }
+      if (kind == op_kind::release || kind == op_kind::fence
+          || op.is_annotation())
+        rows.add_hex(op.note);
     }
     return rows.finish();
   }
@@ -428,6 +430,11 @@ private:
     if (!kept.empty())
       isolate(op_kind::forget, kept, catch_up_and_forget(kept));
     return {};
+  }
+
+  statement_fault annotate(const indexes& chunk) override {
+    auto res = run(sql_.annotate, {{"<rows>", change_rows(chunk)}});
+    return res.ok() ? statement_fault{} : fault_of(res, sql_.annotate);
   }
 
   /// Deletes rows whose tokens the counter had not reached.
@@ -507,22 +514,21 @@ private:
                    ? "null"
                    : "if(checkpoint_bytes <= " + std::to_string(inline_limit)
                        + ", checkpoint, null)";
-    auto res = run(query.with_details ? sql_.list_details : sql_.list,
-                   {{"<prefix>", to_hex(start_of(query))},
-                    {"<compare>", inclusive ? ">=" : ">"},
-                    {"<start>", to_hex(from)},
-                    {"<limit>", std::to_string(limit)},
-                    {"<state>", state}});
+    auto& sql = sql_.list[extras_of(query)];
+    auto res = run(sql, {{"<prefix>", to_hex(start_of(query))},
+                         {"<compare>", inclusive ? ">=" : ">"},
+                         {"<start>", to_hex(from)},
+                         {"<limit>", std::to_string(limit)},
+                         {"<state>", state}});
     if (!res.ok())
-      return result_of<listing>(fault_of(res, sql_.list).why);
+      return result_of<listing>(fault_of(res, sql).why);
     listing result;
     auto& header = header_of(res);
     result.now_us = header.integer(0);
     result.is_replica = is_replica(header);
     while (res.rows().next()) {
       result.rows.push_back(read_row(res.rows(), 0u));
-      if (query.with_details)
-        result.rows.back().details = read_details(res.rows(), 11u);
+      read_extras(res.rows(), 11u, query, result.rows.back());
     }
     return result;
   }

@@ -117,7 +117,7 @@ public:
     return why.ok() ? check(with_clock_function).result_after_apply() : why;
   }
 
-  /// Brings a table that works to format version 2.
+  /// Brings a table that works to the current format version.
   failure upgrade() {
     schema_report report{options_};
     check_columns(report);

@@ -26,8 +26,8 @@ bool is_libpq_key(std::string_view key) {
 /// An & in a password turns the rest of it into parameters, which the error for
 /// an unknown parameter would show.
 void check_password(const url_reader& in) {
-  constexpr std::array<std::string_view, 8> ours{
-    "tokens", "table",      "wake",         "durability",
+  constexpr std::array<std::string_view, 9> ours{
+    "tokens", "history",    "table",        "wake",          "durability",
     "layout", "key-column", "owner-column", "expires-column"};
   auto follows_secret = false;
   for (auto& [key, value] : in.query) {

@@ -2,10 +2,10 @@
 //
 // The SQL of the lease store. It follows the rules in README.md. `expand` fills
 // in the @names, and drops the {text} for tables without `own_columns`.
-// `expand_details` does the same for %names and [[text]].
+// `expand_details` and `expand_history` do the same for the other marks.
 #include "leasehold/postgres/postgres_sql.hpp"
 
-#include "leasehold/internal/details.hpp"
+#include "leasehold/internal/history_sql.hpp"
 
 #include <sstream>
 
@@ -48,7 +48,8 @@ constexpr std::string_view is_unchanged = R"(and (
 constexpr std::string_view inherit = R"(exit_mode = null,
   prev_exit_mode = %next_exit, prev_holder_id = %next_holder[[,
   prev_exit_reason = %next_reason, success_began_at = %began,
-  success_ended_at = %ended]])";
+  success_ended_at = %ended]][|,
+  run_note_token = null, run_note = null[+, $keep_run+]|])";
 
 // The first column is 0 for a repeated grant, 1 for a new one, 2 for a refusal.
 constexpr std::string_view acquire_sql = R"(
@@ -241,9 +242,10 @@ set exit_mode = i.mode,
   success_began_at = case when i.mode <> 'abandoned' and i.reason is null
     then l.acquired_at else l.success_began_at end,
   success_ended_at = case when i.mode <> 'abandoned' and i.reason is null
-    then statement_timestamp() else l.success_ended_at end]]
+    then statement_timestamp() else l.success_ended_at end]][|,
+  run_note_token = i.number, run_note = nullif(i.note, '')|]
 from @rows(work_id text, holder_id text, number bigint, mode text, told bigint,
-  reason text)
+  reason text, note text)
 where l.work_id between i.work_id and i.work_id and l.holder_id = i.holder_id
   and l.fencing_token = i.number and l.exit_mode is null
   and l.expires_at > statement_timestamp()
@@ -276,12 +278,23 @@ set @set_token,
   expires_at = least(l.expires_at, statement_timestamp() + i.ttl),
   updated_at = statement_timestamp(){, request_id = null,
   checkpoint_seq = null}[[, grant_contact = null,
-  prev_exit_reason = %prior_reason]]
-from @rows(work_id text, holder_id text, number bigint, ttl interval)
+  prev_exit_reason = %prior_reason]][|[+, $keep_broken+]|]
+from @rows(work_id text, holder_id text, number bigint, ttl interval, note text)
 where l.work_id between i.work_id and i.work_id and l.holder_id = i.holder_id
   and l.fencing_token = i.number and l.exit_mode is null
 returning i.ord, l.expires_at, l.updated_at, @announced
 )";
+
+// Locks only the rows that it changes.
+constexpr std::string_view annotate_sql = R"(
+update @table l set $add_note
+from @rows(work_id text, holder_id text, number bigint, note text)
+where l.work_id between i.work_id and i.work_id and $takes_note
+)";
+
+// What is sent again once the table has turned out to keep no notes.
+constexpr std::string_view no_annotate_sql
+  = "select from @rows(work_id text, holder_id text, number bigint, note text)";
 
 // $4 is 1 to include the row of $1.
 constexpr std::string_view list_sql = R"(
@@ -386,8 +399,9 @@ void fill_rows(std::string& sql, bool is_single) {
 }
 
 std::string expand(std::string_view sql, const postgres_options& options,
-                   bool has_own_columns, bool has_details,
+                   bool has_own_columns, const table_format& format,
                    const std::string& sequence, bool is_single) {
+  auto has_details = format.has_details;
   std::string result{sql};
   for (auto pos = result.find('{'); pos != std::string::npos;
        pos = result.find('{', pos)) {
@@ -401,6 +415,13 @@ std::string expand(std::string_view sql, const postgres_options& options,
                           {"@inherit", inherit},
                           {"@first", comes_first},
                           {"@repeated", repeated}});
+  result = substitute(expand_history(result, dialect::postgres,
+                                     format.has_history, options.history_runs),
+                      {{"$why", "i.note"},
+                       {"$now", "statement_timestamp()"},
+                       {"$number", "i.number"},
+                       {"$holder", "i.holder_id"},
+                       {"$text", "i.note"}});
   if (!has_own_columns)
     result = substitute(result, {{"l.free_since", last_expiry},
                                  {"l.request_id", "null::bigint"},
@@ -453,14 +474,18 @@ std::string expand(std::string_view sql, const postgres_options& options,
 } // namespace
 
 postgres_statements::postgres_statements(const postgres_options& options,
-                                         bool has_own_columns, bool has_details,
+                                         bool has_own_columns,
+                                         const table_format& format,
                                          const std::string& sequence) {
   auto make = [&](const std::string& name, std::string_view sql,
                   bool is_single = true) {
     // The session may still have the statements for the other kind of table.
     return prepared_statement{
-      name + (has_own_columns ? "" : "_shared") + (has_details ? "" : "_1"),
-      expand(sql, options, has_own_columns, has_details, sequence, is_single)};
+      name + (has_own_columns ? "" : "_shared")
+        + (format.has_history   ? ""
+           : format.has_details ? "_2"
+                                : "_1"),
+      expand(sql, options, has_own_columns, format, sequence, is_single)};
   };
   auto make_both = [&](const std::string& name, std::string_view sql) {
     return batch_statement{make(name + "_many", sql, false), make(name, sql)};
@@ -492,13 +517,15 @@ postgres_statements::postgres_statements(const postgres_options& options,
   flush = make("lh_flush", flush_sql);
   forget = make_both("lh_forget", forget_sql);
   fence = make_both("lh_fence", fence_sql);
+  annotate = make_both("lh_annotate",
+                       format.has_history ? annotate_sql : no_annotate_sql);
   auto make_lists = [&](const std::string& name, std::string_view bound) {
-    auto text = [&](std::string_view details) {
-      return substitute(list_sql, {{"@bound", bound}, {"@details", details}});
-    };
-    return std::array{
-      make(name, text("")),
-      make(name + "_details", text(", %contact, %reason, %began, %ended"))};
+    decltype(list_from) result;
+    for (std::size_t i = 0; i < result.size(); ++i)
+      result[i] = make(name + std::to_string(i),
+                       substitute(list_sql, {{"@bound", bound},
+                                             {"@details", listed_extras[i]}}));
+    return result;
   };
   list_from = make_lists("lh_list_from", "");
   list_between

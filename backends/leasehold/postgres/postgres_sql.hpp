@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/internal/details.hpp"
 #include "leasehold/postgres/postgres_store.hpp"
 
 #include <array>
@@ -24,16 +25,16 @@ struct batch_statement {
 struct postgres_statements {
   /// `sequence` is a SQL literal, or empty if the sequence is unknown.
   postgres_statements(const postgres_options& options, bool has_own_columns,
-                      bool has_details, const std::string& sequence);
+                      const table_format& format, const std::string& sequence);
 
   /// `acquire_with` also takes contact, schedule and version.
   batch_statement acquire, acquire_with, pasts, held, read, checkpoint, renew,
-    release, forget, fence;
+    release, forget, fence, annotate;
   prepared_statement retake, await_first, locked, flush, sweep, find_sequence,
     catch_up, columns;
 
-  /// Without and with an upper bound; each without and with details.
-  std::array<prepared_statement, 2> list_from, list_between;
+  /// Without and with an upper bound; each for all of `listed_extras`.
+  std::array<prepared_statement, listed_extras.size()> list_from, list_between;
 };
 
 /// FROM and WHERE clauses for a table `t`, the sequence `s` of its tokens, the

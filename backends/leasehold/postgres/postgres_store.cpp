@@ -2,10 +2,12 @@
 #include "leasehold/postgres/postgres_store.hpp"
 
 #include "leasehold/internal/batch_store.hpp"
+#include "leasehold/internal/history_sql.hpp"
 #include "leasehold/postgres/binary.hpp"
 #include "leasehold/postgres/postgres_sql.hpp"
 
 #include <algorithm>
+#include <array>
 #include <limits>
 #include <optional>
 #include <set>
@@ -101,7 +103,7 @@ public:
     : batch_store("PostgreSQL", limits, options.connection.timeout,
                   options.max_state_bytes),
       options_(options), connection_(options.connection),
-      sql_(options, true, true, {}) {
+      sql_(options, true, format_, {}) {
     // nop
   }
 
@@ -115,7 +117,7 @@ private:
   // -- statements -------------------------------------------------------------
 
   void rewrite_statements() {
-    sql_ = {options_, has_own_columns_, format_.has_details, sequence_};
+    sql_ = {options_, has_own_columns_, format_, sequence_};
   }
 
   void look_for_upgrade() override {
@@ -126,14 +128,20 @@ private:
     std::set<std::string_view> found;
     for (int r = 0; r < view.rows(); ++r)
       found.insert(view.bytes(r, 0));
-    auto wanted = detail_columns(dialect::postgres);
-    format_.has_details
-      = std::all_of(wanted.begin(), wanted.end(),
-                    [&](auto x) { return found.contains(x.name); });
-    auto has_own = std::all_of(own_columns.begin(), own_columns.end(),
-                               [&](auto x) { return found.contains(x); });
-    if (std::exchange(has_own_columns_, has_own) != has_own
-        || format_.has_details)
+    auto has_all = [&](const std::vector<expected_column>& wanted) {
+      return std::all_of(wanted.begin(), wanted.end(),
+                         [&](auto x) { return found.contains(x.name); });
+    };
+    auto had
+      = std::array{has_own_columns_, format_.has_details, format_.has_history};
+    has_own_columns_ = std::all_of(own_columns.begin(), own_columns.end(),
+                                   [&](auto x) { return found.contains(x); });
+    format_.has_details = has_all(detail_columns(dialect::postgres));
+    format_.has_history
+      = format_.has_details && has_all(history_columns(dialect::postgres));
+    if (had
+        != std::array{has_own_columns_, format_.has_details,
+                      format_.has_history})
       rewrite_statements();
   }
 
@@ -150,11 +158,9 @@ private:
         rewrite_statements(); // also changes `stmt`
         return true;
       }
-      if (format_.has_details && res.sqlstate == "42703"
-          && names_detail_column(res.message)) {
-        format_.has_details = false;
+      if (res.sqlstate == "42703" && format_.note_missing(res.message)) {
         rewrite_statements();
-        look_for_upgrade(); // to learn whether the table is shared
+        look_for_upgrade(); // to learn what else is missing
         return true;
       }
       auto fault = fault_of(res);
@@ -208,6 +214,10 @@ private:
     for (auto i : chunk)
       result.add(token_of(i));
     return result;
+  }
+
+  binary_array notes_of(const indexes& chunk) const {
+    return column(chunk, pg_type::text, &operation::note);
   }
 
   // -- the sequence -----------------------------------------------------------
@@ -431,14 +441,16 @@ private:
         else
           told.add(std::int64_t{1});
       }
-      return run_on(chunk, sql_.release, tokens, modes, told, reasons);
+      return run_on(chunk, sql_.release, tokens, modes, told, reasons,
+                    notes_of(chunk));
     }
     binary_array ttls{pg_type::interval};
     for (auto i : chunk)
       ttls.add(kind == op_kind::fence ? reach_of_fence(ops_[i]) : ops_[i].ttl);
-    if (kind != op_kind::checkpoint)
-      return run_on(chunk, kind == op_kind::fence ? sql_.fence : sql_.renew,
-                    tokens, ttls);
+    if (kind == op_kind::fence)
+      return run_on(chunk, sql_.fence, tokens, ttls, notes_of(chunk));
+    if (kind == op_kind::renew)
+      return run_on(chunk, sql_.renew, tokens, ttls);
     binary_array states{pg_type::bytes};
     for (auto i : chunk) {
       auto& op = ops_[i];
@@ -449,6 +461,11 @@ private:
     }
     return run_on(chunk, sql_.checkpoint, tokens, ttls,
                   column(chunk, pg_type::bigint, &operation::sequence), states);
+  }
+
+  statement_fault annotate(const indexes& chunk) override {
+    auto res = run_on(chunk, sql_.annotate, tokens_of(chunk), notes_of(chunk));
+    return res.ok() ? statement_fault{} : fault_of(res, op_kind::renew);
   }
 
   /// An operation has no effect if its token is superseded, its lease is over,
@@ -573,7 +590,7 @@ private:
     auto size = binary_bigint(inline_limit);
     auto first = binary_bigint(inclusive ? 1 : 0);
     auto end = end_of(query);
-    auto which = query.with_details ? 1u : 0u;
+    auto which = extras_of(query);
     auto res
       = end.empty()
           ? run(sql_.list_from[which], {from, rows, size, first})
@@ -586,8 +603,7 @@ private:
     result.is_replica = view.integer(0, 1) != 0;
     for (int r = 0; r < view.rows() && !view.is_null(r, 2); ++r) {
       result.rows.push_back(read_row(result_row{view, r}, 2));
-      if (query.with_details)
-        result.rows.back().details = read_details(result_row{view, r}, 13);
+      read_extras(result_row{view, r}, 13, query, result.rows.back());
     }
     return result;
   }

@@ -34,6 +34,31 @@ local function details(key, updated, exit, owner)
   return d
 end
 
+-- As internal/run_lines.hpp has them: the line of the run that a record shows,
+-- or '' if it needs none; the past runs; and the last failure. A fence gives
+-- its note as `why`.
+local function history(key, expires, updated, exit, owner, d, why)
+  local f = redis.call('HMGET', key, 'note_token', 'note', 'recorded', 'runs',
+    'failed_run')
+  local token, holder = string.match(owner, '^(%d+) (.*)$')
+  if d.reason == 'unused' or f[3] == token then
+    return '', f[4] or '', f[5] or ''
+  end
+  local note = f[1] == token and f[2] or ''
+  if exit ~= '' then
+    expires = ''
+  elseif why and tonumber(expires) >= now then
+    exit, expires = 'broken', at
+  else
+    exit = 'expired'
+  end
+  if why then note = why .. '&' .. note end
+  return table.concat({'\n' .. token, exit, note, d.reason,
+    string.sub(d.acquired, 1, -4), string.sub(updated, 1, -4),
+    string.sub(expires, 1, -4), redis.call('HSTRLEN', key, 'state'),
+    (string.gsub(holder, '\n', '\1'))}, '\t'), f[4] or '', f[5] or ''
+end
+
 -- The type of a key, if it exists and is not the expected one.
 local function wrong_type(key, kind)
   local found = redis.call('TYPE', key).ok
@@ -138,6 +163,39 @@ local function tell(key)
   redis.pcall('PUBLISH', KEYS[2], key)
 end
 
+-- Adds the run that a record shows to its past runs.
+local function keep_run(key, expires, updated, exit, owner, d, why)
+  if kept_runs == 0 then return end
+  local line, runs = history(key, expires, updated, exit, owner, d, why)
+  if line == '' then return end
+  runs = line .. runs
+  local stop = 0
+  for _ = 1, kept_runs do
+    stop = string.find(runs, '\n', stop + 1, true)
+    if not stop then break end
+  end
+  redis.call('HSET', key, 'runs', stop and string.sub(runs, 1, stop - 1) or runs)
+  if exit == '' or exit == 'abandoned' and d.reason == '' then
+    redis.call('HSET', key, 'failed_run', line)
+  end
+end
+
+local function annotate(key, exit, owner, who, note)
+  local token = string.match(who, '^%-?%d+')
+  if owner == who and exit == '' then
+    redis.call('HSET', key, 'note_token', token, 'note', note)
+  end
+  for _, field in ipairs(owner and {'runs', 'failed_run'} or {}) do
+    local lines, start = redis.call('HGET', key, field) or '', '\n' .. token
+    local first, last = string.find(lines, start .. '\texpired\t', 1, true)
+    if first then
+      redis.call('HSET', key, field, string.sub(lines, 1, first - 1) .. start
+        .. '\tlost\t' .. note .. '&' .. string.sub(lines, last + 1))
+    end
+  end
+  return '0'
+end
+
 local run = {}
 
 local no_past = {attempted = '0', began = '0', ended = '0', reason = ''}
@@ -176,10 +234,13 @@ local function acquire(key, expires, updated, exit, owner, holder, ttl, request,
   if answer then return answer end
   -- Even if the key belongs to another program, so that lists report it.
   if not owner and not full then redis.call('ZADD', KEYS[2], 0, key) end
-  if not owner then redis.call('HDEL', key, 'began', 'ended', 'schedule') end
+  if not owner then
+    redis.call('HDEL', key, 'began', 'ended', 'schedule', 'runs', 'failed_run')
+  end
   if full then return {'error', full} end
   local number = draw()
   if not number then return {'exhausted'} end
+  if owner then keep_run(key, expires, updated, exit, owner, past) end
   local reason = past.reason
   if exit == '' then exit = 'expired' end
   if reason == 'unused' then
@@ -222,7 +283,7 @@ function run.renew(key, expires, exit, owner)
   return {'expired', owner, expires}
 end
 
-function run.release(key, expires, exit, owner, mode, again, reason)
+function run.release(key, expires, exit, owner, mode, again, reason, note)
   if again == '1' and exit == mode then return expires end
   if exit ~= '' or tonumber(expires) <= now then
     return {'expired', owner, expires}
@@ -237,6 +298,8 @@ function run.release(key, expires, exit, owner, mode, again, reason)
       redis.pcall('HSET', key, 'began', began, 'ended', at)
     end
   end
+  redis.pcall('HSET', key, 'note_token', string.match(owner, '^%d+'), 'note',
+    note)
   tell(key)
   return store(key, text(now - 1000), mode, owner)
 end
@@ -251,10 +314,14 @@ function run.forget(key, expires)
   return expires
 end
 
-function run.fence(key, expires, exit, owner, ttl)
+function run.fence(key, expires, exit, owner, ttl, why)
   if exit ~= '' then return {'expired', owner, expires} end
   local number = draw()
   if not number then return {'exhausted'} end
+  local _, updated = parts(records[key])
+  keep_run(key, expires, updated, exit, owner,
+    details(key, updated, exit, owner), why)
+  if kept_runs > 0 then redis.call('HSET', key, 'recorded', number) end
   if redis.call('HGET', key, 'grant_token') == string.match(owner, '^%d+') then
     redis.call('HSET', key, 'grant_token', number, 'contact', '')
   end
@@ -278,12 +345,13 @@ local function apply(key, kind, who, ...)
   if kind == 'acquire' then
     return acquire(key, expires, updated, exit, owner, who, ...)
   end
+  if kind == 'annotate' then return annotate(key, exit, owner, who, ...) end
   if owner ~= who then return {'fenced'} end
   return run[kind](key, expires, exit, owner, ...)
 end
 
-local words = {acquire = 6, read = 2, checkpoint = 5, renew = 3, release = 5,
-  forget = 2, fence = 3}
+local words = {acquire = 6, read = 2, checkpoint = 5, renew = 3, release = 6,
+  forget = 2, fence = 4, annotate = 3}
 local first = 3
 for i = 4, #KEYS do
   local last = first + words[ARGV[first]] - 1
@@ -311,7 +379,8 @@ return out
 
 // KEYS: the names, the records. ARGV from 2: the start, whether to exclude it,
 // the limits for rows and for bytes of state, whether to read only that key,
-// the end, and whether to add details. Replies with the time, the last name
+// the end, whether to add details (1) and the history too (2), and the largest
+// state to return, if there is a limit. Replies with the time, the last name
 // read (empty at the end), whether the server is a replica, and the rows. Word
 // 11 of a row is its problem: the type of a foreign key, or "damaged".
 constexpr std::string_view list_lua = R"(
@@ -336,7 +405,7 @@ for _, key in ipairs(keys) do
     local problem = l.err and wrong_type(key, 'hash') or ''
     if l.err then l = {'0', 'none', ''} end
     l[4], l[5] = problem == '' and redis.call('HSTRLEN', key, 'state') or 0, ''
-    if left > 0 and l[4] > 0 then
+    if left > 0 and l[4] > 0 and l[4] <= (tonumber(ARGV[9]) or l[4]) then
       left = left - l[4]
       l[5] = redis.call('HGET', key, 'state')
     end
@@ -346,9 +415,13 @@ for _, key in ipairs(keys) do
       if record then problem = 'damaged' end
     end
     l[11] = problem
-    if ARGV[8] == '1' and problem == '' then
+    if ARGV[8] ~= '0' and problem == '' then
       local d = details(key, l[8], l[9], l[10])
       l[12], l[13], l[14], l[15] = d.contact, d.reason, d.began, d.ended
+      if ARGV[8] == '2' then
+        local line, runs, failed = history(key, l[7], l[8], l[9], l[10], d)
+        l[16] = line .. runs .. '\n-' .. failed
+      end
     end
     out[#out + 1] = l
   end
@@ -397,11 +470,14 @@ return {at, cursor}
 
 } // namespace
 
-std::vector<std::string> lease_scripts(bool clock_tokens) {
-  // How far tokens are ahead of the clock: beyond a thousand earlier jumps.
-  std::string lead = clock_tokens ? "local lead = 1e14" : "local lead = 0";
+std::vector<std::string> lease_scripts(const table_options& options) {
+  // `lead` is how far tokens are ahead of the clock: beyond a thousand earlier
+  // jumps.
+  auto settings
+    = "local kept_runs = " + std::to_string(options.history_runs)
+      + (options.clock_tokens ? " local lead = 1e14" : " local lead = 0");
   auto whole = [](auto body) { return std::string{record_lua}.append(body); };
-  return {lead + whole(execute_lua), whole(list_lua), whole(sweep_lua),
+  return {settings + whole(execute_lua), whole(list_lua), whole(sweep_lua),
           whole(scan_lua)};
 }
 

@@ -31,7 +31,7 @@ source_parts configure_redis(const std::string& text,
   connection.socket = in.take("socket", "");
   if (!in.query.empty())
     in.refuse("has an unknown parameter " + printable(in.query.front().first)
-              + "; use table, tokens, layout, durability or socket");
+              + "; use table, tokens, history, layout, durability or socket");
   auto database = in.database("redis://host:6379/0");
   auto place = in.single_host();
   if (!connection.socket.empty()) {

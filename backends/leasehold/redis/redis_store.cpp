@@ -54,7 +54,7 @@ class redis_store : public backend::store {
 public:
   explicit redis_store(const redis_options& options)
     : options_(options), keys_(options.table),
-      connection_(options.connection, lease_scripts(options.clock_tokens)) {
+      connection_(options.connection, lease_scripts(options)) {
     // nop
   }
 
@@ -78,9 +78,11 @@ public:
   listing list(const list_query& query) override {
     begin();
     auto result = read_rows(query);
-    // Not for probes, single leases, later pages or the fleet's records.
+    // Not for probes, single leases, later pages, the fleet's records or the
+    // overview that pages read again and again.
     if (result.code == ec::none && result.detail.empty() && query.limit != 1
         && query.work_id.empty() && query.after.empty()
+        && !query.only_small_states
         && !query.prefix.starts_with(reserved_prefix))
       result.detail = find_foreign_key(query.prefix);
     return result;
@@ -150,7 +152,7 @@ private:
   }
 
   static void add(redis_words& words, const operation& op) {
-    words.add(to_string(op.kind));
+    words.add(op.is_annotation() ? "annotate" : to_string(op.kind));
     if (op.kind == op_kind::acquire)
       words.add(op.holder_id);
     else
@@ -172,13 +174,17 @@ private:
         break;
       case op_kind::fence:
         words.add(reach_of_fence(op).count());
+        words.add(op.note);
         break;
       case op_kind::release:
         words.add(to_string(op.exit));
         words.add(op.repeat ? "1" : "0");
         words.add(stored_reason(op.reason));
+        words.add(op.note);
         break;
       default:
+        if (op.is_annotation())
+          words.add(op.note);
         break;
     }
   }
@@ -244,8 +250,8 @@ private:
   int scan_steps_ = 100;
 };
 
-backend::row to_row(redis_view from, std::string work_id, bool with_state,
-                    std::int64_t now_us) {
+backend::row to_row(redis_view from, std::string work_id,
+                    const list_query& query, std::int64_t now_us) {
   backend::row result;
   result.work_id = std::move(work_id);
   result.acquired_us = from[0].integer();
@@ -253,8 +259,8 @@ backend::row to_row(redis_view from, std::string work_id, bool with_state,
   result.previous_holder_id = from[2].text();
   if (auto size = from[3].integer(); size > 0) {
     result.state_bytes = static_cast<std::uint64_t>(size);
-    if (with_state)
-      result.state = from[4].text();
+    if (auto state = from[4].text(); !state.empty())
+      result.state = state;
   }
   result.expires_us = from[6].integer();
   result.updated_us = from[7].integer();
@@ -262,6 +268,10 @@ backend::row to_row(redis_view from, std::string work_id, bool with_state,
     result.exit = exit_mode_from_store(exit);
   result.number = from[9].integer();
   result.holder_id = holder_of(from[9]);
+  if (auto history = from[15].text(); !history.empty())
+    result.history = history;
+  if (!query.with_details)
+    return result;
   result.details
     = {std::string{from[11].text()}, reason_from_store(from[12].text()),
        from[13].integer(), from[14].integer()};
@@ -270,8 +280,12 @@ backend::row to_row(redis_view from, std::string work_id, bool with_state,
 }
 
 listing redis_store::read_rows(const list_query& query) {
-  constexpr auto page_of_states = std::int64_t{4} * 1024 * 1024;
-  std::int64_t page = query.work_id.empty() ? 256 : 1;
+  std::int64_t page = !query.work_id.empty()   ? 1
+                      : has_large_pages(query) ? backend::history_page_rows
+                                               : 256;
+  auto page_of_states = query.only_small_states
+                          ? page * backend::small_state_bytes + 1
+                          : std::int64_t{4} * 1024 * 1024;
   if (query.limit != 0)
     page = std::min<std::int64_t>(page, query.limit);
   listing result;
@@ -287,7 +301,9 @@ listing redis_store::read_rows(const list_query& query) {
     words.add(query.with_state ? page_of_states : 0);
     words.add(query.work_id.empty() || is_exclusive ? "0" : "1");
     words.add(keys_(start).append("\xFF\xFF"));
-    words.add(query.with_details ? "1" : "0");
+    words.add(static_cast<std::int64_t>(extras_of(query)));
+    if (query.only_small_states)
+      words.add(std::int64_t{backend::small_state_bytes});
     auto got = run(list_script, table, words);
     if (!got.ok())
       return result_of<listing>(explain(got, false));
@@ -309,11 +325,12 @@ listing redis_store::read_rows(const list_query& query) {
       // Without an owner there is no record that could be shown.
       if (!view[r][9].text().empty())
         result.rows.push_back(
-          to_row(view[r], std::move(work_id), query.with_state, result.now_us));
+          to_row(view[r], std::move(work_id), query, result.now_us));
     }
     cursor = view[1].text();
     is_exclusive = true;
-    if (cursor.empty() || !query.work_id.empty())
+    if (cursor.empty() || !query.work_id.empty()
+        || (query.limit != 0 && result.rows.size() == query.limit))
       return result;
   }
 }

@@ -51,7 +51,7 @@ enum lease_script : std::size_t {
   scan_script
 };
 
-std::vector<std::string> lease_scripts(bool clock_tokens);
+std::vector<std::string> lease_scripts(const table_options& options);
 
 backend::store_ptr make_redis_store(const redis_options& options);
 

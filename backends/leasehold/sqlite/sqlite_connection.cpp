@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/sqlite/sqlite_connection.hpp"
 
+#include "leasehold/internal/run_lines.hpp"
+
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -117,6 +119,18 @@ void create_private_file(std::string path) {
   ::mknod(path.c_str(), owner_only, 0);
 }
 
+/// The SQL function first_lines(TEXT, COUNT), which SQLite has no match for.
+void first_lines_in_sql(sqlite_api::sqlite3_context* call, int,
+                        sqlite_api::sqlite3_value** args) {
+  using namespace sqlite_api;
+  auto* text = static_cast<const char*>(sqlite3_value_blob(args[0]));
+  auto size = static_cast<std::size_t>(sqlite3_value_bytes(args[0]));
+  auto kept = first_lines({text, size},
+                          static_cast<std::size_t>(sqlite3_value_int(args[1])));
+  sqlite3_result_text(call, kept.data(), static_cast<int>(kept.size()),
+                      reinterpret_cast<void (*)(void*)>(-1)); // copies it
+}
+
 /// A path that can never name a file is a configuration error.
 ec cause_of(int error) {
   auto is_bad_path = error == ENOENT || error == ENOTDIR || error == ELOOP
@@ -193,6 +207,9 @@ sqlite_connection::sqlite_connection(const sqlite_options& options, bool create,
   sql_.emplace(soci::sqlite3, "db=\"" + options.path + "\"");
   sqlite_api::sqlite3_busy_handler(handle(), on_busy, this);
   sqlite_api::sqlite3_progress_handler(handle(), 10'000, on_progress, this);
+  sqlite_api::sqlite3_create_function(handle(), "first_lines", 2, SQLITE_UTF8,
+                                      nullptr, first_lines_in_sql, nullptr,
+                                      nullptr);
   *sql_ << "pragma synchronous = full";
   std::string mode;
   *sql_ << "pragma journal_mode", soci::into(mode);

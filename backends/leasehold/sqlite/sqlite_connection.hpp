@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/internal/details.hpp"
 #include "leasehold/sqlite/sqlite_store.hpp"
 
 #include <soci/soci.h>
@@ -31,8 +32,9 @@ failure explain_fault(const std::exception& e, const sqlite_options& options,
 /// Whether a smaller write might have succeeded.
 bool is_out_of_space(const std::exception& e);
 
-/// Whether the lease table has the columns of format version 2.
-bool has_detail_columns(soci::session& sql, const sqlite_options& options);
+/// Notes which columns of later format versions the lease table has.
+void read_format(soci::session& sql, const sqlite_options& options,
+                 table_format& to);
 
 /// An open file with our settings and a deadline. Errors are exceptions. Not
 /// movable: SQLite keeps a pointer to it.

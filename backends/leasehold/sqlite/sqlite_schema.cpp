@@ -5,6 +5,7 @@
 #include "leasehold/transaction/routines.hpp"
 
 #include <array>
+#include <optional>
 
 namespace leasehold::internal {
 
@@ -67,11 +68,10 @@ schema_report check_tables(soci::session& sql, const sqlite_options& options) {
   return report;
 }
 
-std::vector<std::string> missing_details(soci::session& sql,
-                                         const sqlite_options& options) {
+schema_report check_details(soci::session& sql, const sqlite_options& options) {
   schema_report report{options};
   report.compare_details(dialect::sqlite, columns_of(sql, options.table.base));
-  return report.additions();
+  return report;
 }
 
 bool has_routines(soci::session& sql, const table_name& table) {
@@ -101,8 +101,11 @@ failure create_routines(soci::session& sql, const sqlite_options& options) {
 
 } // namespace
 
-bool has_detail_columns(soci::session& sql, const sqlite_options& options) {
-  return missing_details(sql, options).empty();
+void read_format(soci::session& sql, const sqlite_options& options,
+                 table_format& to) {
+  auto report = check_details(sql, options);
+  to.has_history = report.additions().empty();
+  to.has_details = to.has_history || report.result().lacks_only_history;
 }
 
 failure check_sqlite_schema(const sqlite_options& options) {
@@ -117,18 +120,20 @@ failure check_sqlite_schema(const sqlite_options& options) {
 
 failure apply_sqlite_schema(const sqlite_options& options) {
   failure found;
+  std::optional<schema_report> before;
   try {
     sqlite_connection connection{
       options, true, limit_clock::now() + apply_timeout(options.timeout)};
     auto& sql = connection.sql();
-    found = check_tables(sql, options).result();
+    found = before.emplace(check_tables(sql, options)).result();
     if (found.also != ec::schema_missing && found.also != ec::schema_outdated
         && (!found.ok() || has_routines(sql, options.table)))
       return found;
     sql << "begin immediate";
     for (auto& stmt : schema_statements(sqlite_schema, options.table))
       sql << stmt;
-    for (auto& column : missing_details(sql, options))
+    auto missing = check_details(sql, options);
+    for (auto& column : missing.additions())
       sql << "alter table " << options.table.quoted() << " add column "
           << column;
     auto warning = create_routines(sql, options);
@@ -141,9 +146,8 @@ failure apply_sqlite_schema(const sqlite_options& options) {
     return left.ok() ? warning : left;
   } catch (const std::exception& e) {
     auto why = explain_fault(e, options);
-    return found.also == ec::schema_outdated
-             ? schema_report{options}.not_upgraded(why, false)
-             : why;
+    return found.also == ec::schema_outdated ? before->not_upgraded(why, false)
+                                             : why;
   }
 }
 

@@ -65,7 +65,7 @@ source_parts configure_file(const std::string& text,
   auto locks = in.take_lock_columns();
   in.take_table(dialect::sqlite, options);
   if (!in.query.empty())
-    in.refuse("has an unknown parameter; use table, tokens or layout");
+    in.refuse("has an unknown parameter; use table, tokens, history or layout");
   if (in.path.empty() || in.path.ends_with('/'))
     in.refuse("names no file");
   if (in.path == ":memory:")

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/internal/details.hpp"
+#include "leasehold/internal/history_sql.hpp"
 #include "leasehold/sqlite/sqlite_store.hpp"
 
 #include <soci/soci.h>
@@ -73,14 +74,17 @@ private:
 
 /// Set the variables that a statement uses, then run it.
 struct statements {
-  statements(soci::session& session, const sqlite_options& given, bool details)
-    : sql(session), options(given), has_details(details) {
+  statements(soci::session& session, const sqlite_options& given,
+             const table_format& format)
+    : sql(session), options(given), has_details(format.has_details),
+      has_history(format.has_history) {
     // nop
   }
 
   soci::session& sql;
   const sqlite_options& options;
   const bool has_details;
+  const bool has_history;
   const std::string table = options.table.quoted();
 
   std::string work_id;
@@ -96,6 +100,7 @@ struct statements {
   std::string state;
   std::string contact;
   std::string reason;
+  std::string note;
   long long schedule = 0;
 
   // Only results.
@@ -170,14 +175,10 @@ struct statements {
 
   prepared release{release_update()};
 
-  prepared fence{(sql.prepare << expand(R"(
-       update <table> set fencing_token = :number, expires_at = :expires,
-         updated_at = :now, request_id = null, checkpoint_seq = null[[,
-         grant_token = case when %current then :number end,
-         grant_contact = null]]
-       where work_id = :id)"),
-                  use(number, "number"), use(expires_us, "expires"),
-                  use(now_us, "now"), use(work_id, "id"))};
+  prepared fence{fence_update()};
+
+  /// Only for a table that keeps notes.
+  prepared annotate{annotate_update()};
 
   prepared erase{
     (sql.prepare << "delete from " + table + " where work_id = :id",
@@ -189,8 +190,39 @@ struct statements {
 
 private:
   std::string expand(std::string_view text) const {
-    return substitute(expand_details(text, has_details),
-                      {{"<table>", table + " as l"}});
+    return substitute(
+      expand_details(expand_history(text, dialect::sqlite, has_history,
+                                    options.history_runs),
+                     has_details),
+      {{"<table>", table + " as l"},
+       {"$why", ":note"},
+       {"$now", ":now"},
+       {"$number", ":number"},
+       {"$holder", ":holder"},
+       {"$text", ":note"}});
+  }
+
+  soci::statement fence_update() {
+    auto text = expand(R"(
+      update <table> set fencing_token = :number, expires_at = :expires,
+        updated_at = :now, request_id = null, checkpoint_seq = null[[,
+        grant_token = case when %current then :number end,
+        grant_contact = null]][|[+, $keep_broken+]|]
+      where work_id = :id)");
+    auto stmt
+      = (sql.prepare << text, use(number, "number"), use(expires_us, "expires"),
+         use(now_us, "now"), use(work_id, "id"));
+    return has_history && options.history_runs > 0 ? (stmt, use(note, "note"))
+                                                   : stmt;
+  }
+
+  soci::statement annotate_update() {
+    if (!has_history)
+      return sql.prepare << "select 1";
+    return (sql.prepare << expand("update <table> set $add_note"
+                                  " where work_id = :id and $takes_note"),
+            use(number, "number"), use(holder_id, "holder"), use(note, "note"),
+            use(work_id, "id"));
   }
 
   soci::statement claim_insert() {
@@ -209,7 +241,8 @@ private:
         grant_ttl = excluded.grant_ttl, grant_contact = excluded.grant_contact,
         grant_schedule = coalesce(excluded.grant_schedule, l.grant_schedule),
         prev_exit_reason = %next_reason, success_began_at = %began,
-        success_ended_at = %ended]])");
+        success_ended_at = %ended]][|,
+        run_note_token = null, run_note = null[+, $keep_run+]|])");
     auto stmt
       = (sql.prepare << text, use(work_id, "id"), use(holder_id, "holder"),
          use(number, "number"), use(expires_us, "expires"),
@@ -228,11 +261,14 @@ private:
         success_began_at = iif(:exit <> 'abandoned' and :reason = '',
           acquired_at, success_began_at),
         success_ended_at = iif(:exit <> 'abandoned' and :reason = '',
-          :now, success_ended_at)]]
+          :now, success_ended_at)]][|,
+        run_note_token = fencing_token, run_note = nullif(:note, '')|]
       where work_id = :id)");
     auto stmt = (sql.prepare << text, use(expires_us, "expires"),
                  use(now_us, "now"), use(exit, "exit"), use(work_id, "id"));
-    return has_details ? (stmt, use(reason, "reason")) : stmt;
+    return has_history   ? (stmt, use(reason, "reason"), use(note, "note"))
+           : has_details ? (stmt, use(reason, "reason"))
+                         : stmt;
   }
 
   soci::statement counter_update() {

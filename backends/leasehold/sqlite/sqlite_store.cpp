@@ -83,9 +83,10 @@ private:
       connection_.emplace(options_, false, end_);
     connection_->limit(end_);
     if (std::exchange(looks_for_upgrade_, false) || !sql_)
-      format_.has_details = has_detail_columns(connection_->sql(), options_);
-    if (!sql_ || sql_->has_details != format_.has_details)
-      sql_.emplace(connection_->sql(), options_, format_.has_details);
+      read_format(connection_->sql(), options_, format_);
+    if (!sql_ || sql_->has_details != format_.has_details
+        || sql_->has_history != format_.has_history)
+      sql_.emplace(connection_->sql(), options_, format_);
     clock_.synchronize(*connection_, end_);
   }
 
@@ -194,7 +195,8 @@ private:
                   std::span<const std::size_t> chunk,
                   std::vector<outcome>& results) {
     for (auto i : chunk)
-      if (ops[i].kind != op_kind::acquire && ops[i].kind != op_kind::read)
+      if ((ops[i].kind != op_kind::acquire && ops[i].kind != op_kind::read)
+          || ops[i].is_annotation())
         return false;
     sql_->begin.run();
     // The snapshot starts at the first statement. An earlier time can make a
@@ -223,6 +225,7 @@ private:
     sql_->work_id = op.work_id;
     sql_->holder_id = op.holder_id;
     sql_->number = op.number;
+    sql_->note = op.note;
     sql_->now_us = now;
   }
 
@@ -371,6 +374,11 @@ private:
     bind(op, now);
     if (op.kind == op_kind::acquire)
       return acquire(op, now);
+    if (op.is_annotation()) {
+      if (format_.has_history)
+        sql_->annotate.run();
+      return {};
+    }
     // A renewal reads its record only to tell why it failed.
     if (op.kind == op_kind::renew) {
       sql_->expires_us = now + op.ttl.count();
@@ -424,19 +432,29 @@ void sqlite_store::read_rows(const list_query& query, listing& result) {
   std::string exit;
   std::string previous_exit;
   std::string state;
+  std::string history;
   std::string reason;
   long long began = 0;
   long long ended = 0;
   // No byte of UTF-8 is that high.
   auto end = start + "\xFF\xFF";
   auto details = query.with_details && format_.has_details;
+  auto has_history = query.with_history && format_.has_history;
+  auto state_limit = !query.with_state ? 0
+                     : query.only_small_states
+                       ? std::int64_t{backend::small_state_bytes}
+                       : largest_number;
+  auto history_column = expand_details(
+    expand_history("coalesce($history, '')", dialect::sqlite, has_history, 0),
+    true);
   auto text
     = "select work_id, coalesce(holder_id, ''), coalesce(fencing_token, 0),"
       " coalesce(expires_at, 0), coalesce(acquired_at, 0),"
       " coalesce(updated_at, 0), coalesce(exit_mode, ''),"
       " coalesce(prev_exit_mode, 'none'), coalesce(prev_holder_id, ''),"
       " coalesce(length(checkpoint), 0), "
-      + std::string{query.with_state ? "coalesce(checkpoint, x'')" : "x''"}
+      + history_column + ", iif(length(checkpoint) <= "
+      + std::to_string(state_limit) + ", checkpoint, x'')"
       + expand_details("[[, coalesce(%contact, ''), coalesce(%reason, ''), "
                        "coalesce(%began, 0), coalesce(%ended, 0)]]",
                        details)
@@ -447,8 +465,8 @@ void sqlite_store::read_rows(const list_query& query, listing& result) {
   auto basics = (connection_->sql().prepare << text, into(next.work_id),
                  into(next.holder_id), into(number), into(expires),
                  into(acquired), into(updated), into(exit), into(previous_exit),
-                 into(next.previous_holder_id), into(size), into(state),
-                 use(from, "start"), use(end, "end"));
+                 into(next.previous_holder_id), into(size), into(history),
+                 into(state), use(from, "start"), use(end, "end"));
   statement stmt = details ? (basics, into(next.details.contact), into(reason),
                               into(began), into(ended))
                            : basics;
@@ -469,15 +487,17 @@ void sqlite_store::read_rows(const list_query& query, listing& result) {
     hide_stale_contact(row, result.now_us);
     if (size > 0) {
       row.state_bytes = static_cast<std::uint64_t>(size);
-      if (query.with_state)
+      if (size <= state_limit)
         row.state = state;
     }
+    if (has_history)
+      row.history = history;
   }
 }
 
 listing sqlite_store::list(const list_query& query) {
   end_ = limit_clock::now() + options_.timeout;
-  looks_for_upgrade_ = query.with_details && format_.should_look(true);
+  looks_for_upgrade_ = extras_of(query) > 0 && format_.should_look(true);
   listing result;
   auto why = guarded([&] {
     // One transaction, so that the rows and the time base belong together.

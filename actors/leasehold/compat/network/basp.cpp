@@ -34,6 +34,10 @@ constexpr std::size_t max_control_bytes = 4096;
 // A node ID ends with a process ID and a hash. What precedes them says so.
 constexpr std::size_t node_id_value_bytes = 24;
 
+// A node offers this among the signatures of its actor, where older clients
+// ignore it.
+constexpr const char* history_signature = "leasehold history";
+
 std::string text_of(const wire_buffer& x) {
   return {reinterpret_cast<const char*>(x.data()), x.size()};
 }
@@ -133,7 +137,9 @@ public:
       instance_.write_client_handshake(context(), output_);
     } else {
       constexpr std::uint16_t any_port = 1;
-      instance_.add_published_actor(any_port, self_, shared.signatures);
+      auto offered = shared.signatures;
+      offered.emplace(history_signature);
+      instance_.add_published_actor(any_port, self_, std::move(offered));
       instance_.write_server_handshake(context(), output_, any_port);
     }
   }
@@ -144,6 +150,10 @@ public:
 
   bool is_ready() const noexcept {
     return !peer_id_.empty();
+  }
+
+  bool knows_history() const noexcept {
+    return knows_history_;
   }
 
   bool is_for_us(const basp::header& hdr) const {
@@ -243,6 +253,7 @@ private:
     if (std::includes(offered.begin(), offered.end(), needed.begin(),
                       needed.end()))
       published_ = id;
+    knows_history_ = offered.contains(history_signature);
   }
 
   wire_buffer& get_buffer(caf::io::connection_handle) override {
@@ -297,6 +308,7 @@ private:
   /// As the peer serializes it.
   std::string peer_id_;
   caf::actor_id published_ = 0;
+  bool knows_history_ = false;
 };
 
 void basp_session::prepare() {
@@ -358,6 +370,10 @@ std::optional<packet> basp_session::read(std::string_view& input) {
 
 bool basp_session::is_ready() const noexcept {
   return engine_ && engine_->is_ready();
+}
+
+bool basp_session::knows_history() const noexcept {
+  return engine_ && engine_->knows_history();
 }
 
 void basp_session::request(std::uint64_t id, const caf::message& what) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/internal/agent.hpp"
 
+#include "leasehold/fleet/internal/roster.hpp"
 #include "leasehold/fleet/internal/wishes.hpp"
 
 #include <algorithm>
@@ -254,6 +255,7 @@ void agent::on_news(const lookout::news& what) {
     gather();
     replan();
     give_surplus();
+    describe_work();
     membership_.update(self_, what.records);
   } else if (is_member && polled_us_ && what.former != nullptr) {
     replan();
@@ -373,6 +375,30 @@ void agent::replan() {
     if (x.is_waiting() && (x.elsewhere || waiting <= plan_.held_by_others)
         && !std::exchange(x.told_elsewhere, true))
       how_.wanted.observer->on_elsewhere(*x.id);
+}
+
+void agent::describe_work() {
+  auto& all = lookout_.seen();
+  if (!timetable_) {
+    self_.rerun = how_.rerun;
+  } else if (all.now_us >= self_.next_us) {
+    self_.due_us = how_.wanted.schedule->latest(all.now_us);
+    self_.next_us = how_.wanted.schedule->next(all.now_us);
+  }
+  auto oldest = std::ranges::find_if(all.members, [this](auto& x) {
+    return x.pool == self_.pool && x.digest == self_.digest
+           && (x.id == self_.id || !x.roster.empty());
+  });
+  if (oldest != all.members.end() && oldest->id != self_.id) {
+    self_.roster.clear();
+    roster_of_.reset();
+  } else if (std::exchange(roster_of_, self_.digest) != self_.digest) {
+    std::vector<std::string_view> work_ids;
+    for (auto& x : permits_.units)
+      if (x.digest != 0)
+        work_ids.emplace_back(*x.id);
+    self_.roster = encode_roster(work_ids);
+  }
 }
 
 void agent::set_limit(std::optional<std::uint32_t> limit) {

@@ -84,6 +84,9 @@ private:
   /// Counts the units, and sets the limit.
   void replan();
 
+  /// Puts into the record what those who watch the fleet need to know.
+  void describe_work();
+
   void set_limit(std::optional<std::uint32_t> limit);
 
   void give_surplus();
@@ -114,6 +117,8 @@ private:
   std::optional<timetable> timetable_;
   member self_;
   share_plan plan_;
+  /// The digest of the units in `self_.roster`.
+  std::optional<std::uint64_t> roster_of_;
   /// The store's time at the last poll; absent before the first.
   std::optional<std::int64_t> polled_us_;
   std::int64_t gave_us_ = 0;

@@ -27,6 +27,10 @@ void each_key(member& x, F&& f) {
   f("room", x.room);
   f("digest", x.digest);
   f("started", x.started_us);
+  f("rerun", x.rerun);
+  f("due", x.due_us);
+  f("next", x.next_us);
+  f("roster", x.roster);
 }
 
 template <class F>
@@ -53,6 +57,10 @@ struct line_writer {
     text.append(key).append(" ");
     text.append(replace_all(replace_all(value, "%", "%25"), "\n", "%0A"));
     text += '\n';
+  }
+
+  void operator()(std::string_view key, duration value) {
+    (*this)(key, format_duration(value));
   }
 
   template <class Number>
@@ -90,6 +98,11 @@ struct line_reader {
   void operator()(std::string_view name, bool& to) const {
     if (name == key)
       to = value == "1";
+  }
+
+  void operator()(std::string_view name, duration& to) const {
+    if (name == key)
+      to = parse_duration(value).value_or(to);
   }
 
   /// No number is negative.
@@ -142,6 +155,9 @@ std::optional<member> decode_member(const backend::row& record) {
   x.id = record.work_id;
   x.holder_id = record.holder_id;
   x.weight = std::clamp(x.weight, 1u, max_weight);
+  // Only times that can be reckoned with.
+  for (auto* time_us : {&x.due_us, &x.next_us})
+    *time_us = std::min(*time_us, 80 * max_duration.count());
   x.joined_us = record.acquired_us;
   x.updated_us = record.updated_us;
   return x;

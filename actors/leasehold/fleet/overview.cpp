@@ -1,0 +1,250 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/fleet/overview.hpp"
+
+#include "leasehold/fleet/internal/records.hpp"
+#include "leasehold/fleet/internal/roster.hpp"
+#include "leasehold/internal/enum_names.hpp"
+
+#include <algorithm>
+#include <set>
+
+namespace leasehold::fleet {
+
+namespace {
+
+// Of all rosters together: a record of a few bytes can name any number.
+constexpr std::size_t most_named_units = 200'000;
+
+bool expects_runs(const run_note& x) {
+  return x.rerun.count() != 0 || x.next_us != 0 || x.period.count() != 0;
+}
+
+/// When a unit is due, and how long after that it is late.
+struct due_time {
+  std::int64_t at_us = 0;
+  std::int64_t slack_us = 0;
+};
+
+due_time due_time_of(const unit_report& x, const run_note& expected) {
+  auto success = x.record ? x.record->details : backend::row_details{};
+  auto slack = [](std::int64_t interval_us) {
+    return std::max(interval_us / 10, least_lateness.count());
+  };
+  if (expected.next_us != 0) {
+    auto is_done = success.success_began_us >= expected.due_us;
+    return {is_done ? expected.next_us : expected.due_us,
+            slack(expected.next_us - expected.due_us)};
+  }
+  if (success.success_ended_us == 0)
+    return {};
+  if (auto rerun = expected.rerun.count(); rerun != 0)
+    return {success.success_ended_us + rerun, slack(rerun)};
+  // Who starts it does so at longer intervals, and nobody knows how much so.
+  if (auto period = expected.period.count(); period != 0)
+    return {success.success_began_us + period,
+            std::max(period, least_lateness.count())};
+  return {};
+}
+
+/// A failure stands until a success, or until an attempt has clearly outlasted
+/// it. Stopping an attempt early proves nothing.
+bool is_failing(const std::vector<run_record>& runs, std::int64_t now_us) {
+  std::int64_t longest_us = 0;
+  for (auto& x : runs) {
+    auto length_us = (x.ended_us == 0 ? now_us : x.ended_us) - x.began_us;
+    if (is_success(x.ending) || x.is_detached)
+      return false;
+    if (x.ending == run_ending::failed)
+      return longest_us < std::max(least_lateness.count(), 2 * length_us);
+    longest_us = std::max(longest_us, length_us);
+  }
+  return false;
+}
+
+std::optional<run_progress> progress_of(const unit_report& x,
+                                        const backend::row& record) {
+  if (!x.runs.empty() && x.runs[0].note.progress)
+    return x.runs[0].note.progress;
+  if (auto found = record.state ? progress_in(*record.state) : std::nullopt)
+    return found;
+  // A run goes on from where the unfinished ones before it got.
+  for (std::size_t i = 1; i < x.runs.size() && !x.runs[i].is_detached
+                          && !is_success(x.runs[i].ending);
+       ++i)
+    if (x.runs[i].note.progress)
+      return x.runs[i].note.progress;
+  return std::nullopt;
+}
+
+} // namespace
+
+std::string to_string(unit_condition x) {
+  return internal::enum_names<unit_condition_count>{
+    "unit_condition",
+    {"quarantined", "failing", "uncovered", "late", "paused", "running", "idle",
+     "retired"}}
+    .to_string(x);
+}
+
+const run_record* unit_report::last_failure() const {
+  auto pos = std::ranges::find_if(runs, is_failure, &run_record::ending);
+  return pos == runs.end() ? nullptr : &*pos;
+}
+
+std::int64_t unit_report::success_us() const {
+  if (record && record->details.success_ended_us != 0)
+    return record->details.success_ended_us;
+  auto pos = std::ranges::find_if(runs, is_success, &run_record::ending);
+  return pos == runs.end() ? 0 : pos->ended_us;
+}
+
+unit_judge::unit_judge(const view& all) : all_(all) {
+  std::set<std::pair<std::string_view, std::uint64_t>> complete;
+  for (auto& x : all.members) {
+    if (x.roster.empty())
+      continue;
+    auto names = decode_roster(x.roster, most_named_units - named_.size());
+    for (auto& work_id : names.work_ids)
+      named_.emplace(std::move(work_id), &x);
+    if (names.is_complete)
+      complete.emplace(x.pool, x.digest);
+  }
+  for (auto& x : all.members) {
+    auto& known = pools_.try_emplace(x.pool, &x, true).first->second;
+    known.second
+      = known.second && (x.units == 0 || complete.contains({x.pool, x.digest}));
+  }
+}
+
+std::optional<run_note> unit_judge::expectation(const unit_report& x) const {
+  auto run = std::ranges::find_if(x.runs, expects_runs, &run_record::note);
+  auto result = run == x.runs.end() ? run_note{} : run->note;
+  const member* live = nullptr;
+  if (auto named = named_.find(x.work_id); named != named_.end()) {
+    live = named->second;
+  } else if (auto pool = pools_.find(result.pool);
+             pool != pools_.end() && !result.pool.empty()) {
+    if (pool->second.second)
+      return std::nullopt;
+    live = pool->second.first;
+  }
+  if (live == nullptr || (live->rerun.count() == 0 && live->next_us == 0))
+    return result;
+  // A due time that is still open may be older than the pool's latest.
+  auto open_us = result.next_us == 0 ? 0 : due_time_of(x, result).at_us;
+  result = {};
+  result.pool = live->pool;
+  result.rerun = live->rerun;
+  result.due_us = live->due_us;
+  result.next_us = live->next_us;
+  if (live->next_us == 0 || due_time_of(x, result).at_us != live->due_us)
+    return result;
+  if (open_us != 0 && open_us <= live->due_us)
+    result.due_us = open_us;
+  else if (live->due_us < live->started_us)
+    result.due_us = live->next_us; // A new unit makes up for nothing.
+  result.next_us = result.due_us + (live->next_us - live->due_us);
+  return result;
+}
+
+void unit_judge::decide(unit_report& x, std::int64_t now_us) const {
+  auto wanted = expectation(x);
+  auto expected = wanted.value_or(run_note{});
+  x.pool = expected.pool;
+  auto held = x.record && is_held(*x.record, now_us);
+  auto* last = x.runs.empty() ? nullptr : &x.runs.front();
+  if (x.record && x.record->exit == exit_mode::retired) {
+    x.condition = unit_condition::retired;
+    return;
+  }
+  if (!wanted && !held)
+    return;
+  auto is_paused = pause_of(all_, x.work_id) != nullptr;
+  auto failing = is_failing(x.runs, now_us);
+  auto due = due_time_of(x, expected);
+  x.due_us = due.at_us;
+  auto overdue_us = due.at_us == 0 ? 0 : now_us - due.at_us - due.slack_us;
+  // A run may take as long as it likes, but not into the next due time.
+  if (held && !failing)
+    overdue_us = expected.next_us != 0
+                   ? overdue_us - (expected.next_us - expected.due_us)
+                   : 0;
+  x.is_late = overdue_us > 0 && !is_paused;
+  auto is_lapsed = x.record && !held && x.record->exit == exit_mode::none;
+  // Since when it has been waiting for a holder, if it is.
+  std::int64_t waits_us = 0;
+  if (last != nullptr && !is_success(last->ending)
+      && (expected.rerun.count() != 0 || expected.next_us != 0
+          || last->ending == run_ending::handed_over)
+      && due.at_us <= now_us)
+    waits_us = last->ended_us;
+  if (auto named = named_.find(x.work_id);
+      last == nullptr && named != named_.end() && due.at_us == 0)
+    waits_us = x.due_us = named->second->started_us;
+  if (held && last != nullptr && last->ending == run_ending::quarantined)
+    x.condition = unit_condition::quarantined;
+  else if (is_paused && !held)
+    x.condition = unit_condition::paused;
+  else if (failing)
+    x.condition = unit_condition::failing;
+  else if (is_lapsed
+           || (!held && waits_us != 0
+               && now_us - waits_us > least_lateness.count()))
+    x.condition = unit_condition::uncovered;
+  else if (x.is_late)
+    x.condition = unit_condition::late;
+  else
+    x.condition = held ? unit_condition::running : unit_condition::idle;
+}
+
+unit_report unit_judge::judge(backend::row record, std::int64_t now_us) const {
+  unit_report result{record.work_id};
+  result.runs = runs_of(record, now_us);
+  result.progress = progress_of(result, record);
+  record.state.reset();
+  record.history.reset();
+  result.record = std::move(record);
+  decide(result, now_us);
+  return result;
+}
+
+unit_report unit_judge::judge_absent(const std::string& work_id) const {
+  unit_report result{work_id};
+  decide(result, all_.now_us);
+  return result;
+}
+
+backend::list_query overview_query(std::string prefix) {
+  backend::list_query query;
+  query.prefix = std::move(prefix);
+  query.limit = backend::history_page_rows;
+  query.with_details = query.with_history = true;
+  query.with_state = query.only_small_states = true;
+  return query;
+}
+
+overview to_overview(backend::listing records, view all,
+                     std::string_view prefix, bool is_complete) {
+  overview result{std::move(all), {}, is_complete};
+  result.fleet.now_us = records.now_us;
+  unit_judge judge{result.fleet};
+  auto& named = judge.named();
+  auto next = named.lower_bound(std::string{prefix});
+  auto add_absent = [&](const std::string* before) {
+    for (; next != named.end() && next->first.starts_with(prefix)
+           && (before == nullptr || next->first <= *before);
+         ++next)
+      if (before == nullptr || next->first != *before)
+        result.units.push_back(judge.judge_absent(next->first));
+  };
+  for (auto& x : records.rows) {
+    add_absent(&x.work_id);
+    if (!x.work_id.starts_with(reserved_prefix))
+      result.units.push_back(judge.judge(std::move(x), records.now_us));
+  }
+  if (is_complete)
+    add_absent(nullptr);
+  return result;
+}
+
+} // namespace leasehold::fleet

@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How each unit of a fleet is doing, judged from the records of its store.
+// Times are as in view.hpp, and all text must be escaped before it is shown.
+#pragma once
+
+#include "leasehold/fleet/view.hpp"
+#include "leasehold/run_history.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace leasehold::fleet {
+
+/// In the order in which they need attention.
+enum class unit_condition : std::uint8_t {
+  /// Its holder has given up, and keeps others from trying.
+  quarantined,
+  /// Its last run failed.
+  failing,
+  /// It should be running, and nobody holds it.
+  uncovered,
+  /// Periodic work that is overdue.
+  late,
+  /// A pause keeps it from starting.
+  paused,
+  running,
+  /// It is not due, or nobody expects it to run.
+  idle,
+  retired,
+};
+
+inline constexpr std::size_t unit_condition_count = 8;
+
+std::string to_string(unit_condition x);
+
+/// Whether it is one of the first four.
+inline bool is_trouble(unit_condition x) noexcept {
+  return x < unit_condition::paused;
+}
+
+/// Work is late after a tenth of its interval, but not before this.
+inline constexpr duration least_lateness = std::chrono::seconds{10};
+
+struct unit_report {
+  std::string work_id{};
+
+  /// Without state and history. Absent if the unit has never had a lease.
+  std::optional<backend::row> record{};
+
+  /// Newest first.
+  std::vector<run_record> runs{};
+
+  /// Empty unless a pool with a name runs it.
+  std::string pool{};
+
+  unit_condition condition = unit_condition::idle;
+
+  /// When it is, or was, to run next; 0 if that is not known.
+  std::int64_t due_us = 0;
+
+  /// It is overdue, whatever its condition says first.
+  bool is_late = false;
+
+  std::optional<run_progress> progress{};
+
+  /// The newest run that went wrong; null if none is known.
+  const run_record* last_failure() const;
+
+  /// When the last success ended; 0 if none is known.
+  std::int64_t success_us() const;
+};
+
+/// What the members and wishes of a view expect of each unit.
+class unit_judge {
+public:
+  /// `all` must outlive it.
+  explicit unit_judge(const view& all);
+
+  /// For a row that was listed with details and history at `now_us`. Progress
+  /// is also read from its state, if it has that.
+  unit_report judge(backend::row record, std::int64_t now_us) const;
+
+  /// For a unit that has no record.
+  unit_report judge_absent(const std::string& work_id) const;
+
+  /// The units that members have named, with a member that runs each.
+  const std::map<std::string, const member*>& named() const noexcept {
+    return named_;
+  }
+
+private:
+  /// When its unit is expected, from a live pool or else from its last runs.
+  /// Nothing if its pool now runs without it.
+  std::optional<run_note> expectation(const unit_report& x) const;
+
+  void decide(unit_report& x, std::int64_t now_us) const;
+
+  const view& all_;
+  std::map<std::string, const member*> named_;
+  /// The live pools, with whether `named_` has all their units.
+  std::map<std::string, std::pair<const member*, bool>> pools_;
+};
+
+/// A whole fleet at one moment.
+struct overview {
+  view fleet{};
+
+  /// By work ID.
+  std::vector<unit_report> units{};
+
+  /// False if the store had more records than were read.
+  bool is_complete = true;
+};
+
+/// Selects the first page of what `to_overview` needs: one statement.
+backend::list_query overview_query(std::string prefix = {});
+
+/// Takes the rows of `records`, and adds the units with `prefix` that only the
+/// members in `all` know of.
+overview to_overview(backend::listing records, view all,
+                     std::string_view prefix = {}, bool is_complete = true);
+
+} // namespace leasehold::fleet

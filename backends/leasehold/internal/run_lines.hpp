@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A history as text (ADR 42). Each run is a newline and nine fields with tabs
+// between them, newest first:
+//
+//     TOKEN EXIT NOTE REASON BEGAN UPDATED EXPIRES BYTES HOLDER
+//
+// EXIT is an exit mode, "lost" or "broken". Times are milliseconds; EXPIRES is
+// empty after a release. A newline in HOLDER is written as byte 1. The SQL
+// stores write the same in history_sql.cpp, and Redis in its scripts.
+#pragma once
+
+#include "leasehold/backend/store.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace leasehold::internal {
+
+inline constexpr std::string_view lost_exit = "lost";
+inline constexpr std::string_view broken_exit = "broken";
+
+/// In a listing, this line precedes the last failure.
+inline constexpr std::string_view failure_mark = "\n-";
+
+struct run_line {
+  std::int64_t number = 0;
+  std::string exit = {};
+  std::string note = {};
+  std::string reason = {};
+  std::int64_t began_us = 0;
+  std::int64_t updated_us = 0;
+  std::int64_t expires_us = 0;
+  std::uint64_t state_bytes = 0;
+  std::string holder_id = {};
+};
+
+/// The run that a row with its details shows.
+run_line line_of(const backend::row& record);
+
+std::string to_text(const run_line& x);
+
+/// Nothing unless `text` is one whole line.
+std::optional<run_line> parse_line(std::string_view text);
+
+/// The first `count` lines.
+std::string_view first_lines(std::string_view lines, std::size_t count);
+
+/// Turns the line of run `number`, if it has expired, into that of a lost run.
+std::string mark_lost(std::string_view lines, std::int64_t number,
+                      std::string_view note);
+
+} // namespace leasehold::internal

@@ -1,0 +1,236 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/run_note.hpp"
+
+#include "leasehold/internal/enum_names.hpp"
+#include "leasehold/internal/text.hpp"
+
+#include <algorithm>
+#include <charconv>
+
+namespace leasehold {
+
+namespace {
+
+constexpr internal::enum_names<11> ending_names{
+  "run_ending",
+  {"running", "succeeded", "retired", "failed", "quarantined", "handed_over",
+   "paused", "stopped", "crashed", "lost", "broken"}};
+
+/// Text comes last, since it gets only the room that is left.
+template <class Note, class F>
+void each_note_field(Note& x, F&& f) {
+  f("end", x.ending);
+  f("exit", x.exit_code);
+  f("signal", x.signal);
+  f("progress", x.progress);
+  f("rerun", x.rerun);
+  f("due", x.due_us);
+  f("next", x.next_us);
+  f("period", x.period);
+  f("pool", x.pool);
+  f("by", x.by);
+  f("reason", x.reason);
+  f("detail", x.detail);
+}
+
+template <class Number>
+bool read_whole_number(std::string_view text, Number& to, int base = 10) {
+  auto* end = text.data() + text.size();
+  auto got = std::from_chars(text.data(), end, to, base);
+  return got.ec == std::errc{} && got.ptr == end;
+}
+
+/// Writes `key=value&key=value`, without the fields that have their default.
+struct note_writer {
+  std::string text;
+
+  void add(std::string_view key, const std::string& value) {
+    text.append(text.empty() ? "" : "&").append(key).append("=").append(value);
+  }
+
+  void operator()(std::string_view key, run_ending x) {
+    if (x != run_ending::running)
+      add(key, to_string(x));
+  }
+
+  void operator()(std::string_view key, std::int64_t x) {
+    if (x != 0)
+      add(key, std::to_string(x));
+  }
+
+  void operator()(std::string_view key, duration x) {
+    if (x > duration::zero())
+      add(key, format_duration(x));
+  }
+
+  void operator()(std::string_view key, std::int32_t x) {
+    (*this)(key, std::int64_t{x});
+  }
+
+  void operator()(std::string_view key, const std::optional<std::int32_t>& x) {
+    if (x)
+      add(key, std::to_string(*x));
+  }
+
+  void operator()(std::string_view key, const std::optional<run_progress>& x) {
+    if (x)
+      add(key, std::to_string(x->done) + '/' + std::to_string(x->total));
+  }
+
+  void operator()(std::string_view key, const std::string& x) {
+    std::string value;
+    for (std::string_view rest = x; !rest.empty();) {
+      auto size = internal::decode_utf8(rest).size;
+      std::string next;
+      for (auto c : size == 0 ? "?" : rest.substr(0, size))
+        next += c < ' ' || c > '~' || c == '%' || c == '&'
+                  ? internal::percent_escape(c)
+                  : std::string{c};
+      if (text.size() + key.size() + 2 + value.size() + next.size()
+          > max_note_bytes)
+        break;
+      value += next;
+      rest.remove_prefix(std::max<std::size_t>(size, 1));
+    }
+    if (!value.empty())
+      add(key, value);
+  }
+};
+
+void read_note_value(std::string_view text, run_ending& to) {
+  from_string(text, to);
+}
+
+void read_note_value(std::string_view text, std::int32_t& to) {
+  read_whole_number(text, to);
+}
+
+/// Only times that can be reckoned with.
+void read_note_value(std::string_view text, std::int64_t& to) {
+  if (!read_whole_number(text, to) || to < 0 || to / 80 > max_duration.count())
+    to = 0;
+}
+
+void read_note_value(std::string_view text, duration& to) {
+  to = parse_duration(text).value_or(duration{0});
+}
+
+void read_note_value(std::string_view text, std::optional<std::int32_t>& to) {
+  if (std::int32_t number = 0; read_whole_number(text, number))
+    to = number;
+}
+
+void read_note_value(std::string_view text, std::optional<run_progress>& to) {
+  to = parse_progress(text);
+}
+
+void read_note_value(std::string_view text, std::string& to) {
+  to.clear();
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    unsigned char byte = 0;
+    auto is_escape = text[i] == '%' && i + 2 < text.size()
+                     && read_whole_number(text.substr(i + 1, 2), byte, 16);
+    to += is_escape ? static_cast<char>(byte) : text[i];
+    i += is_escape ? 2 : 0;
+  }
+}
+
+constexpr std::string_view json_spaces = " \t\r\n";
+
+/// The count after a key's closing quote, without its fraction.
+std::optional<std::uint64_t> json_count(std::string_view text) {
+  auto colon = text.find_first_not_of(json_spaces);
+  if (colon == text.npos || text[colon] != ':')
+    return std::nullopt;
+  text.remove_prefix(
+    std::min(text.find_first_not_of(json_spaces, colon + 1), text.size()));
+  double value = 0;
+  auto got = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (got.ec != std::errc{} || !(value >= 0 && value < 1e19))
+    return std::nullopt;
+  return static_cast<std::uint64_t>(value);
+}
+
+} // namespace
+
+std::string to_string(run_ending x) {
+  return ending_names.to_string(x);
+}
+
+bool from_string(std::string_view name, run_ending& x) {
+  return ending_names.from_string(name, x);
+}
+
+bool from_integer(std::uint8_t raw, run_ending& x) {
+  return ending_names.from_integer(raw, x);
+}
+
+std::optional<run_progress> parse_progress(std::string_view text) {
+  auto read = [](std::string_view part, std::uint64_t& to) {
+    // As `wc -l` pads its numbers on some systems.
+    part.remove_prefix(
+      std::min(part.find_first_not_of(json_spaces), part.size()));
+    return read_whole_number(
+      part.substr(0, part.find_last_not_of(json_spaces) + 1), to);
+  };
+  run_progress result;
+  auto slash = text.find('/');
+  if (!read(text.substr(0, slash), result.done)
+      || (slash != text.npos && !read(text.substr(slash + 1), result.total)))
+    return std::nullopt;
+  return result;
+}
+
+std::optional<run_progress> progress_in(std::string_view state) {
+  if (state.starts_with("\xEF\xBB\xBF"))
+    state.remove_prefix(3);
+  auto pos = state.find_first_not_of(json_spaces);
+  if (pos == state.npos || state[pos] != '{')
+    return std::nullopt;
+  std::optional<std::uint64_t> done;
+  std::optional<std::uint64_t> total;
+  for (std::int64_t depth = 0; pos < state.size() && !(done && total); ++pos) {
+    auto c = state[pos];
+    depth += c == '{' || c == '[' ? 1 : c == '}' || c == ']' ? -1 : 0;
+    if (depth == 0)
+      break;
+    if (c != '"')
+      continue;
+    auto first = ++pos;
+    while (pos < state.size() && state[pos] != '"')
+      pos += state[pos] == '\\' ? 2u : 1u;
+    if (depth != 1 || pos >= state.size())
+      continue;
+    auto key = state.substr(first, pos - first);
+    if (auto& to = key == "done" ? done : total;
+        !to && (key == "done" || key == "total"))
+      to = json_count(state.substr(pos + 1));
+  }
+  if (!done)
+    return std::nullopt;
+  return run_progress{*done, total.value_or(0)};
+}
+
+std::string encode_note(const run_note& x) {
+  note_writer out;
+  each_note_field(x, out);
+  return out.text;
+}
+
+run_note decode_note(std::string_view text) {
+  run_note result;
+  // From the end, so that earlier values replace later ones.
+  while (!text.empty()) {
+    auto start = text.rfind('&') + 1;
+    auto item = text.substr(start);
+    text = text.substr(0, start == 0 ? 0 : start - 1);
+    auto key = item.substr(0, item.find('='));
+    each_note_field(result, [&](std::string_view name, auto& field) {
+      if (name == key && key.size() < item.size())
+        read_note_value(item.substr(key.size() + 1), field);
+    });
+  }
+  return result;
+}
+
+} // namespace leasehold
