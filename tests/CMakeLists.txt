@@ -30,7 +30,7 @@ endif()
 
 # What earlier versions stored, and programs that were written against them.
 if(TARGET leasehold AND NOT LEASEHOLD_SANITIZE)
-  foreach(commit c1ef09b)
+  foreach(commit c1ef09b 5a1b991)
     foreach(store sqlite postgres mysql redis)
       add_test(NAME released.${commit}.${store}
         COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/released/check_data"
@@ -38,6 +38,8 @@ if(TARGET leasehold AND NOT LEASEHOLD_SANITIZE)
       set_tests_properties(released.${commit}.${store} PROPERTIES
         LABELS released TIMEOUT 600 SKIP_RETURN_CODE 77)
     endforeach()
+  endforeach()
+  foreach(commit c1ef09b)
     add_test(NAME released.${commit}.programs
       COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/released/check_programs"
               ${commit} "${PROJECT_BINARY_DIR}")

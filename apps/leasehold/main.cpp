@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/command/check.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/command/completion.hpp"
 #include "leasehold/command/help.hpp"
@@ -112,6 +113,31 @@ std::vector<std::string> take_command(CLI::App& app,
   return result;
 }
 
+int parse_and_run(CLI::App& app, const std::vector<std::string>& words,
+                  const chosen& run) {
+  if (auto why = explain_empty_value(app, words); !why.empty()) {
+    complain(why);
+    return exit_code::usage;
+  }
+  try {
+    app.parse(std::vector<std::string>{words.rbegin(), words.rend()});
+  } catch (const CLI::CallForHelp&) {
+    print(app.help());
+    return exit_code::ok;
+  } catch (const CLI::CallForVersion& x) {
+    print(std::string{x.what()} + '\n');
+    return exit_code::ok;
+  } catch (const CLI::ParseError& x) {
+    complain(explain_mistake(app, words, x));
+    return exit_code::usage;
+  }
+  if (!run) {
+    print(introduction);
+    return exit_code::ok;
+  }
+  return run();
+}
+
 int run_program(int argc, char** argv) {
   CLI::App app{"leasehold runs work under leases and hands over its progress",
                "leasehold"};
@@ -140,28 +166,11 @@ int run_program(int argc, char** argv) {
   let_flags_win(words);
   flags.command = take_command(app, words);
   name_file(app, words);
-  if (auto why = explain_empty_value(app, words); !why.empty()) {
-    complain(why);
-    return exit_code::usage;
-  }
+  auto execute = [&] { return parse_and_run(app, words, run); };
+  if (read_words(app, words).path == "check ")
+    return run_as_plugin(execute);
   try {
-    app.parse(std::vector<std::string>{words.rbegin(), words.rend()});
-  } catch (const CLI::CallForHelp&) {
-    print(app.help());
-    return exit_code::ok;
-  } catch (const CLI::CallForVersion& x) {
-    print(std::string{x.what()} + '\n');
-    return exit_code::ok;
-  } catch (const CLI::ParseError& x) {
-    complain(explain_mistake(app, words, x));
-    return exit_code::usage;
-  }
-  if (!run) {
-    print(introduction);
-    return exit_code::ok;
-  }
-  try {
-    return run();
+    return execute();
   } catch (const command_failed& x) {
     return x.exit_code;
   }

@@ -47,3 +47,10 @@ set_tests_properties(
   program.sqlite program.postgres program.mysql84 program.redis PROPERTIES
   LABELS "program;realtime" COST 200 RESOURCE_LOCK program
   TIMEOUT 900 SKIP_RETURN_CODE 77)
+
+# With Debian's Python, which has Selenium.
+add_test(NAME program.browser
+  COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/program/in_browser.py"
+          $<TARGET_FILE:leasehold> "${PROJECT_BINARY_DIR}/screenshots")
+set_tests_properties(program.browser PROPERTIES
+  LABELS "program;realtime" TIMEOUT 900)

@@ -22,6 +22,7 @@ function(leasehold_add_fuzzer name)
 endfunction()
 
 leasehold_add_fuzzer(text
-  leasehold::config leasehold::sql leasehold_process proof_checker)
+  leasehold::actors leasehold::config leasehold::sql leasehold_process
+  proof_checker)
 find_package(CLI11 REQUIRED)
 leasehold_add_fuzzer(program leasehold_app CLI11::CLI11)

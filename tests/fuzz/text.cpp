@@ -3,6 +3,7 @@
 // What people and other programs write.
 #include "leasehold/backend/open.hpp"
 #include "leasehold/config/load.hpp"
+#include "leasehold/fleet/overview.hpp"
 #include "leasehold/process/checkpoint/checkpoint_protocol.hpp"
 
 #include "fuzz/driver.hpp"
@@ -92,10 +93,21 @@ void history_lines(std::string_view text) {
     proof::check(reader.take());
 }
 
+void stored_runs(std::string_view text) {
+  backend::row record;
+  record.work_id = "w";
+  record.state = record.history = text;
+  fleet::view all{1};
+  all.members.push_back({.roster = std::string{text}});
+  for (auto& x : fleet::unit_judge{all}.judge(record, 1).runs)
+    HOLDS(encode_note(x.note).size() <= max_note_bytes);
+}
+
 constexpr target all[] = {
-  {"configuration", configuration}, {"durations", durations},
-  {"history", history_lines},       {"socket", socket_line},
-  {"store_url", store_url},         {"work_id", work_id},
+  {"stored_runs", stored_runs}, {"configuration", configuration},
+  {"durations", durations},     {"history", history_lines},
+  {"socket", socket_line},      {"store_url", store_url},
+  {"work_id", work_id},
 };
 
 } // namespace

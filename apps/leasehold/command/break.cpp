@@ -119,8 +119,9 @@ int break_lease(const globals& flags, const break_options& options) {
   auto left = std::max(duration{x.expires_us - now}, duration{0});
   // A renewal may be in flight. The store caps this at the actual expiry.
   fence.ttl = std::min<duration>(left + std::chrono::hours{1}, max_duration);
-  execute(found, std::move(fence));
   auto by = operator_name();
+  fence.note = encode_note({.by = by, .reason = options.reason});
+  execute(found, std::move(fence));
   // The audit line ignores --quiet.
   logger{log_level::info,
          flags.log_format == "json" ? log_format::json : log_format::text}
@@ -172,7 +173,7 @@ void add_break(CLI::App& app, globals& flags, chosen& run) {
     ->required();
   cmd
     ->add_option("--reason", options.reason,
-                 "The reason, for the audit line on standard error")
+                 "The reason, for the history and the audit line")
     ->required();
   cmd->add_flag(
     "--wait", options.waits,

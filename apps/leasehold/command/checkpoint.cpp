@@ -103,7 +103,14 @@ int print_state(const globals& flags, const std::optional<std::string>& state) {
 // ---------------------------------------------------------------------------
 // Inside of a run: through its runner.
 
-int put(const checkpoint_client& runner, bool may_be_empty) {
+int put(const checkpoint_client& runner, bool may_be_empty,
+        const std::string& progress_flag) {
+  auto progress = parse_progress(progress_flag);
+  if (!progress && !progress_flag.empty())
+    fail(exit_code::usage,
+         fmt::format("--progress {}: expected DONE/TOTAL or DONE in whole "
+                     "numbers, such as 40/5000; nothing was stored",
+                     printable(progress_flag)));
   // Whoever writes without end, or for nobody, should hear of it soon.
   auto found = runner.window();
   if (!found.ok())
@@ -111,7 +118,8 @@ int put(const checkpoint_client& runner, bool may_be_empty) {
   // A runner that was started before an upgrade does not say it.
   auto limit
     = found.max_state_bytes > 0 ? found.max_state_bytes : largest_state;
-  auto got = runner.put_with_retry(read_input(limit, may_be_empty, &runner));
+  auto got
+    = runner.put_with_retry(read_input(limit, may_be_empty, &runner), progress);
   return got.ok() ? exit_code::ok : refused(got);
 }
 
@@ -166,6 +174,7 @@ struct put_options {
   std::string work_id;
   std::int64_t number = 0;
   std::string holder;
+  std::string progress;
   bool may_be_empty = false;
 };
 
@@ -225,9 +234,15 @@ void add_put(CLI::App& cmd, globals& flags, chosen& run) {
     ->needs(work);
   put_cmd->add_flag("--empty", options->may_be_empty,
                     "Accept empty input, which clears the checkpoint");
+  put_cmd
+    ->add_option("--progress", options->progress,
+                 "How far the work is, such as 40/5000, for list, top and the "
+                 "status page")
+    ->excludes(work);
   set_action(*put_cmd, run, [&flags, options, work] {
-    return work->count() > 0 ? put_stored(flags, *options)
-                             : put(runner_of(flags), options->may_be_empty);
+    return work->count() > 0
+             ? put_stored(flags, *options)
+             : put(runner_of(flags), options->may_be_empty, options->progress);
   });
 }
 

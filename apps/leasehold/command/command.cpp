@@ -59,8 +59,11 @@ void add_commands(CLI::App& app, globals& flags, chosen& run) {
   add_node(app, flags, run);
   add_detach(app, flags, run);
   add_checkpoint(app, flags, run);
+  add_top(app, flags, run);
   add_list(app, flags, run);
   add_show(app, flags, run);
+  add_history(app, flags, run);
+  add_check(app, flags, run);
   add_where(app, flags, run);
   add_members(app, flags, run);
   add_status(app, flags, run);

@@ -16,6 +16,7 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <vector>
 
@@ -33,56 +34,62 @@ struct list_options {
   std::string sort = "work";
 };
 
-void print_totals(const std::vector<backend::row>& rows, std::int64_t now_us) {
+using unit_list = std::vector<fleet::unit_report>;
+
+void print_totals(const unit_list& units, std::int64_t now_us) {
   std::map<std::string_view, int> counts;
-  for (auto& x : rows)
+  for (auto& x : units)
     ++counts[state_of(x, now_us)];
   std::string summary;
   for (auto& [state, n] : counts)
     summary += fmt::format("{}{} {}", summary.empty() ? ": " : ", ", n, state);
-  tell(fmt::format("{} lease{}{}", rows.size(), rows.size() == 1 ? "" : "s",
+  tell(fmt::format("{} lease{}{}", units.size(), units.size() == 1 ? "" : "s",
                    summary));
 }
 
-void print_rows(const std::vector<backend::row>& rows, std::int64_t now_us,
-                const globals& flags, bool nul, const fleet::view& view = {}) {
+void print_rows(const unit_list& units, const globals& flags, bool nul,
+                const fleet::view& view) {
   if (nul || flags.output == "name") {
-    for (auto& x : rows)
+    for (auto& x : units)
       print(nul ? x.work_id + '\0' : as_name(x.work_id) + '\n');
   } else if (flags.output == "ndjson") {
-    for (auto& x : rows)
-      print(to_document(to_json(x, now_us, view), flags.output));
+    for (auto& x : units)
+      print(to_document(to_json(x, view), flags.output));
   } else if (wants_document(flags)) {
     auto all = nlohmann::ordered_json::array();
-    for (auto& x : rows)
-      all.push_back(to_json(x, now_us, view));
+    for (auto& x : units)
+      all.push_back(to_json(x, view));
     print(to_document({{"leases", std::move(all)}}, flags.output));
   } else {
-    print_records(flags, rows, now_us, {}, view);
+    print_records(flags, units, view);
     if (flags.quiet)
       return;
-    print_totals(rows, now_us);
+    print_totals(units, view.now_us);
     // Paused work need not have a record.
     for (auto& wish : view.wishes)
       tell(wish_text(wish));
   }
 }
 
-void filter_rows(std::vector<backend::row>& rows, std::int64_t now_us,
-                 const list_options& options) {
-  std::erase_if(rows, [&](const backend::row& x) {
-    auto& states = options.states;
-    auto wanted
-      = states.empty() || std::ranges::count(states, state_of(x, now_us)) > 0;
-    return !wanted
-           || (!options.holder.empty() && holder_of(x) != options.holder);
-  });
+/// A unit is found by its condition, and by the state of its record.
+bool is_wanted(const fleet::unit_report& x, std::int64_t now_us,
+               const list_options& options) {
+  auto names = [&](std::string_view state) {
+    return std::ranges::count(options.states, state) > 0;
+  };
+  return (options.states.empty() || names(state_of(x, now_us))
+          || names(state_of(*x.record, now_us))
+          || names(to_string(x.condition)))
+         && (options.holder.empty() || holder_of(*x.record) == options.holder);
 }
 
 // Rows arrive sorted by work ID, which breaks ties.
-void sort(std::vector<backend::row>& rows, const std::string& by) {
+void sort(unit_list& units, const std::string& by) {
   using row = backend::row;
-  auto order = [&rows](auto key) { std::ranges::stable_sort(rows, {}, key); };
+  auto order = [&units](auto key) {
+    std::ranges::stable_sort(
+      units, {}, [key](auto& x) { return std::invoke(key, *x.record); });
+  };
   if (by == "left")
     order([](const row& x) {
       return std::pair{x.exit != exit_mode::none, x.expires_us};
@@ -101,7 +108,7 @@ void sort(std::vector<backend::row>& rows, const std::string& by) {
 int print_nothing(const globals& flags, const backend::store_source& source,
                   bool nul) {
   if (wants_document(flags))
-    print_rows({}, 0, flags, nul);
+    print_rows({}, flags, nul, {});
   else if (!flags.quiet)
     tell(fmt::format("store {}: no leases yet; create the table with: "
                      "leasehold schema apply{}",
@@ -116,16 +123,25 @@ int list(const globals& flags, const list_options& options) {
          "--print0 prints names; it cannot be combined with --output "
            + flags.output);
   auto source = choose_store(flags);
-  auto session = source.open();
-  auto got = list_all(*session, options.prefix, options.with_reserved);
+  fleet::view view;
+  unit_list units;
+  auto got = for_each_unit(source, options.prefix, options.with_reserved, view,
+                           [&](fleet::unit_report x) {
+                             if (!is_wanted(x, view.now_us, options))
+                               return;
+                             // Only the last run is shown, and why a unit is
+                             // failing.
+                             if (x.runs.size() > 1 && !is_trouble(x.condition))
+                               x.runs.resize(1);
+                             x.runs.shrink_to_fit();
+                             units.push_back(std::move(x));
+                           });
   if (got.also == ec::schema_missing)
     return print_nothing(flags, source, options.nul);
   require_ok(source, got);
   warn_about(flags, source, got);
-  filter_rows(got.rows, got.now_us, options);
-  sort(got.rows, options.sort);
-  print_rows(got.rows, got.now_us, flags, options.nul,
-             try_view(source, *session));
+  sort(units, options.sort);
+  print_rows(units, flags, options.nul, view);
   return exit_code::ok;
 }
 
@@ -141,10 +157,12 @@ void add_list(CLI::App& app, globals& flags, chosen& run) {
     "  leasehold list shard- -o json -c leasehold.yaml | jq\n"
     "  leasehold list -0 -c leasehold.yaml | xargs -0 -n 1 echo\n\n"
     "held: in use. lapsed: the holder crashed or was cut off. free:\n"
-    "released. retired: permanently done.\n\n"
-    "LAST EXIT is how the last holder ended; for a held lease, how the\n"
-    "previous holder ended. Narrow terminals omit the less important\n"
-    "columns. NOTE appears if a unit is paused or being handed over.");
+    "released. retired: permanently done. quarantined: held, but given up\n"
+    "after too many failures. paused: kept from starting. late: overdue.\n\n"
+    "A HOLDER in parentheses has released the lease. LAST EXIT is how the\n"
+    "last holder ended; for a held lease, how the previous holder ended.\n"
+    "Narrow terminals omit the less important columns first.\n"
+    "PROGRESS and NOTE appear if there is any.");
   auto& options = set_action(*cmd, flags, run, list);
   cmd->add_option("prefix", options.prefix, "Only work IDs with this prefix");
   cmd->add_flag("--reserved", options.with_reserved,
@@ -158,7 +176,8 @@ void add_list(CLI::App& app, globals& flags, chosen& run) {
     ->delimiter(',')
     ->expected(1)
     ->take_all()
-    ->check(CLI::IsMember({"held", "lapsed", "free", "retired"}));
+    ->check(CLI::IsMember({"held", "lapsed", "free", "retired", "quarantined",
+                           "paused", "late", "failing", "uncovered"}));
   cmd->add_option("--holder", options.holder,
                   "Only this holder's held or lapsed leases");
   cmd->add_option("--sort", options.sort, "Sort order")

@@ -16,6 +16,7 @@
 #include <CLI/CLI.hpp>
 #include <unistd.h>
 
+#include <charconv>
 #include <csignal>
 #include <cstdlib>
 #include <future>
@@ -142,8 +143,25 @@ int run_pool_command(const globals& flags,
   return run_service(flags, read, log_format_given);
 }
 
+/// A port alone, or on localhost, means this machine only.
+std::string http_address(const std::string& given) {
+  auto colon = given.rfind(':');
+  auto host = colon == given.npos ? "" : given.substr(0, colon);
+  auto port = given.substr(colon + 1);
+  std::uint16_t number = 0;
+  auto* end = port.data() + port.size();
+  if (auto got = std::from_chars(port.data(), end, number);
+      got.ec != std::errc{} || got.ptr != end || host.find('/') != host.npos)
+    fail(exit_code::usage,
+         "--http " + printable(given)
+           + ": expected ADDRESS:PORT, such as 127.0.0.1:9470");
+  return (host.empty() || host == "localhost" ? "127.0.0.1" : host) + ':'
+         + port;
+}
+
 config::load_result node_settings(const globals& flags,
-                                  const std::string& listen) {
+                                  const std::string& listen,
+                                  const std::string& http) {
   config::load_result got;
   auto& x = got.value;
   if (!flags.config.empty()) {
@@ -153,21 +171,26 @@ config::load_result node_settings(const globals& flags,
     x.elections.clear();
   } else {
     x.store.timeout = timeout_of(flags, x.store.timeout);
-    x.network.listen = node_options{}.listen;
+    if (http.empty())
+      x.network.listen = node_options{}.listen;
     // As for `run`, a SQLite file is created on first use.
     if (choose_store(flags).single_writer())
       x.store.schema = config::schema_policy::apply;
   }
   if (!listen.empty())
     x.network.listen = listen;
+  if (!http.empty())
+    x.http.listen = http_address(http);
   // A node has something to do without pools.
   std::erase_if(got.problems, [](auto& problem) {
     return problem.text.starts_with(config::nothing_to_do);
   });
-  if (got.ok() && x.network.listen.empty())
-    got.problems.push_back({config::severity::error, 0, 0,
-                            "network.listen is missing; add network: {listen: "
-                            "127.0.0.1:4800}, or use --listen"});
+  if (got.ok() && x.network.listen.empty() && x.http.listen.empty())
+    got.problems.push_back(
+      {config::severity::error, 0, 0,
+       "network.listen is missing; add network: {listen: "
+       "127.0.0.1:4800}, or use --listen; or, for the status page alone, "
+       "add http.listen or use --http"});
   return got;
 }
 
@@ -204,12 +227,14 @@ void add_pool(CLI::App& app, globals& flags, chosen& run) {
 }
 
 void add_node(CLI::App& app, globals& flags, chosen& run) {
-  auto* cmd = app.add_subcommand("node", "Serve a store to other processes");
+  auto* cmd = app.add_subcommand(
+    "node", "Serve a store to other processes, or its status page");
   cmd->group("Work");
   cmd->footer(
     "Examples:\n"
     "  leasehold node --config node.yaml\n"
-    "  leasehold node --store sqlite:///var/tmp/leases.db\n\n"
+    "  leasehold node --store sqlite:///var/tmp/leases.db\n"
+    "  leasehold node --config leasehold.yaml --http 127.0.0.1:9470\n\n"
     "Clients use the store URL leasehold://HOST:PORT and need no access to\n"
     "the database. To serve other machines, set up mutual TLS in the file's\n"
     "network section. Pools and elections in the file are not run; `pool`\n"
@@ -217,10 +242,14 @@ void add_node(CLI::App& app, globals& flags, chosen& run) {
   auto listen = std::make_shared<std::string>();
   cmd->add_option("--listen", *listen,
                   "ADDRESS:PORT to listen on (default: network.listen, or "
-                  "127.0.0.1:4800 without a file)");
-  set_action(*cmd, run, [&app, &flags, listen] {
+                  "127.0.0.1:4800 without a file and --http)");
+  auto http = std::make_shared<std::string>();
+  cmd->add_option("--http", *http,
+                  "ADDRESS:PORT for the status page and metrics (default: "
+                  "http.listen)");
+  set_action(*cmd, run, [&app, &flags, listen, http] {
     return run_service(
-      flags, [&] { return node_settings(flags, *listen); },
+      flags, [&] { return node_settings(flags, *listen, *http); },
       app.count("--log-format") > 0);
   });
 }

@@ -10,6 +10,7 @@
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/records.hpp"
+#include "leasehold/text/runs.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -26,8 +27,9 @@ struct show_options {
   bool hide_state = false;
 };
 
-void print_details(const backend::row& x, std::int64_t now_us, bool all,
-                   const canvas& on, const fleet::view& view) {
+void print_details(const backend::row& x, const fleet::unit_report& unit,
+                   bool all, const canvas& on, const fleet::view& view) {
+  auto now_us = view.now_us;
   auto line = [](std::string_view name, std::string_view value) {
     print(fmt::format("{:<17}{}\n", name, value));
   };
@@ -35,12 +37,14 @@ void print_details(const backend::row& x, std::int64_t now_us, bool all,
     // Lock tables do not record times.
     if (when == 0)
       return std::string{"-"};
-    return fmt::format(
-      "{} ({} ago)", rfc3339(when),
-      approximate(duration{std::max<std::int64_t>(now_us - when, 0)}));
+    return fmt::format("{} ({})", rfc3339(when), time_ago(when, now_us));
   };
   line("work", shown_id(x.work_id));
-  line("state", to_text(state_cell(state_of(x, now_us), on), on));
+  line("state", to_text(state_cell(state_of(unit, now_us), on), on));
+  if (is_trouble(unit.condition))
+    line("problem", on_one_line(condition_text(unit, view)));
+  if (unit.progress)
+    line("progress", progress_text(unit.progress));
   line(x.exit == exit_mode::none ? "holder" : "last holder",
        shown_id(x.holder_id));
   if (!x.details.contact.empty())
@@ -83,10 +87,11 @@ int show_lease(const globals& flags, const show_options& options) {
   auto found = find_lease(flags, options.work_id, !options.hide_state);
   warn_about(flags, found.source, found.got);
   auto& x = found.lease();
-  auto now = found.got.now_us;
   auto view = try_view(found.source, *found.session);
+  view.now_us = found.got.now_us;
+  auto unit = fleet::unit_judge{view}.judge(x, view.now_us);
   if (wants_document(flags)) {
-    auto document = to_json(x, now, view);
+    auto document = to_json(unit, view);
     document["state_base64"]
       = x.state ? nlohmann::ordered_json(process::encode_base64(*x.state))
                 : nlohmann::ordered_json(nullptr);
@@ -94,7 +99,7 @@ int show_lease(const globals& flags, const show_options& options) {
   } else if (flags.output == "name") {
     print(as_name(x.work_id) + '\n');
   } else {
-    print_details(x, now, options.whole_state, canvas_of(flags), view);
+    print_details(x, unit, options.whole_state, canvas_of(flags), view);
   }
   return exit_code::ok;
 }

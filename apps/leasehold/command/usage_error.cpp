@@ -46,7 +46,9 @@ struct synonym {
 // What other tools call our commands.
 constexpr synonym synonyms[] = {
   {"", "list", {"ls", "ps", "get", "leases"}},
-  {"", "watch", {"top", "tail", "monitor", "follow"}},
+  {"", "watch", {"tail", "monitor", "follow"}},
+  {"", "top", {"htop", "dashboard", "ui"}},
+  {"", "history", {"log", "logs", "runs", "last"}},
   {"", "show", {"cat", "info", "inspect", "describe"}},
   {"", "run", {"exec"}},
   {"", "lock", {"flock"}},
@@ -61,7 +63,7 @@ constexpr synonym synonyms[] = {
   {"", "forget", {"rm", "remove", "delete"}},
   {"", "sweep", {"prune", "gc", "clean"}},
   {"", "schema apply", {"init", "migrate", "setup", "install"}},
-  {"", "config check", {"validate", "check", "lint"}},
+  {"", "config check", {"validate", "lint"}},
   {"", "config explain", {"explain"}},
   {"", "status", {"health", "ping"}},
   {"", "checkpoint put", {"put", "save"}},

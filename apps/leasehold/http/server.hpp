@@ -16,6 +16,7 @@ struct request {
 };
 
 inline constexpr const char* plain_text = "text/plain; charset=utf-8";
+inline constexpr const char* html_text = "text/html; charset=utf-8";
 
 struct response {
   int status = 200;

@@ -138,7 +138,7 @@ void add_shares(families& to, const process_status& now) {
     to.push_back(std::move(*each));
 }
 
-void add_wishes(families& to, const process_status& now) {
+void add_wishes(families& to, const fleet::view& view) {
   // Their labels are free text, so their number needs a bound.
   constexpr std::size_t most_series = 100;
   auto counts = family("leasehold_wishes", "Wishes in force, by kind.");
@@ -146,22 +146,43 @@ void add_wishes(families& to, const process_status& now) {
   for (auto kind : {wish_kind::pause, wish_kind::handover, wish_kind::drain})
     add(counts,
         static_cast<double>(
-          std::ranges::count(now.view.wishes, kind, &fleet::wish::kind)),
+          std::ranges::count(view.wishes, kind, &fleet::wish::kind)),
         {{"kind", to_string(kind)}});
   auto ends = family("leasehold_wish_end_timestamp_seconds",
                      "When a wish ends; 0 if it lasts until it is withdrawn.");
+  auto starts
+    = family("leasehold_wish_start_timestamp_seconds", "When a wish was made.");
   std::set<std::vector<pm::ClientMetric::Label>> seen;
-  for (auto& x : now.view.wishes) {
+  for (auto& x : view.wishes) {
     std::vector<pm::ClientMetric::Label> labels{
       {"by", on_one_line(x.by)},
       {"kind", to_string(x.kind)},
       {"reason", on_one_line(x.reason)},
       {"subject", on_one_line(subject_of(x))}};
-    if (seen.size() < most_series && seen.insert(labels).second)
-      add(ends, static_cast<double>(x.until_us) / 1e6, std::move(labels));
+    if (seen.size() >= most_series || !seen.insert(labels).second)
+      continue;
+    add(starts, static_cast<double>(x.since_us) / 1e6, labels);
+    add(ends, static_cast<double>(x.until_us) / 1e6, std::move(labels));
   }
-  to.push_back(std::move(counts));
-  to.push_back(std::move(ends));
+  for (auto* each : {&counts, &starts, &ends})
+    to.push_back(std::move(*each));
+}
+
+void add_fleet(families& to, const fleet::overview& all) {
+  using counts = std::array<std::size_t, fleet::unit_condition_count>;
+  std::map<std::string_view, counts> pools{{"", {}}};
+  for (auto& x : all.fleet.members)
+    pools[x.pool];
+  for (auto& x : all.units)
+    ++pools[x.pool].at(static_cast<std::size_t>(x.condition));
+  auto units = family("leasehold_fleet_units",
+                      "Units of work in the whole store, by condition.");
+  for (auto& [pool, found] : pools)
+    for (std::size_t i = 0; i < found.size(); ++i)
+      add(units, static_cast<double>(found.at(i)),
+          {{"condition", to_string(static_cast<fleet::unit_condition>(i))},
+           {"pool", on_one_line(pool)}});
+  to.push_back(std::move(units));
 }
 
 void add_elections(families& to, const process_status& now) {
@@ -507,11 +528,16 @@ void metrics::begin_stop() {
     never, steady_clock::now().time_since_epoch().count());
 }
 
-std::string metrics::render(const process_status& now) const {
+std::string metrics::render(const process_status& now,
+                            const fleet::overview* fleet) const {
   auto all = impl_->all.registry.Collect();
   add_pools(all, now);
   add_shares(all, now);
-  add_wishes(all, now);
+  // A node has no pool that would read the wishes for it.
+  add_wishes(all, now.view.now_us == 0 && fleet != nullptr ? fleet->fleet
+                                                           : now.view);
+  if (fleet != nullptr)
+    add_fleet(all, *fleet);
   add_elections(all, now);
   add_store(all, now);
   add_program(all, now);

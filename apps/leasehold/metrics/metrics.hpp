@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/fleet/overview.hpp"
 #include "leasehold/metrics/status.hpp"
 #include "leasehold/observer.hpp"
 #include "leasehold/process/supervisor.hpp"
@@ -31,8 +32,9 @@ public:
   /// From now on runs end because the process stops.
   void begin_stop();
 
-  /// Everything in Prometheus' text format 0.0.4.
-  std::string render(const process_status& now) const;
+  /// Everything in Prometheus' text format 0.0.4. `fleet` may be null.
+  std::string render(const process_status& now,
+                     const fleet::overview* fleet = nullptr) const;
 
 private:
   struct impl;

@@ -141,8 +141,8 @@ process_status monitor::status() const {
   return result;
 }
 
-std::string monitor::render_metrics() const {
-  return metrics_.render(status());
+std::string monitor::render_metrics(const fleet::overview* fleet) const {
+  return metrics_.render(status(), fleet);
 }
 
 std::string monitor::summary() const {

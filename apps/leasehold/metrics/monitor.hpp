@@ -79,7 +79,8 @@ public:
 
   process_status status() const;
 
-  std::string render_metrics() const;
+  /// `fleet` is null while it is not known.
+  std::string render_metrics(const fleet::overview* fleet = nullptr) const;
 
   /// One line for people.
   std::string summary() const;

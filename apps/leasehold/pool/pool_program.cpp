@@ -102,7 +102,7 @@ class pool_program {
 public:
   pool_program(const config::file& settings, const settings_source& origin,
                const backend::store_source& source, logger& log)
-    : settings_(settings), origin_(origin), log_(log),
+    : settings_(settings), origin_(origin), source_(source), log_(log),
       options_(supervision(settings, log)),
       monitor_(settings.node_holder.empty() ? default_holder()
                                             : settings.node_holder,
@@ -116,8 +116,8 @@ public:
 
   int run() {
     try {
-      service_.emplace(monitor_, pools_.system(), pools_.store(), settings_,
-                       log_);
+      service_.emplace(monitor_, pools_.system(), pools_.store(), source_,
+                       settings_, log_);
     } catch (const std::runtime_error& x) {
       log_.write(log_level::error, "http_failed", {{"detail", x.what()}});
       return exit_code::bad_config;
@@ -148,10 +148,15 @@ private:
     return [this, handler] { loop_.post(std::bind_front(handler, this)); };
   }
 
+  /// It serves leases, or nothing but pages.
+  bool is_node() const {
+    return node_ || (settings_.pools.empty() && settings_.elections.empty());
+  }
+
   void on_ended() {
     // A reload may have started something in the meantime, and clients still
     // need a node whose own work is done.
-    if (pools_.running() || (node_ && stops_ == 0))
+    if (pools_.running() || (is_node() && stops_ == 0))
       return;
     // The loop still finishes its round, which must not start anything.
     ended_ = true;
@@ -191,7 +196,7 @@ private:
                {{"signal", signal}});
     monitor_.stopping();
     pools_.stop(stops_ > 1);
-    if (node_)
+    if (is_node())
       on_ended();
   }
 
@@ -214,6 +219,7 @@ private:
 
   const config::file& settings_;
   const settings_source& origin_;
+  const backend::store_source& source_;
   logger& log_;
   int stops_ = 0;
   steady_clock::time_point first_stop_;

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/pool/service.hpp"
 
+#include "leasehold/http/fleet_page.hpp"
 #include "leasehold/http/page.hpp"
 #include "leasehold/http/server.hpp"
 #include "leasehold/http/status_json.hpp"
+#include "leasehold/http/unit_page.hpp"
 #include "leasehold/log/log.hpp"
 #include "leasehold/metrics/monitor.hpp"
 #include "leasehold/text/document.hpp"
@@ -28,6 +30,11 @@ constexpr duration calm = 5s;
 constexpr duration eager = 1s;
 
 constexpr auto ping_limit = 1s;
+
+// How long a request waits for a read of the fleet, and how old one may be for
+// metrics.
+constexpr duration fleet_patience = 1s;
+constexpr duration fleet_metrics_age = 10s;
 
 /// Counts pings and their answers.
 class pulse {
@@ -147,7 +154,10 @@ std::string describe(const std::vector<health_check>& checks, bool verbose) {
 struct service::impl {
   monitor& watch;
   config::http_options options;
+  overview_reader fleet;
   std::shared_ptr<pulse> pings = std::make_shared<pulse>();
+  /// Only for the thread that makes pages.
+  http::holder_colors colors{};
   caf::actor health{};
   std::optional<http::server> server{};
   std::jthread reporter{};
@@ -163,14 +173,26 @@ struct service::impl {
       return {is_ready(checks) ? 200 : 503, http::plain_text,
               describe(checks, x.query.find("verbose") != std::string::npos)};
     }
-    if (x.path == "/metrics")
+    if (x.path == "/metrics") {
+      auto seen = fleet.get(fleet_metrics_age, fleet_patience);
+      auto is_current = seen.is_known() && seen.failure.ok();
       return {200, "text/plain; version=0.0.4; charset=utf-8",
-              watch.render_metrics()};
+              watch.render_metrics(is_current ? seen.all.get() : nullptr)};
+    }
     if (x.path == "/status.json")
       return {200, "application/json",
               to_json_text(http::to_json(watch.status()), 1) + '\n'};
-    if (x.path == "/" && options.page)
-      return {200, "text/html; charset=utf-8", http::make_page(watch.status())};
+    if (x.path == "/process" && options.page)
+      return {200, http::html_text, http::make_page(watch.status())};
+    if ((x.path == "/" || x.path == "/unit") && options.page) {
+      auto seen = fleet.get({}, fleet_patience);
+      auto query = http::page_query::parse(x.query);
+      colors.update(*seen.all);
+      if (x.path == "/unit")
+        return http::make_unit_page(watch.status(), seen, colors, query);
+      return {200, http::html_text,
+              http::make_fleet_page(watch.status(), seen, colors, query)};
+    }
     return {404, http::plain_text,
             "not found; try /livez, /readyz, /metrics or /status.json\n"};
   }
@@ -195,8 +217,9 @@ struct service::impl {
 };
 
 service::service(monitor& watch, caf::actor_system& sys, backend_actor store,
+                 const backend::store_source& source,
                  const config::file& settings, logger& log)
-  : impl_(new impl{watch, settings.http}) {
+  : impl_(new impl{watch, settings.http, overview_reader{source}}) {
   auto serves = !settings.http.listen.empty();
   if (!serves && !watch.manager().present())
     return;

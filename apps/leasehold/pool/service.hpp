@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/backend/open.hpp"
 #include "leasehold/caf.hpp"
 #include "leasehold/config/options.hpp"
 #include "leasehold/messages.hpp"
@@ -19,7 +20,8 @@ class service {
 public:
   /// @throws std::runtime_error if it cannot listen.
   service(monitor& watch, caf::actor_system& sys, backend_actor store,
-          const config::file& settings, logger& log);
+          const backend::store_source& source, const config::file& settings,
+          logger& log);
 
   service(const service&) = delete;
   service& operator=(const service&) = delete;

@@ -55,14 +55,14 @@ struct quarantine_rule {
   std::shared_ptr<crash_book> crashes;
   decltype(pool_watch::on_quarantine) notify;
 
-  bool operator()(const assignment& job, const work_result& how,
-                  bool new_state) const {
+  std::string operator()(const assignment& job, const work_result& how,
+                         bool new_state) const {
     auto& tok = job.tok;
     auto failures
       = crashes->note(tok.work_id(), how.code == ec::work_failed, new_state);
     auto limit = settings->quarantine_after;
     if (limit == 0 || failures < limit)
-      return false;
+      return {};
     // After the quarantine, the count starts again from zero.
     crashes->clear(tok.work_id());
     notify(tok, failures, how.detail);
@@ -76,7 +76,8 @@ struct quarantine_rule {
                                     "--reason repaired",
                                     shell_word(as_name(tok.work_id())),
                                     tok.number())}});
-    return true;
+    return fmt::format("{}, {} time{} in a row", how.detail, failures,
+                       failures == 1 ? "" : "s");
   }
 };
 

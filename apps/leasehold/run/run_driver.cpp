@@ -19,6 +19,9 @@ using namespace std::chrono_literals;
 // Between attempts, between terms, and between updates of the wait display.
 constexpr auto poll_interval = 1s;
 
+// The store may be why the lease was lost.
+constexpr auto loss_note_limit = 500ms;
+
 } // namespace
 
 run_driver::run_driver(caf::actor_config& cfg, const run_settings& settings,
@@ -178,7 +181,8 @@ void run_driver::release_lock(term_report report) {
   auto reason = exit == report.prior ? release_reason::unused
                 : is_new             ? release_reason::stop
                                      : release_reason::none;
-  post(this, release_request{tok, exit, reason})
+  run_note note{.ending = run_ending::stopped, .reason = "it served as a lock"};
+  post(this, release_request{tok, exit, reason, std::move(note)})
     .request(lease_, runner_options{}.cleanup)
     .then(
       [=, this](const confirmation&) mutable {
@@ -224,7 +228,20 @@ void run_driver::forget(const token& tok, term_report report) {
   });
 }
 
+// The LEASE reports a loss by itself, but this process may end before it has.
 void run_driver::end_term(term_report& report) {
+  if (!report.lost || report.recorded != exit_mode::none)
+    return explain_term(report);
+  auto tok = internal::token_access::make(settings_.work_id, settings_.holder,
+                                          report.number, 0);
+  auto go_on = [this, report]() mutable { explain_term(report); };
+  post(this, read_request{tok, internal::loss_note(report.code)})
+    .request(lease_, loss_note_limit)
+    .then([go_on](const prior&) mutable { go_on(); },
+          [go_on](const caf::error&) mutable { go_on(); });
+}
+
+void run_driver::explain_term(term_report& report) {
   if (!report.lost || report.code != ec::fenced) {
     finish_term(report);
     return;

@@ -73,6 +73,9 @@ private:
   /// Finds out who has taken the lease away.
   void end_term(term_report& report);
 
+  /// Finds out who has taken a lost lease.
+  void explain_term(term_report& report);
+
   std::string explain_fence(const backend::listing& now) const;
 
   void finish_term(term_report& report);

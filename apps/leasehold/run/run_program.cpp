@@ -167,6 +167,14 @@ private:
 
   // -- in the actors' threads -------------------------------------------------
 
+  void on_acquire(std::string_view, const token& tok, const prior&,
+                  const result_info& info) override {
+    if (info.code != ec::none)
+      return;
+    granted_at_ = steady_clock::now();
+    began_us_ = tok.expires_us() - settings_.ttl.count();
+  }
+
   void on_checkpoint(const token&, std::size_t,
                      const result_info& info) override {
     outages_.note(outage_log::call::checkpoint, info);
@@ -191,6 +199,11 @@ private:
 
   int on_term(term_report& x) {
     x.stopped = x.stopped || stop_signal_ != 0;
+    if (auto began_us = began_us_.exchange(0); x.number != 0) {
+      x.began_us = began_us;
+      x.took = std::chrono::duration_cast<duration>(steady_clock::now()
+                                                    - granted_at_.load());
+    }
     if (!x.child && x.code == ec::cancelled)
       x.gave_up = stop_signal_;
     auto code = exit_code_of(x, settings_.held_exit);
@@ -291,6 +304,9 @@ private:
   /// The signal that asked us to stop; 0 if none has.
   std::atomic<int> stop_signal_{0};
   std::atomic<bool> killed_{false};
+  /// The last grant, by the store's clock and by ours.
+  std::atomic<std::int64_t> began_us_{0};
+  std::atomic<steady_clock::time_point> granted_at_{};
   steady_clock::time_point stopped_at_;
   int running_hooks_ = 0;
   int exit_code_ = 0;

@@ -7,6 +7,7 @@
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
+#include "leasehold/text/runs.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -149,6 +150,9 @@ std::string to_json_line(const term_report& x, const run_settings& settings,
   line["recorded_exit"] = to_string(x.recorded);
   line["error"] = to_string(x.code);
   line["detail"] = x.detail;
+  run_record run{.began_us = x.began_us,
+                 .ended_us = x.began_us + x.took.count()};
+  add_times(line, &run, 0);
   // Valid JSON on one line, whatever bytes a message contains.
   return to_json_text(line, -1) + '\n';
 }

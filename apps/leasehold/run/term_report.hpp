@@ -20,6 +20,12 @@ struct term_report {
   exit_mode prior = exit_mode::none;
   std::string prior_holder;
 
+  /// When the lease was granted, by the store's clock; 0 if it was not.
+  std::int64_t began_us = 0;
+
+  /// From then until its release or loss.
+  duration took{0};
+
   /// Absent if there was no attempt to start the command.
   std::optional<process::child_exit> child;
 

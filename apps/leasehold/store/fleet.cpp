@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include <optional>
+
 namespace leasehold::app {
 
 void require_leases(const backend::store_source& source,
@@ -18,7 +20,7 @@ void require_leases(const backend::store_source& source,
 
 void require_new_table(const backend::store_source& source,
                        const backend::failure& found, std::string_view what) {
-  if (found.also != ec::schema_outdated)
+  if (found.also != ec::schema_outdated || found.lacks_only_history)
     return;
   complain(source, fmt::format("cannot use {}: {}", what, found.detail));
   throw command_failed{exit_code::bad_data};
@@ -52,6 +54,25 @@ fleet::view try_view(const backend::store_source& source,
     return std::move(got).value();
   complain(source, "pauses and handovers are not shown: " + got.why().detail);
   return {};
+}
+
+backend::listing
+for_each_unit(const backend::store_source& source, const std::string& prefix,
+              bool with_reserved, fleet::view& all,
+              const std::function<void(fleet::unit_report)>& take) {
+  auto session = source.open();
+  std::optional<fleet::unit_judge> judge;
+  return list_pages(*session, fleet::overview_query(prefix),
+                    [&](backend::listing& page) {
+                      if (!judge)
+                        judge.emplace(all = try_view(source, *session));
+                      all.now_us = page.now_us;
+                      if (!with_reserved)
+                        hide_reserved(page.rows, prefix);
+                      for (auto& x : page.rows)
+                        take(judge->judge(std::move(x), page.now_us));
+                      return true;
+                    });
 }
 
 } // namespace leasehold::app

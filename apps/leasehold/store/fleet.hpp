@@ -4,9 +4,12 @@
 #pragma once
 
 #include "leasehold/fleet/control.hpp"
+#include "leasehold/fleet/overview.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/output.hpp"
 
+#include <functional>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -27,6 +30,14 @@ void require_support(const backend::store_source& source,
 /// For commands that are useful without it: after a failure, it warns and
 /// returns an empty view.
 fleet::view try_view(const backend::store_source& source, backend::store& from);
+
+/// Passes `take` each unit that has a record and whose ID starts with `prefix`,
+/// a page at a time, after it has read the view into `all`. Returns what
+/// `list_pages` does.
+backend::listing
+for_each_unit(const backend::store_source& source, const std::string& prefix,
+              bool with_reserved, fleet::view& all,
+              const std::function<void(fleet::unit_report)>& take);
 
 /// Reports the error and fails unless the call has succeeded.
 template <class T>

@@ -23,12 +23,9 @@ constexpr std::uint32_t page_rows = 5000;
 
 } // namespace
 
-backend::listing list_all(backend::store& from, const std::string& prefix,
-                          bool with_reserved) {
-  backend::list_query query;
-  query.with_details = true;
-  query.prefix = prefix;
-  query.limit = page_rows;
+backend::listing
+list_pages(backend::store& from, backend::list_query query,
+           const std::function<bool(backend::listing&)>& take) {
   backend::listing result;
   for (;;) {
     auto got = from.list(query);
@@ -38,16 +35,28 @@ backend::listing list_all(backend::store& from, const std::string& prefix,
     result.is_replica = got.is_replica;
     if (!got.detail.empty())
       result.detail = got.detail;
-    auto full = got.rows.size() == page_rows;
+    auto full = got.rows.size() == query.limit;
     if (full)
       query.after = got.rows.back().work_id;
-    if (!with_reserved)
-      hide_reserved(got.rows, prefix);
-    std::move(got.rows.begin(), got.rows.end(),
-              std::back_inserter(result.rows));
-    if (!full)
+    if (!take(got) || !full)
       return result;
   }
+}
+
+backend::listing list_all(backend::store& from, const std::string& prefix) {
+  backend::list_query query;
+  query.with_details = true;
+  query.prefix = prefix;
+  query.limit = page_rows;
+  std::vector<backend::row> rows;
+  auto result = list_pages(from, query, [&](backend::listing& page) {
+    hide_reserved(page.rows, prefix);
+    std::move(page.rows.begin(), page.rows.end(), std::back_inserter(rows));
+    return true;
+  });
+  if (result.code == ec::none)
+    result.rows = std::move(rows);
+  return result;
 }
 
 void hide_reserved(std::vector<backend::row>& rows, std::string_view prefix) {
@@ -62,7 +71,7 @@ backend::listing list_one(backend::store& from, const std::string& work_id,
   backend::list_query query;
   query.work_id = work_id;
   query.with_state = with_state;
-  query.with_details = true;
+  query.with_details = query.with_history = true;
   return from.list(query);
 }
 

@@ -7,6 +7,7 @@
 #include "leasehold/store/choice.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -23,14 +24,19 @@ struct finding {
   }
 };
 
+/// Passes `take` each page of what `query` selects, with at most `query.limit`
+/// rows, until it returns false. Returns the first failure, or else a listing
+/// without rows.
+backend::listing list_pages(backend::store& from, backend::list_query query,
+                            const std::function<bool(backend::listing&)>& take);
+
 /// All rows whose work IDs start with `prefix`, or the first failure.
-backend::listing list_all(backend::store& from, const std::string& prefix,
-                          bool with_reserved = false);
+backend::listing list_all(backend::store& from, const std::string& prefix);
 
 /// Removes the records of the fleet, unless `prefix` asks for them.
 void hide_reserved(std::vector<backend::row>& rows, std::string_view prefix);
 
-/// The row of one work ID, if it exists.
+/// The row of one work ID with its details and history, if it exists.
 backend::listing list_one(backend::store& from, const std::string& work_id,
                           bool with_state = false);
 

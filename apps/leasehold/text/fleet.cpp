@@ -5,6 +5,7 @@
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/records.hpp"
+#include "leasehold/text/runs.hpp"
 
 #include <fmt/format.h>
 
@@ -25,6 +26,19 @@ std::string wish_text(const fleet::wish& x) {
                 ? printable(x.units.begin()->first)
                 : fmt::format("a group of {} units", x.units.size());
   return fmt::format("{} is {}", what, describe(x));
+}
+
+std::string wish_summary(const fleet::wish& x, std::int64_t now_us) {
+  auto text = x.kind == wish_kind::pause   ? x.subject + '*'
+              : x.kind == wish_kind::drain ? x.subject
+              : x.units.size() == 1        ? x.units.begin()->first
+                                    : fmt::format("{} units", x.units.size());
+  if (!x.reason.empty())
+    text += ": " + x.reason;
+  text += fmt::format(" (by {}, {}", x.by, time_ago(x.since_us, now_us));
+  if (x.until_us != 0 && x.kind != wish_kind::handover)
+    text += ", for another " + approximate(duration{x.until_us - now_us});
+  return text + ')';
 }
 
 std::string subject_of(const fleet::wish& x) {
@@ -81,14 +95,21 @@ ordered_json to_json(const std::vector<fleet::member>& all) {
   return result;
 }
 
-ordered_json to_json(const backend::row& x, std::int64_t now_us,
-                     const fleet::view& all) {
+ordered_json to_json(const fleet::unit_report& x, const fleet::view& all) {
   auto or_null = [](const fleet::wish* found) {
     return found == nullptr ? ordered_json(nullptr) : to_json(*found);
   };
-  auto result = to_json(x, now_us);
+  auto result = to_json(x.record.value_or(backend::row{}), all.now_us);
+  auto* last = x.runs.empty() ? nullptr : &x.runs.front();
+  add_times(result, last, all.now_us);
   result["pause"] = or_null(pause_of(all, x.work_id));
   result["handover"] = or_null(handover_of(all, x.work_id));
+  result["condition"] = to_string(x.condition);
+  result["due_at"] = time_or_null(x.due_us);
+  result["late"] = x.is_late;
+  result["progress"] = to_json(x.progress);
+  result["last_run"] = last == nullptr ? ordered_json(nullptr)
+                                       : to_json(x.work_id, *last, all.now_us);
   return result;
 }
 

@@ -3,7 +3,7 @@
 // How members and wishes are shown, to people and to programs.
 #pragma once
 
-#include "leasehold/fleet/view.hpp"
+#include "leasehold/fleet/overview.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -19,6 +19,9 @@ std::string prefix_text(std::string_view prefix);
 /// One line that says what a wish applies to, who made it, why and until when.
 std::string wish_text(const fleet::wish& x);
 
+/// The same with times from now, and the reason early enough to survive a cut.
+std::string wish_summary(const fleet::wish& x, std::int64_t now_us);
+
 /// The prefix of a pause or the holder of a drain; empty for a handover.
 std::string subject_of(const fleet::wish& x);
 
@@ -31,8 +34,9 @@ nlohmann::ordered_json to_json(const std::vector<fleet::wish>& all);
 
 nlohmann::ordered_json to_json(const std::vector<fleet::member>& all);
 
-/// A lease with the wishes that apply to it.
-nlohmann::ordered_json to_json(const backend::row& x, std::int64_t now_us,
+/// A lease with the wishes that apply to it, its condition and its last run.
+/// @pre It has a record.
+nlohmann::ordered_json to_json(const fleet::unit_report& x,
                                const fleet::view& all);
 
 } // namespace leasehold::app

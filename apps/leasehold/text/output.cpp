@@ -20,6 +20,8 @@ namespace {
 // The errno of the first failed write; 0 if none.
 int output_error = 0;
 
+std::vector<std::string>* held_messages = nullptr;
+
 void flush_output() {
   if (std::fflush(stdout) != 0 && output_error == 0)
     output_error = errno;
@@ -55,6 +57,8 @@ void do_without_closed_streams() {
 }
 
 void tell(std::string_view text) {
+  if (held_messages != nullptr)
+    return held_messages->push_back(without_passwords(std::string{text}));
   // Keeps the order when both streams go to the same place.
   flush_output();
   // Messages may quote untrusted text, which must not control the terminal.
@@ -64,6 +68,10 @@ void tell(std::string_view text) {
 
 void complain(std::string_view text) {
   tell(fmt::format("leasehold: {}", text));
+}
+
+void hold_messages(std::vector<std::string>* to) {
+  held_messages = to;
 }
 
 void fail(int code, std::string_view text) {

@@ -5,7 +5,9 @@
 
 #include "leasehold/globals.hpp"
 
+#include <string>
 #include <string_view>
+#include <vector>
 
 namespace leasehold::app {
 
@@ -24,6 +26,10 @@ void tell(std::string_view text);
 
 /// "leasehold: TEXT" on standard error.
 void complain(std::string_view text);
+
+/// Appends the lines of `tell` and `complain` to `to` instead of writing them,
+/// until it is called with null. For the main thread.
+void hold_messages(std::vector<std::string>* to);
 
 /// Complains, and ends the command with `code` by throwing `command_failed`.
 /// For the main thread, while no lease is held.

@@ -8,51 +8,85 @@
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/quantity.hpp"
+#include "leasehold/text/runs.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 
 namespace leasehold::app {
 
 namespace {
 
-std::string ago(std::int64_t when_us, std::int64_t now_us) {
-  // Lock tables do not record times.
-  if (when_us == 0)
-    return "-";
-  return approximate(duration{std::max<std::int64_t>(now_us - when_us, 0)})
-         + " ago";
-}
-
 tone tone_of(std::string_view state) {
-  return state == "held"     ? tone::good
-         : state == "lapsed" ? tone::bad
-                             : tone::quiet;
+  return state == "held"                               ? tone::good
+         : state == "lapsed" || state == "quarantined" ? tone::bad
+         : state == "paused" || state == "late"        ? tone::attention
+                                                       : tone::quiet;
 }
 
-std::vector<cell> to_cells(const backend::row& x, std::int64_t now_us,
+/// The table of `list`. A column whose cells are all empty is left out.
+enum list_column : std::size_t {
+  when_column,
+  work_column,
+  state_column,
+  holder_column,
+  token_column,
+  left_column,
+  size_column,
+  updated_column,
+  exit_column,
+  acquired_column,
+  previous_column,
+  progress_column,
+  note_column,
+};
+
+cell note_cell(const fleet::unit_report& x, const fleet::view& all) {
+  auto text = wish_note(all, x.work_id);
+  if (x.condition == fleet::unit_condition::failing)
+    text = "failing: " + on_one_line(brief_text(x, all));
+  else if (x.condition == fleet::unit_condition::uncovered)
+    text = "nobody works on it";
+  else if (is_trouble(x.condition))
+    text = on_one_line(brief_text(x, all));
+  return {text, text.empty() ? tone::plain : tone::attention};
+}
+
+std::vector<cell> to_cells(const fleet::unit_report& unit,
+                           const backend::row& x, const fleet::view& all,
                            bool wide, const canvas& on) {
-  auto& holder = holder_of(x);
-  std::vector<cell> result{
+  auto holder = shown_id(x.holder_id);
+  auto previous
+    = x.previous_holder_id.empty() ? "-" : shown_id(x.previous_holder_id);
+  return {
+    {},
     {shown_id(x.work_id)},
-    state_cell(state_of(x, now_us), on),
-    {holder.empty() ? "-" : shown_id(holder)},
+    state_cell(state_of(unit, all.now_us), on),
+    holder_of(x).empty() ? cell{'(' + holder + ')', tone::quiet} : cell{holder},
     {std::to_string(x.number)},
-    {left_of(x, now_us)},
+    {left_of(x, all.now_us)},
     {x.state_bytes ? short_size(*x.state_bytes) : "-"},
-    {ago(x.updated_us, now_us)},
+    {time_ago(x.updated_us, all.now_us)},
     exit_cell(x.exit == exit_mode::none ? x.previous_exit : x.exit, on),
+    {wide ? rfc3339(x.acquired_us) : ""},
+    {wide ? previous : ""},
+    {progress_text(unit.progress)},
+    note_cell(unit, all),
   };
-  if (wide) {
-    result.push_back({rfc3339(x.acquired_us)});
-    result.push_back(
-      {x.previous_holder_id.empty() ? "-" : shown_id(x.previous_holder_id)});
-  }
-  return result;
 }
 
 } // namespace
+
+std::string_view state_of(const fleet::unit_report& x, std::int64_t now_us) {
+  using fleet::unit_condition;
+  auto stored = x.record ? state_of(*x.record, now_us) : "free";
+  return x.condition == unit_condition::quarantined ? "quarantined"
+         : x.condition == unit_condition::paused    ? "paused"
+         : x.is_late && stored != "lapsed"          ? "late"
+                                                    : stored;
+}
 
 std::string_view state_of(const backend::row& x, std::int64_t now_us) {
   if (x.exit == exit_mode::retired)
@@ -86,6 +120,8 @@ nlohmann::ordered_json to_json(const backend::row& x, std::int64_t now_us) {
   result["exit_reason"] = to_string(x.details.reason);
   result["last_success_began_at"] = time_or_null(x.details.success_began_us);
   result["last_success_ended_at"] = time_or_null(x.details.success_ended_us);
+  auto runs = runs_of(x, now_us);
+  add_times(result, runs.empty() ? nullptr : &runs.front(), now_us);
   return result;
 }
 
@@ -114,10 +150,7 @@ std::string standing(const backend::row& x, std::int64_t now_us) {
 }
 
 cell state_cell(std::string_view state, const canvas& on) {
-  auto color = tone_of(state);
-  if (!on.is_terminal)
-    return {std::string{state}, color};
-  return {fmt::format("{} {}", on.symbol(color), state), color};
+  return marked_cell(std::string{state}, tone_of(state), on);
 }
 
 cell exit_cell(exit_mode mode, const canvas& on) {
@@ -127,45 +160,56 @@ cell exit_cell(exit_mode mode, const canvas& on) {
   return {fmt::format("{} {}", to_string(mode), on.symbol(color)), color};
 }
 
-void print_records(const globals& flags, const std::vector<backend::row>& rows,
-                   std::int64_t now_us, const std::vector<std::string>& when,
-                   const fleet::view& all) {
+void print_records(const globals& flags,
+                   const std::vector<fleet::unit_report>& units,
+                   const fleet::view& all,
+                   const std::vector<std::string>& when) {
+  constexpr std::array names{
+    "WHEN",      "WORK",     "STATE",           "HOLDER",
+    "TOKEN",     "LEFT",     "STATE SIZE",      "UPDATED",
+    "LAST EXIT", "ACQUIRED", "PREVIOUS HOLDER", "PROGRESS",
+    "NOTE"};
   auto on = canvas_of(flags);
   auto wide = flags.output == "wide";
-  // The work ID is neither dropped nor shortened.
-  std::vector<std::size_t> minor{5, 6, 3, 7};
-  std::vector<std::size_t> elastic{2};
-  std::vector<std::vector<cell>> lines(1);
-  for (auto* name : {"WORK", "STATE", "HOLDER", "TOKEN", "LEFT", "STATE SIZE",
-                     "UPDATED", "LAST EXIT"})
-    lines[0].push_back({name});
-  if (wide) {
-    lines[0].push_back({"ACQUIRED"});
-    lines[0].push_back({"PREVIOUS HOLDER"});
-    minor = {9, 8, 5, 6, 3, 7};
-  }
-  for (auto& x : rows)
-    lines.push_back(to_cells(x, now_us, wide, on));
-  auto note_of = [&all](auto& x) { return wish_note(all, x.work_id); };
-  if (std::ranges::any_of(rows, [&](auto& x) { return !note_of(x).empty(); })) {
-    elastic.push_back(lines[0].size());
-    lines[0].push_back({"NOTE"});
-    for (std::size_t i = 0; i < rows.size(); ++i) {
-      auto note = note_of(rows[i]);
-      lines[i + 1].push_back(note.empty() ? cell{"-"}
-                                          : cell{note, tone::attention});
-    }
-  }
-  if (!when.empty()) {
-    for (std::size_t i = 0; i < lines.size(); ++i)
-      lines[i].insert(lines[i].begin(), cell{i == 0 ? "WHEN" : when[i - 1]});
-    for (auto* columns : {&minor, &elastic})
-      for (auto& i : *columns)
-        ++i;
+  std::vector<std::vector<cell>> lines(1, std::vector<cell>(names.size()));
+  for (auto& x : units)
+    if (x.record)
+      lines.push_back(to_cells(x, *x.record, all, wide, on));
+  for (std::size_t i = 0; i < when.size() && i + 1 < lines.size(); ++i)
+    lines[i + 1][when_column].text = when[i];
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    auto is_used = [i](auto& line) { return !line[i].text.empty(); };
+    if ((i < work_column || i > (wide ? previous_column : exit_column))
+        && std::ranges::none_of(lines, is_used))
+      continue;
+    lines[0][i].text = names[i];
+    for (auto& line : lines)
+      if (!is_used(line))
+        line[i].text = "-";
   }
   if (flags.no_headers)
     lines.erase(lines.begin());
-  print(to_table(lines, minor, elastic, on));
+  constexpr std::array<std::size_t, 6> minor{previous_column, acquired_column,
+                                             size_column,     updated_column,
+                                             token_column,    exit_column};
+  constexpr std::array<std::size_t, 1> elastic{note_column};
+  constexpr std::array<std::size_t, 3> last{left_column, progress_column,
+                                            note_column};
+  // Only a holder that takes half a line by itself is ever shortened.
+  constexpr std::array<std::size_t, 1> holder{holder_column};
+  print(to_table(lines, minor, elastic, on,
+                 {.last = last, .name = work_column, .last_elastic = holder}));
+}
+
+void print_records(const globals& flags, const std::vector<backend::row>& rows,
+                   std::int64_t now_us, const std::vector<std::string>& when) {
+  fleet::view alone{now_us};
+  fleet::unit_judge judge{alone};
+  std::vector<fleet::unit_report> units;
+  units.reserve(rows.size());
+  for (auto& x : rows)
+    units.push_back(judge.judge(x, now_us));
+  print_records(flags, units, alone, when);
 }
 
 } // namespace leasehold::app

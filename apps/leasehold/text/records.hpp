@@ -4,7 +4,7 @@
 #pragma once
 
 #include "leasehold/backend/store.hpp"
-#include "leasehold/fleet/view.hpp"
+#include "leasehold/fleet/overview.hpp"
 #include "leasehold/text/table.hpp"
 
 #include <nlohmann/json.hpp>
@@ -18,6 +18,9 @@ namespace leasehold::app {
 
 /// "held", "lapsed" (expired, nobody released it), "free" or "retired".
 std::string_view state_of(const backend::row& x, std::int64_t now_us);
+
+/// As above, or "quarantined", "paused" or "late". @pre It has a record.
+std::string_view state_of(const fleet::unit_report& x, std::int64_t now_us);
 
 /// The fields of docs/reference/json.md, without the state; unknown values are
 /// null, never absent.
@@ -37,11 +40,16 @@ cell state_cell(std::string_view state, const canvas& on);
 
 cell exit_cell(exit_mode mode, const canvas& on);
 
-/// Prints the table of `list`. `when`, if not empty, labels each row in an
-/// extra first column. Wishes that apply to a row go in an extra last one.
+/// Prints the table of `list`, for units that have a record. `when`, if not
+/// empty, labels each row in an extra first column.
+void print_records(const globals& flags,
+                   const std::vector<fleet::unit_report>& units,
+                   const fleet::view& all,
+                   const std::vector<std::string>& when = {});
+
+/// The same for rows, as if there were no members and wishes.
 void print_records(const globals& flags, const std::vector<backend::row>& rows,
                    std::int64_t now_us,
-                   const std::vector<std::string>& when = {},
-                   const fleet::view& all = {});
+                   const std::vector<std::string>& when = {});
 
 } // namespace leasehold::app

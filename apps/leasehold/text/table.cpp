@@ -90,10 +90,9 @@ std::size_t width_of(std::string_view text) {
   return result;
 }
 
-std::string cut(std::string_view text, std::size_t width, bool utf8) {
-  if (width_of(text) <= width)
-    return std::string{text};
-  std::size_t used = 1;
+/// The longest start of `text` that fits.
+std::string_view fitting(std::string_view text, std::size_t width) {
+  std::size_t used = 0;
   std::size_t end = 0;
   while (end < text.size()) {
     auto next = first_of(text.substr(end));
@@ -102,7 +101,13 @@ std::string cut(std::string_view text, std::size_t width, bool utf8) {
       break;
     end += next.size;
   }
-  return std::string{text.substr(0, end)} + (utf8 ? "…" : "~");
+  return text.substr(0, end);
+}
+
+std::string cut(std::string_view text, std::size_t width, bool utf8) {
+  if (width_of(text) <= width)
+    return std::string{text};
+  return std::string{fitting(text, width - 1)} + (utf8 ? "…" : "~");
 }
 
 using widths = std::vector<std::size_t>;
@@ -126,6 +131,49 @@ void shrink(widths& all, std::span<const std::size_t> elastic,
       return;
     --*widest;
   }
+}
+
+/// Narrows column `name` to the widest of its cells that leaves room for the
+/// other columns. Ordinary names never count as too long.
+void narrow_to_fit(widths& all, std::size_t name,
+                   const std::vector<std::vector<cell>>& lines,
+                   std::size_t limit) {
+  constexpr std::size_t ordinary = 24;
+  auto room
+    = std::max(limit - std::min(limit, total(all) - all[name]), ordinary);
+  all[name] = 1;
+  for (auto& line : lines)
+    if (auto width = width_of(line[name].text); width <= room)
+      all[name] = std::max(all[name], width);
+}
+
+/// A column that is left out gets no width.
+widths lay_out(const std::vector<std::vector<cell>>& lines,
+               std::span<const std::size_t> minor,
+               std::span<const std::size_t> elastic, std::size_t limit,
+               const table_fallback& otherwise) {
+  widths all(lines.front().size());
+  for (auto& line : lines)
+    for (std::size_t i = 0; i < line.size(); ++i)
+      all[i] = std::max(all[i], width_of(line[i].text));
+  if (limit == 0)
+    return all;
+  for (auto i : minor)
+    if (total(all) > limit)
+      all[i] = 0;
+  if (otherwise.below && total(all) > limit)
+    all[*otherwise.below] = 0;
+  for (auto i : otherwise.last) {
+    auto narrowest = all;
+    shrink(narrowest, elastic, limit);
+    if (total(narrowest) > limit)
+      all[i] = 0;
+  }
+  shrink(all, elastic, limit);
+  if (otherwise.name && all[*otherwise.name] > 0 && total(all) > limit)
+    narrow_to_fit(all, *otherwise.name, lines, limit);
+  shrink(all, otherwise.last_elastic, limit);
+  return all;
 }
 
 } // namespace
@@ -163,38 +211,53 @@ std::string to_text(const cell& x, const canvas& on) {
 
 std::string to_table(const std::vector<std::vector<cell>>& lines,
                      std::span<const std::size_t> minor,
-                     std::span<const std::size_t> elastic, const canvas& on) {
+                     std::span<const std::size_t> elastic, const canvas& on,
+                     const table_fallback& otherwise) {
   if (lines.empty())
     return {};
-  widths all(lines.front().size());
-  for (auto& line : lines)
-    for (std::size_t i = 0; i < line.size(); ++i)
-      all[i] = std::max(all[i], width_of(line[i].text));
-  if (on.width > 0) {
-    for (auto i : minor)
-      if (total(all) > on.width)
-        all[i] = 0;
-    shrink(all, elastic, on.width);
-  }
+  auto all = lay_out(lines, minor, elastic, on.width, otherwise);
+  auto limit = on.width > 0 ? on.width : std::string::npos;
   std::string text;
   for (auto& line : lines) {
-    auto left = on.width > 0 ? on.width : std::string::npos;
-    for (std::size_t i = 0; i < line.size() && left > 0; ++i) {
+    auto left = limit;
+    std::size_t padding = 0;
+    for (std::size_t i = 0; i < line.size() && left > padding; ++i) {
       if (all[i] == 0)
         continue;
+      text.append(padding, ' ');
+      left -= padding;
+      if (i == otherwise.name && width_of(line[i].text) > all[i]) {
+        text += to_text(line[i], on) + '\n';
+        padding = limit - left + all[i] + gap;
+        left = limit;
+        continue;
+      }
       auto shown = cut(line[i].text, std::min(all[i], left), on.utf8);
       auto used = width_of(shown);
       text += to_text({shown, line[i].color}, on);
       left -= std::min(left, used);
-      if (i + 1 < line.size()) {
-        auto padding = std::min(all[i] - used + gap, left);
-        text.append(padding, ' ');
-        left -= padding;
-      }
+      padding = all[i] - used + gap;
     }
     text += '\n';
+    if (auto below = otherwise.below;
+        below && all[*below] == 0 && line[*below].color == tone::quiet)
+      for (auto& part : wrap_text(line[*below].text, limit - 2 * gap))
+        text += "    " + to_text({part, tone::quiet}, on) + '\n';
   }
   return text;
+}
+
+std::vector<std::string> wrap_text(std::string_view text, std::size_t width) {
+  std::vector<std::string> result;
+  while (!text.empty()) {
+    auto part = fitting(text, std::max<std::size_t>(width, 2));
+    if (auto space = part.rfind(' ');
+        part.size() < text.size() && space != part.npos)
+      part = part.substr(0, space + 1);
+    result.emplace_back(part);
+    text.remove_prefix(part.size());
+  }
+  return result;
 }
 
 void print_table(const std::vector<std::vector<std::string>>& lines) {

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -41,12 +42,31 @@ struct cell {
 /// The text, colored if colors are on.
 std::string to_text(const cell& x, const canvas& on);
 
+/// What else a table that is too wide may do, so that no name is cut.
+struct table_fallback {
+  /// A column whose quiet cells can go to lines of their own, below their row.
+  std::optional<std::size_t> below = {};
+
+  /// Columns to drop, in order, if shortening others is not enough.
+  std::span<const std::size_t> last = {};
+
+  /// A column whose longest cells get a line to themselves, as in df.
+  std::optional<std::size_t> name = {};
+
+  /// Columns to shorten if all that fails.
+  std::span<const std::size_t> last_elastic = {};
+};
+
 /// Aligns columns. A table that is too wide first drops the columns in `minor`,
 /// in order, then shortens those in `elastic`, widest first, and finally
 /// truncates lines. @pre All lines have the same number of cells.
 std::string to_table(const std::vector<std::vector<cell>>& lines,
                      std::span<const std::size_t> minor,
-                     std::span<const std::size_t> elastic, const canvas& on);
+                     std::span<const std::size_t> elastic, const canvas& on,
+                     const table_fallback& otherwise = {});
+
+/// Breaks text into lines of at most `width` columns, between words if it can.
+std::vector<std::string> wrap_text(std::string_view text, std::size_t width);
 
 /// Prints a table without colors or a width limit.
 void print_table(const std::vector<std::vector<std::string>>& lines);

@@ -28,6 +28,9 @@ constexpr auto answer_limit = 2min;
 // How long a final state waits for a store that is down.
 constexpr auto final_check_limit = 4s;
 
+// Progress is for people, and costs a statement.
+constexpr auto progress_interval = 1s;
+
 bool contains(const std::vector<int>& codes, int code) {
   return std::find(codes.begin(), codes.end(), code) != codes.end();
 }
@@ -173,6 +176,7 @@ protected:
       },
       [this](child_asks& x) { answer(std::move(x)); },
       [this](const checkpoint_due&) { settle_waiting(); },
+      [this](const progress_due&) { store_progress(); },
       [this](const check_progress&) { look_for_progress(); });
   }
 
@@ -240,6 +244,16 @@ private:
       result_ = failed("no checkpoint within "
                        + format_duration(plan_->progress_within)
                        + " (progress.within), so it was stopped");
+    if (how.how == process::child_exit::kind::exited)
+      note_.exit_code = how.code;
+    if (how.how == process::child_exit::kind::signalled)
+      note_.signal = how.code;
+    if ((how.stop_requested || how.killed) && !asked_ && !stuck_
+        && result_.reason == release_reason::none
+        && result_.code != ec::retire) {
+      note_.ending = run_ending::lost;
+      note_.detail = "it was stopped, as no renewal was confirmed in time";
+    }
     // Stopped for its window: exit code 0 does not mean that it is done.
     if (how.stop_requested && !asked_ && result_.code == ec::none)
       result_.reason = release_reason::stop;
@@ -306,15 +320,45 @@ private:
     if (plan_->on_lost && job_.window->why_lost() != ec::none)
       plan_->on_lost(job_);
     // What this machine cannot start another one may run.
-    if (!asked_ && !lease_ended_ && was_started_ && plan_->keeps_idle
-        && plan_->keeps_idle(job_, result_, new_state_)) {
-      // Until somebody stops us, or the lease is lost.
-      yield_place(job_);
-      return;
-    }
-    if (plan_->leaves_lease && job_.window->held())
+    if (!asked_ && !lease_ended_ && was_started_ && plan_->keeps_idle)
+      if (auto why = plan_->keeps_idle(job_, result_, new_state_);
+          !why.empty()) {
+        note_.ending = run_ending::quarantined;
+        note_.detail = std::move(why);
+        store_note();
+        // Until somebody stops us, or the lease is lost.
+        yield_place(job_);
+        return;
+      }
+    if (plan_->leaves_lease && job_.window->held()) {
       result_.code = ec::work_threw;
+      // Its end is not for the slot to record.
+      result_.detail.clear();
+    }
+    result_.note = note_;
     finish(this, job_, std::move(result_));
+  }
+
+  void store_note() {
+    post_anon(job_.lease, read_request{job_.tok, note_});
+  }
+
+  /// At once, or together with what follows within the interval.
+  void note_progress(const std::optional<run_progress>& now) {
+    if (!now || std::exchange(note_.progress, now) == now
+        || std::exchange(is_progress_due_, true))
+      return;
+    auto wait = progress_stored_ + progress_interval - steady_clock::now();
+    post(this, progress_due{})
+      .delay(std::max(std::chrono::ceil<duration>(wait), duration{0}))
+      .send(caf::actor{this});
+  }
+
+  void store_progress() {
+    is_progress_due_ = false;
+    progress_stored_ = steady_clock::now();
+    if (!ended_ && job_.window->held())
+      store_note();
   }
 
   void look_for_progress(bool has_read = false) {
@@ -377,6 +421,11 @@ private:
     }
     last_put_ = steady_clock::now();
     auto state = std::move(waiting_.back().request.state);
+    auto progress = waiting_.back().request.progress;
+    // Those who watch read a small state themselves, unless a note overrides
+    // it.
+    if (!progress && note_.progress && state)
+      progress = progress_in(*state);
     auto replies
       = std::make_shared<std::vector<process::child_events::answer_function>>();
     for (auto& each : waiting_)
@@ -389,7 +438,8 @@ private:
     post(this, checkpoint_request{job_.tok, std::move(state)})
       .request(job_.lease, answer_limit)
       .then(
-        [this, replies, is_new, digest](const confirmation&) {
+        [this, replies, is_new, digest, progress](const confirmation&) {
+          note_progress(progress);
           tracker_.end_put(digest, true);
           last_progress_ = steady_clock::now();
           new_state_ = new_state_ || is_new;
@@ -438,6 +488,9 @@ private:
   state_tracker tracker_;
   process::child_id child_{};
   work_result result_;
+  run_note note_;
+  bool is_progress_due_ = false;
+  steady_clock::time_point progress_stored_{};
   bool asked_ = false;
   bool lease_ended_ = false;
   bool ended_ = false;

@@ -26,6 +26,9 @@ struct check_progress {};
 /// From a child worker to itself: the next checkpoint may be stored.
 struct checkpoint_due {};
 
+/// From a child worker to itself: the latest progress may be stored.
+struct progress_due {};
+
 /// What an exit code of the child means for its run.
 work_result result_of(const process::child_exit& how,
                       const config::command& rules);
@@ -42,9 +45,10 @@ struct child_listener {
   /// A checkpoint was not stored.
   std::function<void(const assignment&, const caf::error&)> on_refused;
   /// A run has ended by itself; `new_state` if it has stored a state other than
-  /// the one it found. Returns whether the lease shall be kept, with nothing
-  /// running, until somebody asks for its end.
-  std::function<bool(const assignment&, const work_result&, bool new_state)>
+  /// the one it found. Returns why the lease shall be kept, with nothing
+  /// running, until somebody asks for its end; or nothing.
+  std::function<std::string(const assignment&, const work_result&,
+                            bool new_state)>
     keeps_idle;
   /// Whether the store gives out fencing tokens; those of plain locks are drawn
   /// at random.
@@ -105,10 +109,12 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::app::child_ended)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::app::child_asks)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::app::check_progress)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::app::checkpoint_due)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::app::progress_due)
 
 CAF_BEGIN_TYPE_ID_BLOCK(leasehold_app, caf::id_block::leasehold::end)
   CAF_ADD_TYPE_ID(leasehold_app, (leasehold::app::child_ended))
   CAF_ADD_TYPE_ID(leasehold_app, (leasehold::app::child_asks))
   CAF_ADD_TYPE_ID(leasehold_app, (leasehold::app::check_progress))
   CAF_ADD_TYPE_ID(leasehold_app, (leasehold::app::checkpoint_due))
+  CAF_ADD_TYPE_ID(leasehold_app, (leasehold::app::progress_due))
 CAF_END_TYPE_ID_BLOCK(leasehold_app)

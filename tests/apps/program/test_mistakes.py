@@ -33,7 +33,7 @@ class CommandLine(worlds.ProgramTest):
         self.refuses(64, ['"frobnicate"', "leasehold --help"], "frobnicate")
 
     def test_commands_by_the_names_that_other_programs_have(self):
-        for typed, meant in (("ls", "list"), ("ps", "list"), ("top", "watch"),
+        for typed, meant in (("ls", "list"), ("ps", "list"), ("htop", "top"),
                              ("cat", "show"), ("rm", "forget"),
                              ("unlock", "break"), ("start", "pool"),
                              ("init", "schema apply"),

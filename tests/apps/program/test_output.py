@@ -275,6 +275,10 @@ class Descriptions(worlds.ProgramTest):
             self.assertGreaterEqual(set(self.complete(*command, "-")), flags)
             # ... and what is no flag or command is named.
             got = self.world.run(*command, "--frobnicate", store=False)
+            if command == ("check",):
+                self.assertEqual(got.code, 3)
+                self.assertIn('unknown option "--frobnicate"', got.out)
+                continue
             self.assertEqual((got.code, got.out), (64, ""), command)
             self.assertIn('unknown option "--frobnicate"', got.err)
             got = self.world.run(*command, "--outptu", store=False)

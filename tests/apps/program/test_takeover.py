@@ -303,9 +303,11 @@ class Fenced(worlds.ProgramTest):
         late = [code for start, _, code in self.puts() if start > stolen]
         self.assertTrue(late)
         self.assertEqual(set(late), {79})
-        self.assertEqual(
-            {k: v for k, v in self.world.show().items() if k != "left_seconds"},
-            {k: v for k, v in row.items() if k != "left_seconds"})
+        later = self.world.show()
+        for x in row, later, row["last_run"], later["last_run"]:
+            x.pop("left_seconds", None)
+            del x["duration_seconds"]
+        self.assertEqual(later, row)
         self.assertEqual(row["holder_id"], "thief")
         self.assertEqual(len(pool.having("acquired")), 1)
         self.assertEqual(pool.stop(), 0)

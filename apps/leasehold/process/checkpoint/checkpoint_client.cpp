@@ -246,22 +246,31 @@ checkpoint_client checkpoint_client::from_environment(duration timeout) {
   return checkpoint_client{path ? path : "", timeout};
 }
 
-checkpoint_result checkpoint_client::put(std::string state) const {
-  return ask({checkpoint_op::put, std::move(state)});
+checkpoint_result
+checkpoint_client::put(std::string state,
+                       std::optional<run_progress> progress) const {
+  child_request request{checkpoint_op::put, std::move(state), progress};
+  auto got = ask(request);
+  // A runner that was started before an upgrade knows no progress.
+  if (!progress || !got.message.starts_with("unknown member"))
+    return got;
+  request.progress.reset();
+  return ask(request);
 }
 
 checkpoint_result
-checkpoint_client::put_with_retry(const std::string& state) const {
+checkpoint_client::put_with_retry(const std::string& state,
+                                  std::optional<run_progress> progress) const {
   auto until = steady::now() + timeout_;
   auto left
     = [until] { return std::chrono::ceil<duration>(until - steady::now()); };
-  auto got = put(state);
+  auto got = put(state, progress);
   for (duration pause = 100ms; is_transient(got) && left() > pause;
        pause = std::min<duration>(2 * pause, 1s)) {
     if (checkpoint_client{socket_path_, left()}.window().window_left <= pause)
       break;
     std::this_thread::sleep_for(pause);
-    auto next = checkpoint_client{socket_path_, left()}.put(state);
+    auto next = checkpoint_client{socket_path_, left()}.put(state, progress);
     // The store's last error says more than our own timeout.
     if (is_transient(next) && left() <= 0s)
       next.message = got.message;

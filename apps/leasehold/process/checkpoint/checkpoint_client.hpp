@@ -33,11 +33,14 @@ public:
 
   /// A failure with exit code 69 and error `unknown_outcome` may have stored
   /// the state; put it again. An empty state clears what was stored.
-  checkpoint_result put(std::string state) const;
+  checkpoint_result put(std::string state,
+                        std::optional<run_progress> progress = {}) const;
 
   /// As `put`, but rides out an outage of the store for as long as the timeout
   /// and the lease window allow.
-  checkpoint_result put_with_retry(const std::string& state) const;
+  checkpoint_result put_with_retry(const std::string& state,
+                                   std::optional<run_progress> progress
+                                   = {}) const;
 
   checkpoint_result get() const;
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/process/checkpoint/checkpoint_protocol.hpp"
 
+#include "leasehold/backend/store.hpp"
 #include "leasehold/internal/text.hpp"
 #include "leasehold/process/base64.hpp"
 
@@ -30,6 +31,7 @@ public:
   std::optional<std::string> op;
   std::optional<std::string> state;
   std::optional<std::string> state_base64;
+  std::optional<std::string> progress;
   std::string_view problem;
 
   bool null() override {
@@ -69,10 +71,11 @@ public:
     member_ = name == "op"             ? &op
               : name == "state"        ? &state
               : name == "state_base64" ? &state_base64
+              : name == "progress"     ? &progress
                                        : nullptr;
     return member_
-           || refuse("unknown member; the valid members are op, state and "
-                     "state_base64");
+           || refuse("unknown member; the valid members are op, state, "
+                     "state_base64 and progress");
   }
 
   bool start_object(std::size_t) override {
@@ -133,7 +136,13 @@ parsed_request parse_put(request_reader& members, std::size_t max_state_bytes) {
                    fmt::format("the state is {} bytes; the limit is {}",
                                state->size(), max_state_bytes),
                    ec::state_too_large);
-  return {child_request{checkpoint_op::put, std::move(state)}, {}};
+  auto progress = parse_progress(members.progress.value_or(""));
+  if (members.progress && !progress)
+    return refused(exit_usage, R"(progress must look like "40/5000" or "40")");
+  // A state this large is not read by those who watch.
+  if (!progress && state->size() > backend::small_state_bytes)
+    progress = progress_in(*state);
+  return {child_request{checkpoint_op::put, std::move(state), progress}, {}};
 }
 
 std::string line_of(const json& document) {
@@ -201,8 +210,8 @@ parsed_request parse_request(std::string_view line,
   if (*members.op != "get" && *members.op != "window")
     return refused(exit_usage,
                    "unknown op; the valid ops are put, get and window");
-  if (members.state || members.state_base64)
-    return refused(exit_usage, "only put takes a state");
+  if (members.state || members.state_base64 || members.progress)
+    return refused(exit_usage, "only put takes a state or progress");
   auto op = *members.op == "get" ? checkpoint_op::get : checkpoint_op::window;
   return {child_request{op, std::nullopt}, {}};
 }
@@ -211,7 +220,12 @@ std::string format_request(const child_request& request) {
   switch (request.op) {
     case checkpoint_op::put:
       return R"({"op":"put","state_base64":")"
-             + encode_base64(request.state.value_or("")) + "\"}\n";
+             + encode_base64(request.state.value_or(""))
+             + (request.progress
+                  ? fmt::format(R"(","progress":"{}/{})",
+                                request.progress->done, request.progress->total)
+                  : "")
+             + "\"}\n";
     case checkpoint_op::window:
       return "{\"op\":\"window\"}\n";
     default:

@@ -3,6 +3,7 @@
 
 #include "leasehold/duration.hpp"
 #include "leasehold/error.hpp"
+#include "leasehold/run_note.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -14,7 +15,7 @@
 /// LEASEHOLD_SOCKET names: one JSON object a line, each answered by one line.
 ///
 ///     {"op":"put","state":"text"}         {"ok":true,"stop_requested":false}
-///     {"op":"put","state_base64":"AAE="}
+///     {"op":"put","state_base64":"AAE=","progress":"40/5000"}
 ///     {"op":"get"} {"ok":true,"state":"text","state_base64":"dGV4dA=="}
 ///     {"op":"window"}      {"ok":true,"window_left_seconds":12.5,
 ///                           "max_state_bytes":16777216,
@@ -35,6 +36,8 @@ struct child_request {
   checkpoint_op op = checkpoint_op::get;
   /// The bytes to store; set for `put` only.
   std::optional<std::string> state;
+  /// For those who watch; `put` only.
+  std::optional<run_progress> progress = {};
 };
 
 /// What a child is told.

@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `check`: a plugin for Nagios and the monitoring systems that run those.
+#include "leasehold/command/check.hpp"
+
+#include "leasehold/command/command.hpp"
+#include "leasehold/exit_code.hpp"
+#include "leasehold/store/fleet.hpp"
+#include "leasehold/text/document.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/quantity.hpp"
+#include "leasehold/text/runs.hpp"
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <set>
+
+namespace leasehold::app {
+
+namespace {
+
+/// The exit codes of plugins.
+enum plugin_code : int { plugin_ok, plugin_warning, plugin_critical };
+
+constexpr std::array plugin_words{"OK", "WARNING", "CRITICAL"};
+
+struct check_options {
+  std::vector<std::string> work_ids;
+  std::string prefix;
+  std::string within;
+  std::string warn;
+};
+
+/// Judges units one by one, and remembers the worst.
+class plugin_check {
+public:
+  explicit plugin_check(const check_options& options) {
+    auto read = [](const char* flag, const std::string& value) {
+      return value.empty()
+               ? duration{0}
+               : duration_flag(flag, value, duration{1000}, max_duration);
+    };
+    within_ = read("--within", options.within);
+    warn_ = read("--warn", options.warn);
+    if (within_.count() != 0 && warn_ >= within_)
+      fail(exit_code::usage,
+           fmt::format("--warn {} must be shorter than --within {}",
+                       options.warn, options.within));
+  }
+
+  void take(const fleet::unit_report& x, const fleet::view& all) {
+    auto [code, text] = within_.count() != 0 || warn_.count() != 0
+                          ? by_age(x, all)
+                          : by_condition(x, all);
+    add(code, x.work_id, text);
+    if (x.success_us() != 0)
+      oldest_ = std::max(oldest_.value_or(duration{0}),
+                         duration{all.now_us - x.success_us()});
+  }
+
+  void add(plugin_code code, const std::string& work_id,
+           const std::string& text) {
+    ++counts_.at(code);
+    if (auto& texts = texts_.at(code); texts.size() < most_named)
+      texts.push_back(shown_id(work_id) + ' ' + text);
+  }
+
+  std::size_t total() const {
+    return counts_[plugin_ok] + counts_[plugin_warning]
+           + counts_[plugin_critical];
+  }
+
+  plugin_code code() const {
+    return counts_[plugin_critical] > 0  ? plugin_critical
+           : counts_[plugin_warning] > 0 ? plugin_warning
+                                         : plugin_ok;
+  }
+
+  std::string text() const {
+    auto worst = code();
+    if (total() == 1)
+      return texts_.at(worst).front();
+    if (worst == plugin_ok)
+      return fmt::format("all {} units are in order", total());
+    return fmt::format("{} of {} units: {}{}", counts_.at(worst), total(),
+                       fmt::join(texts_.at(worst), " / "),
+                       counts_.at(worst) > most_named ? " / ..." : "");
+  }
+
+  /// What plugins call performance data.
+  std::string figures() const {
+    auto limit = [](duration x) {
+      return x.count() == 0 ? "" : fmt::format("{}", to_seconds(x));
+    };
+    auto result
+      = fmt::format("units={} warning={} critical={}", total(),
+                    counts_[plugin_warning], counts_[plugin_critical]);
+    if (!oldest_)
+      return result;
+    return fmt::format("age={:.0f}s;{};{};0 {}", to_seconds(*oldest_),
+                       limit(warn_), limit(within_), result);
+  }
+
+private:
+  static constexpr std::size_t most_named = 3;
+
+  using verdict = std::pair<plugin_code, std::string>;
+
+  static std::string state_text(const fleet::unit_report& x,
+                                const fleet::view& all) {
+    auto text = condition_text(x, all);
+    if (x.condition == fleet::unit_condition::paused)
+      return "is " + text;
+    return "is " + to_string(x.condition) + (text.empty() ? "" : ": " + text);
+  }
+
+  static verdict by_condition(const fleet::unit_report& x,
+                              const fleet::view& all) {
+    return {is_trouble(x.condition)                        ? plugin_critical
+            : x.condition == fleet::unit_condition::paused ? plugin_warning
+                                                           : plugin_ok,
+            state_text(x, all)};
+  }
+
+  verdict by_age(const fleet::unit_report& x, const fleet::view& all) const {
+    auto is_older = [&](duration limit) {
+      return limit.count() != 0 && x.condition != fleet::unit_condition::retired
+             && (x.success_us() == 0
+                 || all.now_us - x.success_us() > limit.count());
+    };
+    auto text = x.success_us() == 0
+                  ? "has never succeeded"
+                  : "last succeeded " + time_ago(x.success_us(), all.now_us);
+    if (x.condition != fleet::unit_condition::idle)
+      text += ", and " + state_text(x, all);
+    return {is_older(within_) ? plugin_critical
+            : is_older(warn_) ? plugin_warning
+                              : plugin_ok,
+            text};
+  }
+
+  duration within_{0};
+  duration warn_{0};
+  std::optional<duration> oldest_;
+  std::array<std::size_t, plugin_words.size()> counts_{};
+  std::array<std::vector<std::string>, plugin_words.size()> texts_;
+};
+
+void print_plugin_line(std::string_view word, std::string text,
+                       const std::string& figures) {
+  // The first bar starts the figures.
+  std::ranges::replace(text, '|', '/');
+  print(fmt::format("LEASEHOLD {} - {}{}{}\n", word, on_one_line(text),
+                    figures.empty() ? "" : " | ", figures));
+}
+
+fleet::view require_view(const backend::store_source& source,
+                         backend::store& from) {
+  return require_value(source, fleet::read_view(from));
+}
+
+void check_named(const backend::store_source& source,
+                 const check_options& options, plugin_check& result) {
+  auto session = source.open();
+  auto all = require_view(source, *session);
+  fleet::unit_judge judge{all};
+  for (auto& work_id :
+       std::set(options.work_ids.begin(), options.work_ids.end())) {
+    require_work_id(work_id);
+    auto got = list_one(*session, work_id);
+    require_ok(source, got);
+    all.now_us = got.now_us;
+    if (!got.rows.empty())
+      result.take(judge.judge(std::move(got.rows.front()), got.now_us), all);
+    else if (judge.named().contains(work_id))
+      result.take(judge.judge_absent(work_id), all);
+    else
+      result.add(plugin_critical, work_id,
+                 "has never run, or its record was deleted");
+  }
+}
+
+void check_all(const backend::store_source& source, const std::string& prefix,
+               plugin_check& result) {
+  auto session = source.open();
+  auto all = require_view(source, *session);
+  fleet::unit_judge judge{all};
+  auto absent = judge.named();
+  auto query = fleet::overview_query(prefix);
+  query.with_state = query.only_small_states = false;
+  require_ok(source, list_pages(*session, query, [&](backend::listing& page) {
+               all.now_us = page.now_us;
+               hide_reserved(page.rows, {});
+               for (auto& x : page.rows) {
+                 absent.erase(x.work_id);
+                 result.take(judge.judge(std::move(x), page.now_us), all);
+               }
+               return true;
+             }));
+  for (auto& [work_id, member] : absent)
+    if (work_id.starts_with(prefix))
+      result.take(judge.judge_absent(work_id), all);
+  if (result.total() == 0)
+    fail(exit_code::no,
+         fmt::format(
+           "store {} has no work{}", source.display(),
+           prefix.empty() ? "" : " that starts with " + printable(prefix)));
+}
+
+int check_units(const globals& flags, const check_options& options) {
+  plugin_check result{options};
+  auto source = choose_store(flags);
+  require_leases(source, "check");
+  if (options.work_ids.empty())
+    check_all(source, options.prefix, result);
+  else
+    check_named(source, options, result);
+  auto* word = plugin_words.at(result.code());
+  if (wants_document(flags) && !is_exported("LEASEHOLD_OUTPUT", flags.output))
+    print(
+      to_document({{"result", word}, {"text", result.text()}}, flags.output));
+  else
+    print_plugin_line(word, result.text(), result.figures());
+  return result.code();
+}
+
+} // namespace
+
+int run_as_plugin(const std::function<int()>& command) {
+  constexpr int unknown = 3;
+  std::vector<std::string> messages;
+  hold_messages(&messages);
+  auto code = unknown;
+  try {
+    code = std::min(command(), unknown);
+  } catch (const command_failed&) {
+    // It has said why.
+  } catch (const std::exception& x) {
+    complain(x.what());
+  }
+  hold_messages(nullptr);
+  if (code == unknown) {
+    auto text = fmt::format("{}", fmt::join(messages, "; "));
+    std::ranges::replace(text, '\n', ' ');
+    print_plugin_line("UNKNOWN", text, {});
+  } else {
+    std::ranges::for_each(messages, tell);
+  }
+  return std::min(finish_output(code), unknown);
+}
+
+void add_check(CLI::App& app, globals& flags, chosen& run) {
+  auto* cmd = app.add_subcommand(
+    "check", "Tell a monitoring system whether work succeeds in time");
+  cmd->group("Look");
+  cmd->footer(R"(Examples:
+  leasehold check nightly --within 26h -c leasehold.yaml
+  leasehold check --prefix shard-
+
+Prints one line and exits as Nagios plugins do: 0 OK, 1 WARNING, 2 CRITICAL,
+3 UNKNOWN (also for a usage error or a store that does not answer).
+
+With --within or --warn, the end of the last success decides; retired work is
+always OK. Without, a unit is CRITICAL if it is quarantined, failing, uncovered
+or late, and a WARNING if it is paused.
+
+To check a configuration file, use: leasehold config check)");
+  auto& options = set_action(*cmd, flags, run, check_units);
+  auto* work = cmd->add_option("work", options.work_ids,
+                               "The work IDs (default: all work)");
+  cmd->add_option("--prefix", options.prefix, "Only work IDs with this prefix")
+    ->excludes(work);
+  cmd->add_option("--within", options.within,
+                  "CRITICAL without a success in this time, such as 26h");
+  cmd->add_option("--warn", options.warn,
+                  "WARNING without a success in this time");
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/command/command.hpp"
+#include "leasehold/exit_code.hpp"
+#include "leasehold/store/fleet.hpp"
+#include "leasehold/text/document.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/quantity.hpp"
+#include "leasehold/text/runs.hpp"
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <tuple>
+
+namespace leasehold::app {
+
+namespace {
+
+// For a table of several units, unless --limit is given.
+constexpr std::size_t default_shown_runs = 50;
+
+struct history_options {
+  std::string work_id;
+  std::string prefix;
+  std::string holder;
+  std::string since;
+  std::optional<std::size_t> limit;
+  bool only_failed = false;
+};
+
+/// Keeps the newest runs that the options select.
+class run_collector {
+public:
+  run_collector(const history_options& options, std::size_t limit)
+    : options_(options), limit_(limit) {
+    if (!options.since.empty())
+      since_
+        = duration_flag("--since", options.since, duration{1000}, max_duration);
+  }
+
+  void take(backend::listing& page) {
+    for (auto& x : page.rows) {
+      lacks_history = lacks_history || !x.history;
+      for (auto& run : runs_of(x, page.now_us))
+        if (is_wanted(run, page.now_us)) {
+          runs_.push_back({x.work_id, std::move(run)});
+          ++total;
+        }
+    }
+    if (limit_ != 0 && runs_.size() / 2 > limit_)
+      finish();
+  }
+
+  const std::vector<unit_run>& finish() {
+    auto is_one_unit = !options_.work_id.empty();
+    // The runs of one unit come in order, whatever the clock did.
+    if (!is_one_unit)
+      std::ranges::stable_sort(runs_, std::greater{}, [](const unit_run& x) {
+        return std::tie(x.run.began_us, x.run.number);
+      });
+    if (limit_ != 0 && runs_.size() > limit_)
+      runs_.resize(limit_);
+    return runs_;
+  }
+
+  std::size_t total = 0;
+  bool lacks_history = false;
+
+private:
+  bool is_wanted(const run_record& x, std::int64_t now_us) const {
+    return (!options_.only_failed || is_failure(x.ending))
+           && (options_.holder.empty() || x.holder_id == options_.holder)
+           && (x.ended_us == 0 || now_us - x.ended_us <= since_.count());
+  }
+
+  const history_options& options_;
+  std::size_t limit_;
+  duration since_ = max_duration;
+  std::vector<unit_run> runs_;
+};
+
+void print_runs(const globals& flags, const std::vector<unit_run>& runs,
+                std::int64_t now_us, bool with_work) {
+  if (flags.output == "name") {
+    for (auto& x : runs)
+      print(as_name(x.work_id) + '\n');
+  } else if (flags.output == "ndjson") {
+    for (auto& x : runs)
+      print(to_document(to_json(x.work_id, x.run, now_us), flags.output));
+  } else if (wants_document(flags)) {
+    auto all = nlohmann::ordered_json::array();
+    for (auto& x : runs)
+      all.push_back(to_json(x.work_id, x.run, now_us));
+    print(to_document({{"runs", std::move(all)}}, flags.output));
+  } else if (!runs.empty()) {
+    auto on = canvas_of(flags);
+    if (flags.output == "wide")
+      on.width = 0;
+    print(runs_table(runs, now_us, with_work, !flags.no_headers, on));
+  }
+}
+
+int show_history(const globals& flags, const history_options& options) {
+  auto is_table = !wants_document(flags) && flags.output != "name";
+  auto is_one_unit = !options.work_id.empty();
+  run_collector found{
+    options,
+    options.limit.value_or(is_table && !is_one_unit ? default_shown_runs : 0)};
+  if (is_one_unit)
+    require_work_id(options.work_id);
+  auto source = choose_store(flags);
+  require_leases(source, "history");
+  auto query = fleet::overview_query(options.prefix);
+  query.work_id = options.work_id;
+  query.with_state = query.only_small_states = false;
+  auto has_record = false;
+  auto got = list_pages(*source.open(), query, [&](backend::listing& page) {
+    hide_reserved(page.rows, options.prefix + options.work_id);
+    has_record = has_record || !page.rows.empty();
+    found.take(page);
+    return true;
+  });
+  // A store without a table has had no runs.
+  if (got.also != ec::schema_missing) {
+    require_ok(source, got);
+    warn_about(flags, source, got);
+  }
+  if (is_one_unit && !has_record)
+    fail(exit_code::no,
+         fmt::format("{} has no history in {}; it never ran, or its record was "
+                     "deleted\n  for all work that starts with it: leasehold "
+                     "history --prefix {}{}",
+                     printable(options.work_id), source.display(),
+                     shell_word(as_name(options.work_id)), store_flags(flags)));
+  auto& runs = found.finish();
+  print_runs(flags, runs, got.now_us, !is_one_unit);
+  if (flags.quiet)
+    return exit_code::ok;
+  if (found.lacks_history)
+    complain(source, "it keeps no history, so only the last run of a unit is "
+                     "known; run leasehold schema apply, and upgrade its node "
+                     "if it has one");
+  if (is_table && runs.empty())
+    tell("no runs");
+  if (is_table && runs.size() < found.total)
+    tell(fmt::format("the newest {} of {} runs; --limit 0 shows all",
+                     runs.size(), found.total));
+  return exit_code::ok;
+}
+
+} // namespace
+
+void add_history(CLI::App& app, globals& flags, chosen& run) {
+  auto* cmd
+    = app.add_subcommand("history", "List the last runs, and how they ended");
+  cmd->group("Look");
+  cmd->footer(R"(Examples:
+  leasehold history nightly -c leasehold.yaml
+  leasehold history --failed --since 24h
+  leasehold history --prefix shard- -o json | jq
+
+Newest first. The store keeps the last 10 runs of each unit, and its last
+failure; ?history=N in the store's URL changes that. -o wide cuts nothing.
+Exits 1 if WORK has no record.
+
+crashed: the lease lapsed, and its holder was never heard of again. lost: it
+lapsed, and its holder lived to report that. broken: by leasehold break.)");
+  auto& options = set_action(*cmd, flags, run, show_history);
+  auto* work = cmd->add_option("work", options.work_id,
+                               "The work ID (default: all work)");
+  cmd->add_option("--prefix", options.prefix, "Only work IDs with this prefix")
+    ->excludes(work);
+  cmd->add_flag("--failed", options.only_failed,
+                "Only runs that failed, crashed, or were quarantined, lost or "
+                "broken");
+  cmd->add_option("--since", options.since,
+                  "Only runs that had not ended this long ago, such as 24h");
+  cmd->add_option("--holder", options.holder, "Only this holder's runs");
+  cmd->add_option("-n,--limit", options.limit,
+                  "At most this many runs; 0 for all (default: 50 in a table "
+                  "of several units)");
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,345 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/http/fleet_page.hpp"
+
+#include "leasehold/http/document.hpp"
+#include "leasehold/http/fleet_parts.hpp"
+#include "leasehold/http/timeline.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/fleet.hpp"
+#include "leasehold/text/runs.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace leasehold::app::http {
+
+namespace {
+
+using fleet::unit_condition;
+using fleet::unit_report;
+
+// However large the fleet, each kind of trouble is on the first screens.
+constexpr std::size_t items_per_kind = 3;
+constexpr std::size_t members_shown = 8;
+constexpr std::size_t units_per_page = 50;
+constexpr std::size_t most_map_squares = 2000;
+
+class fleet_page {
+public:
+  fleet_page(const fleet::overview& all, const holder_colors& colors,
+             const page_query& query)
+    : all_(all), query_(query), now_us_(all.fleet.now_us), colors_(colors),
+      loads_(loads_of(all)) {
+    // nop
+  }
+
+  std::string body() const {
+    auto units = find_units(all_, query_.text);
+    std::erase_if(units, [this](auto* x) { return !is_selected(*x); });
+    if (query_.is_filtered() || query_.is_searching || query_.page > 1)
+      return tiles() + runs(units);
+    return fmt::format(
+      "{}<div class=halves><div>{}</div><div>{}{}</div></div>{}", tiles(),
+      attention(units), failures(units), members(), runs(units));
+  }
+
+private:
+  bool is_selected(const unit_report& x) const {
+    auto* failure = past_failure(x, now_us_);
+    return (query_.condition.empty()
+            || query_.condition == to_string(x.condition))
+           && (query_.holder.empty() || query_.holder == present_holder(x)
+               || (failure != nullptr && query_.holder == failure->holder_id
+                   && failure->ending == run_ending::crashed))
+           && (query_.failure.empty()
+               || (failure != nullptr
+                   && query_.failure == to_string(failure->ending)));
+  }
+
+  std::string tiles() const {
+    auto result
+      = fmt::format("<div class=tiles><a href=./><b>{}</b>unit{}</a>",
+                    all_.units.size(), all_.units.size() == 1 ? "" : "s");
+    auto counts = count_conditions(all_);
+    for (std::size_t i = 0; i < counts.size(); ++i) {
+      auto condition = static_cast<unit_condition>(i);
+      page_query only{.condition = to_string(condition)};
+      if (counts.at(i) > 0)
+        result += fmt::format(
+          "<a{} href=\"{}\"><b>{}</b>{}</a>",
+          only.condition == query_.condition ? " class=chosen" : "",
+          only.link(), counts.at(i), badge(condition));
+    }
+    // On a phone, the cards that these lead to are far down.
+    if (auto count = std::ranges::count_if(all_.units, [this](auto& x) {
+          return past_failure(x, now_us_) != nullptr;
+        }))
+      result += fmt::format(
+        "<a href=./#failures><b>{}</b>went wrong earlier</a>", count);
+    if (holds_most())
+      result += fmt::format("<a href=./#members><b>{}</b>on {}, the most</a>",
+                            loads_[0].held,
+                            escape_html(shown_id(loads_[0].holder_id)));
+    return result + "</div>\n";
+  }
+
+  /// Whether the first holder has more than all others.
+  bool holds_most() const {
+    return loads_.size() > 1 && loads_[1].held < loads_[0].held;
+  }
+
+  static std::string item(const std::string& mark, const std::string& text) {
+    return fmt::format("<div class=\"row item\">{}<div>{}</div></div>\n", mark,
+                       text);
+  }
+
+  /// The first of `units`, and a link to the others.
+  template <class Describe>
+  static std::string items(const unit_refs& units, const std::string& mark,
+                           const page_query& others, Describe describe) {
+    std::string result;
+    // A link to a single one would take the same room.
+    auto shown = units.size() == items_per_kind + 1
+                   ? units.size()
+                   : std::min(units.size(), items_per_kind);
+    for (std::size_t i = 0; i < shown; ++i)
+      result += item(mark, unit_link(*units[i]) + " · "
+                             + escape_html(describe(*units[i])));
+    if (shown < units.size())
+      result += item(mark, fmt::format("<a href=\"{}\">and {} more</a>",
+                                       others.link(), units.size() - shown));
+    return result;
+  }
+
+  std::string missing_members() const {
+    std::string rows;
+    auto has_pools = std::ranges::any_of(all_.units, [](auto& x) {
+      return !x.pool.empty() && x.condition != unit_condition::retired;
+    });
+    if (all_.fleet.members.empty() && has_pools)
+      rows += item(badge("no members", tone::bad), "No pool is running.");
+    std::size_t count = 0;
+    for (auto& x : loads_)
+      if (x.has_crashed() && ++count <= items_per_kind)
+        rows += item(badge("member", tone::bad),
+                     fmt::format("<a class=name href=\"{}\">{}</a> · {}",
+                                 page_query{.holder = x.holder_id}.link(),
+                                 escape_html(shown_id(x.holder_id)),
+                                 load_text(x, now_us_)));
+    return rows;
+  }
+
+  std::string attention(const unit_refs& units) const {
+    auto rows = missing_members();
+    for (auto condition : {unit_condition::quarantined, unit_condition::failing,
+                           unit_condition::uncovered, unit_condition::late}) {
+      auto some = units;
+      std::erase_if(some, [&](auto* x) { return x->condition != condition; });
+      rows += items(some, badge(condition), {.condition = to_string(condition)},
+                    [this](auto& x) { return condition_text(x, all_.fleet); });
+    }
+    auto& wishes = all_.fleet.wishes;
+    for (std::size_t i = 0; i < std::min(wishes.size(), members_shown); ++i)
+      rows += item(badge(to_string(wishes[i].kind), tone::attention),
+                   fmt::format("<span title=\"{}\">{}</span>",
+                               escape_html(wish_text(wishes[i])),
+                               escape_html(wish_summary(wishes[i], now_us_))));
+    if (wishes.size() > members_shown)
+      rows += fmt::format("<div class=note><a href=process>and {} more "
+                          "wishes</a></div>",
+                          wishes.size() - members_shown);
+    if (rows.empty())
+      rows = "<div class=row>" + badge("Nothing", tone::good)
+             + " is failing, uncovered, late or paused.</div>";
+    return card("attention", "Needs attention", rows);
+  }
+
+  std::string failures(const unit_refs& units) const {
+    std::string rows;
+    for (auto ending :
+         {run_ending::failed, run_ending::quarantined, run_ending::crashed,
+          run_ending::lost, run_ending::broken}) {
+      auto some = units;
+      std::erase_if(some, [&](auto* x) {
+        auto* run = past_failure(*x, now_us_);
+        return run == nullptr || run->ending != ending;
+      });
+      std::ranges::stable_sort(some, std::greater{}, [](auto* x) {
+        return x->last_failure()->ended_us;
+      });
+      rows += items(some, badge(to_string(ending), tone::quiet),
+                    {.failure = to_string(ending)}, [this](auto& x) {
+                      return run_text(*x.last_failure(), now_us_);
+                    });
+    }
+    return rows.empty() ? rows
+                        : card("failures",
+                               "Went wrong earlier<small>in the last 7 "
+                               "days</small>",
+                               rows);
+  }
+
+  std::string members() const {
+    auto& loads = loads_;
+    auto count
+      = std::ranges::count_if(loads, [](auto& x) { return !x.pools.empty(); });
+    std::string rows;
+    for (std::size_t i = 0; i < loads.size(); ++i) {
+      auto& x = loads[i];
+      auto most = loads.front().held;
+      if (i == members_shown)
+        rows += fmt::format("<details><summary class=note>{} more</summary>",
+                            loads.size() - i);
+      rows += fmt::format(
+        "<div class=\"row member {}\"><div class=line><a class=name "
+        "href=\"{}\">{}</a><b>{}{} held</b></div><div class=load><i "
+        "style=\"width:{}%\"></i></div><div class=\"soft small\">{}</div>"
+        "</div>\n",
+        colors_.of(x.holder_id), page_query{.holder = x.holder_id}.link(),
+        escape_html(shown_id(x.holder_id)),
+        i == 0 && holds_most() ? "<span class=soft>most: </span>" : "", x.held,
+        most == 0 ? 0 : 100 * x.held / most,
+        escape_html(load_text(x, now_us_)));
+    }
+    if (loads.size() > members_shown)
+      rows += "</details>";
+    if (count == 0)
+      rows += "<div class=note>No pool is running.</div>";
+    auto others = std::ranges::count_if(
+      loads, [](auto& x) { return x.pools.empty() && x.held > 0; });
+    return card(
+      "members",
+      fmt::format(
+        "Members<small>{}{}</small>", count,
+        others == 0 ? "" : fmt::format(", and {} outside of pools", others)),
+      rows);
+  }
+
+  /// One square for each unit, so that all are in view.
+  std::string map(const unit_refs& units) const {
+    if (units.size() <= units_per_page || units.size() > most_map_squares)
+      return {};
+    std::string result = "<div class=\"row map\">";
+    for (auto* x : units) {
+      auto color = tone_of(x->condition);
+      result += fmt::format(
+        "<a class=\"{}\" tabindex=-1 href=\"{}\" title=\"{}: {}\"></a>",
+        color == tone::bad         ? "bad"
+        : color == tone::attention ? "warn"
+        : color == tone::good      ? colors_.of(present_holder(*x))
+                                   : "",
+        page_query{.id = x->work_id}.link(), escape_html(x->work_id),
+        to_string(x->condition));
+    }
+    return result + "</div>\n";
+  }
+
+  std::string unit_row(const unit_report& x, const timeline& axis) const {
+    auto holder = present_holder(x);
+    auto progress = progress_bar(x);
+    if (progress.empty() && x.condition == unit_condition::idle)
+      progress = "<span class=\"soft small\">"
+                 + escape_html(condition_text(x, all_.fleet)) + "</span>";
+    auto result = fmt::format(
+      "<div class=\"row unit\"><div>{}</div><div>{}</div><div class=small>{}"
+      "</div><div>{}</div>{}</div>\n",
+      unit_link(x), badge(x.condition),
+      holder.empty() ? "<span class=soft>–</span>" : colors_.label(holder),
+      progress, axis.draw(x));
+    // The lists of trouble have sent the reader here for more of the same.
+    auto* failure = past_failure(x, now_us_);
+    if (!query_.failure.empty() && failure != nullptr)
+      return result + remark(run_text(*failure, now_us_));
+    if (query_.is_filtered() && x.condition <= unit_condition::paused)
+      return result + remark(condition_text(x, all_.fleet));
+    return result;
+  }
+
+  static std::string remark(const std::string& text) {
+    return "<div class=\"row soft small\" style=\"border:0;padding-top:0\">"
+           + escape_html(text) + "</div>\n";
+  }
+
+  std::string pages(std::size_t page, std::size_t count) const {
+    if (count <= 1)
+      return {};
+    auto to = [this](std::size_t number, const char* text) {
+      auto other = query_;
+      other.page = number;
+      return fmt::format("<a href=\"{}#timeline\">{}</a>", other.link(), text);
+    };
+    return fmt::format(
+      "<div class=\"note pages\"><span>page {} of {}</span>{}{}</div>", page,
+      count, page > 1 ? to(1, "first") + to(page - 1, "previous") : "",
+      page < count ? to(page + 1, "next") + to(count, "last") : "");
+  }
+
+  std::string runs(const unit_refs& units) const {
+    auto count = (units.size() + units_per_page - 1) / units_per_page;
+    auto page = std::clamp<std::size_t>(count, 1, query_.page);
+    unit_refs shown;
+    for (auto i = (page - 1) * units_per_page;
+         i < std::min(page * units_per_page, units.size()); ++i)
+      shown.push_back(units[i]);
+    timeline axis{shown, query_, now_us_, colors_};
+    std::string rows;
+    if (query_.is_searching)
+      rows += fmt::format(
+        "<form class=row action=./><input name=q type=search autofocus "
+        "aria-label=\"Find units\" placeholder=\"Part of a work ID, holder or "
+        "pool\" value=\"{}\"><button>Find</button></form>",
+        escape_html(query_.text));
+    rows += map(units);
+    rows += "<div class=\"row unit head\"><div>Work</div><div>Condition</div>"
+            "<div>Holder</div><div>Progress</div>"
+            + axis.axis() + "</div>\n";
+    for (auto* x : shown)
+      rows += unit_row(*x, axis);
+    if (units.empty())
+      rows += all_.units.empty()
+                ? "<div class=note>No work has run in this store yet.</div>"
+                : "<div class=note>No unit matches.</div>";
+    std::string title = "Timeline";
+    if (query_.is_filtered())
+      title += fmt::format(
+        "<small>{} of {} units: {} · <a href=./>show all</a></small>",
+        units.size(), all_.units.size(),
+        escape_html(query_.text + query_.condition + query_.holder
+                    + query_.failure));
+    return card(
+      "timeline", title, rows + pages(page, count) + axis.legend(shown),
+      fmt::format(
+        "{}<a href=\"{}\">Find a unit</a>", axis.choices(),
+        page_query{.text = query_.text, .is_searching = true}.link()));
+  }
+
+  const fleet::overview& all_;
+  const page_query& query_;
+  std::int64_t now_us_;
+  const holder_colors& colors_;
+  std::vector<holder_load> loads_;
+};
+
+} // namespace
+
+std::string make_fleet_page(const process_status& server,
+                            const fleet_snapshot& seen,
+                            const holder_colors& colors,
+                            const page_query& query) {
+  auto trouble = std::ranges::count_if(
+    seen.all->units, [](auto& x) { return is_trouble(x.condition); });
+  auto plain = query;
+  plain.id.clear();
+  return make_document(
+    server,
+    {.title = trouble == 0 ? "fleet" : fmt::format("{} in trouble", trouble),
+     .body
+     = warnings_of(seen)
+       + (seen.is_known() ? fleet_page{*seen.all, colors, plain}.body() : ""),
+     .style = fleet_style,
+     .has_trouble = trouble > 0,
+     .refreshes = !query.is_searching});
+}
+
+} // namespace leasehold::app::http

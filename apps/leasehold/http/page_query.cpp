@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/http/page_query.hpp"
+
+#include "leasehold/internal/url.hpp"
+
+#include <algorithm>
+#include <charconv>
+
+namespace leasehold::app::http {
+
+namespace {
+
+template <class Query, class F>
+void each_query_text(Query& x, F&& f) {
+  f("id", x.id);
+  f("q", x.text);
+  f("condition", x.condition);
+  f("holder", x.holder);
+  f("failure", x.failure);
+}
+
+/// As browsers send the fields of a form.
+std::string decode_form_value(std::string_view text) {
+  std::string result;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    unsigned char byte
+      = text[i] == '+' ? ' ' : static_cast<unsigned char>(text[i]);
+    auto hex = text.substr(i + 1, 2);
+    if (unsigned char value = 0;
+        byte == '%' && hex.size() == 2
+        && std::from_chars(hex.data(), hex.data() + 2, value, 16).ptr
+             == hex.data() + 2) {
+      byte = value;
+      i += 2;
+    }
+    result += static_cast<char>(byte);
+  }
+  return result;
+}
+
+} // namespace
+
+page_query page_query::parse(std::string_view query) {
+  page_query result;
+  while (!query.empty()) {
+    auto item = query.substr(0, query.find('&'));
+    query.remove_prefix(std::min(item.size() + 1, query.size()));
+    auto key = item.substr(0, item.find('='));
+    auto value
+      = decode_form_value(item.substr(std::min(key.size() + 1, item.size())));
+    each_query_text(result, [&](std::string_view name, std::string& field) {
+      if (name == key)
+        field = value;
+    });
+    if (key == "span")
+      result.span = parse_duration(value).value_or(duration{0});
+    if (key == "page")
+      std::from_chars(value.data(), value.data() + value.size(), result.page);
+    result.is_searching = result.is_searching || key == "find";
+  }
+  result.text.erase(result.text.find_last_not_of(' ') + 1);
+  result.text.erase(0, result.text.find_first_not_of(' '));
+  result.page = std::max<std::size_t>(result.page, 1);
+  return result;
+}
+
+std::string page_query::link() const {
+  std::string result = id.empty() ? "./" : "unit";
+  auto add = [&](std::string_view key, const std::string& value) {
+    if (!value.empty())
+      result.append(result.find('?') == result.npos ? "?" : "&amp;")
+        .append(key)
+        .append("=")
+        .append(internal::percent_encode(value));
+  };
+  each_query_text(*this, add);
+  add("span", span.count() == 0 ? "" : format_duration(span));
+  add("page", page == 1 ? "" : std::to_string(page));
+  add("find", is_searching ? "1" : "");
+  return result;
+}
+
+} // namespace leasehold::app::http

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/duration.hpp"
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+namespace leasehold::app::http {
+
+/// What the address of a fleet page asks for. Whatever cannot be read counts as
+/// not given.
+struct page_query {
+  /// The unit of /unit.
+  std::string id = {};
+
+  /// Only units with this text, condition or holder, or whose last failure has
+  /// this ending.
+  std::string text = {};
+  std::string condition = {};
+  std::string holder = {};
+  std::string failure = {};
+
+  /// How far the timeline reaches back; 0 to fit the runs.
+  duration span{0};
+
+  /// Counts from 1.
+  std::size_t page = 1;
+
+  /// Shows the search field, and does not refresh while somebody types.
+  bool is_searching = false;
+
+  static page_query parse(std::string_view query);
+
+  bool is_filtered() const noexcept {
+    return !(text.empty() && condition.empty() && holder.empty()
+             && failure.empty());
+  }
+
+  /// A relative address, escaped for an attribute.
+  std::string link() const;
+};
+
+} // namespace leasehold::app::http

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Runs as pictures: one bar for each, in the colour of its holder.
+#pragma once
+
+#include "leasehold/http/page_query.hpp"
+#include "leasehold/overview/summary.hpp"
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+namespace leasehold::app::http {
+
+/// The colours of holders. Each keeps its own for as long as the overview knows
+/// it. Former holders are grey if they get none to themselves.
+class holder_colors {
+public:
+  void update(const fleet::overview& all);
+
+  /// A CSS class that sets `--c`.
+  std::string of(std::string_view holder) const;
+
+  /// A swatch and the name, as HTML.
+  std::string label(std::string_view holder) const;
+
+private:
+  std::map<std::string, std::size_t, std::less<>> indexes_;
+};
+
+/// The time axis of some units, with the present at its right end.
+class timeline {
+public:
+  /// Reaches back as far as `query` says, or else to the oldest run.
+  timeline(const unit_refs& units, const page_query& query, std::int64_t now_us,
+           const holder_colors& colors);
+
+  /// Links to other lengths.
+  std::string choices() const;
+
+  std::string axis() const;
+
+  /// As SVG.
+  std::string draw(const fleet::unit_report& x) const;
+
+  /// What the colours and marks of these units mean.
+  std::string legend(const unit_refs& units) const;
+
+private:
+  /// In percent of the width.
+  double position(std::int64_t time_us) const;
+
+  std::string bar(std::int64_t from_us, std::int64_t to_us,
+                  std::string_view kind, const std::string& title) const;
+
+  const page_query& query_;
+  const holder_colors& colors_;
+  std::int64_t now_us_;
+  duration span_;
+};
+
+} // namespace leasehold::app::http

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/backend/open.hpp"
+#include "leasehold/fleet/overview.hpp"
+
+#include <chrono>
+#include <memory>
+#include <string>
+
+namespace leasehold::app {
+
+/// What was last read of a fleet.
+struct fleet_snapshot {
+  /// Empty, with a time of 0, until a read has succeeded. Never null.
+  std::shared_ptr<const fleet::overview> all
+    = std::make_shared<fleet::overview>();
+
+  /// Why the latest read failed; `all` is then older.
+  backend::failure failure = {};
+
+  /// For people: what else makes `all` less than the whole truth; or empty.
+  std::string caveat = {};
+
+  bool is_known() const noexcept {
+    return all->fleet.now_us != 0;
+  }
+};
+
+/// Reads the fleet for everybody who looks at it through this process: on a
+/// thread and a session of its own, only when asked, and with two seconds for
+/// each statement. Thread-safe.
+class overview_reader {
+public:
+  static constexpr std::chrono::seconds statement_interval{2};
+
+  /// Only units whose ID starts with `prefix`.
+  explicit overview_reader(backend::store_source source,
+                           std::string prefix = {});
+
+  overview_reader(const overview_reader&) = delete;
+  overview_reader& operator=(const overview_reader&) = delete;
+
+  /// Does not wait for the store.
+  ~overview_reader();
+
+  /// Starts a read if the last began more than `max_age` ago and the rate
+  /// allows it. Waits for a read until it is `patience` old, unless the one
+  /// before has failed.
+  fleet_snapshot get(duration max_age, duration patience);
+
+private:
+  struct shared;
+  std::shared_ptr<shared> shared_;
+};
+
+} // namespace leasehold::app

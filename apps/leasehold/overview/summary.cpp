@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/overview/summary.hpp"
+
+#include "leasehold/text/quantity.hpp"
+#include "leasehold/text/records.hpp"
+#include "leasehold/text/runs.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+#include <map>
+
+namespace leasehold::app {
+
+namespace {
+
+constexpr duration crash_memory = std::chrono::hours{1};
+
+bool contains_in_any_case(std::string_view text, std::string_view part) {
+  auto lower
+    = [](char c) { return std::tolower(static_cast<unsigned char>(c)); };
+  return part.empty()
+         || !std::ranges::search(text, part, {}, lower, lower).empty();
+}
+
+/// Removes a number, or else one byte, and returns it.
+std::string_view take_name_part(std::string_view& name) {
+  auto size = std::max<std::size_t>(
+    std::min(name.find_first_not_of("0123456789"), name.size()), 1);
+  auto result = name.substr(0, size);
+  name.remove_prefix(size);
+  return result;
+}
+
+} // namespace
+
+std::vector<holder_load> loads_of(const fleet::overview& all) {
+  std::map<std::string_view, holder_load> by_holder;
+  for (auto& x : all.fleet.members)
+    by_holder[x.holder_id].pools.push_back(&x);
+  for (auto& x : all.units) {
+    if (auto holder = present_holder(x); !holder.empty()) {
+      ++by_holder[holder].held;
+      by_holder[holder].has_pool_units |= !x.pool.empty();
+    }
+    if (auto* run = x.last_failure();
+        run != nullptr && run->ending == run_ending::crashed && !x.pool.empty()
+        && all.fleet.now_us - run->ended_us < crash_memory.count()) {
+      auto& load = by_holder[run->holder_id];
+      load.seen_us = std::max(load.seen_us, run->seen_us);
+    }
+  }
+  std::vector<holder_load> result;
+  for (auto& [holder, load] : by_holder) {
+    load.holder_id = holder;
+    std::ranges::sort(load.pools, {}, &fleet::member::pool);
+    result.push_back(std::move(load));
+  }
+  std::ranges::stable_sort(result, std::greater{}, &holder_load::held);
+  return result;
+}
+
+std::string load_text(const holder_load& x, std::int64_t now_us) {
+  if (x.has_crashed())
+    return "crashed; last heard of " + time_ago(x.seen_us, now_us);
+  if (x.pools.empty())
+    return x.has_pool_units
+             ? "no member, but holds units of a pool: has it died?"
+             : "no pool";
+  std::string result;
+  for (auto* each : x.pools) {
+    result
+      += fmt::format("{}, weight {}",
+                     each->pool.empty() ? "a pool" : each->pool, each->weight);
+    if (each->max_held != 0)
+      result += fmt::format(", at most {}", each->max_held);
+    result += each->drained ? ", drained; " : "; ";
+  }
+  auto& first = *x.pools.front();
+  return fmt::format("{}version {}, up {}", result, first.version,
+                     approximate(duration{now_us - first.started_us}));
+}
+
+std::array<std::size_t, fleet::unit_condition_count>
+count_conditions(const fleet::overview& all) {
+  std::array<std::size_t, fleet::unit_condition_count> result{};
+  for (auto& x : all.units)
+    ++result.at(static_cast<std::size_t>(x.condition));
+  return result;
+}
+
+std::string_view present_holder(const fleet::unit_report& x) {
+  if (x.runs.empty() || x.runs.front().ended_us != 0)
+    return {};
+  return x.runs.front().holder_id;
+}
+
+std::vector<std::pair<std::string_view, std::string>>
+facts_of(const fleet::unit_report& x, std::int64_t now_us) {
+  std::vector<std::pair<std::string_view, std::string>> result;
+  if (!x.pool.empty())
+    result.emplace_back("pool", x.pool);
+  if (x.record) {
+    result.emplace_back("lease", standing(*x.record, now_us));
+    if (!x.record->details.contact.empty())
+      result.emplace_back("contact", x.record->details.contact);
+    if (x.record->state_bytes)
+      result.emplace_back("checkpoint", short_size(*x.record->state_bytes));
+  }
+  result.emplace_back(
+    "last success", x.success_us() == 0
+                      ? "none"
+                      : fmt::format("{} ({})", time_ago(x.success_us(), now_us),
+                                    local_time(x.success_us())));
+  if (auto* run = x.last_failure(); run != nullptr && run != &x.runs.front())
+    result.emplace_back("last failure", run_text(*run, now_us));
+  if (x.due_us != 0 && present_holder(x).empty())
+    result.emplace_back("due", local_time(x.due_us));
+  return result;
+}
+
+bool is_before_by_name(std::string_view x, std::string_view y) {
+  while (!x.empty() && !y.empty()) {
+    auto a = take_name_part(x);
+    auto b = take_name_part(y);
+    auto are_numbers = std::isdigit(static_cast<unsigned char>(a[0])) != 0
+                       && std::isdigit(static_cast<unsigned char>(b[0])) != 0;
+    if (a != b)
+      return are_numbers && a.size() != b.size() ? a.size() < b.size() : a < b;
+  }
+  return x.size() < y.size();
+}
+
+unit_refs find_units(const fleet::overview& all, std::string_view text) {
+  unit_refs result;
+  for (auto& x : all.units)
+    if (contains_in_any_case(x.work_id, text)
+        || contains_in_any_case(present_holder(x), text)
+        || contains_in_any_case(x.pool, text)
+        || contains_in_any_case(to_string(x.condition), text))
+      result.push_back(&x);
+  std::ranges::sort(result, [](auto* x, auto* y) {
+    return x->condition != y->condition
+             ? x->condition < y->condition
+             : is_before_by_name(x->work_id, y->work_id);
+  });
+  return result;
+}
+
+const fleet::unit_report* find_unit(const fleet::overview& all,
+                                    std::string_view work_id) {
+  auto pos = std::ranges::lower_bound(all.units, work_id, std::less{},
+                                      &fleet::unit_report::work_id);
+  return pos != all.units.end() && pos->work_id == work_id ? &*pos : nullptr;
+}
+
+} // namespace leasehold::app

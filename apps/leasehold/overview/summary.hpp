@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the status page and `top` both make of an overview.
+#pragma once
+
+#include "leasehold/fleet/overview.hpp"
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace leasehold::app {
+
+using unit_refs = std::vector<const fleet::unit_report*>;
+
+/// One process: a member of some pools, or the holder of single runs.
+struct holder_load {
+  std::string holder_id;
+
+  /// Empty if it is no member.
+  std::vector<const fleet::member*> pools = {};
+
+  /// How many leases it holds.
+  std::size_t held = 0;
+
+  bool has_pool_units = false;
+
+  /// Its last sign of life before a crash in the last hour; else 0.
+  std::int64_t seen_us = 0;
+
+  /// And has not come back.
+  bool has_crashed() const noexcept {
+    return seen_us != 0 && pools.empty() && held == 0;
+  }
+};
+
+/// The members, those that have just crashed, and all others that hold
+/// something; who holds most comes first.
+std::vector<holder_load> loads_of(const fleet::overview& all);
+
+/// "shards, weight 2, at most 10; version 0.1.0, up 3h"
+std::string load_text(const holder_load& x, std::int64_t now_us);
+
+std::array<std::size_t, fleet::unit_condition_count>
+count_conditions(const fleet::overview& all);
+
+/// Who holds the unit now; empty if nobody does.
+std::string_view present_holder(const fleet::unit_report& x);
+
+/// What else is known of a unit, as names and texts that need escaping.
+std::vector<std::pair<std::string_view, std::string>>
+facts_of(const fleet::unit_report& x, std::int64_t now_us);
+
+/// Orders names as people do: shard-9 before shard-10.
+bool is_before_by_name(std::string_view x, std::string_view y);
+
+/// The units whose ID, holder, pool or condition contains `text`, in any case.
+/// By condition, and then by name.
+unit_refs find_units(const fleet::overview& all, std::string_view text);
+
+/// Null if there is none.
+const fleet::unit_report* find_unit(const fleet::overview& all,
+                                    std::string_view work_id);
+
+} // namespace leasehold::app

@@ -1,0 +1,293 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/text/runs.hpp"
+
+#include "leasehold/internal/text.hpp"
+#include "leasehold/text/document.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/fleet.hpp"
+#include "leasehold/text/quantity.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <ctime>
+
+namespace leasehold::app {
+
+using fleet::unit_condition;
+
+namespace {
+
+std::string time_span(std::int64_t from_us, std::int64_t to_us) {
+  return approximate(duration{std::max<std::int64_t>(to_us - from_us, 0)});
+}
+
+std::string failing_text(const fleet::unit_report& x, std::int64_t now_us) {
+  auto first
+    = std::ranges::find(x.runs, run_ending::failed, &run_record::ending);
+  auto last = std::find_if(first, x.runs.end(), [](auto& run) {
+    return run.ending != run_ending::failed || run.is_detached;
+  });
+  auto text = run_text(*first, now_us);
+  if (last - first > 1)
+    text += fmt::format("; {}{} times in a row",
+                        last == x.runs.end() ? "at least " : "", last - first);
+  return text;
+}
+
+std::string uncovered_text(const fleet::unit_report& x, std::int64_t now_us) {
+  if (x.runs.empty())
+    return "nobody works on it, and nobody ever has";
+  return "nobody works on it; its last run " + run_text(x.runs.front(), now_us);
+}
+
+std::string late_text(const fleet::unit_report& x, std::int64_t now_us) {
+  auto is_running = !x.runs.empty() && x.runs.front().ended_us == 0;
+  return fmt::format("was due {}, and {}; {}", time_ago(x.due_us, now_us),
+                     is_running ? "is still running" : "nobody works on it",
+                     x.success_us() == 0
+                       ? "it has never succeeded"
+                       : "its last success was "
+                           + time_ago(x.success_us(), now_us));
+}
+
+std::string exit_code_text(const run_note& x) {
+  return x.exit_code     ? std::to_string(*x.exit_code)
+         : x.signal != 0 ? "signal " + std::to_string(x.signal)
+                         : "-";
+}
+
+} // namespace
+
+std::string time_ago(std::int64_t when_us, std::int64_t now_us) {
+  return when_us == 0 ? "-" : time_span(when_us, now_us) + " ago";
+}
+
+std::string local_time(std::int64_t when_us, const char* format) {
+  std::time_t seconds = when_us / 1'000'000;
+  std::tm parts{};
+  std::array<char, 64> text{};
+  if (when_us == 0 || ::localtime_r(&seconds, &parts) == nullptr)
+    return "-";
+  return {text.data(), std::strftime(text.data(), text.size(), format, &parts)};
+}
+
+duration length_of(const run_record& x, std::int64_t now_us) {
+  return duration{std::max<std::int64_t>(
+    (x.ended_us != 0 ? x.ended_us : now_us) - x.began_us, 0)};
+}
+
+std::string ending_text(run_ending x) {
+  return internal::replace_all(to_string(x), "_", " ");
+}
+
+tone tone_of(run_ending x) {
+  return is_failure(x)                               ? tone::bad
+         : is_success(x) || x == run_ending::running ? tone::good
+                                                     : tone::quiet;
+}
+
+tone tone_of(unit_condition x) {
+  return x <= unit_condition::uncovered ? tone::bad
+         : x <= unit_condition::paused  ? tone::attention
+         : x == unit_condition::running ? tone::good
+                                        : tone::quiet;
+}
+
+cell marked_cell(std::string text, tone color, const canvas& on) {
+  if (!on.is_terminal)
+    return {std::move(text), color};
+  return {fmt::format("{} {}", on.symbol(color), text), color};
+}
+
+std::string why_text(const run_record& x) {
+  auto& note = x.note;
+  auto or_else = [](const std::string& text, const char* otherwise) {
+    return text.empty() ? std::string{otherwise} : text;
+  };
+  switch (x.ending) {
+    case run_ending::running:
+      return {};
+    case run_ending::failed:
+      return or_else(note.detail, "it was released unfinished");
+    case run_ending::crashed:
+      return "its holder was last heard of at "
+             + local_time(x.seen_us, "%H:%M:%S");
+    case run_ending::lost:
+      return or_else(note.detail, "its holder was too late to renew it");
+    case run_ending::broken:
+      return note.by.empty() ? note.reason
+                             : "by " + note.by + ": " + note.reason;
+    case run_ending::handed_over:
+    case run_ending::paused:
+      return note.reason;
+    case run_ending::stopped:
+      return or_else(note.reason, "its holder was asked to stop");
+    default:
+      return note.detail;
+  }
+}
+
+std::string run_text(const run_record& x, std::int64_t now_us) {
+  // Lock tables do not record times.
+  if (x.began_us == 0)
+    return ending_text(x.ending) + " on " + x.holder_id;
+  constexpr duration week = std::chrono::hours{6 * 24};
+  auto when_us = x.ended_us != 0 ? x.ended_us : x.began_us;
+  auto is_verb = x.ending == run_ending::failed || is_success(x.ending)
+                 || x.ending == run_ending::crashed;
+  auto text = fmt::format(
+    "{}{} {} ({}) on {}", is_verb || x.ended_us == 0 ? "" : "was ",
+    x.ended_us == 0 ? "began" : ending_text(x.ending),
+    time_ago(when_us, now_us),
+    local_time(when_us,
+               now_us - when_us < week.count() ? "%a %H:%M" : "%Y-%m-%d"),
+    x.holder_id);
+  auto why = why_text(x);
+  return why.empty() ? text : text + ": " + why;
+}
+
+std::optional<unsigned> percent_of(const run_progress& x) {
+  if (x.total == 0)
+    return std::nullopt;
+  // All of it only once all is done.
+  return x.done >= x.total
+           ? 100u
+           : std::min(static_cast<unsigned>(100 * static_cast<double>(x.done)
+                                            / static_cast<double>(x.total)),
+                      99u);
+}
+
+std::string progress_text(const std::optional<run_progress>& x) {
+  if (!x)
+    return {};
+  if (auto percent = percent_of(*x))
+    return fmt::format("{}/{} ({}%)", x->done, x->total, *percent);
+  return std::to_string(x->done);
+}
+
+const run_record* past_failure(const fleet::unit_report& x,
+                               std::int64_t now_us) {
+  constexpr duration memory = std::chrono::hours{7 * 24};
+  auto* run = x.last_failure();
+  if (run == nullptr || x.condition <= unit_condition::failing
+      || (x.condition == unit_condition::uncovered && run == &x.runs.front()))
+    return nullptr;
+  return now_us - run->ended_us < memory.count() ? run : nullptr;
+}
+
+std::string brief_text(const fleet::unit_report& x, const fleet::view& all) {
+  auto run = std::ranges::find(x.runs, run_ending::failed, &run_record::ending);
+  if (x.condition == unit_condition::failing && run != x.runs.end())
+    return why_text(*run);
+  if (x.condition == unit_condition::late)
+    return "due " + time_ago(x.due_us, all.now_us);
+  auto* pause = pause_of(all, x.work_id);
+  if (x.condition == unit_condition::paused && pause != nullptr
+      && !pause->reason.empty())
+    return pause->reason;
+  return condition_text(x, all);
+}
+
+std::string condition_text(const fleet::unit_report& x,
+                           const fleet::view& all) {
+  auto now_us = all.now_us;
+  switch (x.condition) {
+    case unit_condition::quarantined:
+      return why_text(x.runs.front());
+    case unit_condition::failing:
+      return failing_text(x, now_us);
+    case unit_condition::uncovered:
+      return uncovered_text(x, now_us);
+    case unit_condition::late:
+      return late_text(x, now_us);
+    case unit_condition::idle:
+      if (x.due_us > now_us)
+        return "due in " + time_span(now_us, x.due_us);
+      return x.runs.empty() ? "has not run yet" : "";
+    case unit_condition::retired:
+      return {};
+    default:
+      return wish_note(all, x.work_id);
+  }
+}
+
+std::string runs_table(const std::vector<unit_run>& all, std::int64_t now_us,
+                       bool with_work, bool with_header, const canvas& on) {
+  std::vector<std::vector<cell>> lines;
+  if (with_header)
+    lines.push_back({{with_work ? "WORK" : ""},
+                     {"BEGAN " + local_time(now_us, "(%Z)")},
+                     {"TOOK"},
+                     {"ENDING"},
+                     {"HOLDER"},
+                     {"TOKEN"},
+                     {"EXIT"},
+                     {"STATE SIZE"},
+                     {"WHY"}});
+  for (auto& [work_id, x] : all) {
+    auto why = x.ending == run_ending::running ? progress_text(x.note.progress)
+                                               : why_text(x);
+    lines.push_back(
+      {{with_work ? shown_id(work_id) : ""},
+       {local_time(x.began_us,
+                   on.width > 0 ? "%m-%d %H:%M:%S" : "%Y-%m-%d %H:%M:%S")},
+       {x.began_us == 0 ? "-" : approximate(length_of(x, now_us))},
+       marked_cell(to_string(x.ending), tone_of(x.ending), on),
+       {shown_id(x.holder_id)},
+       {std::to_string(x.number)},
+       {exit_code_text(x.note)},
+       {x.state_bytes == 0 ? "-" : short_size(x.state_bytes)},
+       why.empty() ? cell{"-"} : cell{on_one_line(why), tone::quiet}});
+  }
+  constexpr std::array<std::size_t, 3> minor{7, 5, 6};
+  constexpr std::array<std::size_t, 1> took{2};
+  constexpr std::array<std::size_t, 1> holder{4};
+  return to_table(
+    lines, minor, {}, on,
+    {.below = 8, .last = took, .name = 0, .last_elastic = holder});
+}
+
+void add_times(nlohmann::ordered_json& to, const run_record* x,
+               std::int64_t now_us) {
+  auto is_known = x != nullptr && x->began_us != 0;
+  to["began_at"] = time_or_null(is_known ? x->began_us : 0);
+  to["ended_at"] = time_or_null(is_known ? x->ended_us : 0);
+  to["duration_seconds"] = nullptr;
+  if (is_known)
+    to["duration_seconds"] = to_seconds(length_of(*x, now_us));
+}
+
+nlohmann::ordered_json to_json(const std::string& work_id, const run_record& x,
+                               std::int64_t now_us) {
+  auto or_null = [](bool is_known, auto value) {
+    return is_known ? nlohmann::ordered_json(value)
+                    : nlohmann::ordered_json(nullptr);
+  };
+  nlohmann::ordered_json result;
+  result["work_id"] = work_id;
+  result["holder_id"] = x.holder_id;
+  result["token"] = x.number;
+  add_times(result, &x, now_us);
+  result["last_seen_at"] = time_or_null(x.seen_us);
+  result["ending"] = to_string(x.ending);
+  result["why"] = text_or_null(why_text(x));
+  result["exit_code"]
+    = or_null(x.note.exit_code.has_value(), x.note.exit_code.value_or(0));
+  result["signal"] = or_null(x.note.signal != 0, x.note.signal);
+  result["state_bytes"] = or_null(x.state_bytes != 0, x.state_bytes);
+  result["progress"] = to_json(x.note.progress);
+  return result;
+}
+
+nlohmann::ordered_json to_json(const std::optional<run_progress>& x) {
+  if (!x)
+    return nullptr;
+  nlohmann::ordered_json result{{"done", x->done}, {"total", nullptr}};
+  if (x->total != 0)
+    result["total"] = x->total;
+  return result;
+}
+
+} // namespace leasehold::app

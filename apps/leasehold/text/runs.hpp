@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How runs and the condition of a unit are shown, to people and to programs.
+// Sentences contain what other processes have stored: escape them.
+#pragma once
+
+#include "leasehold/fleet/overview.hpp"
+#include "leasehold/text/table.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace leasehold::app {
+
+/// "3m12s ago"; "-" for 0, as lock tables record no times.
+std::string time_ago(std::int64_t when_us, std::int64_t now_us);
+
+/// In this machine's time zone; `format` is that of strftime.
+std::string local_time(std::int64_t when_us,
+                       const char* format = "%Y-%m-%d %H:%M:%S");
+
+/// Until its end, or until now.
+duration length_of(const run_record& x, std::int64_t now_us);
+
+/// "handed over"
+std::string ending_text(run_ending x);
+
+tone tone_of(run_ending x);
+
+tone tone_of(fleet::unit_condition x);
+
+/// With a symbol on a terminal.
+cell marked_cell(std::string text, tone color, const canvas& on);
+
+/// Why a run ended as it did; empty if there is nothing to say.
+std::string why_text(const run_record& x);
+
+/// "failed 9h ago (Thu 02:00) on node-b: the command exited with 3"
+std::string run_text(const run_record& x, std::int64_t now_us);
+
+/// Whole percent, if the total is known.
+std::optional<unsigned> percent_of(const run_progress& x);
+
+/// "40/5000 (0%)", or "40"; empty without progress.
+std::string progress_text(const std::optional<run_progress>& x);
+
+/// What explains the condition of a unit; empty if nothing needs explaining.
+std::string condition_text(const fleet::unit_report& x, const fleet::view& all);
+
+/// The heart of that, for a narrow column.
+std::string brief_text(const fleet::unit_report& x, const fleet::view& all);
+
+/// The last failure of a unit, if that is of the last seven days and not what
+/// its condition tells anyway; else null.
+const run_record* past_failure(const fleet::unit_report& x,
+                               std::int64_t now_us);
+
+/// A run, and the work ID to show with it.
+struct unit_run {
+  std::string work_id;
+  run_record run;
+};
+
+/// The table of `history`.
+std::string runs_table(const std::vector<unit_run>& all, std::int64_t now_us,
+                       bool with_work, bool with_header, const canvas& on);
+
+/// Adds `began_at`, `ended_at` and `duration_seconds`; null without a run.
+void add_times(nlohmann::ordered_json& to, const run_record* x,
+               std::int64_t now_us);
+
+nlohmann::ordered_json to_json(const std::string& work_id, const run_record& x,
+                               std::int64_t now_us);
+
+nlohmann::ordered_json to_json(const std::optional<run_progress>& x);
+
+} // namespace leasehold::app

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/overview/reader.hpp"
+#include "leasehold/overview/summary.hpp"
+#include "leasehold/text/table.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace leasehold::app::top {
+
+/// What `top` shows, and what keys do to it. Knows no terminal.
+class screen {
+public:
+  explicit screen(std::string store_name) : store_name_(std::move(store_name)) {
+    // nop
+  }
+
+  void update(fleet_snapshot seen);
+
+  /// A key as `take_key` names it. Returns false to quit.
+  bool press(const std::string& key);
+
+  /// At most `rows` lines; with 0 rows all units, without cursor and keys.
+  std::vector<std::string> draw(const canvas& on, std::size_t rows);
+
+private:
+  using lines = std::vector<std::string>;
+
+  enum class mode : std::uint8_t { units, typing, unit, help };
+
+  void type(const std::string& key);
+
+  /// Returns whether `key` is one that moves.
+  bool move(const std::string& key, std::size_t& position,
+            std::size_t count) const;
+
+  /// Filters and sorts. The cursor stays on its unit.
+  void select();
+
+  lines heading(const canvas& on) const;
+
+  void add_members(lines& to, const canvas& on, std::size_t most) const;
+
+  /// The wishes, and the last failure that no condition tells.
+  void add_news(lines& to, const canvas& on, std::size_t most) const;
+
+  void add_units(lines& to, const canvas& on, std::size_t rows);
+
+  lines unit_lines(const canvas& on) const;
+
+  std::string footer() const;
+
+  std::string store_name_;
+  fleet_snapshot seen_;
+  /// Point into `seen_`.
+  unit_refs units_;
+  std::vector<holder_load> loads_;
+
+  mode mode_ = mode::units;
+  std::string filter_;
+  bool only_trouble_ = false;
+  std::size_t order_ = 0;
+
+  /// The unit under the cursor; empty until a key has moved it.
+  std::string chosen_;
+  std::size_t cursor_ = 0;
+  std::size_t first_unit_ = 0;
+  /// Of the help or the one unit.
+  std::size_t first_line_ = 0;
+  std::size_t page_rows_ = 1;
+};
+
+} // namespace leasehold::app::top

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/duration.hpp"
+#include "leasehold/process/descriptor.hpp"
+
+#include <termios.h>
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace leasehold::app::top {
+
+/// Takes the first key off what a terminal has sent: a character, or a name
+/// such as "up", "enter", "f10" or "ctrl-l". Empty for one that has no name.
+std::string take_key(std::string_view& input);
+
+/// The whole screen of the terminal, for as long as this lives. It is left as
+/// it was found, also for Ctrl-Z and for every signal that can be caught.
+class full_screen {
+public:
+  /// @pre Standard input and output are a terminal, and all other threads block
+  /// all signals.
+  /// @throws std::system_error
+  full_screen();
+
+  full_screen(const full_screen&) = delete;
+  full_screen& operator=(const full_screen&) = delete;
+
+  ~full_screen();
+
+  std::size_t columns() const noexcept {
+    return columns_;
+  }
+
+  std::size_t rows() const noexcept {
+    return rows_;
+  }
+
+  /// Writes the lines that differ from those on the screen.
+  void show(std::vector<std::string> lines);
+
+  /// The keys that were pressed within `limit`; nothing if it is time to end.
+  std::optional<std::vector<std::string>> wait(duration limit);
+
+private:
+  void enter();
+
+  void leave();
+
+  void measure();
+
+  /// Returns whether to go on.
+  bool on_signal();
+
+  process::descriptor signals_;
+  termios saved_{};
+  std::size_t columns_ = 0;
+  std::size_t rows_ = 0;
+  std::vector<std::string> shown_;
+};
+
+} // namespace leasehold::app::top
