@@ -72,6 +72,33 @@ groups:
         annotations:
           summary: "work {{ $labels.subject }}* has been paused for a day"
           description: "The pause has no end. leasehold list says who made it, and why."
+      - alert: LeaseholdPauseLasts
+        expr: time() - max by (job, subject) (leasehold_wish_start_timestamp_seconds{kind="pause"}) > 6 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "work {{ $labels.subject }}* has been paused for more than six hours"
+          description: "leasehold list says who paused it, why, and until when."
+      - alert: LeaseholdNoSuccessInTime
+        expr: >-
+          max by (job, pool)
+            (sum without (condition) (leasehold_fleet_units{condition=~"late|failing",pool!=""})
+              or leasehold_fleet_units{condition="late",pool=""}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} units{{ with $labels.pool }} of pool {{ . }}{{ end }} have not succeeded in time"
+          description: "They are overdue, or keep failing. leasehold check names them."
+      - alert: LeaseholdUnevenShares
+        expr: >-
+          leasehold_leases_held > 1.25 * leasehold_share + 1
+          and leasehold_members > 1
+        for: 30m
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }} holds far more than its share of pool {{ $labels.pool }}"
+          description: >-
+            Running work moves by itself only with share: move. Otherwise use
+            leasehold handover.
       - alert: LeaseholdFlapping
         expr: sum by (job, pool) (increase(leasehold_takeovers_total{handoff="crash"}[15m])) > 5
         labels: {severity: warning}

@@ -217,3 +217,76 @@ tests:
             exp_annotations:
               summary: work eu-* has been paused for a day
               description: The pause has no end. leasehold list says who made it, and why.
+
+  - name: work that does not succeed in time
+    interval: 1m
+    input_series:
+      # Two processes see the same units.
+      - series: leasehold_fleet_units{job="l", instance="a", pool="p", condition="late"}
+        values: 2x30
+      - series: leasehold_fleet_units{job="l", instance="b", pool="p", condition="late"}
+        values: 2x30
+      - series: leasehold_fleet_units{job="l", instance="a", pool="p", condition="failing"}
+        values: 1x30
+      - series: leasehold_fleet_units{job="l", instance="a", pool="brief", condition="late"}
+        values: 1x5 0x25
+      # A run by hand that failed is nobody's alarm; a cron job that is late is.
+      - series: leasehold_fleet_units{job="l", instance="a", condition="failing"}
+        values: 5x30
+      - series: leasehold_fleet_units{job="l", instance="a", condition="late"}
+        values: 1x30
+    alert_rule_test:
+      - {alertname: LeaseholdNoSuccessInTime, eval_time: 10m, exp_alerts: []}
+      - alertname: LeaseholdNoSuccessInTime
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: l, pool: p}
+            exp_annotations:
+              summary: 3 units of pool p have not succeeded in time
+              description: They are overdue, or keep failing. leasehold check names them.
+          - exp_labels: {severity: warning, job: l}
+            exp_annotations:
+              summary: 1 units have not succeeded in time
+              description: They are overdue, or keep failing. leasehold check names them.
+
+  - name: uneven shares
+    interval: 1m
+    input_series:
+      - series: leasehold_leases_held{job="l", instance="a", pool="p"}
+        values: 30x40
+      - series: leasehold_leases_held{job="l", instance="b", pool="p"}
+        values: 15x40
+      - series: leasehold_share{job="l", instance="a", pool="p"}
+        values: 14x40
+      - series: leasehold_share{job="l", instance="b", pool="p"}
+        values: 13x40
+      - series: leasehold_members{job="l", instance="a", pool="p"}
+        values: 3x40
+      - series: leasehold_members{job="l", instance="b", pool="p"}
+        values: 3x40
+    alert_rule_test:
+      - {alertname: LeaseholdUnevenShares, eval_time: 20m, exp_alerts: []}
+      - alertname: LeaseholdUnevenShares
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: info, job: l, instance: a, pool: p}
+            exp_annotations:
+              summary: a holds far more than its share of pool p
+              description: "Running work moves by itself only with share: move. Otherwise use leasehold handover."
+
+  - name: a pause that lasts
+    interval: 1m
+    input_series:
+      - series: leasehold_wish_start_timestamp_seconds{job="l", instance="a", kind="pause", subject="eu-"}
+        values: 60x400
+      - series: leasehold_wish_start_timestamp_seconds{job="l", instance="a", kind="drain", subject="b"}
+        values: 60x400
+    alert_rule_test:
+      - {alertname: LeaseholdPauseLasts, eval_time: 6h, exp_alerts: []}
+      - alertname: LeaseholdPauseLasts
+        eval_time: 6h5m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: l, subject: eu-}
+            exp_annotations:
+              summary: work eu-* has been paused for more than six hours
+              description: leasehold list says who paused it, why, and until when.
