@@ -22,6 +22,9 @@ RECORDS = {
     "crashed": ("expired", b"step 7"),
 }
 
+ENDINGS = {"finished": "succeeded", "abandoned": "failed",
+           "retired": "retired", "expired": "crashed"}
+
 GO_ON = """
 echo "$LEASEHOLD_PRIOR_EXIT $LEASEHOLD_TOKEN"
 [ -z "${LEASEHOLD_STATE:-}" ] || cat "$LEASEHOLD_STATE"
@@ -53,6 +56,10 @@ def main():
         assert exit_mode == wanted_exit, (work, exit_mode)
         assert state == wanted_state, (work, len(state), state[:80])
         assert int(token) > listed[work], (work, token, listed[work])
+        # The run that it found is the first in the history.
+        runs = json.loads(call("history", work, "-o", "json"))["runs"]
+        assert [(x["token"], x["ending"]) for x in runs] == [
+            (int(token), "succeeded"), (listed[work], ENDINGS[wanted_exit])]
     print(f"{len(RECORDS)} records are whole")
 
 
