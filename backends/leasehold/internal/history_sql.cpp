@@ -47,8 +47,9 @@ public:
   /// The past runs with a new first line.
   std::string push(const std::string& line, std::uint32_t most) const {
     if (kind_ == dialect::postgres)
-      return "(array_prepend(" + line
-             + ", l.past_runs))[1:" + std::to_string(most) + "]";
+      return most == 0 ? "null"
+                       : "array_prepend(" + line + ", l.past_runs[1:"
+                           + std::to_string(most - 1) + "])";
     auto all = join({line, "l.past_runs"});
     return kind_ == dialect::sqlite
              ? "first_lines(" + all + ", " + std::to_string(most) + ")"
