@@ -102,8 +102,7 @@ public:
     auto first = next_.fetch_add(static_cast<std::int64_t>(ops.size()));
     auto id = first;
     for (auto& op : ops) {
-      // The history is about work, not about the records of the fleet.
-      if (op.work_id.starts_with(reserved_prefix)) {
+      if (!is_recorded(op)) {
         ++id;
         continue;
       }
@@ -126,7 +125,7 @@ public:
               const std::vector<backend::outcome>& results) {
     std::string lines;
     for (std::size_t i = 0; i < results.size(); ++i) {
-      if (ops[i].work_id.starts_with(reserved_prefix)) {
+      if (!is_recorded(ops[i])) {
         ++id;
         continue;
       }
@@ -148,6 +147,12 @@ public:
   }
 
 private:
+  /// The history is about work, not about the records of the fleet. A note
+  /// reads nothing, and is accepted with any token.
+  static bool is_recorded(const backend::operation& op) {
+    return !op.work_id.starts_with(reserved_prefix) && !op.is_annotation();
+  }
+
   std::string begin(std::string_view event, std::int64_t at) const {
     return "{\"at\":" + std::to_string(at) + word("by", by_)
            + word("event", event);
