@@ -23,7 +23,7 @@ namespace leasehold::app {
 namespace {
 
 /// The exit codes of plugins.
-enum plugin_code : int { plugin_ok, plugin_warning, plugin_critical };
+enum plugin_code : std::uint8_t { plugin_ok, plugin_warning, plugin_critical };
 
 constexpr std::array plugin_words{"OK", "WARNING", "CRITICAL"};
 

@@ -18,10 +18,13 @@ namespace {
 constexpr duration crash_memory = std::chrono::hours{1};
 
 bool contains_in_any_case(std::string_view text, std::string_view part) {
-  auto lower
-    = [](char c) { return std::tolower(static_cast<unsigned char>(c)); };
+  auto is_alike = [](unsigned char a, unsigned char b) {
+    return std::tolower(a) == std::tolower(b);
+  };
   return part.empty()
-         || !std::ranges::search(text, part, {}, lower, lower).empty();
+         || std::search(text.begin(), text.end(), part.begin(), part.end(),
+                        is_alike)
+              != text.end();
 }
 
 /// Removes a number, or else one byte, and returns it.

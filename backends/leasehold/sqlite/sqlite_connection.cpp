@@ -127,8 +127,9 @@ void first_lines_in_sql(sqlite_api::sqlite3_context* call, int,
   auto size = static_cast<std::size_t>(sqlite3_value_bytes(args[0]));
   auto kept = first_lines({text, size},
                           static_cast<std::size_t>(sqlite3_value_int(args[1])));
-  sqlite3_result_text(call, kept.data(), static_cast<int>(kept.size()),
-                      reinterpret_cast<void (*)(void*)>(-1)); // copies it
+  // NOLINTNEXTLINE(performance-no-int-to-ptr): SQLITE_TRANSIENT
+  auto* copy = reinterpret_cast<void (*)(void*)>(-1);
+  sqlite3_result_text(call, kept.data(), static_cast<int>(kept.size()), copy);
 }
 
 /// A path that can never name a file is a configuration error.
