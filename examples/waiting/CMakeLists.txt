@@ -1,0 +1,7 @@
+cmake_minimum_required(VERSION 3.25)
+project(waiting CXX)
+
+find_package(leasehold REQUIRED COMPONENTS actors sqlite)
+
+add_executable(waiting waiting.cpp)
+target_link_libraries(waiting PRIVATE leasehold::actors leasehold::sqlite)
