@@ -1121,6 +1121,16 @@ BOOST_AUTO_TEST_CASE(a_table_of_another_program_is_used_as_it_is) {
   BOOST_TEST(side.run(columns) == before);
 }
 
+BOOST_AUTO_TEST_CASE(an_outdated_table_of_another_program_is_not_altered) {
+  test::make_worklease_table(side);
+  side.run("alter table worklease_leases drop exit_mode, drop prev_exit_mode, "
+           "add clean_handoff boolean");
+  auto src = source(20s, test::postgres_url() + "?table=worklease_leases");
+  BOOST_TEST(has(src.apply_schema().detail, "upgrade worklease"));
+  BOOST_CHECK_THROW(side.run("select request_id from worklease_leases"),
+                    std::runtime_error);
+}
+
 BOOST_AUTO_TEST_CASE(a_list_reads_no_row_beyond_its_prefix) {
   side.run("insert into faulty (work_id, holder_id, expires_at) select 'unit' "
            "|| i, 'ann', now() from generate_series(1, 1000) i");

@@ -23,6 +23,14 @@ BOOST_AUTO_TEST_CASE(a_table_is_made_on_demand_by_many_at_once) {
   BOOST_TEST(renew(tok) == ec::none);
 }
 
+BOOST_AUTO_TEST_CASE(a_table_with_other_columns_fails_the_check) {
+  world.sql("drop table distributed_locks");
+  world.sql("create table distributed_locks (remark varchar(9))");
+  BOOST_TEST(world.source.check_schema().code == ec::store_failed);
+  world.sql("drop table distributed_locks");
+  BOOST_TEST(world.source.apply_schema().detail == "");
+}
+
 // contract 300, 304, 306, 307, 312
 BOOST_AUTO_TEST_CASE(a_table_of_another_program_is_shared_as_it_is) {
   world.sql("drop table distributed_locks");

@@ -227,6 +227,13 @@ private:
     auto count = lease_columns.size() - (is_shared ? own_columns.size() : 0);
     report.compare(options_.table.plain(), {lease_columns.data(), count},
                    found);
+    // Applying the schema would add our columns to it, and still not help.
+    if (is_shared && found.contains("clean_handoff")
+        && !found.contains("exit_mode"))
+      report.abort({ec::store_failed, ec::not_a_store,
+                    "table " + options_.table.plain()
+                      + " is that of worklease before 0.6: it has no column "
+                        "exit_mode; upgrade worklease and its table first"});
     report.compare_details(dialect::postgres, found, is_shared);
     return !found.empty();
   }

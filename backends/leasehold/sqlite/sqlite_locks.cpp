@@ -63,7 +63,9 @@ public:
     remove_ = make("delete from <table> where <key> = :name"
                    " and <owner> = :owner");
     sweep_ = remove_ + make(" and <expires> < :expires");
-    look_ = make("select <key>, <owner>, <expires> from <table>");
+    // Without its table, SQLite would take an unknown column for a string.
+    look_ = make("select <table>.<key>, <table>.<owner>, <table>.<expires>"
+                 " from <table>");
     where_ = make(" where <key> = :name");
   }
 
