@@ -240,8 +240,10 @@ std::string explain_scheme(std::string_view text) {
     auto at = text.rfind('@');
     auto place = text.substr(at == std::string_view::npos ? 0 : at + 1);
     place = place.substr(0, place.find('?'));
+    auto is_typo = !nearest(std::vector<std::string>{"sqlite"}, scheme).empty();
     line = place.starts_with('/') ? "sqlite://"
-           : is_file || place.starts_with('.') || place.ends_with(".db")
+           : is_file || place.starts_with('.')
+               || (place.ends_with(".db") && !is_typo)
              ? "sqlite:"
              : "";
     for (auto& driver : store_drivers())
