@@ -1,13 +1,15 @@
 # Schedules need no CAF, so that the configuration can check them.
-find_package(date REQUIRED)
 leasehold_add_component(schedule
+  ABOUT "Cron expressions"
   HEADERS leasehold/fleet/schedule.hpp
   SOURCES leasehold/fleet/schedule.cpp
-  PRIVATE leasehold::backends date::date-tz)
+  PUBLIC leasehold::backends
+  PRIVATE date::date-tz)
 
 leasehold_sources(sources leasehold)
 list(FILTER sources EXCLUDE REGEX "/network/|/schedule.cpp$")
 leasehold_add_component(actors
+  ABOUT "Actors, blocking calls and locks"
   HEADERS
     leasehold/alarms.hpp
     leasehold/backend_actor.hpp
@@ -44,12 +46,16 @@ leasehold_add_component(actors
     leasehold/leader.hpp
     leasehold/lease_actor.hpp
     leasehold/lease_options.hpp
+    leasehold/lease_system.hpp
     leasehold/lease_terms.hpp
+    leasehold/leasehold.hpp
     leasehold/lock.hpp
     leasehold/lock_actor.hpp
     leasehold/lock_view.hpp
     leasehold/messages.hpp
+    leasehold/open_lease.hpp
     leasehold/pool.hpp
+    leasehold/pool_main.hpp
     leasehold/renewal.hpp
     leasehold/retry.hpp
     leasehold/router.hpp

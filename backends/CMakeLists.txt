@@ -1,13 +1,16 @@
-# The core needs no database client. Every other folder is part of the stores.
+# The core needs no database client. Each store has a folder, and all the rest is
+# what the stores share.
 leasehold_sources(core_sources leasehold)
-set(store_sources ${core_sources})
-set(core "^leasehold/([a-z_]+|backend/(memory|store)|internal/(run_lines|text))[.]cpp$")
+set(shared_sources ${core_sources})
+set(core "^leasehold/([a-z_]+|backend/(memory|record_bytes|rules|store)|internal/(run_lines|text))[.]cpp$")
 list(FILTER core_sources INCLUDE REGEX "${core}")
-list(FILTER store_sources EXCLUDE REGEX "${core}")
+list(FILTER shared_sources EXCLUDE REGEX "${core}|/(mysql|postgres|redis|sqlite)/")
 
 leasehold_add_component(backends
+  ABOUT "The types and rules of leases, and the memory store"
   HEADERS
     leasehold/backend/memory.hpp
+    leasehold/backend/rules.hpp
     leasehold/backend/store.hpp
     leasehold/clock.hpp
     leasehold/codec.hpp
@@ -25,33 +28,56 @@ leasehold_add_component(backends
     leasehold/token.hpp
   SOURCES ${core_sources})
 
-# The JSON codec, for those who have nlohmann-json.
-if(nlohmann_json_FOUND)
-  leasehold_add_component(json
-    HEADERS
-      leasehold/codec/json.hpp
-    PUBLIC leasehold::backends nlohmann_json::nlohmann_json)
-endif()
+leasehold_add_component(json
+  ABOUT "Checkpoints as JSON"
+  HEADERS leasehold/codec/json.hpp
+  PUBLIC leasehold::backends nlohmann_json::nlohmann_json)
 
-# The schema files are compiled in, so that a program carries its schema.
-file(GLOB schema_files CONFIGURE_DEPENDS schema/*.sql)
-foreach(file IN LISTS schema_files)
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${file}")
-  cmake_path(GET file STEM dialect)
-  file(READ "${file}" schema)
-  configure_file(leasehold/internal/schema_text.cpp.in ${dialect}_text.cpp @ONLY)
-  list(APPEND store_sources "${CMAKE_CURRENT_BINARY_DIR}/${dialect}_text.cpp")
-endforeach()
-
-leasehold_add_component(sql
+leasehold_add_component(stores
+  ABOUT "Store URLs, and checkpoints in SQL transactions"
   HEADERS
     leasehold/backend/open.hpp
+    leasehold/internal/linked_stores.hpp
     leasehold/transaction.hpp
-  SOURCES ${store_sources}
+  SOURCES ${shared_sources}
   PUBLIC leasehold::backends
-  PRIVATE Hiredis::hiredis PostgreSQL::PostgreSQL SOCI::mysql SOCI::sqlite3 Threads::Threads)
-target_include_directories(leasehold_sql PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
+  PRIVATE SOCI::core Threads::Threads)
+
+set(built_stores leasehold::stores)
+function(leasehold_add_store name folder)
+  leasehold_sources(sources leasehold/${folder})
+  # The schema is compiled in, so that a program carries it.
+  set(file "${CMAKE_CURRENT_SOURCE_DIR}/schema/${folder}.sql")
+  if(EXISTS "${file}")
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${file}")
+    set(dialect ${folder})
+    file(READ "${file}" schema)
+    configure_file(leasehold/internal/schema_text.cpp.in ${folder}_text.cpp @ONLY)
+    list(APPEND sources "${CMAKE_CURRENT_BINARY_DIR}/${folder}_text.cpp")
+  endif()
+  leasehold_add_component(${name} STORE
+    ABOUT "The ${name} store"
+    SOURCES ${sources}
+    PUBLIC leasehold::stores
+    PRIVATE ${client_of_${name}} ${ARGN})
+  get_property(absent GLOBAL PROPERTY leasehold_absent_${name})
+  if(NOT absent)
+    set(built_stores leasehold::${name} ${built_stores} PARENT_SCOPE)
+  endif()
+endfunction()
+leasehold_add_store(sqlite sqlite)
+leasehold_add_store(postgresql postgres SOCI::core)
+leasehold_add_store(mysql mysql)
+leasehold_add_store(redis redis)
+
+leasehold_add_component(sql
+  ABOUT "All stores"
+  PUBLIC ${built_stores})
+
 if(LEASEHOLD_SANITIZE)
   # SOCI's libraries do not export the type information that this check needs.
-  target_compile_options(leasehold_sql PRIVATE -fno-sanitize=vptr)
+  foreach(store IN LISTS built_stores)
+    string(REPLACE "::" "_" store "${store}")
+    target_compile_options(${store} PRIVATE -fno-sanitize=vptr)
+  endforeach()
 endif()

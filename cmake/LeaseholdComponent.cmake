@@ -23,21 +23,32 @@ function(leasehold_unity target)
     UNITY_BUILD ${LEASEHOLD_UNITY} UNITY_BUILD_MODE GROUP)
 endfunction()
 
-# One library per top-level folder.
+# One library that users can link.
 #
 #   leasehold_add_component(actors
-#     HEADERS leasehold/messages.hpp ...     # relative to the folder
+#     ABOUT   "Actors, blocking calls and locks"
+#     HEADERS leasehold/messages.hpp ...     # relative to BASE, or this folder
 #     SOURCES leasehold/renewal.cpp ...
 #     PUBLIC  leasehold::backends CAF::core
 #     PRIVATE ...)
 #
-# defines the target leasehold_actors, its alias leasehold::actors, a file set
-# of public headers whose include path is their namespace path, and installs
-# all of it. A generated check compiles each header on its own. Without sources
-# it is a library of headers.
+# defines the target leasehold_actors, its alias leasehold::actors, and a file
+# set of public headers whose include path is their namespace path. A generated
+# check compiles each header on its own. Without sources it is a library of
+# headers. A STORE is kept by the linker although nothing calls it.
+#
+# If leasehold_without_NAME is set, or a dependency is missing, the component is
+# left out: whatever links it fails to build, with the reason.
 function(leasehold_add_component name)
-  cmake_parse_arguments(arg "" "" "HEADERS;SOURCES;PUBLIC;PRIVATE" ${ARGN})
+  cmake_parse_arguments(arg "STORE" "ABOUT;BASE" "HEADERS;SOURCES;PUBLIC;PRIVATE"
+    ${ARGN})
   set(target leasehold_${name})
+  set_property(GLOBAL APPEND PROPERTY leasehold_components ${name})
+  leasehold_why_not(why ${name} ${arg_PUBLIC} ${arg_PRIVATE})
+  if(why)
+    leasehold_leave_out(${name} "${why}")
+    return()
+  endif()
   set(scope PUBLIC)
   if(arg_SOURCES)
     add_library(${target} ${arg_SOURCES})
@@ -49,56 +60,86 @@ function(leasehold_add_component name)
     add_library(${target} INTERFACE)
   endif()
   add_library(leasehold::${name} ALIAS ${target})
-  target_sources(${target} ${scope} FILE_SET HEADERS
-    BASE_DIRS "${CMAKE_CURRENT_SOURCE_DIR}"
-    FILES ${arg_HEADERS})
+  if(NOT arg_BASE)
+    set(arg_BASE "${CMAKE_CURRENT_SOURCE_DIR}")
+  endif()
+  if(arg_HEADERS)
+    list(TRANSFORM arg_HEADERS PREPEND "${arg_BASE}/")
+    target_sources(${target} ${scope} FILE_SET HEADERS
+      BASE_DIRS "${arg_BASE}" FILES ${arg_HEADERS})
+  endif()
   target_compile_features(${target} ${scope} cxx_std_20)
   target_link_libraries(${target} ${scope} ${arg_PUBLIC})
+  if(arg_STORE)
+    # See leasehold/internal/linked_stores.hpp. The option serves programs that
+    # include none of our headers themselves.
+    string(TOUPPER "LEASEHOLD_LINKS_${name}" macro)
+    target_compile_definitions(${target} INTERFACE ${macro})
+    target_link_libraries(${target} INTERFACE "-Wl,-u,leasehold_link_${name}")
+  endif()
   set_target_properties(${target} PROPERTIES
-    EXPORT_NAME ${name}
     VERIFY_INTERFACE_HEADER_SETS ON
     # Also a static one may become a part of somebody's shared library.
     POSITION_INDEPENDENT_CODE ON
+    leasehold_about "${arg_ABOUT}"
+    leasehold_public "${arg_PUBLIC}"
+    leasehold_private "${arg_PRIVATE}")
+  leasehold_name_library(${target} ${name})
+  if(NOT PROJECT_IS_TOP_LEVEL AND NOT LEASEHOLD_INSTALL)
+    set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
+  endif()
+endfunction()
+
+function(leasehold_name_library target name)
+  set_target_properties(${target} PROPERTIES
+    EXPORT_NAME ${name}
+    OUTPUT_NAME leasehold_${name}
     # Before 1.0 every minor version may break its users.
     VERSION ${PROJECT_VERSION}
     SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}
     INSTALL_RPATH "$ORIGIN")
-  install(TARGETS ${target} EXPORT leasehold_targets FILE_SET HEADERS)
 endfunction()
 
-# leasehold_add_test(actors SOURCES ... LINK ... LABELS unit)
-#
-# One executable; CTest gets one entry per Boost.Test suite it contains. WRAPPER
-# is a command that runs the executable, for example one that starts a server.
-function(leasehold_add_test name)
-  cmake_parse_arguments(arg "" ""
-    "SOURCES;LINK;LABELS;WRAPPER;ENVIRONMENT;ARGS" ${ARGN})
-  set(target ${name}_test)
-  add_executable(${target} ${arg_SOURCES}
-    "${PROJECT_SOURCE_DIR}/tests/support/main.cpp")
-  target_link_libraries(${target} PRIVATE ${arg_LINK}
-    Boost::unit_test_framework leasehold_warnings)
-  target_include_directories(${target} PRIVATE "${PROJECT_SOURCE_DIR}/tests")
-  target_compile_features(${target} PRIVATE cxx_std_20)
-  # Suites are found in the sources, so that a new one cannot be forgotten.
-  set(suites)
-  foreach(source IN LISTS arg_SOURCES)
-    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${source}")
-    file(STRINGS "${source}" lines
-      REGEX "BOOST_(AUTO|FIXTURE)_TEST_SUITE\\(")
-    foreach(line IN LISTS lines)
-      string(REGEX REPLACE ".*SUITE\\(([a-z0-9_]+).*" "\\1" suite "${line}")
-      list(APPEND suites ${suite})
-    endforeach()
+# Why a component with these dependencies cannot be built; empty if it can.
+function(leasehold_why_not result name)
+  set(why "${leasehold_without_${name}}")
+  set(missing)
+  foreach(dependency IN LISTS ARGN)
+    if(why)
+      break()
+    elseif(dependency MATCHES "^leasehold::(.*)")
+      get_property(why GLOBAL PROPERTY leasehold_absent_${CMAKE_MATCH_1})
+    else()
+      leasehold_find(missing ${dependency})
+    endif()
   endforeach()
-  foreach(suite IN LISTS suites)
-    add_test(NAME ${name}.${suite}
-      COMMAND ${arg_WRAPPER} $<TARGET_FILE:${target}> --run_test=${suite}
-              --report_level=short --color_output=no ${arg_ARGS})
-    set_tests_properties(${name}.${suite} PROPERTIES
-      LABELS "${arg_LABELS}"
-      TIMEOUT 600
-      ENVIRONMENT "${arg_ENVIRONMENT}"
-      SKIP_RETURN_CODE 77)
-  endforeach()
+  if(missing)
+    list(JOIN missing " " missing)
+    set(why "install the Debian package ${missing}, and build leasehold again")
+  endif()
+  set(${result} "${why}" PARENT_SCOPE)
+endfunction()
+
+function(leasehold_leave_out name why)
+  set_property(GLOBAL PROPERTY leasehold_absent_${name} "${why}")
+  set(text "leasehold::${name} was left out: ${why}")
+  message(STATUS "${text}")
+  add_custom_target(leasehold_${name}_is_missing
+    COMMAND "${CMAKE_COMMAND}" -E echo "error: ${text}"
+    COMMAND "${CMAKE_COMMAND}" -E false VERBATIM)
+  add_library(leasehold_${name} INTERFACE)
+  add_dependencies(leasehold_${name} leasehold_${name}_is_missing)
+  add_library(leasehold::${name} ALIAS leasehold_${name})
+endfunction()
+
+# The install rules from here to leasehold_end_install_if() apply only if these
+# targets have been built.
+function(leasehold_install_if_built)
+  list(TRANSFORM ARGN REPLACE "(.+)" " AND EXISTS \"$<TARGET_FILE:\\1>\"")
+  list(JOIN ARGN "" built)
+  install(CODE "if(1${built})" ALL_COMPONENTS)
+endfunction()
+
+function(leasehold_end_install_if)
+  install(CODE "endif()" ALL_COMPONENTS)
 endfunction()

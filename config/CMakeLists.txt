@@ -1,5 +1,6 @@
 leasehold_sources(sources leasehold)
 leasehold_add_component(config
+  ABOUT "The YAML configuration"
   HEADERS
     leasehold/config/effective.hpp
     leasehold/config/load.hpp

@@ -1,6 +1,6 @@
 separate_arguments(test_flags UNIX_COMMAND "${LEASEHOLD_TEST_FLAGS}")
 add_compile_options(${test_flags})
-find_package(Boost 1.74 REQUIRED COMPONENTS unit_test_framework)
+include(../cmake/LeaseholdTest.cmake)
 
 foreach(folder backends conformance actors config apps network lint simulation
   chaos fuzz)
@@ -10,22 +10,9 @@ endforeach()
 # The limits that benchmarks compare with.
 add_subdirectory(bench/limit)
 
-# The examples of the guides, each on a store of its own.
-foreach(name blocking lock quickstart worker)
-  if(TARGET ${name})
-    add_test(NAME examples.${name} COMMAND ${name} memory:)
-    set_tests_properties(examples.${name} PROPERTIES
-      LABELS examples TIMEOUT 60)
-  endif()
-endforeach()
-
-# An installed leasehold, as its users see it. A sanitizer would have to reach
-# their builds, too.
-if(TARGET leasehold AND NOT LEASEHOLD_SANITIZE)
-  add_test(NAME consumer.find_package
-    COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/consumer/run" "${PROJECT_BINARY_DIR}")
-  set_tests_properties(consumer.find_package PROPERTIES
-    LABELS consumer TIMEOUT 900)
+# A sanitizer would have to reach the builds of users, too.
+if(TARGET leasehold AND LEASEHOLD_INSTALL AND NOT LEASEHOLD_SANITIZE)
+  add_subdirectory(consumer)
 endif()
 
 # What earlier versions stored, and programs that were written against them.

@@ -106,6 +106,11 @@ public:
   /// accepted. Reads the clock, so it is correct right after a process pause.
   bool stop_requested() const noexcept;
 
+  /// Triggered by a stop or a loss, for whatever waits on a std::stop_token.
+  /// Its callbacks run on a thread of the client: they must return quickly, and
+  /// not call the client or this context.
+  std::stop_token stop_token() const noexcept;
+
   /// handover, pause or stop; `none` before a stop, and after a mere loss.
   release_reason stop_reason() const noexcept;
 
@@ -329,7 +334,7 @@ struct pool_outcome {
 ///
 /// The destructor releases nothing: how a holder's time ended is for the holder
 /// to say. It stops renewal, without waiting for the store; the lease lapses
-/// after its ttl, and the successor reads `expired`.
+/// after its ttl, and the successor reads `expired`. A scoped_lease releases.
 ///
 /// Calls that ask the store end within the client's store_timeout and 2 s.
 class held_lease {
@@ -361,6 +366,10 @@ public:
   /// Whether it is no longer held, or the stop token that it was acquired with
   /// was triggered.
   bool stop_requested() const noexcept;
+
+  /// Triggered when `stop_requested` turns true, and by `stop_renewal`, after
+  /// which nothing watches the lease. Its callbacks have the rules of on_lost.
+  std::stop_token stop_token() const noexcept;
 
   /// Why the lease was lost: fenced or lease_window_exhausted. Code `none`
   /// while it is not.
@@ -395,7 +404,8 @@ public:
 
   /// Ends managed renewal without waiting for one in flight, which has no
   /// effect any more. Loses nothing: the lease stays until it lapses or is
-  /// released. Harmless if repeated, or after a loss.
+  /// released, and from then on only the store judges calls with it. Harmless
+  /// if repeated, or after a loss.
   void stop_renewal();
 
   /// Ends managed renewal, then declares this holder's exit mode: finished,
@@ -416,6 +426,30 @@ private:
   explicit held_lease(std::unique_ptr<impl> ptr) noexcept;
 
   std::unique_ptr<impl> impl_;
+};
+
+/// A lease that is released at the end of its scope, if it is still held: as
+/// finished, or as abandoned if an exception leaves the scope or a stop was
+/// asked for. Call `release` yourself for another mode, or to see the result:
+/// if the destructor's release fails, the lease lapses.
+///
+///     scoped_lease lease{leases.acquire("nightly").value()};
+class scoped_lease : public held_lease {
+public:
+  explicit scoped_lease(held_lease lease) noexcept;
+
+  scoped_lease(scoped_lease&& other) noexcept;
+
+  /// Releases what it had before, as the destructor does.
+  scoped_lease& operator=(scoped_lease&& other) noexcept;
+
+  ~scoped_lease();
+
+private:
+  void end() noexcept;
+
+  /// How many exceptions were in flight when its scope began.
+  int exceptions_;
 };
 
 // -- client -------------------------------------------------------------------
@@ -442,7 +476,7 @@ class client {
 public:
   /// Opens what a URL names (see backend::store_source) and ends each of its
   /// own calls within the smaller of 3 s and store_timeout. Programs that use
-  /// this constructor, or the next, link leasehold::sql.
+  /// this constructor, or the next, link leasehold::sql or a single store.
   ///
   /// Asks no store unless options.schema says so. All constructors throw
   /// `error` if an option is wrong: config_invalid and holder_invalid,
@@ -513,6 +547,14 @@ public:
   /// Who holds a lease, and its contact.
   result<fleet::holder_info> find_holder(std::string_view work_id);
 
+  /// Only the holder's ID; absent while nobody holds the lease.
+  result<std::optional<std::string>> holder_of(std::string_view work_id);
+
+  /// Who leads the election `name`, which is the holder of that lease.
+  result<fleet::holder_info> leader(std::string_view name) {
+    return find_holder(name);
+  }
+
   /// Calls `changed` on this thread, now and after each change of the holder,
   /// until `stop` is triggered. A grant shorter than a second may be missed.
   result<void>
@@ -537,17 +579,14 @@ private:
   std::shared_ptr<impl> impl_;
 };
 
-// -- inline: only those who open a store by URL link all stores ---------------
+// -- inline: only those who open a store by URL link a store ------------------
 
 namespace internal {
 
 inline backend::store_source open_url(std::string_view url,
                                       const client_options& options) {
-  using namespace std::chrono_literals;
-  backend::store_options store;
-  store.max_state_bytes = options.max_state_bytes;
-  store.timeout = std::clamp<duration>(options.store_timeout, 100ms, 3s);
-  auto got = backend::store_source::parse(url, std::move(store));
+  auto got = backend::store_source::parse(
+    url, backend::options_for(options.store_timeout, options.max_state_bytes));
   if (auto* bad = std::get_if<backend::failure>(&got))
     throw error{{bad->code, bad->also, bad->detail}};
   return std::get<backend::store_source>(std::move(got));
@@ -564,7 +603,7 @@ inline store_factory prepare(const backend::store_source& source,
 inline client_options complete(const backend::store_source& source,
                                client_options options) {
   if (options.sessions == 0 || source.single_writer())
-    options.sessions = source.single_writer() ? 1 : 2;
+    options.sessions = source.default_sessions();
   return options;
 }
 

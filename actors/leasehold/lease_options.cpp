@@ -42,7 +42,8 @@ caf::error check(const lease_options& options) {
   if (auto problem = identifier_problem(options.holder_id); !problem.empty())
     return fail(ec::holder_invalid,
                 "holder ID " + printable(options.holder_id) + " "
-                  + std::string{problem},
+                  + std::string{problem}
+                  + "; give this process a name, such as that of its host",
                 ec::config_invalid);
   if (auto problem = identifier_problem(options.contact);
       !options.contact.empty() && !problem.empty())

@@ -4,7 +4,7 @@
 // all processes that share it.
 //
 //   leasehold::lock_manager locks{"postgresql:///app"};
-//   leasehold::lock daily{locks, "reports:daily"};
+//   leasehold::named_lock daily{locks, "reports:daily"};
 //   std::scoped_lock guard{daily};
 //   while (more_to_do() && daily.locked()) ...
 //
@@ -74,7 +74,7 @@ public:
   /// `layout=locks`, a table that other programs may share. `check` throws
   /// unless the table is there, `apply` creates it. All constructors throw
   /// blocking::error with config_invalid if an option is wrong. Programs that
-  /// use this one, or the next, link leasehold::sql.
+  /// use this one, or the next, link leasehold::sql or a single store.
   explicit lock_manager(std::string_view url, lock_options defaults = {},
                         backend::schema_policy schema
                         = backend::schema_policy::off);
@@ -194,10 +194,10 @@ private:
   std::unique_ptr<impl> impl_;
 };
 
-/// A shorter name.
+/// A shorter name, which is ambiguous beside `using namespace std`.
 using lock = named_lock;
 
-// -- inline: only those who open a store by URL link all stores ---------------
+// -- inline: only those who open a store by URL link a store ------------------
 
 inline lock_manager::lock_manager(std::string_view url, lock_options defaults,
                                   backend::schema_policy schema)

@@ -269,6 +269,9 @@ struct drop {
   std::string detail;
 };
 
+/// A name that stays clear beside `using namespace caf`.
+using drop_lease = drop;
+
 /// Keeps all leases of one LEASE alive, and ends the HOLDs of those that are
 /// lost. Ends with it.
 using renewal_actor

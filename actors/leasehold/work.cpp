@@ -67,10 +67,9 @@ bool work_control::wait_for(duration pause) {
 }
 
 void work_control::request_stop() {
-  {
-    std::lock_guard guard{mtx_};
-    stop_.store(true, std::memory_order_release);
-  }
+  stop_.request_stop();
+  // A waiter is either before its check, or asleep.
+  std::lock_guard guard{mtx_};
   changed_.notify_all();
 }
 

@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <stop_token>
 #include <string>
 
 namespace leasehold {
@@ -21,7 +22,14 @@ public:
   /// True once a stop was asked for or the lease is lost. Compares the window
   /// clock itself, so it is right at the first look after a pause.
   bool stop_requested() const noexcept {
-    return stop_.load(std::memory_order_acquire) || !window_->held();
+    return stop_.stop_requested() || !window_->held();
+  }
+
+  /// Triggered by a stop or a loss. Its callbacks run in an actor: they must
+  /// return quickly, and not ask leasehold for anything. After a process pause
+  /// it fires a moment later than `stop_requested` turns true.
+  std::stop_token stop_token() const noexcept {
+    return stop_.get_token();
   }
 
   /// Time left in the lease window; zero once the lease is lost.
@@ -46,7 +54,7 @@ public:
 
 private:
   lease_window_ptr window_;
-  std::atomic<bool> stop_{false};
+  std::stop_source stop_;
   std::atomic<release_reason> reason_{release_reason::none};
   std::mutex mtx_;
   std::condition_variable changed_;
@@ -100,6 +108,11 @@ public:
   /// written with this token will be accepted.
   bool stop_requested() const noexcept {
     return job_.control->stop_requested();
+  }
+
+  /// For whatever waits on a std::stop_token; see work_control.
+  std::stop_token stop_token() const noexcept {
+    return job_.control->stop_token();
   }
 
   duration window_left() const noexcept {

@@ -21,6 +21,7 @@
 #include <optional>
 #include <string>
 #include <tuple>
+#include <type_traits>
 #include <utility>
 
 namespace leasehold {
@@ -63,7 +64,8 @@ worker_factory worker_of(Args... args) {
 }
 
 /// Makes one actor per run from a function that takes
-/// (caf::event_based_actor* self, assignment job) and returns its behavior.
+/// (caf::event_based_actor* self, assignment job) and returns its behavior,
+/// or nothing: then the actor lives as long as it waits for an answer.
 /// The actor ends with the lease by itself: nothing else is needed for that.
 /// An exception that leaves `fn` ends the run as work_threw.
 template <class F>
@@ -72,7 +74,12 @@ worker_factory worker_from(F fn) {
     auto body = [fn, job = std::move(job)](
                   caf::event_based_actor* self) mutable -> caf::behavior {
       end_with(self, job.hold);
-      return fn(self, std::move(job));
+      if constexpr (std::is_void_v<decltype(fn(self, std::move(job)))>) {
+        fn(self, std::move(job));
+        return {};
+      } else {
+        return fn(self, std::move(job));
+      }
     };
     return caf::actor{sys.spawn(std::move(body))};
   };

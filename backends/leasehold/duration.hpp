@@ -12,6 +12,9 @@ namespace leasehold {
 /// Durations of options and of the store contract.
 using duration = std::chrono::microseconds;
 
+/// A name that stays clear beside `using namespace caf` or `std::chrono`.
+using lease_duration = duration;
+
 /// Longest duration that any option accepts, so that now + ttl never
 /// overflows: 100 years of 365 days.
 inline constexpr duration max_duration = std::chrono::hours{24 * 365 * 100};

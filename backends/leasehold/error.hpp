@@ -7,6 +7,17 @@
 
 namespace leasehold {
 
+namespace internal {
+
+struct no_operand;
+
+} // namespace internal
+
+// These hide the operators of a `using namespace caf` above our headers, which
+// would look at `ec` before errors.hpp has made it an error code.
+void operator==(const internal::no_operand&, int) = delete;
+void operator!=(const internal::no_operand&, int) = delete;
+
 /// Everything that can go wrong, as codes that callers compare. Text is for
 /// people and may change; codes may not. Each comment says what to do.
 enum class ec : std::uint8_t {

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The same count as in quickstart, without actors.
+// Counts to 100 under a lease, without actors. Kill it and start it again: it
+// goes on where it was.
 #include "leasehold/blocking.hpp"
+
+#include <cstdio>
 
 using namespace leasehold::blocking;
 
-int main(int argc, char** argv) {
-  client leases{argc > 1 ? argv[1] : "sqlite:///var/tmp/leases.db",
+int main(int argc, char** argv) try {
+  client leases{argc > 1 ? argv[1] : "sqlite:leases.db",
                 {.holder_id = "node-a",
                  .schema = leasehold::backend::schema_policy::apply}};
   auto got = leases.run("eu", [](work_context& job) {
@@ -16,6 +19,13 @@ int main(int argc, char** argv) {
         break; // fenced: somebody else has it now
     return done == 100 ? retired() : failed("at " + std::to_string(done));
   });
-  if (!got.matches(leasehold::ec::lease_held)) // held: running elsewhere
-    got.value();                               // throws if something went wrong
+  if (got.matches(leasehold::ec::lease_held))
+    std::puts("eu runs elsewhere");
+  else // value() throws if something went wrong
+    std::printf("eu is %s\n", to_string(got.value().exit).c_str());
+
+} catch (const std::exception& why) {
+
+  std::fprintf(stderr, "%s\n", why.what());
+  return 1;
 }

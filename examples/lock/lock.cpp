@@ -3,12 +3,13 @@
 // over.
 #include "leasehold/lock.hpp"
 
+#include <cstdio>
 #include <mutex>
 
 using namespace leasehold;
 
-int main(int argc, char** argv) {
-  lock_manager locks{argc > 1 ? argv[1] : "sqlite:///var/tmp/leases.db",
+int main(int argc, char** argv) try {
+  lock_manager locks{argc > 1 ? argv[1] : "sqlite:leases.db",
                      {.expiration = std::chrono::seconds{30}},
                      backend::schema_policy::apply};
   named_lock nightly{locks, "nightly"};
@@ -18,4 +19,10 @@ int main(int argc, char** argv) {
   for (int step = 0; step < 100; ++step)
     if (!nightly.locked())
       return 79; // lost: perhaps somebody else has it now
+  std::puts("nightly ran alone");
+
+} catch (const std::exception& why) {
+
+  std::fprintf(stderr, "%s\n", why.what());
+  return 1;
 }

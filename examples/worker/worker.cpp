@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The same count as in quickstart, by an actor per run.
-#include "leasehold/worker.hpp"
-
-#include "leasehold/backend/open.hpp"
-#include "leasehold/backend_actor.hpp"
-#include "leasehold/lease_actor.hpp"
-#include "leasehold/runner.hpp"
+// Counts to 100 in an actor that stores each step, as one run of one unit.
+#include "leasehold/leasehold.hpp"
 
 #include <cstdio>
 
@@ -28,32 +23,28 @@ auto count_to_100(caf::event_based_actor* self, assignment job) {
 
 } // namespace
 
-int main(int argc, char** argv) {
-  config_base<caf::id_block::leasehold> cfg;
-  caf::actor_system sys{cfg};
-  backend::store_source source{argc > 1 ? argv[1]
-                                        : "sqlite:///var/tmp/leases.db"};
-  source.apply_schema().or_throw();
-  auto store = spawn_backend(sys, source.open());
-  lease_options who;
-  who.holder_id = "node-a";
-  auto lease = *spawn_lease(sys, store, who);
+int main(int argc, char** argv) try {
+  lease_system sys;
   runner_options options;
-  options.lease = lease;
+  options.lease
+    = *open_lease(sys, argc > 1 ? argv[1] : "sqlite:leases.db", "node-a");
   options.work = worker_from(count_to_100);
   auto runner = *spawn_runner(sys, options);
-  auto status = 1;
-  {
-    caf::scoped_actor self{sys};
-    run_work eu;
-    eu.work_id = "eu";
-    post(self, eu)
-      .request(runner, caf::infinite)
-      .receive([&](const run_result&) { status = 0; },
-               [](const caf::error& err) { std::puts(render(err).c_str()); });
-  }
+  caf::error failure;
+  caf::scoped_actor self{sys};
+  post(self, run_work{"eu"})
+    .request(runner, caf::infinite)
+    .receive(
+      [](const run_result& x) {
+        std::printf("eu is %s\n", to_string(x.exit).c_str());
+      },
+      [&](const caf::error& why) { failure = why; });
   caf::anon_send_exit(runner, caf::exit_reason::user_shutdown);
-  caf::anon_send_exit(lease, caf::exit_reason::user_shutdown);
-  caf::anon_send_exit(store, caf::exit_reason::user_shutdown);
-  return status;
+  if (failure)
+    throw std::runtime_error{render(failure)};
+
+} catch (const std::exception& why) {
+
+  std::fprintf(stderr, "%s\n", why.what());
+  return 1;
 }

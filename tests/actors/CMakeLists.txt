@@ -35,8 +35,8 @@ endif()
 
 leasehold_add_test(actors_threads
   ARGS ${unsupported}
-  SOURCES blocking_test.cpp fleet_calls_test.cpp function_worker_test.cpp
-          lock_test.cpp
+  SOURCES blocking_test.cpp embedding_test.cpp fleet_calls_test.cpp
+          function_worker_test.cpp lock_test.cpp
   LINK leasehold::actors leasehold::sql
   LABELS threads realtime)
 
@@ -62,17 +62,3 @@ foreach(name forgetful paused_holder lock_at_exit)
   set_tests_properties(actors_lock.${name} PROPERTIES
     LABELS "threads;realtime" TIMEOUT 600)
 endforeach()
-
-# What people see who make a mistake in the quick start.
-if(TARGET quickstart)
-  function(leasehold_add_mistake name url message)
-    add_test(NAME examples.quickstart.${name}
-      COMMAND sh -c "\"$1\" '${url}' 2>&1 | grep '${message}'" -
-              $<TARGET_FILE:quickstart>)
-    set_tests_properties(examples.quickstart.${name} PROPERTIES
-      LABELS examples TIMEOUT 60)
-  endfunction()
-  leasehold_add_mistake(no_scheme "localhost:5432/x" "write postgresql://")
-  leasehold_add_mistake(no_folder "sqlite:///no/such/folder/x.db" "/no/such/folder")
-  leasehold_add_mistake(no_server "redis://127.0.0.1:1" "refused")
-endif()

@@ -8,6 +8,7 @@ leasehold_add_test(backends
     lease_window_test.cpp
     nearest_test.cpp
     observer_test.cpp
+    rules_test.cpp
     run_note_test.cpp
     text_test.cpp
     token_test.cpp

@@ -1065,5 +1065,5 @@ BOOST_AUTO_TEST_CASE(another_session_sees_what_was_done) {
   BOOST_TEST(acquire("job", "bob").code == ec::none);
 }
 
-#include "conformance/details_suite.hpp"
-#include "conformance/history_suite.hpp"
+#include "details_suite.hpp"
+#include "history_suite.hpp"

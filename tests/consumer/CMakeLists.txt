@@ -1,31 +1,23 @@
-# What a user of an installed leasehold writes. Configured by tests/consumer/run,
-# not by the build of leasehold itself.
-cmake_minimum_required(VERSION 3.25)
-project(consumer CXX)
-find_package(leasehold 0.1 REQUIRED COMPONENTS actors sql)
-add_library(consumer_objects OBJECT consumer.cpp)
-set_target_properties(consumer_objects PROPERTIES POSITION_INDEPENDENT_CODE ON)
-add_executable(consumer $<TARGET_OBJECTS:consumer_objects>)
-# As a part of somebody's plugin.
-add_library(consumer_plugin SHARED $<TARGET_OBJECTS:consumer_objects>)
-foreach(target consumer_objects consumer consumer_plugin)
-  target_link_libraries(${target} PRIVATE leasehold::actors leasehold::sql)
-endforeach()
+# leasehold as its users get it: installed, as a subproject, and in packages.
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-option(CONSUMER_JSON "Use the JSON codec, which needs nlohmann-json" OFF)
-if(CONSUMER_JSON)
-  find_package(leasehold 0.1 REQUIRED COMPONENTS json)
-  add_executable(consumer_json consumer_json.cpp)
-  target_link_libraries(consumer_json PRIVATE leasehold::json)
-endif()
+function(leasehold_add_consumer name module labels)
+  add_test(NAME consumer.${name}
+    COMMAND Python3::Interpreter -B -m unittest -v ${module}
+    WORKING_DIRECTORY "${CMAKE_CURRENT_SOURCE_DIR}")
+  set_tests_properties(consumer.${name} PROPERTIES
+    ENVIRONMENT "LEASEHOLD_TEST_BUILD=${PROJECT_BINARY_DIR}"
+    SKIP_REGULAR_EXPRESSION "Ran 0 tests" LABELS "${labels}" COST 500
+    TIMEOUT 1800)
+endfunction()
 
-option(CONSUMER_NETWORK "Serve leases, which needs CAF's io library" OFF)
-if(CONSUMER_NETWORK)
-  find_package(leasehold 0.1 REQUIRED COMPONENTS network)
-  add_executable(nodes ../../examples/nodes/nodes.cpp)
-  target_link_libraries(nodes PRIVATE leasehold::network)
-endif()
+leasehold_add_consumer(installed test_linking.Installed consumer)
+leasehold_add_consumer(sources test_linking.Sources consumer)
+leasehold_add_consumer(headers test_headers consumer)
+leasehold_add_consumer(examples test_examples "consumer;realtime")
+leasehold_add_consumer(packages test_packages "consumer;realtime")
 
-# Knows nothing of actors.
-add_executable(blocking "${CMAKE_CURRENT_SOURCE_DIR}/../../examples/blocking/blocking.cpp")
-target_link_libraries(blocking PRIVATE leasehold::actors leasehold::sql)
+# Only so that clang-tidy knows their flags.
+add_library(consumer_project OBJECT EXCLUDE_FROM_ALL
+  project/main.cpp project/try_store.cpp)
+target_link_libraries(consumer_project PRIVATE leasehold::sqlite)

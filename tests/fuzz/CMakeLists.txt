@@ -24,5 +24,4 @@ endfunction()
 leasehold_add_fuzzer(text
   leasehold::actors leasehold::config leasehold::sql leasehold_process
   proof_checker)
-find_package(CLI11 REQUIRED)
 leasehold_add_fuzzer(program leasehold_app CLI11::CLI11)

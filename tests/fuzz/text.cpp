@@ -2,6 +2,7 @@
 //
 // What people and other programs write.
 #include "leasehold/backend/open.hpp"
+#include "leasehold/backend/rules.hpp"
 #include "leasehold/config/load.hpp"
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/process/checkpoint/checkpoint_protocol.hpp"
@@ -101,6 +102,8 @@ void stored_runs(std::string_view text) {
   all.members.push_back({.roster = std::string{text}});
   for (auto& x : fleet::unit_judge{all}.judge(record, 1).runs)
     HOLDS(encode_note(x.note).size() <= max_note_bytes);
+  if (auto stored = backend::record_from(text))
+    HOLDS(backend::record_from(to_bytes(*stored)) == stored);
 }
 
 constexpr target all[] = {

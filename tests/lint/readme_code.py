@@ -18,7 +18,7 @@ def excerpt(shown, source):
 
 # For each page, its ```cpp blocks in order: the example, and how much of it.
 SHOWN = {
-    "README.md": [("blocking", excerpt)],
+    "README.md": [("blocking", excerpt), ("quickstart", whole)],
     "docs/guides/embed.md": [("blocking", whole), ("quickstart", whole),
                              ("worker", excerpt)],
     "docs/guides/locks.md": [("lock", whole)],

@@ -1,6 +1,5 @@
 # The checker of histories, for the simulator, for tests with real processes
 # and for anybody: leasehold-check.
-find_package(nlohmann_json REQUIRED)
 add_library(proof_checker STATIC checker.cpp history.cpp)
 target_include_directories(proof_checker PUBLIC "${PROJECT_SOURCE_DIR}/tests")
 target_link_libraries(proof_checker

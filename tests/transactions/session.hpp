@@ -11,7 +11,7 @@
 namespace leasehold::test {
 
 /// A user's own connection to a file, or to a server of tests/support.
-inline soci::session session_for(const std::string& url) {
+inline soci::connection_parameters parameters_for(const std::string& url) {
   auto last = url.substr(url.rfind(':') + 1);
   if (url.starts_with("sqlite"))
     return {soci::sqlite3, "timeout=30 db=" + last};
@@ -20,6 +20,10 @@ inline soci::session session_for(const std::string& url) {
   if (url.starts_with("postgres"))
     return {soci::postgresql, login};
   return {soci::mysql, login};
+}
+
+inline soci::session session_for(const std::string& url) {
+  return soci::session{parameters_for(url)};
 }
 
 } // namespace leasehold::test

@@ -66,6 +66,52 @@ bool is_fenced(const transaction_error& e) {
 
 BOOST_FIXTURE_TEST_SUITE(transaction_suite, backend_fixture<database>)
 
+BOOST_AUTO_TEST_CASE(a_store_is_found_from_a_session_and_does_not_share_it) {
+  auto tok = take("job");
+  soci::transaction open_meanwhile{world.sql};
+  backend::store_source source{world.sql};
+  BOOST_TEST(source.kind() == world.source.kind());
+  for (const auto* secret : {"password=lease", ":lease@"})
+    BOOST_TEST(source.display().find(secret) == std::string::npos);
+  auto stored = operation::checkpoint(tok, 10s, "kept");
+  BOOST_TEST(run(*source.open(), stored).code == ec::none);
+  open_meanwhile.rollback();
+  BOOST_TEST((prior_of(tok).state == "kept"));
+  BOOST_TEST(backend::store_source(world.sql, {}, "table=other").table()
+             == "other");
+}
+
+BOOST_AUTO_TEST_CASE(a_store_is_found_from_a_pool_which_gets_its_session_back) {
+  auto code_of = [](soci::connection_pool& from) {
+    auto got = backend::store_source::of(from, {.timeout = 100ms});
+    auto* bad = std::get_if<backend::failure>(&got);
+    return bad != nullptr ? bad->code : ec::none;
+  };
+  soci::connection_pool pool{1};
+  BOOST_TEST(code_of(pool) == ec::config_invalid);
+  pool.at(0).open(test::parameters_for(world.url));
+  take("job");
+  auto other = backend::store_source{pool}.open();
+  BOOST_TEST(run(*other, operation::acquire("job", "bob", 10s)).code
+             == ec::lease_held);
+  BOOST_TEST_REQUIRE(code_of(pool) == ec::none);
+  soci::session leased{pool};
+  BOOST_TEST(code_of(pool) == ec::unavailable);
+  BOOST_TEST(backend::store_source{leased}.check_schema().detail == "");
+}
+
+BOOST_AUTO_TEST_CASE(a_store_follows_the_settings_of_the_session) {
+  soci::session private_memory{soci::sqlite3, ":memory:"};
+  BOOST_CHECK_THROW(backend::store_source{private_memory}, std::runtime_error);
+  if (world.kind != internal::dialect::postgres)
+    return;
+  world.sql << "set search_path = \"no such\", pg_catalog";
+  BOOST_TEST((backend::store_source{world.sql}.check_schema().also
+              == ec::schema_missing));
+  world.sql << "set search_path = \"no such\", public";
+  BOOST_TEST(backend::store_source{world.sql}.check_schema().detail == "");
+}
+
 BOOST_AUTO_TEST_CASE(a_checkpoint_counts_if_its_transaction_commits) {
   const std::string state{"\0\xFF'\\n:work", 10};
   auto tok = take("it's :größe\\", "ann", 100s);

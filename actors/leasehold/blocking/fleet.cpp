@@ -35,6 +35,13 @@ result<fleet::holder_info> client::find_holder(std::string_view work_id) {
     impl_, [&](auto& store) { return fleet::read_holder(store, work_id); });
 }
 
+result<std::optional<std::string>> client::holder_of(std::string_view work_id) {
+  auto got = find_holder(work_id);
+  if (!got.ok())
+    return got.why();
+  return got->held() ? std::optional{std::move(got->holder_id)} : std::nullopt;
+}
+
 result<void> client::watch_holder(
   std::string_view work_id,
   const std::function<void(const fleet::holder_info&)>& changed,

@@ -44,6 +44,7 @@ public:
       }
       changed_.notify_all();
     }
+    over.request_stop();
     if (!notify)
       return;
     try {
@@ -93,6 +94,9 @@ public:
     changed_.notify_all();
   }
 
+  /// See held_lease::stop_token.
+  std::stop_source over;
+
 private:
   std::mutex mtx_;
   std::condition_variable_any changed_;
@@ -108,7 +112,7 @@ public:
     : tok(std::move(won.tok)), found(std::move(won.found)),
       window(std::move(won.window)), stop(std::move(options.stop)),
       hold(std::make_shared<hold_state>(std::move(options.on_lost))),
-      owner_(owner) {
+      owner_(owner), on_stop_(stop, [this] { hold->over.request_stop(); }) {
     // Runs at once if the HOLD has ended already.
     won.hold->attach_functor(
       [out = hold](const caf::error& reason) { out->end(reason); });
@@ -124,6 +128,12 @@ public:
 
   bool held() const noexcept {
     return !given_up.load(std::memory_order_acquire) && window->held();
+  }
+
+  void give_up() {
+    given_up = true;
+    hold->wake();
+    hold->over.request_stop();
   }
 
   /// Null if the client is gone.
@@ -150,6 +160,7 @@ public:
 
 private:
   std::weak_ptr<host> owner_;
+  std::stop_callback<std::function<void()>> on_stop_;
 };
 
 held_lease::held_lease() noexcept = default;
@@ -186,6 +197,17 @@ duration held_lease::window_left() const noexcept {
 
 bool held_lease::stop_requested() const noexcept {
   return !held() || impl_->stop.stop_requested();
+}
+
+std::stop_token held_lease::stop_token() const noexcept {
+  if (impl_)
+    return impl_->hold->over.get_token();
+  static const auto stopped = [] {
+    std::stop_source source;
+    source.request_stop();
+    return source.get_token();
+  }();
+  return stopped;
 }
 
 failure held_lease::why_lost() const {
@@ -257,18 +279,15 @@ void held_lease::stop_renewal() {
 result<void> held_lease::release(exit_mode mode) {
   if (!impl_)
     return no_lease();
-  if (is_declarable(mode)) {
-    impl_->given_up = true;
-    impl_->hold->wake();
-  }
+  if (is_declarable(mode))
+    impl_->give_up();
   return impl_->confirm(release_request{impl_->tok, mode});
 }
 
 result<void> held_lease::forget() {
   if (!impl_)
     return no_lease();
-  impl_->given_up = true;
-  impl_->hold->wake();
+  impl_->give_up();
   return impl_->confirm(forget_request{impl_->tok});
 }
 

@@ -152,4 +152,10 @@ private:
   failure why_;
 };
 
+/// Names that stay clear beside `using namespace caf`.
+using call_error = error;
+
+template <class T>
+using call_result = result<T>;
+
 } // namespace leasehold::blocking

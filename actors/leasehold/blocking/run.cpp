@@ -270,6 +270,10 @@ bool work_context::stop_requested() const noexcept {
   return real_.stop_requested();
 }
 
+std::stop_token work_context::stop_token() const noexcept {
+  return real_.stop_token();
+}
+
 release_reason work_context::stop_reason() const noexcept {
   return real_.stop_reason();
 }

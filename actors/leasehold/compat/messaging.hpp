@@ -30,9 +30,12 @@ template <class... Sigs>
 using typed_actor
   = caf::typed_actor<typename detail::legacy_sig<Sigs>::type...>;
 #else
-template <class... Sigs>
-using typed_actor = caf::typed_actor<Sigs...>;
+using caf::typed_actor;
 #endif
+
+/// A name that stays clear beside `using namespace caf`.
+template <class... Sigs>
+using actor_with = typed_actor<Sigs...>;
 
 // -- error codes -------------------------------------------------------------
 

@@ -83,7 +83,8 @@ internal::source_parts read_node_url(const std::string& text,
 } // namespace
 
 void enable_node_urls() noexcept {
-  internal::node_url_reader = read_node_url;
+  static constexpr internal::store_client client{read_node_url};
+  internal::link_client("leasehold", client);
 }
 
 spawned<backend_actor> connect(caf::actor_system& sys,

@@ -1,299 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/memory.hpp"
 
-#include "leasehold/internal/due.hpp"
-#include "leasehold/internal/run_lines.hpp"
+#include "leasehold/backend/rules.hpp"
 
-#include <algorithm>
 #include <map>
 #include <mutex>
 #include <utility>
 
 namespace leasehold::backend {
 
-namespace {
-
-struct record {
-  std::string holder_id;
-  std::int64_t number = 0;
-  std::int64_t request = 0;
-  std::int64_t sequence = 0;
-  std::int64_t expires_us = 0;
-  std::int64_t acquired_us = 0;
-  std::int64_t updated_us = 0;
-  std::optional<std::string> state;
-  exit_mode exit = exit_mode::none;
-  exit_mode previous_exit = exit_mode::none;
-  std::string previous_holder_id;
-  release_reason previous_reason = release_reason::none;
-  std::int64_t schedule = 0;
-  row_details details;
-  std::string note;
-  std::string past_runs;
-  std::string last_failed_run;
-  /// A fence has written the line of this run.
-  bool is_recorded = false;
-
-  bool released() const noexcept {
-    return exit != exit_mode::none;
-  }
-
-  bool is_held(std::int64_t now) const noexcept {
-    return !released() && expires_us >= now;
-  }
-};
-
-// std::less on std::string compares as unsigned bytes, which is the order
-// that the contract wants.
-using table = std::map<std::string, record>;
-
-outcome answer(ec code, std::int64_t now, const record& rec) {
-  outcome result;
-  result.code = code;
-  result.number = rec.number;
-  result.now_us = now;
-  result.expires_us = rec.expires_us;
-  return result;
-}
-
-prior prior_of(const record& rec) {
-  return {rec.state, rec.previous_exit, rec.previous_holder_id,
-          rec.previous_reason};
-}
-
-row plain_row(const record& rec) {
-  row result;
-  result.holder_id = rec.holder_id;
-  result.number = rec.number;
-  result.expires_us = rec.expires_us;
-  result.acquired_us = rec.acquired_us;
-  result.updated_us = rec.updated_us;
-  result.exit = rec.exit;
-  result.previous_exit = rec.previous_exit;
-  result.previous_holder_id = rec.previous_holder_id;
-  if (rec.state)
-    result.state_bytes = rec.state->size();
-  return result;
-}
-
-/// The run that the record shows, unless it is none or has its line.
-std::optional<internal::run_line> newest_run(const record& rec) {
-  if (rec.is_recorded || rec.details.reason == release_reason::unused)
-    return std::nullopt;
-  auto shown = plain_row(rec);
-  shown.details.reason = rec.details.reason;
-  auto result = internal::line_of(shown);
-  result.note = rec.note;
-  return result;
-}
-
-void keep_run(record& rec, const internal::run_line& run) {
-  auto text = to_text(run);
-  rec.past_runs
-    = internal::first_lines(text + rec.past_runs, default_history_runs - 1);
-  if (!rec.released()
-      || (rec.exit == exit_mode::abandoned && run.reason.empty()))
-    rec.last_failed_run = std::move(text);
-}
-
-void annotate(record& rec, const operation& op) {
-  if (rec.number == op.number && rec.holder_id == op.holder_id
-      && !rec.released())
-    rec.note = op.note;
-  for (auto* lines : {&rec.past_runs, &rec.last_failed_run})
-    *lines = internal::mark_lost(*lines, op.number, op.note);
-}
-
-outcome acquire(table& rows, std::int64_t& last_number, const operation& op,
-                std::int64_t now) {
-  auto [pos, fresh] = rows.try_emplace(op.work_id);
-  auto& rec = pos->second;
-  auto free_since = rec.expires_us;
-  if (!fresh && rec.is_held(now)) {
-    if (op.request != 0 && rec.request == op.request
-        && rec.holder_id == op.holder_id) {
-      auto result = answer(ec::none, now, rec);
-      result.previous = prior_of(rec);
-      return result;
-    }
-    auto result = answer(ec::lease_held, now, rec);
-    result.holder_id = rec.holder_id;
-    return result;
-  }
-  auto& details = rec.details;
-  auto is_handed_over = details.reason == release_reason::handover;
-  internal::past_runs past{details.success_began_us, details.success_ended_us,
-                           is_handed_over ? rec.updated_us : rec.acquired_us,
-                           rec.schedule, rec.exit == exit_mode::retired};
-  if (auto refusal = internal::refuse_unless_due(op.due, past, now)) {
-    if (fresh)
-      rows.erase(pos);
-    return std::move(*refusal);
-  }
-  if (auto run = newest_run(rec); run && !fresh)
-    keep_run(rec, *run);
-  rec.note.clear();
-  rec.is_recorded = false;
-  // An unused grant hands on the predecessor that it found.
-  if (!fresh && details.reason != release_reason::unused) {
-    rec.previous_exit = rec.released() ? rec.exit : exit_mode::expired;
-    rec.previous_holder_id = rec.holder_id;
-    rec.previous_reason = details.reason;
-  }
-  details.reason = release_reason::none;
-  details.contact = op.contact;
-  if (op.due.schedule != 0)
-    rec.schedule = op.due.schedule;
-  rec.holder_id = op.holder_id;
-  rec.number = ++last_number;
-  rec.request = op.request;
-  rec.sequence = 0;
-  rec.expires_us = now + op.ttl.count();
-  rec.acquired_us = now;
-  rec.updated_us = now;
-  rec.exit = exit_mode::none;
-  auto result = answer(ec::none, now, rec);
-  result.previous = prior_of(rec);
-  result.free_since_us = free_since;
-  return result;
-}
-
-outcome checkpoint(record& rec, const operation& op, std::int64_t now) {
-  if (rec.released())
-    return answer(ec::lease_expired, now, rec);
-  if (op.sequence == 0 || op.sequence > rec.sequence) {
-    rec.state = op.state && !op.state->empty() ? op.state : std::nullopt;
-    rec.sequence = std::max(rec.sequence, op.sequence);
-  }
-  rec.expires_us = std::max(rec.expires_us, now + op.ttl.count());
-  rec.updated_us = now;
-  return answer(ec::none, now, rec);
-}
-
-outcome renew(record& rec, const operation& op, std::int64_t now) {
-  if (rec.released() || rec.expires_us <= now)
-    return answer(ec::lease_expired, now, rec);
-  rec.expires_us = std::max(rec.expires_us, now + op.ttl.count());
-  rec.updated_us = now;
-  return answer(ec::none, now, rec);
-}
-
-outcome release(record& rec, const operation& op, std::int64_t now) {
-  if (op.repeat && rec.exit == op.exit)
-    return answer(ec::none, now, rec);
-  if (rec.released() || rec.expires_us <= now)
-    return answer(ec::lease_expired, now, rec);
-  rec.exit = op.exit;
-  rec.details.reason = op.reason;
-  rec.note = op.note;
-  if (internal::is_success(op.exit, op.reason)) {
-    rec.details.success_began_us = rec.acquired_us;
-    rec.details.success_ended_us = now;
-  }
-  rec.expires_us = now - 1000;
-  rec.updated_us = now;
-  return answer(ec::none, now, rec);
-}
-
-outcome fence(record& rec, std::int64_t& last_number, const operation& op,
-              std::int64_t now) {
-  if (rec.released())
-    return answer(ec::lease_expired, now, rec);
-  if (auto run = newest_run(rec)) {
-    if (rec.is_held(now))
-      run->exit = internal::broken_exit;
-    run->note = op.note + '&' + run->note;
-    run->expires_us = std::min(rec.expires_us, now);
-    keep_run(rec, *run);
-  }
-  rec.is_recorded = true;
-  rec.number = ++last_number;
-  rec.details.contact.clear();
-  rec.request = 0;
-  rec.sequence = 0;
-  rec.expires_us = std::min(rec.expires_us, now + reach_of_fence(op).count());
-  rec.updated_us = now;
-  auto result = answer(ec::none, now, rec);
-  result.number = op.number;
-  return result;
-}
-
-outcome apply(table& rows, std::int64_t& last_number, const operation& op,
-              std::int64_t now) {
-  if (op.kind == op_kind::acquire)
-    return acquire(rows, last_number, op, now);
-  auto pos = rows.find(op.work_id);
-  if (op.is_annotation()) {
-    if (pos != rows.end())
-      annotate(pos->second, op);
-    return {};
-  }
-  if (pos == rows.end() || pos->second.number != op.number
-      || pos->second.holder_id != op.holder_id) {
-    outcome fenced;
-    fenced.code = ec::fenced;
-    fenced.now_us = now;
-    return fenced;
-  }
-  auto& rec = pos->second;
-  switch (op.kind) {
-    case op_kind::read: {
-      auto result = answer(ec::none, now, rec);
-      result.previous = prior_of(rec);
-      return result;
-    }
-    case op_kind::checkpoint:
-      return checkpoint(rec, op, now);
-    case op_kind::renew:
-      return renew(rec, op, now);
-    case op_kind::release:
-      return release(rec, op, now);
-    case op_kind::fence:
-      return fence(rec, last_number, op, now);
-    default: {
-      auto result = answer(ec::none, now, rec);
-      rows.erase(pos);
-      return result;
-    }
-  }
-}
-
-row to_row(const std::string& work_id, const record& rec,
-           const list_query& query, std::int64_t now) {
-  auto result = plain_row(rec);
-  result.work_id = work_id;
-  if (query.with_state
-      && (!query.only_small_states || result.state_bytes <= small_state_bytes))
-    result.state = rec.state;
-  if (query.with_history) {
-    auto run = newest_run(rec);
-    result.history = ((run ? to_text(*run) : "") + rec.past_runs)
-                       .append(internal::failure_mark)
-                       .append(rec.last_failed_run);
-  }
-  if (query.with_details) {
-    result.details = rec.details;
-    if (!rec.is_held(now))
-      result.details.contact.clear();
-  }
-  return result;
-}
-
-bool is_swept(const record& rec, const sweep_query& query, std::int64_t now) {
-  if (now - rec.updated_us <= query.retention.count())
-    return false;
-  if (rec.exit == exit_mode::retired)
-    return true;
-  return query.include_expired && !rec.released() && rec.expires_us < now;
-}
-
-} // namespace
-
 struct memory_store::data {
   std::mutex mtx;
   store_clock clock;
   std::size_t max_state_bytes;
-  table rows;
+  // std::less on std::string compares as unsigned bytes, which is the order
+  // that the contract wants.
+  std::map<std::string, record> rows;
   std::int64_t last_number = 0;
 };
 
@@ -321,8 +43,13 @@ std::vector<outcome> memory_store::execute(std::span<const operation> ops) {
   results.reserve(ops.size());
   for (auto& op : ops) {
     auto result = check(op, data_->max_state_bytes);
-    if (result.ok())
-      result = apply(data_->rows, data_->last_number, op, data_->clock());
+    if (result.ok()) {
+      auto now = data_->clock();
+      auto pos = data_->rows.try_emplace(op.work_id).first;
+      result = apply_operation(pos->second, data_->last_number, op, now);
+      if (!pos->second.exists())
+        data_->rows.erase(pos);
+    }
     results.push_back(std::move(result));
   }
   return results;
@@ -333,18 +60,9 @@ listing memory_store::list(const list_query& query) {
   listing result;
   result.now_us = data_->clock();
   auto& rows = data_->rows;
-  auto start = query.work_id.empty() ? query.prefix : query.work_id;
-  auto pos = query.after >= start && !query.after.empty()
-               ? rows.upper_bound(query.after)
-               : rows.lower_bound(start);
-  for (; pos != rows.end(); ++pos) {
-    auto& [work_id, rec] = *pos;
-    auto selected = query.work_id.empty() ? work_id.starts_with(query.prefix)
-                                          : work_id == query.work_id;
-    if (!selected || (query.limit != 0 && result.rows.size() == query.limit))
-      break;
-    result.rows.push_back(to_row(work_id, rec, query, result.now_us));
-  }
+  auto pos = rows.lower_bound(first_work_id(query));
+  while (pos != rows.end() && add_row(result, query, pos->first, pos->second))
+    ++pos;
   return result;
 }
 

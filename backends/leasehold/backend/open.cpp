@@ -5,6 +5,7 @@
 #include "leasehold/internal/text.hpp"
 #include "leasehold/internal/url_reader.hpp"
 
+#include <soci/soci.h>
 #include <soci/version.h>
 
 #include <algorithm>
@@ -34,6 +35,14 @@ store_source or_throw(std::variant<store_source, failure> got) {
 }
 
 } // namespace
+
+store_options options_for(duration store_timeout, std::size_t max_state_bytes) {
+  using namespace std::chrono_literals;
+  store_options result;
+  result.timeout = std::clamp<duration>(store_timeout, 100ms, 3s);
+  result.max_state_bytes = max_state_bytes;
+  return result;
+}
 
 void failure::or_throw() const {
   if (!ok())
@@ -65,11 +74,68 @@ std::variant<store_source, failure> store_source::parse(std::string_view text,
   if (driver == nullptr)
     return invalid(internal::explain_scheme(url));
   try {
-    return store_source{std::make_shared<impl>(impl{
-      driver->configure(url, options), driver->scheme, driver->port.empty()})};
+    return store_source{std::make_shared<impl>(
+      impl{internal::client_of(*driver).configure(url, options), driver->scheme,
+           driver->port.empty()})};
   } catch (const internal::invalid_url& e) {
     return invalid(e.what());
   }
+}
+
+std::variant<store_source, failure>
+store_source::of(soci::session& sql, store_options options,
+                 std::string_view parameters) {
+  if (sql.get_backend() == nullptr)
+    return invalid("the SOCI session is not connected; open it first");
+  try {
+    auto* driver = internal::find_driver(sql.get_backend_name());
+    if (driver == nullptr || internal::client_of(*driver).url_of == nullptr)
+      return invalid("SOCI backend " + printable(sql.get_backend_name())
+                     + " keeps no leases; use postgresql, mysql or sqlite3");
+    if (parameters.starts_with('?'))
+      parameters.remove_prefix(1);
+    auto url = internal::client_of(*driver).url_of(sql).append(parameters);
+    if (parameters.empty())
+      url.pop_back();
+    return parse(url, std::move(options));
+  } catch (const internal::invalid_url& e) {
+    return invalid(e.what());
+  } catch (const soci::soci_error& e) {
+    auto message = e.get_error_message();
+    return failure{ec::store_failed, ec::none,
+                   "the SOCI session cannot say where it is connected: "
+                     + message.substr(0, message.find('\n'))
+                     + "; roll it back, or connect it again"};
+  }
+}
+
+std::variant<store_source, failure>
+store_source::of(soci::connection_pool& pool, store_options options,
+                 std::string_view parameters) {
+  using namespace std::chrono_literals;
+  auto limit = std::clamp<duration>(options.timeout, 0ms, 10min);
+  std::size_t position = 0;
+  if (!pool.try_lease(position, static_cast<int>(limit / 1ms)))
+    return failure{ec::unavailable, ec::none,
+                   "no session of the SOCI pool became free within "
+                     + format_duration(limit)
+                     + "; pass one that you have leased instead"};
+  auto give_back = [&](soci::session*) { pool.give_back(position); };
+  std::unique_ptr<soci::session, decltype(give_back)> borrowed{
+    &pool.at(position), give_back};
+  return of(*borrowed, std::move(options), parameters);
+}
+
+store_source::store_source(soci::session& sql, store_options options,
+                           std::string_view parameters)
+  : store_source(or_throw(of(sql, std::move(options), parameters))) {
+  // nop
+}
+
+store_source::store_source(soci::connection_pool& pool, store_options options,
+                           std::string_view parameters)
+  : store_source(or_throw(of(pool, std::move(options), parameters))) {
+  // nop
 }
 
 store_source::store_source(std::shared_ptr<const impl> ptr)
@@ -133,12 +199,29 @@ failure store_source::prepare_schema(schema_policy policy) const {
   }
 }
 
+prepared_store prepare_store(const store_source& source,
+                             std::optional<schema_policy> schema) {
+  auto why = source.prepare_schema(schema.value_or(
+    source.single_writer() ? schema_policy::apply : schema_policy::check));
+  if (!why.ok())
+    return {std::move(why)};
+  return {{}, [source] { return source.open(); }, source.default_sessions()};
+}
+
+prepared_store prepare_store(std::string_view url, store_options options,
+                             std::optional<schema_policy> schema) {
+  auto got = store_source::parse(url, std::move(options));
+  if (auto* why = std::get_if<failure>(&got))
+    return {std::move(*why)};
+  return prepare_store(std::get<store_source>(got), schema);
+}
+
 std::vector<std::pair<std::string, std::string>> library_versions() {
   std::vector<std::pair<std::string, std::string>> result{
     {"soci", internal::replace_all(SOCI_LIB_VERSION, "_", ".")}};
   for (auto& driver : internal::store_drivers())
-    if (!driver.library.empty())
-      result.emplace_back(driver.library, driver.library_version());
+    if (auto* client = driver.client.load(); client && client->library_version)
+      result.emplace_back(client->library, client->library_version());
   return result;
 }
 

@@ -3,16 +3,26 @@
 
 #include "leasehold/backend/store.hpp"
 #include "leasehold/clock.hpp"
+#include "leasehold/internal/linked_stores.hpp"
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <variant>
 #include <vector>
+
+namespace soci {
+
+class connection_pool;
+class session;
+
+} // namespace soci
 
 namespace leasehold::backend {
 
@@ -46,6 +56,10 @@ struct store_options {
   /// clock. PostgreSQL and MySQL ask the server instead.
   store_clock clock = system_store_clock();
 };
+
+/// The options for a holder with this store timeout and size limit. Each call
+/// ends within 3 s, so that the holder has time for another.
+store_options options_for(duration store_timeout, std::size_t max_state_bytes);
 
 /// What went wrong outside of an operation; `code` is `none` if nothing did.
 struct [[nodiscard]] failure {
@@ -133,6 +147,26 @@ public:
   static std::variant<store_source, failure> parse(std::string_view url,
                                                    store_options options = {});
 
+  /// The database that a program's own session is on, as the same user: SQLite,
+  /// PostgreSQL or MySQL. `parameters` are those of a URL, as in "table=jobs".
+  ///
+  /// The session is used only in this call. Stores open connections of their
+  /// own, so that no renewal waits behind the program's transactions.
+  static std::variant<store_source, failure>
+  of(soci::session& sql, store_options options = {},
+     std::string_view parameters = {});
+
+  /// The same for a pool, from which it borrows a session for a moment.
+  static std::variant<store_source, failure>
+  of(soci::connection_pool& pool, store_options options = {},
+     std::string_view parameters = {});
+
+  /// As `of`, but these throw std::runtime_error if something is wrong.
+  explicit store_source(soci::session& sql, store_options options = {},
+                        std::string_view parameters = {});
+  explicit store_source(soci::connection_pool& pool, store_options options = {},
+                        std::string_view parameters = {});
+
   store_source(const store_source&);
   store_source& operator=(const store_source&);
   store_source(store_source&&) noexcept;
@@ -146,6 +180,11 @@ public:
   /// Whether the store has one writer at a time, so that more than one session
   /// gains nothing.
   bool single_writer() const noexcept;
+
+  /// How many sessions serve a holder's ordinary work, unless it chooses.
+  std::size_t default_sessions() const noexcept {
+    return single_writer() ? 1 : 2;
+  }
 
   /// "postgresql", "mysql", "redis", "sqlite" or "memory".
   std::string_view kind() const noexcept;
@@ -178,7 +217,26 @@ private:
   std::shared_ptr<const impl> impl_;
 };
 
-/// The libraries that stores are built on, each with its version.
+/// A store whose tables are ready, or why not.
+struct prepared_store {
+  failure why;
+
+  /// Opens one session; null unless `why` is ok.
+  std::function<store_ptr()> open = {};
+
+  /// See store_source::default_sessions.
+  std::size_t sessions = 1;
+};
+
+/// Does what `schema` says. Without it, creates a missing SQLite table, but
+/// only checks that of a server.
+prepared_store prepare_store(const store_source& source,
+                             std::optional<schema_policy> schema);
+
+prepared_store prepare_store(std::string_view url, store_options options,
+                             std::optional<schema_policy> schema);
+
+/// The libraries that the linked stores are built on, each with its version.
 std::vector<std::pair<std::string, std::string>> library_versions();
 
 } // namespace leasehold::backend

@@ -10,12 +10,6 @@
 
 namespace leasehold::internal {
 
-// Each is defined in NAME/NAME_source.cpp.
-store_driver sqlite_driver();
-store_driver postgres_driver();
-store_driver mysql_driver();
-store_driver redis_driver();
-
 namespace {
 
 source_parts configure_memory(const std::string& text,
@@ -30,29 +24,44 @@ source_parts configure_memory(const std::string& text,
           no_schema};
 }
 
-source_parts configure_node(const std::string& text,
-                            const backend::store_options& options) {
-  if (auto read = node_url_reader.load())
-    return read(text, options);
-  throw invalid_url{
-    "store URL leasehold: is not enabled in this program; link "
-    "leasehold::network and call leasehold::enable_node_urls()"};
+constexpr store_client memory_client{configure_memory};
+
+std::string how_to_link(const std::string& component,
+                        const std::string& package) {
+  return "link leasehold::" + component
+         + " or, if leasehold was built without it, install " + package
+         + " and build again";
 }
 
 } // namespace
 
-std::atomic<decltype(store_driver::configure)> node_url_reader{nullptr};
-
 std::span<const store_driver> store_drivers() {
-  static const std::array all{
-    sqlite_driver(),
-    postgres_driver(),
-    mysql_driver(),
-    redis_driver(),
-    store_driver{"memory", {}, "", configure_memory, "", nullptr},
-    store_driver{"leasehold", {}, "4800", configure_node, "", nullptr},
-  };
+  static const std::array<store_driver, 6> all{{
+    {"sqlite", {"sqlite3"}, "", how_to_link("sqlite", "libsqlite3-dev")},
+    {"postgresql",
+     {"postgres", "pgsql"},
+     "5432",
+     how_to_link("postgresql", "libpq-dev")},
+    {"mysql", {"mariadb"}, "3306", how_to_link("mysql", "libmariadb-dev")},
+    {"redis", {"valkey"}, "6379", how_to_link("redis", "libhiredis-dev")},
+    {"memory", {}, "", "", &memory_client},
+    {"leasehold",
+     {},
+     "4800",
+     "link leasehold::network and call leasehold::enable_node_urls()"},
+  }};
   return all;
+}
+
+void link_client(std::string_view scheme, const store_client& client) {
+  find_driver(scheme)->client = &client;
+}
+
+const store_client& client_of(const store_driver& driver) {
+  if (auto* client = driver.client.load())
+    return *client;
+  throw invalid_url{"store URL " + std::string{driver.scheme}
+                    + ": is not enabled in this program; " + driver.advice};
 }
 
 const store_driver* find_driver(std::string_view scheme) {

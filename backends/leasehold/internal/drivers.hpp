@@ -25,6 +25,21 @@ struct source_parts {
   std::vector<std::string> statements = {};
 };
 
+/// The code of a store, which a program has only if it links its library.
+struct store_client {
+  /// Reads a URL that has been through `tidy_url`. Connects to nothing. Throws
+  /// `invalid_url`.
+  source_parts (*configure)(const std::string&, const backend::store_options&);
+
+  /// The client library, if there is one.
+  std::string_view library = {};
+  std::string (*library_version)() = nullptr;
+
+  /// The URL of the database that a session of this kind is on, with a `?` and
+  /// ready for more parameters. Throws `invalid_url`, or as SOCI does.
+  std::string (*url_of)(soci::session&) = nullptr;
+};
+
 struct store_driver {
   std::string_view scheme;
 
@@ -35,22 +50,21 @@ struct store_driver {
   /// one writer at a time.
   std::string_view port;
 
-  /// Reads a URL that has been through `tidy_url`. Connects to nothing. Throws
-  /// `invalid_url`.
-  source_parts (*configure)(const std::string&, const backend::store_options&);
+  /// How a program gets the client.
+  std::string advice;
 
-  /// The client library, if there is one.
-  std::string_view library;
-  std::string (*library_version)();
+  mutable std::atomic<const store_client*> client{nullptr};
 };
 
-/// Reads `leasehold://` URLs. Nodes are reached through CAF, which is a layer
-/// above this one, so `enable_node_urls` sets it.
-extern std::atomic<decltype(store_driver::configure)> node_url_reader;
+/// Makes URLs of `scheme` usable; see linked_stores.hpp.
+void link_client(std::string_view scheme, const store_client& client);
 
 std::span<const store_driver> store_drivers();
 
 /// By scheme or alias; null if there is none.
 const store_driver* find_driver(std::string_view scheme);
+
+/// Throws `invalid_url` if this program lacks it.
+const store_client& client_of(const store_driver& driver);
 
 } // namespace leasehold::internal

@@ -7,6 +7,7 @@
 #include "leasehold/transaction/routines.hpp"
 
 #include <soci/mysql/soci-mysql.h>
+#include <soci/soci.h>
 
 #include <algorithm>
 #include <chrono>
@@ -111,11 +112,44 @@ source_parts configure_mysql(const std::string& text,
                         options.table)};
 }
 
+std::string libmariadb_version() {
+  return mysql_get_client_info();
+}
+
+std::string mysql_url_of(soci::session& sql) {
+  std::string database;
+  sql << "select coalesce(database(), '')", soci::into(database);
+  auto& conn
+    = *static_cast<soci::mysql_session_backend*>(sql.get_backend())->conn_;
+  auto encoded = [](const char* x) { return percent_encode(x ? x : ""); };
+  auto result = "mysql://" + encoded(conn.user);
+  if (auto password = encoded(conn.passwd); !password.empty())
+    result += ":" + password;
+  result += "@";
+  if (encoded(conn.unix_socket).empty()) {
+    std::string host = conn.host;
+    result += host.find(':') == std::string::npos ? host : "[" + host + "]";
+    result += ":" + std::to_string(conn.port);
+  }
+  result += "/" + percent_encode(database) + "?";
+  if (mysql_get_ssl_cipher(&conn) != nullptr && conn.options.ssl_ca == nullptr)
+    throw invalid_url{"the SOCI session is encrypted, but names no CA; open it "
+                      "with sslca=FILE, or use a store URL"};
+  for (auto [key, value] : {std::pair{"socket=", conn.unix_socket},
+                            {"ssl-ca=", conn.options.ssl_ca},
+                            {"ssl-cert=", conn.options.ssl_cert},
+                            {"ssl-key=", conn.options.ssl_key}})
+    if (!encoded(value).empty())
+      result += key + encoded(value) + "&";
+  return result;
+}
+
 } // namespace
 
-store_driver mysql_driver() {
-  auto version = [] { return std::string{mysql_get_client_info()}; };
-  return {"mysql", {"mariadb"}, "3306", configure_mysql, "libmariadb", version};
+LEASEHOLD_STORE_LINK(mysql) {
+  static constexpr store_client client{configure_mysql, "libmariadb",
+                                       libmariadb_version, mysql_url_of};
+  link_client("mysql", client);
 }
 
 } // namespace leasehold::internal

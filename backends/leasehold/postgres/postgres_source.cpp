@@ -156,9 +156,10 @@ std::string libpq_version() {
 
 } // namespace
 
-store_driver postgres_driver() {
-  return {"postgresql", {"postgres", "pgsql"}, "5432", configure_postgres,
-          "libpq",      libpq_version};
+LEASEHOLD_STORE_LINK(postgresql) {
+  static constexpr store_client client{configure_postgres, "libpq",
+                                       libpq_version, postgres_url_of};
+  link_client("postgresql", client);
 }
 
 } // namespace leasehold::internal

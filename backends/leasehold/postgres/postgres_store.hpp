@@ -42,6 +42,9 @@ failure apply_postgres_schema(postgres_options options);
 source_parts postgres_locks(const postgres_options& options,
                             const lock_layout& names);
 
+/// See store_client::url_of.
+std::string postgres_url_of(soci::session& sql);
+
 /// What a failed statement means. The only place that interprets an SQLSTATE.
 statement_fault explain_fault(const reply& res, const postgres_options& options,
                               bool is_write);

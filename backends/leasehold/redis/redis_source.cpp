@@ -72,9 +72,10 @@ std::string hiredis_version() {
 
 } // namespace
 
-store_driver redis_driver() {
-  return {"redis",         {"valkey"}, "6379",
-          configure_redis, "hiredis",  hiredis_version};
+LEASEHOLD_STORE_LINK(redis) {
+  static constexpr store_client client{configure_redis, "hiredis",
+                                       hiredis_version};
+  link_client("redis", client);
 }
 
 } // namespace leasehold::internal

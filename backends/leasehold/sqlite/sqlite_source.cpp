@@ -8,6 +8,7 @@
 #include "leasehold/sqlite/sqlite_store.hpp"
 #include "leasehold/transaction/routines.hpp"
 
+#include <soci/soci.h>
 #include <soci/sqlite3/soci-sqlite3.h>
 
 #include <climits>
@@ -109,11 +110,26 @@ source_parts configure_sqlite(const std::string& text,
   return corrected;
 }
 
+std::string sqlite_version() {
+  return sqlite_api::sqlite3_libversion();
+}
+
+std::string sqlite_url_of(soci::session& sql) {
+  auto* native = static_cast<soci::sqlite3_session_backend*>(sql.get_backend());
+  auto* path = sqlite_api::sqlite3_db_filename(native->conn_, "main");
+  if (path == nullptr || *path == '\0')
+    throw invalid_url{"the SOCI session is on a SQLite database without a "
+                      "file, which no other session can reach; open a file, or "
+                      "use the store URL memory:"};
+  return "sqlite://" + replace_all(percent_encode(path), "%2F", "/") + "?";
+}
+
 } // namespace
 
-store_driver sqlite_driver() {
-  auto version = [] { return std::string{sqlite_api::sqlite3_libversion()}; };
-  return {"sqlite", {"sqlite3"}, "", configure_sqlite, "sqlite", version};
+LEASEHOLD_STORE_LINK(sqlite) {
+  static constexpr store_client client{configure_sqlite, "sqlite",
+                                       sqlite_version, sqlite_url_of};
+  link_client("sqlite", client);
 }
 
 } // namespace leasehold::internal

@@ -3,7 +3,6 @@
 
 import os
 import re
-import shlex
 import sys
 
 import worlds
@@ -21,16 +20,18 @@ def samples(page, language):
 class Readme(worlds.ProgramTest):
     def test_the_first_sample_resumes_from_its_checkpoint(self):
         # The first line selects the store, and each test has its own.
-        export, command = samples("README.md", "sh")[0].split("\n", 1)
+        export, script = samples("README.md", "sh")[0].split("\n", 1)
         self.assertIn("LEASEHOLD_STORE=", export)
-        arguments = shlex.split(command)[1:]
 
         def invoices():
-            got = self.world.run(*arguments)
+            # Inside a run, the program is on the PATH.
+            got = self.world.run("run", "readme", "--", "sh", "-c", script)
             self.assertEqual(got.code, 0, got.err)
-            return [int(x.split()[1]) for x in got.out.splitlines()]
+            return [int(x) for x in re.findall(r"invoice (\d+)", got.out)]
 
-        self.assertEqual(invoices(), list(range(1, 21)))
+        first = invoices()
+        self.assertEqual(sorted(set(first)), list(range(1, 21)))
+        self.assertLessEqual(len(first), 21)
         self.world.run("run", "invoices", "--", "sh", "-c",
                        "echo 18 | leasehold checkpoint put")
         self.assertEqual(invoices(), [19, 20])

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// From a URL to a LEASE in one call. These calls block while they ask the
+// store, so do not make them in an event-based actor.
+//
+// Inline, so that only programs that use them link a store: leasehold::sql, or
+// a single one such as leasehold::sqlite.
+#pragma once
+
+#include "leasehold/backend/open.hpp"
+#include "leasehold/backend_actor.hpp"
+#include "leasehold/lease_actor.hpp"
+
+#include <optional>
+#include <string_view>
+
+namespace leasehold {
+
+namespace internal {
+
+spawned<backend_actor> spawn_prepared(caf::actor_system& sys,
+                                      const backend::prepared_store& store);
+
+spawned<lease_actor> spawn_prepared(caf::actor_system& sys,
+                                    const backend::prepared_store& store,
+                                    const lease_options& options);
+
+} // namespace internal
+
+/// Checks the store and spawns a BACKEND on it, or a ROUTER for a server.
+/// Without a `schema` policy it creates a missing SQLite table, but only checks
+/// that of a server. Errors: config_invalid, and what the check failed with.
+inline spawned<backend_actor>
+open_backend(caf::actor_system& sys, const backend::store_source& source,
+             std::optional<backend::schema_policy> schema = {}) {
+  return internal::spawn_prepared(sys, prepare_store(source, schema));
+}
+
+/// open_backend and spawn_lease, with the errors of both. The store's actors
+/// end with the LEASE, which ends by itself once nothing refers to it.
+inline spawned<lease_actor>
+open_lease(caf::actor_system& sys, const backend::store_source& source,
+           const lease_options& options,
+           std::optional<backend::schema_policy> schema = {}) {
+  // First, so that a mistake creates no file.
+  if (auto why = check(options))
+    return why;
+  return internal::spawn_prepared(sys, prepare_store(source, schema), options);
+}
+
+/// The same for a URL; see backend::store_source.
+inline spawned<lease_actor>
+open_lease(caf::actor_system& sys, std::string_view url,
+           const lease_options& options,
+           std::optional<backend::schema_policy> schema = {}) {
+  if (auto why = check(options))
+    return why;
+  auto limits
+    = backend::options_for(options.store_timeout, options.max_state_bytes);
+  return internal::spawn_prepared(sys, prepare_store(url, limits, schema),
+                                  options);
+}
+
+/// The same with default options.
+inline spawned<lease_actor> open_lease(caf::actor_system& sys,
+                                       std::string_view url,
+                                       std::string_view holder_id) {
+  lease_options options;
+  options.holder_id = holder_id;
+  return open_lease(sys, url, options);
+}
+
+} // namespace leasehold

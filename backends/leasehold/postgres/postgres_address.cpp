@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Where a program's own SOCI session is connected, and as whom.
+#include "leasehold/internal/text.hpp"
+#include "leasehold/internal/url.hpp"
+#include "leasehold/postgres/postgres_store.hpp"
+
+#include <soci/postgresql/soci-postgresql.h>
+#include <soci/soci.h>
+
+#include <cstdlib>
+#include <memory>
+#include <new>
+
+namespace leasehold::internal {
+
+namespace {
+
+/// What the session has set since it began, and decides which table a name
+/// means and who may use it; as the value of libpq's `options`.
+std::string own_settings(soci::session& sql) {
+  std::string role;
+  std::string path;
+  std::string source;
+  sql << "select current_setting('role'), setting, source from pg_settings"
+         " where name = 'search_path'",
+    soci::into(role), soci::into(path), soci::into(source);
+  auto option = [](const std::string& name, std::string_view value) {
+    return " -c " + name + "="
+           + replace_all(replace_all(value, "\\", "\\\\"), " ", "\\ ");
+  };
+  return (role == "none" ? "" : option("role", role))
+         + (source == "session" ? option("search_path", path) : "");
+}
+
+} // namespace
+
+std::string postgres_url_of(soci::session& sql) {
+  auto settings = own_settings(sql);
+  auto* conn
+    = static_cast<soci::postgresql_session_backend*>(sql.get_backend())->conn_;
+  std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> all{
+    PQconninfo(conn), PQconninfoFree};
+  if (!all)
+    throw std::bad_alloc{};
+  auto result = "postgresql:///" + percent_encode(PQdb(conn)) + "?";
+  for (auto* pos = all.get(); pos->keyword != nullptr; ++pos) {
+    std::string key = pos->keyword;
+    std::string value = pos->val != nullptr ? pos->val : "";
+    if (key == "options")
+      value += settings;
+    // A default counts only if the environment could replace it.
+    auto is_default = pos->compiled != nullptr && value == pos->compiled
+                      && (!pos->envvar || !std::getenv(pos->envvar));
+    if (!value.empty() && !is_default && key != "dbname")
+      result += key + "=" + percent_encode(value) + "&";
+  }
+  return result;
+}
+
+} // namespace leasehold::internal

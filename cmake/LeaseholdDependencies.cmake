@@ -1,0 +1,54 @@
+# What leasehold is built on, for its own build and for find_package(leasehold).
+#
+#   leasehold_find(MISSING TARGET...)
+#
+# looks for the imported TARGETs, and appends to the list MISSING the Debian
+# packages that would provide those it cannot find.
+
+set(_leasehold_modules "${CMAKE_CURRENT_LIST_DIR}")
+
+# TARGET, its Debian packages, and the arguments of find_package.
+macro(_leasehold_dependency target packages)
+  if(_leasehold_wanted STREQUAL "${target}" AND NOT TARGET ${target})
+    find_package(${ARGN})
+    if(NOT TARGET ${target})
+      list(APPEND _leasehold_lacks ${packages})
+    endif()
+  endif()
+endmacro()
+
+macro(leasehold_find missing)
+  set(_leasehold_lacks)
+  set(_leasehold_soci
+    SOCI 4.0 QUIET OPTIONAL_COMPONENTS mysql postgresql sqlite3)
+  set(_leasehold_path "${CMAKE_MODULE_PATH}")
+  list(PREPEND CMAKE_MODULE_PATH "${_leasehold_modules}")
+  foreach(_leasehold_wanted ${ARGN})
+    _leasehold_dependency(Boost::headers libboost-dev Boost QUIET)
+    _leasehold_dependency(Boost::unit_test_framework libboost-test-dev
+      Boost 1.74 QUIET COMPONENTS unit_test_framework)
+    _leasehold_dependency(CAF::core libcaf-dev
+      CAF 0.17.6 COMPONENTS core OPTIONAL_COMPONENTS io)
+    _leasehold_dependency(CAF::io libcaf-dev CAF 0.17.6 COMPONENTS core io)
+    _leasehold_dependency(CLI11::CLI11 libcli11-dev CLI11 QUIET)
+    _leasehold_dependency(date::date-tz libhowardhinnant-date-dev date QUIET)
+    _leasehold_dependency(fmt::fmt libfmt-dev fmt QUIET)
+    _leasehold_dependency(Hiredis::hiredis libhiredis-dev Hiredis QUIET)
+    _leasehold_dependency(Microhttpd::microhttpd libmicrohttpd-dev
+      Microhttpd QUIET)
+    _leasehold_dependency(nlohmann_json::nlohmann_json nlohmann-json3-dev
+      nlohmann_json 3.11 QUIET)
+    _leasehold_dependency(OpenSSL::SSL libssl-dev OpenSSL 1.1.1 QUIET)
+    _leasehold_dependency(PostgreSQL::PostgreSQL libpq-dev PostgreSQL QUIET)
+    _leasehold_dependency(prometheus-cpp::core prometheus-cpp-dev
+      prometheus-cpp QUIET)
+    _leasehold_dependency(SOCI::core libsoci-dev ${_leasehold_soci})
+    _leasehold_dependency(SOCI::mysql libmariadb-dev ${_leasehold_soci})
+    _leasehold_dependency(SOCI::sqlite3 libsqlite3-dev ${_leasehold_soci})
+    _leasehold_dependency(Threads::Threads libc6-dev Threads QUIET)
+    _leasehold_dependency(yaml-cpp libyaml-cpp-dev yaml-cpp QUIET)
+  endforeach()
+  set(CMAKE_MODULE_PATH "${_leasehold_path}")
+  list(APPEND ${missing} ${_leasehold_lacks})
+  list(REMOVE_DUPLICATES ${missing})
+endmacro()

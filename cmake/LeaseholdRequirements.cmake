@@ -1,0 +1,74 @@
+# Decides which stores are built, and finds what this build cannot do without.
+# One message names all that is missing.
+
+set(required CAF::core date::date-tz SOCI::core Threads::Threads)
+set(advice "")
+set(missing)
+
+set(default AUTO)
+if(PROJECT_IS_TOP_LEVEL)
+  set(default ON)
+endif()
+set(client_of_sqlite SOCI::sqlite3)
+set(client_of_postgresql PostgreSQL::PostgreSQL)
+set(client_of_mysql SOCI::mysql)
+set(client_of_redis Hiredis::hiredis)
+foreach(store sqlite postgresql mysql redis)
+  string(TOUPPER "LEASEHOLD_WITH_${store}" option)
+  set(${option} ${default} CACHE STRING
+    "Build the ${store} store: ON, OFF, or AUTO for only if its client is there")
+  set_property(CACHE ${option} PROPERTY STRINGS ON OFF AUTO)
+  if(NOT ${option})
+    set(leasehold_without_${store} "build leasehold with -D ${option}=ON")
+    set(lacks_a_store ON)
+  elseif(NOT ${option} STREQUAL "AUTO")
+    set(lacks)
+    leasehold_find(lacks ${client_of_${store}})
+    if(lacks)
+      list(APPEND missing ${lacks})
+      string(APPEND advice "\n  -D ${option}=OFF does without ${lacks}")
+    endif()
+  endif()
+endforeach()
+
+if(lacks_a_store AND (LEASEHOLD_BUILD_TESTS OR LEASEHOLD_BUILD_BENCH))
+  message(STATUS "leasehold: tests and benchmarks need all stores; left out")
+  set(LEASEHOLD_BUILD_TESTS OFF)
+  set(LEASEHOLD_BUILD_BENCH OFF)
+endif()
+if(leasehold_without_sqlite AND LEASEHOLD_BUILD_EXAMPLES)
+  message(STATUS "leasehold: the examples need SQLite; left out")
+  set(LEASEHOLD_BUILD_EXAMPLES OFF)
+endif()
+
+if(LEASEHOLD_BUILD_APPS OR LEASEHOLD_BUILD_TESTS OR LEASEHOLD_BUILD_EXAMPLES)
+  list(APPEND required CAF::io nlohmann_json::nlohmann_json OpenSSL::SSL)
+endif()
+if(LEASEHOLD_BUILD_APPS OR LEASEHOLD_BUILD_TESTS)
+  list(APPEND required CLI11::CLI11 fmt::fmt Microhttpd::microhttpd
+    prometheus-cpp::core yaml-cpp)
+endif()
+if(LEASEHOLD_BUILD_TESTS OR LEASEHOLD_BUILD_EXAMPLES)
+  list(APPEND required Boost::unit_test_framework)
+endif()
+leasehold_find(missing ${required})
+# Debian's SOCI includes Boost, but does not depend on it.
+set(soci_uses_boost ON)
+if(EXISTS "${SOCI_INCLUDE_DIR}/soci/soci-config.h")
+  file(STRINGS "${SOCI_INCLUDE_DIR}/soci/soci-config.h" soci_uses_boost
+    REGEX "^#define SOCI_HAVE_BOOST$")
+endif()
+if(soci_uses_boost)
+  leasehold_find(missing Boost::headers)
+endif()
+if(missing)
+  list(JOIN missing " " missing)
+  message(FATAL_ERROR "leasehold needs more libraries. On Debian:\n"
+    "  apt install ${missing}${advice}\n")
+endif()
+
+# The others are optional. Imported targets are visible only below the folder
+# that found them, so that has to be this one.
+set(optional)
+leasehold_find(optional Boost::unit_test_framework Hiredis::hiredis
+  nlohmann_json::nlohmann_json OpenSSL::SSL PostgreSQL::PostgreSQL yaml-cpp)

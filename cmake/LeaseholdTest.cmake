@@ -1,0 +1,36 @@
+# leasehold_add_test(actors SOURCES ... LINK ... LABELS unit)
+#
+# One executable; CTest gets one entry per Boost.Test suite it contains. WRAPPER
+# is a command that runs the executable, for example one that starts a server.
+function(leasehold_add_test name)
+  cmake_parse_arguments(arg "" ""
+    "SOURCES;LINK;LABELS;WRAPPER;ENVIRONMENT;ARGS" ${ARGN})
+  set(target ${name}_test)
+  add_executable(${target} ${arg_SOURCES}
+    "${PROJECT_SOURCE_DIR}/tests/support/main.cpp")
+  target_link_libraries(${target} PRIVATE ${arg_LINK}
+    Boost::unit_test_framework leasehold_warnings)
+  target_include_directories(${target} PRIVATE "${PROJECT_SOURCE_DIR}/tests")
+  target_compile_features(${target} PRIVATE cxx_std_20)
+  # Suites are found in the sources, so that a new one cannot be forgotten.
+  set(suites)
+  foreach(source IN LISTS arg_SOURCES)
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${source}")
+    file(STRINGS "${source}" lines
+      REGEX "BOOST_(AUTO|FIXTURE)_TEST_SUITE\\(")
+    foreach(line IN LISTS lines)
+      string(REGEX REPLACE ".*SUITE\\(([a-z0-9_]+).*" "\\1" suite "${line}")
+      list(APPEND suites ${suite})
+    endforeach()
+  endforeach()
+  foreach(suite IN LISTS suites)
+    add_test(NAME ${name}.${suite}
+      COMMAND ${arg_WRAPPER} $<TARGET_FILE:${target}> --run_test=${suite}
+              --report_level=short --color_output=no ${arg_ARGS})
+    set_tests_properties(${name}.${suite} PROPERTIES
+      LABELS "${arg_LABELS}"
+      TIMEOUT 600
+      ENVIRONMENT "${arg_ENVIRONMENT}"
+      SKIP_RETURN_CODE 77)
+  endforeach()
+endfunction()

@@ -1,0 +1,7 @@
+cmake_minimum_required(VERSION 3.25)
+project(blocking CXX)
+
+find_package(leasehold REQUIRED COMPONENTS actors sql)
+
+add_executable(blocking blocking.cpp)
+target_link_libraries(blocking PRIVATE leasehold::actors leasehold::sql)

@@ -1,0 +1,7 @@
+cmake_minimum_required(VERSION 3.25)
+project(nodes CXX)
+
+find_package(leasehold REQUIRED COMPONENTS network)
+
+add_executable(nodes nodes.cpp)
+target_link_libraries(nodes PRIVATE leasehold::network)

@@ -1,0 +1,12 @@
+cmake_minimum_required(VERSION 3.25)
+project(own-store CXX)
+
+find_package(leasehold REQUIRED COMPONENTS actors conformance)
+
+add_executable(own-store own_store.cpp)
+target_link_libraries(own-store PRIVATE leasehold::actors)
+
+add_executable(own-store-conformance conformance.cpp)
+target_link_libraries(own-store-conformance PRIVATE leasehold::conformance)
+enable_testing()
+add_test(NAME own-store.conformance COMMAND own-store-conformance)

@@ -1,0 +1,32 @@
+# Read by cpack before each kind of package.
+
+# Each commit gets a higher version, so that apt upgrades to it. Outside of a
+# checkout the time of the sources counts.
+execute_process(
+  COMMAND git -C "${CPACK_LEASEHOLD_SOURCE}" log -1 --format=%ct
+  OUTPUT_VARIABLE time OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
+if(NOT time)
+  file(TIMESTAMP "${CPACK_LEASEHOLD_SOURCE}/CMakeLists.txt" time "%s" UTC)
+endif()
+set(ENV{SOURCE_DATE_EPOCH} ${time})
+string(TIMESTAMP stamp "%Y%m%d.%H%M%S" UTC)
+if(NOT CPACK_PACKAGE_VERSION MATCHES "[+~]")
+  string(APPEND CPACK_PACKAGE_VERSION "+${stamp}")
+endif()
+
+if(CPACK_GENERATOR STREQUAL "DEB")
+  include("${CMAKE_CURRENT_LIST_DIR}/../debian/control.cmake")
+else()
+  set(components program bundle)
+  if(CPACK_LEASEHOLD_SHARED)
+    list(APPEND components library)
+  endif()
+  set(CPACK_INSTALL_CMAKE_PROJECTS)
+  foreach(component IN LISTS components)
+    list(APPEND CPACK_INSTALL_CMAKE_PROJECTS
+      "${CPACK_LEASEHOLD_BUILD}" leasehold ${component} /)
+  endforeach()
+  set(CPACK_PACKAGE_FILE_NAME
+    "leasehold-${CPACK_PACKAGE_VERSION}-${CPACK_LEASEHOLD_SYSTEM}")
+  set(CPACK_PRE_BUILD_SCRIPTS "${CMAKE_CURRENT_LIST_DIR}/finish_tarball.cmake")
+endif()

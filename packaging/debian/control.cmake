@@ -1,0 +1,59 @@
+# The Debian packages: one for each install component.
+set(CPACK_COMPONENTS_ALL program library development)
+set(CPACK_DEB_COMPONENT_INSTALL ON)
+set(CPACK_PRE_BUILD_SCRIPTS "${CMAKE_CURRENT_LIST_DIR}/finish.cmake")
+set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
+set(CPACK_DEBIAN_PACKAGE_SOURCE leasehold)
+set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
+set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
+set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "")
+
+set(CPACK_DEBIAN_PACKAGE_MAINTAINER
+  "The leasehold authors <maintainers@leasehold.invalid>")
+if(DEFINED ENV{DEBFULLNAME} AND DEFINED ENV{DEBEMAIL})
+  set(CPACK_DEBIAN_PACKAGE_MAINTAINER "$ENV{DEBFULLNAME} <$ENV{DEBEMAIL}>")
+endif()
+
+set(about "
+A worker holds a time-limited lease on a unit of work and stores its progress
+with it. The next holder resumes from there, and late writes are refused.
+Leases are kept in PostgreSQL, MySQL, MariaDB, Redis or SQLite.
+.")
+set(library libleasehold${CPACK_LEASEHOLD_SOVERSION})
+set(same_library "${library} (= ${CPACK_PACKAGE_VERSION})")
+
+set(CPACK_DEBIAN_PROGRAM_PACKAGE_NAME leasehold)
+set(CPACK_DEBIAN_PROGRAM_PACKAGE_SECTION admin)
+set(CPACK_DEBIAN_PROGRAM_PACKAGE_DEPENDS tzdata)
+if(CPACK_LEASEHOLD_SHARED)
+  string(APPEND CPACK_DEBIAN_PROGRAM_PACKAGE_DEPENDS ", ${same_library}")
+endif()
+set(CPACK_DEBIAN_PROGRAM_PACKAGE_CONTROL_EXTRA postinst prerm postrm)
+list(TRANSFORM CPACK_DEBIAN_PROGRAM_PACKAGE_CONTROL_EXTRA
+  PREPEND "${CMAKE_CURRENT_LIST_DIR}/")
+set(CPACK_DEBIAN_PROGRAM_DESCRIPTION
+  "run work under leases that hand its progress over${about}
+This package has the program and its systemd units.")
+
+set(CPACK_DEBIAN_LIBRARY_PACKAGE_NAME ${library})
+set(CPACK_DEBIAN_LIBRARY_PACKAGE_SECTION libs)
+set(CPACK_DEBIAN_LIBRARY_PACKAGE_DEPENDS tzdata)
+set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
+# A trigger runs ldconfig. Naming scripts that do not exist keeps cpack from
+# writing its own for that.
+set(CPACK_DEBIAN_LIBRARY_PACKAGE_CONTROL_EXTRA
+  "${CMAKE_CURRENT_LIST_DIR}/triggers" /nonexistent/postinst /nonexistent/postrm)
+set(CPACK_DEBIAN_LIBRARY_DESCRIPTION
+  "leases that hand progress over - shared libraries${about}
+This package has the shared C++ libraries.")
+
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libleasehold-dev)
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
+  "${same_library}, libcaf-dev, nlohmann-json3-dev")
+# For static linking, the conformance suite and the examples.
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SUGGESTS
+  "libboost-test-dev, libhiredis-dev, libhowardhinnant-date-dev, libmariadb-dev, libpq-dev, libsoci-dev, libsqlite3-dev, libssl-dev, libyaml-cpp-dev, python3")
+set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION
+  "leases that hand progress over - development files${about}
+This package has the headers, static libraries and examples.")

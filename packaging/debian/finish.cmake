@@ -1,0 +1,74 @@
+# Run by cpack on the installed files: adapts them to Debian's policy.
+
+function(compress)
+  execute_process(COMMAND gzip -9n ${ARGN} COMMAND_ERROR_IS_FATAL ANY)
+endfunction()
+
+function(replace_in file pattern replacement)
+  file(READ "${file}" text)
+  string(REGEX REPLACE "${pattern}" "${replacement}" text "${text}")
+  file(WRITE "${file}" "${text}")
+endfunction()
+
+set(stage "${CPACK_TEMPORARY_DIRECTORY}")
+set(libraries "usr/${CPACK_LEASEHOLD_LIBDIR}")
+file(GLOB shared "${stage}/library/${libraries}/*.so.*")
+if(NOT shared OR NOT EXISTS "${stage}/program/usr/bin/leasehold")
+  message(FATAL_ERROR "The packages need the program and the shared libraries: "
+    "configure with -D LEASEHOLD_SHARED_TOO=ON, and build everything")
+endif()
+
+string(TIMESTAMP date "%a, %d %b %Y %H:%M:%S +0000" UTC)
+foreach(component IN LISTS CPACK_COMPONENTS_ALL)
+  string(TOUPPER "CPACK_DEBIAN_${component}_PACKAGE_NAME" name)
+  set(doc "${stage}/${component}/usr/share/doc/${${name}}")
+  file(COPY "${CMAKE_CURRENT_LIST_DIR}/copyright" DESTINATION "${doc}")
+  file(WRITE "${doc}/changelog"
+    "leasehold (${CPACK_PACKAGE_VERSION}) unstable; urgency=medium\n\n"
+    "  * See docs/upgrading.md in the documentation of package leasehold.\n\n"
+    " -- ${CPACK_DEBIAN_PACKAGE_MAINTAINER}  ${date}\n")
+  compress("${doc}/changelog")
+  if(EXISTS "${CMAKE_CURRENT_LIST_DIR}/${component}.lintian")
+    configure_file("${CMAKE_CURRENT_LIST_DIR}/${component}.lintian"
+      "${stage}/${component}/usr/share/lintian/overrides/${${name}}" COPYONLY)
+  endif()
+endforeach()
+
+set(root "${stage}/program")
+file(COPY "${CPACK_LEASEHOLD_SOURCE}/README.md" "${CPACK_LEASEHOLD_SOURCE}/docs"
+  DESTINATION "${root}/usr/share/doc/leasehold")
+file(GLOB pages "${root}/usr/share/man/*/*")
+compress(${pages})
+file(MAKE_DIRECTORY "${root}/etc/leasehold" "${root}/lib")
+# Debian 12 keeps units in /lib.
+file(RENAME "${root}/usr/lib/systemd" "${root}/lib/systemd")
+execute_process(COMMAND rmdir "${root}/usr/lib")
+
+set(root "${stage}/development")
+file(REMOVE "${root}/${libraries}/libleasehold_sql.a")
+file(GLOB archives "${root}/${libraries}/*.a")
+if(archives)
+  execute_process(COMMAND strip --strip-debug --enable-deterministic-archives
+    --remove-section=.comment ${archives} COMMAND_ERROR_IS_FATAL ANY)
+endif()
+# Here the shared libraries are the default: they need no further -dev packages.
+foreach(file IN LISTS shared)
+  cmake_path(GET file FILENAME name)
+  string(REGEX REPLACE "[.][.0-9]+$" "" link "${name}")
+  file(CREATE_LINK "${link}.${CPACK_LEASEHOLD_SOVERSION}"
+    "${root}/${libraries}/${link}" SYMBOLIC)
+endforeach()
+replace_in("${root}/${libraries}/cmake/leasehold/leaseholdConfig.cmake"
+  "\nset[(]_leasehold_kind static" "\nset(_leasehold_kind shared")
+file(REMOVE_RECURSE "${root}/${libraries}/pkgconfig")
+set(folder "${root}/usr/lib/${CPACK_LEASEHOLD_ARCHITECTURE}/pkgconfig")
+file(COPY "${CPACK_LEASEHOLD_BUILD}/pkgconfig/shared/" DESTINATION "${folder}")
+file(GLOB files "${folder}/*")
+foreach(file IN LISTS files)
+  replace_in("${file}" "^prefix=[^\n]*" "prefix=/usr")
+  replace_in("${file}" " -Wl,-rpath,[$]{libdir}" "")
+endforeach()
+
+# Whatever the umask and the checkout were.
+execute_process(COMMAND chmod -R u+w,go-w,a+rX "${stage}"
+  COMMAND_ERROR_IS_FATAL ANY)

@@ -1,0 +1,76 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A bare Debian 12 in a folder, for commands or booted with systemd."""
+
+import contextlib
+import signal
+import subprocess
+import time
+from pathlib import Path
+
+from building import attempt, run
+
+
+def mirror():
+    """Where this machine gets Debian 12 from; empty if it does not."""
+    found = run("apt-get", "indextargets", "--format", "$(REPO_URI)",
+                "Origin: Debian", "Codename: bookworm").split()
+    return found[0] if found else ""
+
+
+def until(condition, what, patience=120):
+    end = time.monotonic() + patience
+    while not (got := condition()):
+        if time.monotonic() > end:
+            raise AssertionError(f"waited in vain for {what}")
+        time.sleep(0.1)
+    return got
+
+
+class BareRoot:
+    def __init__(self, path):
+        self.path = path
+        self.init = None
+        run("debootstrap", "--variant=minbase", "bookworm", path, mirror())
+        self.spawn = ["env", "SYSTEMD_LOG_LEVEL=crit", "systemd-nspawn", "-q",
+                      "--register=no", "--keep-unit", "--link-journal=no",
+                      "-D", path]
+
+    def command(self, script):
+        enter = (["nsenter", "-a", "-t", self.init] if self.init
+                 else [*self.spawn, "--pipe", "--as-pid2"])
+        return [*enter, "env", "-i", "PATH=/usr/sbin:/usr/bin",
+                "DEBIAN_FRONTEND=noninteractive", "sh", "-c", script]
+
+    def attempt(self, script):
+        return attempt(*self.command(script))
+
+    def run(self, script):
+        return run(*self.command(script))
+
+    def install(self, packages):
+        return self.run("apt-get install -q -y --no-install-recommends "
+                        f"-o Dpkg::Options::=--force-unsafe-io {packages}")
+
+    @contextlib.contextmanager
+    def booted(self):
+        """Without a network."""
+        machine = subprocess.Popen(
+            [*self.spawn, "--boot", "--private-network", "--console=passive"],
+            stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+
+        def find_init():
+            task = Path(f"/proc/{machine.pid}/task/{machine.pid}")
+            with contextlib.suppress(OSError):
+                for pid in (task / "children").read_text().split():
+                    if Path(f"/proc/{pid}/comm").read_text() == "systemd\n":
+                        return pid
+
+        try:
+            self.init = until(find_init, "systemd")
+            until(lambda: self.attempt("systemctl is-system-running")[1]
+                  in ("running\n", "degraded\n"), "the boot")
+            yield
+        finally:
+            self.init = None
+            machine.send_signal(signal.SIGTERM)
+            machine.wait(120)

@@ -1,0 +1,97 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Installs leasehold, and builds and runs what its users write."""
+
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+BUILD = Path(os.environ["LEASEHOLD_TEST_BUILD"])
+PROJECT = ROOT / "tests/consumer/project"
+
+
+def attempt(*command, **options):
+    """Returns the exit code, and all output."""
+    got = subprocess.run([str(x) for x in command], stdin=subprocess.DEVNULL,
+                         stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                         text=True, errors="replace", timeout=1500, **options)
+    return got.returncode, got.stdout
+
+
+def run(*command, **options):
+    code, output = attempt(*command, **options)
+    if code != 0:
+        raise AssertionError(f"{command} exited with {code}:\n"
+                             + output[:4000] + output[4000:][-8000:])
+    return output
+
+
+def cached(name):
+    """A setting of the build that is tested."""
+    found = re.search(rf"^{name}:\w+=(.*)$",
+                      (BUILD / "CMakeCache.txt").read_text(), re.M)
+    return found[1] if found else ""
+
+
+def files_below(folder):
+    return sorted(str(x.relative_to(folder)) for x in Path(folder).rglob("*")
+                  if not x.is_dir())
+
+
+def copy_sources(to):
+    """The files of the project as they are now, committed or not."""
+    shutil.copytree(ROOT, to, ignore=lambda folder, names: [
+        x for x in names if Path(folder) == ROOT and x in ("build", ".git")])
+
+
+def pkg_config(prefix, *query):
+    return shlex.split(run("pkg-config", *query, env={
+        **os.environ, "PKG_CONFIG_PATH": f"{prefix}/lib/pkgconfig"}))
+
+
+def lines_of(text):
+    return sorted(text.splitlines())
+
+
+QUICKSTART_LINES = lines_of(
+    (ROOT / "examples/quickstart/expected.txt").read_text())
+
+
+class BuildTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.work = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.prefix = cls.work / "prefix"
+        if shutil.which("ccache"):
+            # The same sources in another folder need no second compilation.
+            os.environ.update(CMAKE_CXX_COMPILER_LAUNCHER="ccache",
+                              CCACHE_BASEDIR=str(cls.work),
+                              CCACHE_NOHASHDIR="1")
+
+    @classmethod
+    def install(cls):
+        # Nothing in it may depend on where it was installed.
+        run("cmake", "--install", BUILD, "--prefix", cls.work / "first")
+        (cls.work / "first").rename(cls.prefix)
+
+    def configure(self, name, source=PROJECT, prefix=None, **settings):
+        """Returns the exit code and output of configuring in folder `name`."""
+        paths = f"{prefix or self.prefix};{cached('CMAKE_PREFIX_PATH')}"
+        return attempt("cmake", "-S", source, "-B", self.work / name, "-G",
+                       "Ninja", f"-DCMAKE_PREFIX_PATH={paths}",
+                       *(f"-D{key}={x}" for key, x in settings.items()))
+
+    def build(self, name, source=PROJECT, targets=(), **settings):
+        code, output = self.configure(name, source, **settings)
+        self.assertEqual(code, 0, output)
+        self.assertNotIn("Warning", output)
+        run("ninja", "-j2", "-C", self.work / name, *targets)
+        return self.work / name
+
+    def empty_folder(self):
+        return tempfile.mkdtemp(dir=self.work)

@@ -1,0 +1,76 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Each installed example builds alone, and prints what it says."""
+
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+from building import ROOT, BuildTest, attempt, lines_of, run
+
+
+class Examples(BuildTest):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.install()
+        cls.examples = cls.prefix / "share/leasehold/examples"
+
+    def program(self, name):
+        return self.build(name, self.examples / name, [name],
+                          leasehold_SHARED_LIBS=True) / name
+
+    def test_each_prints_what_is_expected(self):
+        names = sorted(x.parent.name
+                       for x in ROOT.glob("examples/*/CMakeLists.txt"))
+        self.assertGreaterEqual(len(names), 17)
+        with ThreadPoolExecutor(2) as pool:
+            programs = list(pool.map(self.program, names))
+        for name, program in zip(names, programs):
+            source = self.examples / name
+            with self.subTest(name):
+                self.assertIn(f"[{name}]",
+                              (self.examples / "README.md").read_text())
+                if name == "nodes":
+                    # Checks the output of its processes itself.
+                    run(sys.executable, source / "demo.py", program)
+                    continue
+                expected = (source / "expected.txt").read_text()
+                if name == "quickstart":
+                    # Its units run side by side.
+                    got = run(program, "memory:", "a")
+                    self.assertEqual(lines_of(got), lines_of(expected))
+                else:
+                    self.assertEqual(run(program, cwd=self.empty_folder()),
+                                     expected)
+
+    def test_the_installed_suite_passes_the_skeleton_and_finds_a_bug(self):
+        source = self.examples / "own-store"
+        suite = "own-store-conformance"
+        self.assertIn("No errors",
+                      run(self.build("suite", source, [suite]) / suite))
+        header = source / "file_store.hpp"
+        good = header.read_text()
+        self.addCleanup(header.write_text, good)
+        # A counter that is not kept.
+        header.write_text(good.replace("out << last_number", "out << 0"))
+        self.assertIn("failures are detected",
+                      attempt(self.build("suite", source, [suite]) / suite)[1])
+
+    def test_the_quick_start_is_short(self):
+        text = (self.examples / "quickstart/quickstart.cpp").read_text()
+        code = [x for x in text.splitlines()
+                if x and not x.startswith(("#include", "//"))]
+        self.assertLessEqual(len(code), 15)
+
+    def test_the_quick_start_explains_a_mistake_in_one_line(self):
+        program = self.program("quickstart")
+        for arguments, message in (
+                (["", "a"], "URL is empty"),
+                (["localhost:5432/x", "a"], "write postgresql://"),
+                (["sqlit:x.db", "a"], "did you mean sqlite?"),
+                (["sqlite:///no/such/x.db", "a"], "/no/such does not exist"),
+                (["postgresql:///x?host=/no/such", "a"], "/no/such"),
+                (["sqlite:x.db"], "holder ID")):
+            with self.subTest(arguments):
+                code, output = attempt(program, *arguments, cwd=self.work)
+                self.assertEqual((code, output.count("\n")), (1, 1), output)
+                self.assertIn(message, output)

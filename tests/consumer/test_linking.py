@@ -1,0 +1,148 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Each way to link leasehold works, and brings only what was asked for."""
+
+from building import (BUILD, PROJECT, QUICKSTART_LINES, ROOT, BuildTest,
+                      attempt, cached, copy_sources, files_below, lines_of,
+                      pkg_config, run)
+
+QUICKSTART = ROOT / "examples/quickstart/quickstart.cpp"
+SOURCES = PROJECT / "main.cpp", PROJECT / "try_store.cpp"
+FOR_SQLITE = "backends", "sqlite", "stores"
+SERVER = "postgresql:///none?host=/nonexistent"
+
+
+class Linking(BuildTest):
+    def check(self, program, shared, servers=False):
+        folder = self.empty_folder()
+        self.assertEqual(run(program, cwd=folder), "granted\n")
+        loaded = run("ldd", program)
+        self.assertEqual("libleasehold_sqlite.so.0.1 " in loaded, shared)
+        for client in "libpq", "libmariadb", "libhiredis":
+            self.assertEqual(client in loaded, servers, loaded)
+        self.assertIn("/nonexistent" if servers else "leasehold::postgresql",
+                      attempt(program, SERVER, cwd=folder)[1])
+
+    def check_project(self, folder, **expected):
+        for name in "direct", "through_plugin":
+            self.check(folder / name, **expected)
+
+    def check_quickstart(self, program):
+        got = run(program, "sqlite:leases.db", "a", cwd=self.empty_folder())
+        self.assertEqual(lines_of(got), QUICKSTART_LINES)
+
+
+class Installed(Linking):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.install()
+
+    def test_find_package_with_each_compiler_and_kind_of_library(self):
+        for compiler, shared, store in (
+                ("g++", False, "sqlite"), ("g++", True, "sql"),
+                ("clang++", True, "sqlite"), ("clang++", False, "sql")):
+            with self.subTest(compiler=compiler, shared=shared):
+                folder = self.build(
+                    f"{compiler}-{shared}", CMAKE_CXX_COMPILER=compiler,
+                    leasehold_SHARED_LIBS=shared, STORE=store)
+                self.check_project(folder, shared=shared,
+                                   servers=store == "sql")
+
+    def test_actors_with_clang(self):
+        folder = self.build("actors", CMAKE_CXX_COMPILER="clang++",
+                            QUICKSTART=QUICKSTART, targets=["quickstart"])
+        self.check_quickstart(folder / "quickstart")
+
+    def link(self, sources, flags):
+        run("g++", *sources, *flags, "-o", self.work / "linked")
+        return self.work / "linked"
+
+    def test_pkg_config(self):
+        def flags(name):
+            return pkg_config(self.prefix, "--cflags", "--libs", name)
+
+        self.check(self.link(SOURCES, flags("leasehold-sqlite")), shared=False)
+        self.check_quickstart(self.link([QUICKSTART], flags("leasehold")))
+
+    def test_a_makefile_may_name_the_library_of_all_stores(self):
+        libraries = ("leasehold_sql leasehold_backends hiredis pq soci_mysql "
+                     "mariadb soci_sqlite3 soci_core sqlite3")
+        flags = [f"-I{self.prefix}/include", f"-L{self.prefix}/lib",
+                 "-std=c++20", *("-l" + x for x in libraries.split())]
+        self.check(self.link(SOURCES, flags), shared=False, servers=True)
+
+    def test_a_missing_library_is_named_only_if_it_is_needed(self):
+        hidden = {"CMAKE_DISABLE_FIND_PACKAGE_PostgreSQL": True,
+                  "CMAKE_DISABLE_FIND_PACKAGE_CAF": True}
+        self.assertEqual(self.configure("enough", **hidden)[0], 0)
+        code, output = self.configure("lacking", STORE="sql", **hidden)
+        self.assertNotEqual(code, 0)
+        self.assertIn("apt install libpq-dev", output)
+        self.assertIn("use one of", self.configure("typo", STORE="sqlit")[1])
+
+    def test_no_file_names_the_sources_or_the_build(self):
+        for name in files_below(self.prefix):
+            content = (self.prefix / name).read_bytes()
+            if content.startswith(b"\x7fELF"):
+                content = run("readelf", "-d", self.prefix / name).encode()
+            elif name.endswith(".a"):
+                continue  # Debug information names the sources.
+            for path in ROOT, BUILD:
+                self.assertNotIn(bytes(path) + b"/", content, name)
+
+    def test_the_units_name_the_program_where_it_was_installed(self):
+        for name in "leasehold.service", "leasehold@.service":
+            self.assertIn(
+                f"ExecStart={self.work}/first/bin/leasehold pool",
+                (self.prefix / "lib/systemd/system" / name).read_text())
+        if not cached("CMAKE_PREFIX_PATH"):
+            run(self.prefix / "bin/leasehold", "--version")
+
+
+class Sources(Linking):
+    def test_fetch_content_builds_and_installs_only_what_is_asked_for(self):
+        clone = self.work / "clone"
+        copy_sources(clone)
+        for words in ("init -q -b tested", "add .", "commit -q -m all"):
+            run("git", "-C", clone, "-c", "user.name=test", "-c",
+                "user.email=test@localhost", *words.split())
+        folder = self.build("fetch", GIT_URL=f"file://{clone}",
+                            CMAKE_CXX_COMPILER="clang++",
+                            BUILD_SHARED_LIBS=True)
+        self.check_project(folder, shared=True)
+        self.assertEqual(
+            sorted(x.name for x in folder.rglob("libleasehold_*.so")),
+            [f"libleasehold_{x}.so" for x in FOR_SQLITE])
+        self.assertFalse((folder / "compile_commands.json").exists())
+        run("cmake", "--install", folder, "--prefix", self.work / "theirs")
+        self.assertEqual(files_below(self.work / "theirs"), ["bin/direct"])
+
+    def test_a_store_without_its_client_names_the_package(self):
+        hidden = {"CMAKE_DISABLE_FIND_PACKAGE_PostgreSQL": True}
+        code, output = self.configure("top", ROOT, **hidden)
+        self.assertNotEqual(code, 0)
+        self.assertIn("apt install libpq-dev", output)
+        self.assertIn("LEASEHOLD_WITH_POSTGRESQL=OFF", output)
+        self.configure("sub", SUBDIRECTORY=ROOT, STORE="postgresql", **hidden)
+        code, output = attempt("ninja", "-C", self.work / "sub")
+        self.assertNotEqual(code, 0)
+        self.assertIn("install the Debian package libpq-dev", output)
+
+    def test_an_install_has_just_what_was_built(self):
+        folder = self.build("part", ROOT, ["-n"], CMAKE_BUILD_TYPE="None",
+                            LEASEHOLD_WITH_REDIS=False)
+        run("cmake", "--install", folder, "--prefix", self.prefix)
+        self.assertEqual(files_below(self.prefix), [])
+        run("ninja", "-j2", "-C", folder, "leasehold_sqlite")
+        run("cmake", "--install", folder, "--prefix", self.prefix)
+        installed = files_below(self.prefix)
+        self.assertEqual(
+            [x for x in installed if "libleasehold" in x],
+            [f"lib/libleasehold_{x}.a" for x in FOR_SQLITE])
+        self.assertNotIn("include/leasehold/pool.hpp", installed)
+        self.assertFalse([x for x in installed if x.startswith("share/")])
+        self.check_project(self.build("user"), shared=False)
+        self.assertIn("actors is not installed",
+                      self.configure("more", QUICKSTART=QUICKSTART)[1])
+        self.assertIn("LEASEHOLD_WITH_REDIS=ON",
+                      self.configure("redis", STORE="redis")[1])

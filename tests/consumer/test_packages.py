@@ -1,0 +1,164 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The packages of cpack, from installation to purge on a bare Debian 12.
+
+The cases share one root, and run in the order of their names.
+"""
+
+import os
+import re
+import shutil
+import sys
+import time
+import unittest
+
+from bare_root import BareRoot, mirror, until
+from building import (BUILD, QUICKSTART_LINES, ROOT, BuildTest, cached,
+                      copy_sources, files_below, lines_of, run)
+
+SERVICE = """\
+version: 1
+store: {url: "sqlite:///var/lib/leasehold/leases.db", schema: apply}
+pools:
+  - name: NAME
+    work: {list: [NAME]}
+    run: {command: [/bin/sh, /etc/leasehold/count]}
+"""
+
+COUNT = """\
+n=$(leasehold checkpoint get)
+echo "$LEASEHOLD_PRIOR_EXIT ${n:=0}" >>"starts-$LEASEHOLD_WORK_ID"
+while echo $((n += 1)) | leasehold checkpoint put; do
+  echo "$n" >>"steps-$LEASEHOLD_WORK_ID"; sleep 0.1
+done
+"""
+
+
+class Packages(BuildTest):
+    @classmethod
+    def setUpClass(cls):
+        if os.geteuid() != 0 or not mirror():
+            raise unittest.SkipTest("needs root on Debian 12")
+        if cached("CMAKE_PREFIX_PATH"):
+            raise unittest.SkipTest("needs a build on Debian's libraries")
+        super().setUpClass()
+        cls.root = BareRoot(cls.work / "root")
+        cls.packages = cls.root.path / "srv/packages"
+        run("cpack", "-B", cls.packages, cwd=BUILD)
+        shutil.rmtree(cls.packages / "_CPack_Packages")
+
+    def test_1_lintian_finds_nothing(self):
+        found = sorted(self.packages.glob("*.deb"))
+        self.assertEqual([x.name.split("_")[0] for x in found],
+                         ["leasehold", "libleasehold-dev", "libleasehold0.1"])
+        run("lintian", "--fail-on", "error,warning", *found)
+
+    def test_2_the_tarball_needs_neither_root_nor_packages(self):
+        got = self.root.run("""setpriv --reuid 65534 --regid 65534 \\
+            --clear-groups sh -ec 'cd "$(mktemp -d)"
+            tar xf /srv/packages/*.tar.gz
+            PATH=$(echo "$PWD"/*/bin):$PATH LEASEHOLD_STORE=sqlite:leases.db
+            export LEASEHOLD_STORE
+            leasehold run w -- sh -c "echo kept | leasehold checkpoint put"
+            leasehold checkpoint get w'""")
+        self.assertEqual(got.splitlines()[-1], "kept")
+
+    def test_3_the_readme_leads_from_the_package_to_a_takeover(self):
+        sample = re.search(r"```sh\n(.*?)```",
+                           (ROOT / "README.md").read_text(), re.S)[1]
+        began = time.monotonic()
+        self.root.run("apt-get update -q && cd /srv/packages && "
+                      "apt-get install -q -y ./leasehold_*.deb")
+        got = self.root.run(sample)
+        took = time.monotonic() - began
+        print(f"from the package to a takeover: {took:.1f} s", file=sys.stderr)
+        self.assertEqual({int(x) for x in re.findall(r"invoice (\d+)", got)},
+                         set(range(1, 21)))
+        self.assertRegex(got, r"(?s)succeeded.*crashed")
+        if "LEASEHOLD_TEST_TIMES" in os.environ:
+            self.assertLess(took, 60)
+        self.root.run("rm /var/tmp/leases.db* && dpkg --purge leasehold")
+
+    def earlier_package(self):
+        """The same with a lower version, and perhaps an earlier program."""
+        files = self.work / "earlier"
+        run("dpkg-deb", "-R", *self.packages.glob("leasehold_*.deb"), files)
+        run("sed", "-i", "s/^Version: .*/&~earlier/", files / "DEBIAN/control")
+        if program := os.environ.get("LEASEHOLD_TEST_EARLIER_PROGRAM"):
+            shutil.copy(program, files / "usr/bin/leasehold")
+        run("dpkg-deb", "-Znone", "-b", files, self.root.path / "srv/old.deb")
+        return "/srv/old.deb"
+
+    def test_4_services_start_survive_an_upgrade_and_leave_nothing(self):
+        root = self.root
+        root.install("systemd")
+        state = root.path / "var/lib/private/leasehold"
+        units = {"leasehold": "leasehold", "second": "leasehold@second"}
+
+        def lines(name):
+            path = state / name
+            return path.read_text().splitlines() if path.exists() else []
+
+        with root.booted():
+            root.run(f"dpkg -i {self.earlier_package()}")
+            self.assertEqual(root.attempt("systemctl is-active leasehold")[1],
+                             "inactive\n")
+            config = root.path / "etc/leasehold"
+            (config / "count").write_text(COUNT)
+            for name, unit in units.items():
+                (config / f"{name}.yaml").write_text(
+                    SERVICE.replace("NAME", name))
+                root.run(f"chmod -R a+rX /etc/leasehold; systemctl enable "
+                         f"--now {unit} || ! journalctl -u {unit}")
+                until(lambda: lines(f"steps-{name}"), "a checkpoint")
+
+            root.run("dpkg -i /srv/packages/leasehold_*.deb")
+            for name in units:
+                until(lambda: len(lines(f"starts-{name}")) == 2, "a restart")
+                self.assertRegex(lines(f"starts-{name}")[1], "abandoned [1-9]")
+
+            root.run("dpkg --remove leasehold")
+            self.assertNotIn("lease", root.run("cat /proc/[0-9]*/comm || :"))
+            self.assertTrue((state / "leases.db").exists())
+            root.run("dpkg --purge leasehold")
+        self.assertEqual(files_below(config),
+                         ["count", "leasehold.yaml", "second.yaml"])
+        self.assertEqual(root.run(
+            "find /etc /usr /var/lib -name '*lease[-h]*' ! -name '*release*' "
+            "! -path '/etc/leasehold*'"), "")
+
+    def build_in_root(self, name, settings):
+        """Returns the exit code and output of building and running."""
+        return self.root.attempt(
+            f"cmake -S /srv/source/tests/consumer/project -B /srv/{name} "
+            f"-DQUICKSTART=/srv/source/examples/quickstart/quickstart.cpp "
+            f"{settings} && cd /srv/{name} && make -j2 && ./direct && "
+            "./through_plugin && ./quickstart sqlite:leases.db a")
+
+    def build_as_advised(self, name, settings, wanted):
+        code, output = self.build_in_root(name, settings)
+        self.assertNotEqual(code, 0)
+        advised = {x for line in re.findall(r"apt install (.*)", output)
+                   for x in line.split()}
+        self.assertEqual(advised, wanted, output)
+        self.root.install(" ".join(advised))
+        self.check(*self.build_in_root(name, settings))
+
+    def check(self, code, output):
+        self.assertEqual(code, 0, output)
+        self.assertEqual(sorted(output.splitlines()[-6:]), QUICKSTART_LINES)
+
+    def test_5_each_way_to_link_works_or_names_its_packages(self):
+        root = self.root
+        copy_sources(root.path / "srv/source")
+        root.install("cmake g++ make pkgconf /srv/packages/lib*.deb")
+        self.check(*self.build_in_root("shared", ""))
+        got = root.run(
+            "cd /tmp && g++ /usr/share/leasehold/examples/blocking/*.cpp "
+            "$(pkg-config --cflags --libs leasehold) && ./a.out")
+        self.assertEqual(lines_of(got), ["eu is retired"])
+        self.build_as_advised(
+            "static", "-Dleasehold_SHARED_LIBS=OFF",
+            {"libhowardhinnant-date-dev", "libsoci-dev", "libsqlite3-dev"})
+        root.run("dpkg --purge libleasehold-dev libleasehold0.1 libsoci-dev")
+        self.build_as_advised("subdirectory", "-DSUBDIRECTORY=/srv/source",
+                              {"libboost-dev", "libsoci-dev"})
