@@ -37,7 +37,6 @@ leasehold_add_component(stores
   ABOUT "Store URLs, and checkpoints in SQL transactions"
   HEADERS
     leasehold/backend/open.hpp
-    leasehold/internal/linked_stores.hpp
     leasehold/transaction.hpp
   SOURCES ${shared_sources}
   PUBLIC leasehold::backends

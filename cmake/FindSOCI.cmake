@@ -40,9 +40,36 @@ foreach(_c IN LISTS SOCI_FIND_COMPONENTS)
   set(SOCI_${_c}_FOUND ${_soci_ok})
 endforeach()
 
+# Debian's SOCI includes Boost, but does not depend on it. Only linking needs none.
+set(_soci_boost SOCI_BOOST_INCLUDE_DIR)
+if(EXISTS "${SOCI_INCLUDE_DIR}/soci/soci-config.h")
+  file(STRINGS "${SOCI_INCLUDE_DIR}/soci/soci-config.h" _soci_line
+       REGEX "^#define SOCI_HAVE_BOOST$")
+  if(NOT _soci_line)
+    set(_soci_boost)
+  endif()
+endif()
+find_path(SOCI_BOOST_INCLUDE_DIR boost/fusion/algorithm.hpp)
+set(SOCI_LACKS_BOOST FALSE)
+if(_soci_boost AND NOT SOCI_BOOST_INCLUDE_DIR)
+  set(SOCI_LACKS_BOOST TRUE)
+endif()
+if(NOT SOCI_FIND_REQUIRED)
+  set(_soci_boost)
+endif()
+
+set(_soci_packages ${SOCI_FIND_COMPONENTS})
+list(FILTER _soci_packages INCLUDE REGEX "mysql|postgresql|sqlite3")
+list(TRANSFORM _soci_packages REPLACE mysql mariadb)
+list(TRANSFORM _soci_packages REPLACE postgresql pq)
+list(TRANSFORM _soci_packages REPLACE "(.+)" " lib\\1-dev")
+list(JOIN _soci_packages "" _soci_packages)
+
 include(FindPackageHandleStandardArgs)
 find_package_handle_standard_args(SOCI
-  REQUIRED_VARS SOCI_CORE_LIBRARY SOCI_INCLUDE_DIR
+  REQUIRED_VARS SOCI_CORE_LIBRARY SOCI_INCLUDE_DIR ${_soci_boost}
+  REASON_FAILURE_MESSAGE
+    "\n  apt install libboost-dev libsoci-dev${_soci_packages}\n"
   VERSION_VAR SOCI_VERSION
   HANDLE_COMPONENTS)
 

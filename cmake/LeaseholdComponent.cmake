@@ -71,23 +71,32 @@ function(leasehold_add_component name)
   target_compile_features(${target} ${scope} cxx_std_20)
   target_link_libraries(${target} ${scope} ${arg_PUBLIC})
   if(arg_STORE)
-    # See leasehold/internal/linked_stores.hpp. The option serves programs that
-    # include none of our headers themselves.
-    string(TOUPPER "LEASEHOLD_LINKS_${name}" macro)
-    target_compile_definitions(${target} INTERFACE ${macro})
-    target_link_libraries(${target} INTERFACE "-Wl,-u,leasehold_link_${name}")
+    leasehold_keep_flag(flag ${name} "${BUILD_SHARED_LIBS}"
+      "\"$<TARGET_FILE:leasehold::${name}>\"")
+    target_link_libraries(${target} INTERFACE "${flag}")
   endif()
   set_target_properties(${target} PROPERTIES
     VERIFY_INTERFACE_HEADER_SETS ON
     # Also a static one may become a part of somebody's shared library.
     POSITION_INDEPENDENT_CODE ON
+    leasehold_is_store ${arg_STORE}
     leasehold_about "${arg_ABOUT}"
     leasehold_public "${arg_PUBLIC}"
     leasehold_private "${arg_PRIVATE}")
   leasehold_name_library(${target} ${name})
-  if(NOT PROJECT_IS_TOP_LEVEL AND NOT LEASEHOLD_INSTALL)
+  if(NOT PROJECT_IS_TOP_LEVEL)
     set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
   endif()
+endfunction()
+
+# The flag that makes a linker keep a store. It is one word, and works wherever
+# it stands, because build tools reorder flags.
+function(leasehold_keep_flag result name is_shared file)
+  set(flag "-Wl,-u,leasehold_link_${name}")
+  if(is_shared)
+    set(flag "-Wl,--push-state,--no-as-needed,${file},--pop-state")
+  endif()
+  set(${result} "${flag}" PARENT_SCOPE)
 endfunction()
 
 function(leasehold_name_library target name)

@@ -24,7 +24,6 @@ macro(leasehold_find missing)
   set(_leasehold_path "${CMAKE_MODULE_PATH}")
   list(PREPEND CMAKE_MODULE_PATH "${_leasehold_modules}")
   foreach(_leasehold_wanted ${ARGN})
-    _leasehold_dependency(Boost::headers libboost-dev Boost QUIET)
     _leasehold_dependency(Boost::unit_test_framework libboost-test-dev
       Boost 1.74 QUIET COMPONENTS unit_test_framework)
     _leasehold_dependency(CAF::core libcaf-dev

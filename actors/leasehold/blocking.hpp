@@ -2,7 +2,8 @@
 //
 // Leases for programs that know nothing of actors: plain calls that block.
 //
-//   blocking::client leases{"sqlite:///var/tmp/leases.db", {.holder_id = "a"}};
+//   blocking::client leases{"sqlite:///var/tmp/leases.db",
+//     {.holder_id = "a", .schema = backend::schema_policy::apply}};
 //   auto got = leases.run("nightly", [](blocking::work_context& job) {
 //     ...
 //     return blocking::succeeded();
@@ -367,8 +368,9 @@ public:
   /// was triggered.
   bool stop_requested() const noexcept;
 
-  /// Triggered when `stop_requested` turns true, and by `stop_renewal`, after
-  /// which nothing watches the lease. Its callbacks have the rules of on_lost.
+  /// Triggered when `stop_requested` turns true, and once nothing watches the
+  /// lease: after `stop_renewal`, or the end of the client. Its callbacks have
+  /// the rules of on_lost.
   std::stop_token stop_token() const noexcept;
 
   /// Why the lease was lost: fenced or lease_window_exhausted. Code `none`

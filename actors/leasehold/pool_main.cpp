@@ -24,7 +24,11 @@ public:
 
   void on_slot_backoff(std::string_view work_id, const token&, ec cause,
                        std::string_view detail, duration) override {
-    tell(work_id, "will be tried again", cause, detail);
+    tell(work_id,
+         cause == ec::work_threw
+           ? "will be tried again once its lease has lapsed"
+           : "will be tried again",
+         cause, detail);
   }
 
   void on_slot_dead(std::string_view work_id, ec cause,

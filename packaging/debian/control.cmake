@@ -2,6 +2,7 @@
 set(CPACK_COMPONENTS_ALL program library development)
 set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_PRE_BUILD_SCRIPTS "${CMAKE_CURRENT_LIST_DIR}/finish.cmake")
+set(CPACK_POST_BUILD_SCRIPTS "${CMAKE_CURRENT_LIST_DIR}/use_trigger.cmake")
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SOURCE leasehold)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
@@ -39,10 +40,6 @@ set(CPACK_DEBIAN_LIBRARY_PACKAGE_NAME ${library})
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_SECTION libs)
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_DEPENDS tzdata)
 set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
-# A trigger runs ldconfig. Naming scripts that do not exist keeps cpack from
-# writing its own for that.
-set(CPACK_DEBIAN_LIBRARY_PACKAGE_CONTROL_EXTRA
-  "${CMAKE_CURRENT_LIST_DIR}/triggers" /nonexistent/postinst /nonexistent/postrm)
 set(CPACK_DEBIAN_LIBRARY_DESCRIPTION
   "leases that hand progress over - shared libraries${about}
 This package has the shared C++ libraries.")
@@ -53,7 +50,7 @@ set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
   "${same_library}, libcaf-dev, nlohmann-json3-dev")
 # For static linking, the conformance suite and the examples.
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SUGGESTS
-  "libboost-test-dev, libhiredis-dev, libhowardhinnant-date-dev, libmariadb-dev, libpq-dev, libsoci-dev, libsqlite3-dev, libssl-dev, libyaml-cpp-dev, python3")
+  "libboost-dev, libboost-test-dev, libhiredis-dev, libhowardhinnant-date-dev, libmariadb-dev, libpq-dev, libsoci-dev, libsqlite3-dev, libssl-dev, libyaml-cpp-dev, python3")
 set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION
   "leases that hand progress over - development files${about}
 This package has the headers, static libraries and examples.")

@@ -66,7 +66,7 @@ class BuildTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.work = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        cls.prefix = cls.work / "prefix"
+        cls.prefix = cls.work / "the prefix"
         if shutil.which("ccache"):
             # The same sources in another folder need no second compilation.
             os.environ.update(CMAKE_CXX_COMPILER_LAUNCHER="ccache",

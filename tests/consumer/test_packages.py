@@ -43,13 +43,15 @@ class Packages(BuildTest):
         super().setUpClass()
         cls.root = BareRoot(cls.work / "root")
         cls.packages = cls.root.path / "srv/packages"
-        run("cpack", "-B", cls.packages, cwd=BUILD)
+        cls.packing = run("cpack", "-B", cls.packages, cwd=BUILD, umask=0o077)
+        run("chmod", "-R", "a+rX", cls.packages)
         shutil.rmtree(cls.packages / "_CPack_Packages")
 
     def test_1_lintian_finds_nothing(self):
         found = sorted(self.packages.glob("*.deb"))
         self.assertEqual([x.name.split("_")[0] for x in found],
                          ["leasehold", "libleasehold-dev", "libleasehold0.1"])
+        self.assertNotIn("Warning", self.packing)
         run("lintian", "--fail-on", "error,warning", *found)
 
     def test_2_the_tarball_needs_neither_root_nor_packages(self):
@@ -76,7 +78,7 @@ class Packages(BuildTest):
         self.assertRegex(got, r"(?s)succeeded.*crashed")
         if "LEASEHOLD_TEST_TIMES" in os.environ:
             self.assertLess(took, 60)
-        self.root.run("rm /var/tmp/leases.db* && dpkg --purge leasehold")
+        self.root.run("rm leases.db* && dpkg --purge leasehold")
 
     def earlier_package(self):
         """The same with a lower version, and perhaps an earlier program."""
@@ -115,6 +117,10 @@ class Packages(BuildTest):
             for name in units:
                 until(lambda: len(lines(f"starts-{name}")) == 2, "a restart")
                 self.assertRegex(lines(f"starts-{name}")[1], "abandoned [1-9]")
+
+            root.run("systemctl stop leasehold && dpkg -i /srv/old.deb")
+            self.assertEqual(root.attempt("systemctl is-active leasehold")[1],
+                             "inactive\n")
 
             root.run("dpkg --remove leasehold")
             self.assertNotIn("lease", root.run("cat /proc/[0-9]*/comm || :"))
@@ -156,6 +162,10 @@ class Packages(BuildTest):
             "cd /tmp && g++ /usr/share/leasehold/examples/blocking/*.cpp "
             "$(pkg-config --cflags --libs leasehold) && ./a.out")
         self.assertEqual(lines_of(got), ["eu is retired"])
+        code, output = root.attempt(
+            "cmake -S /usr/share/leasehold/examples/exactly-once -B /srv/once")
+        self.assertNotEqual(code, 0)
+        self.assertIn("install libboost-dev libsoci-dev libsqlite3", output)
         self.build_as_advised(
             "static", "-Dleasehold_SHARED_LIBS=OFF",
             {"libhowardhinnant-date-dev", "libsoci-dev", "libsqlite3-dev"})

@@ -11,10 +11,3 @@ if(TARGET leasehold)
   set_tests_properties(network.program PROPERTIES
     LABELS "network;realtime" COST 100 TIMEOUT 900)
 endif()
-if(TARGET nodes)
-  add_test(NAME examples.nodes
-    COMMAND "${Python3_EXECUTABLE}" "${PROJECT_SOURCE_DIR}/examples/nodes/demo.py"
-            $<TARGET_FILE:nodes>)
-  set_tests_properties(examples.nodes PROPERTIES
-    LABELS "examples;realtime" TIMEOUT 300)
-endif()

@@ -11,12 +11,14 @@
 namespace leasehold::test {
 
 /// A user's own connection to a file, or to a server of tests/support.
-inline soci::connection_parameters parameters_for(const std::string& url) {
+inline soci::connection_parameters
+parameters_for(const std::string& url, const std::string& user = "lease") {
   auto last = url.substr(url.rfind(':') + 1);
   if (url.starts_with("sqlite"))
     return {soci::sqlite3, "timeout=30 db=" + last};
-  auto login = "user=lease password=lease dbname=lease host=127.0.0.1 port="
-               + last.substr(0, last.find('/'));
+  auto login
+    = "user=" + user + " password=" + user
+      + " dbname=lease host=127.0.0.1 port=" + last.substr(0, last.find('/'));
   if (url.starts_with("postgres"))
     return {soci::postgresql, login};
   return {soci::mysql, login};

@@ -108,8 +108,16 @@ BOOST_AUTO_TEST_CASE(a_store_follows_the_settings_of_the_session) {
   world.sql << "set search_path = \"no such\", pg_catalog";
   BOOST_TEST((backend::store_source{world.sql}.check_schema().also
               == ec::schema_missing));
-  world.sql << "set search_path = \"no such\", public";
+  world.sql
+    << "select set_config('search_path', '\"no such\",\tpublic', false)";
   BOOST_TEST(backend::store_source{world.sql}.check_schema().detail == "");
+  soci::session other{test::parameters_for(world.url, "admin")};
+  for (const auto* change : {"set role", "set session authorization"}) {
+    other << change << " pg_monitor";
+    BOOST_TEST(backend::store_source{other}.open()->list({}).code != ec::none);
+    other << "reset session authorization; reset role";
+    BOOST_TEST(backend::store_source{other}.open()->list({}).code == ec::none);
+  }
 }
 
 BOOST_AUTO_TEST_CASE(a_checkpoint_counts_if_its_transaction_commits) {

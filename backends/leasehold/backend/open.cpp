@@ -94,9 +94,11 @@ store_source::of(soci::session& sql, store_options options,
                      + " keeps no leases; use postgresql, mysql or sqlite3");
     if (parameters.starts_with('?'))
       parameters.remove_prefix(1);
-    auto url = internal::client_of(*driver).url_of(sql).append(parameters);
-    if (parameters.empty())
-      url.pop_back();
+    auto url = internal::client_of(*driver).url_of(sql);
+    // First, or a mistake in them would be taken for a part of the password.
+    if (!parameters.empty())
+      url.insert(url.find('?') + 1, std::string{parameters} + "&");
+    url.pop_back();
     return parse(url, std::move(options));
   } catch (const internal::invalid_url& e) {
     return invalid(e.what());

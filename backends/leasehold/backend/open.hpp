@@ -3,7 +3,6 @@
 
 #include "leasehold/backend/store.hpp"
 #include "leasehold/clock.hpp"
-#include "leasehold/internal/linked_stores.hpp"
 
 #include <chrono>
 #include <cstddef>

@@ -35,8 +35,8 @@ struct store_client {
   std::string_view library = {};
   std::string (*library_version)() = nullptr;
 
-  /// The URL of the database that a session of this kind is on, with a `?` and
-  /// ready for more parameters. Throws `invalid_url`, or as SOCI does.
+  /// The URL of the database that a session of this kind is on. It ends with
+  /// `?` or `&`. Throws `invalid_url`, or as SOCI does.
   std::string (*url_of)(soci::session&) = nullptr;
 };
 
@@ -56,8 +56,16 @@ struct store_driver {
   mutable std::atomic<const store_client*> client{nullptr};
 };
 
-/// Makes URLs of `scheme` usable; see linked_stores.hpp.
+/// Makes URLs of `scheme` usable.
 void link_client(std::string_view scheme, const store_client& client);
+
+/// Heads the function in which a store's library calls `link_client`. It runs
+/// before the constructors of a program's global objects, which may open a
+/// store. The empty function is what a linker is told to keep (ADR 44).
+#define LEASEHOLD_STORE_LINK(name)                                             \
+  extern "C" void leasehold_link_##name() {                                    \
+  }                                                                            \
+  [[gnu::constructor(101)]] static void link_##name()
 
 std::span<const store_driver> store_drivers();
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Where a program's own SOCI session is connected, and as whom.
-#include "leasehold/internal/text.hpp"
 #include "leasehold/internal/url.hpp"
 #include "leasehold/postgres/postgres_store.hpp"
 
@@ -18,27 +17,31 @@ namespace {
 
 /// What the session has set since it began, and decides which table a name
 /// means and who may use it; as the value of libpq's `options`.
-std::string own_settings(soci::session& sql) {
+std::string own_settings(soci::session& sql, std::string_view login) {
   std::string role;
   std::string path;
   std::string source;
-  sql << "select current_setting('role'), setting, source from pg_settings"
+  sql << "select current_user, setting, source from pg_settings"
          " where name = 'search_path'",
     soci::into(role), soci::into(path), soci::into(source);
   auto option = [](const std::string& name, std::string_view value) {
-    return " -c " + name + "="
-           + replace_all(replace_all(value, "\\", "\\\\"), " ", "\\ ");
+    auto result = " -c " + name + "=";
+    for (auto c : value)
+      result
+        .append(c == '\\' || static_cast<unsigned char>(c) <= ' ' ? "\\" : "")
+        .push_back(c);
+    return result;
   };
-  return (role == "none" ? "" : option("role", role))
+  return (role == login ? "" : option("role", role))
          + (source == "session" ? option("search_path", path) : "");
 }
 
 } // namespace
 
 std::string postgres_url_of(soci::session& sql) {
-  auto settings = own_settings(sql);
   auto* conn
     = static_cast<soci::postgresql_session_backend*>(sql.get_backend())->conn_;
+  auto settings = own_settings(sql, PQuser(conn));
   std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> all{
     PQconninfo(conn), PQconninfoFree};
   if (!all)

@@ -23,9 +23,10 @@ if(NOT before STREQUAL "${CMAKE_MODULE_PATH}/${CMAKE_BUILD_TYPE}")
   message(FATAL_ERROR "leasehold has changed a setting of this project")
 endif()
 
+# Which store there is, is for those to say who link this.
 add_library(objects OBJECT try_store.cpp)
 set_target_properties(objects PROPERTIES POSITION_INDEPENDENT_CODE ON)
-target_link_libraries(objects PRIVATE leasehold::${STORE})
+target_link_libraries(objects PRIVATE leasehold::stores)
 
 add_executable(direct main.cpp)
 target_link_libraries(direct PRIVATE objects leasehold::${STORE})

@@ -1,0 +1,14 @@
+# Run by cpack on the finished packages. It has given that of the libraries
+# scripts that call ldconfig, where Debian's policy wants a trigger.
+set(package ${CPACK_PACKAGE_FILES})
+list(FILTER package INCLUDE REGEX "/libleasehold[0-9][^/]*$")
+set(files "${CPACK_TOPLEVEL_DIRECTORY}/library")
+execute_process(COMMAND dpkg-deb --raw-extract "${package}" "${files}"
+  COMMAND_ERROR_IS_FATAL ANY)
+file(REMOVE "${files}/DEBIAN/postinst" "${files}/DEBIAN/postrm")
+file(WRITE "${files}/DEBIAN/triggers" "activate-noawait ldconfig\n")
+file(CHMOD "${files}/DEBIAN/triggers"
+  PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
+execute_process(
+  COMMAND dpkg-deb --root-owner-group -Zgzip --build "${files}" "${package}"
+  OUTPUT_QUIET COMMAND_ERROR_IS_FATAL ANY)
