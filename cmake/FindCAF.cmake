@@ -10,10 +10,13 @@ include(FindPackageHandleStandardArgs)
 
 option(CAF_USE_CONFIG_PACKAGE "Prefer CAF's own CMake package" ON)
 
-if(_leasehold_in_fallback OR CAF_DIR MATCHES "/leasehold/fallback$")
+if(CAF_DIR MATCHES "/leasehold/fallback$")
   # That package is this module.
+  set(CAF_DIR "${_leasehold_real_CAF_DIR}")
   unset(CAF_CONFIG)
-elseif(CAF_USE_CONFIG_PACKAGE)
+endif()
+
+if(CAF_USE_CONFIG_PACKAGE)
   # CAF 1.1's package refers to OpenSSL's targets without looking for them.
   find_package(OpenSSL QUIET)
   # CMake forwards our version to a nested call, and CAF's package refuses any

@@ -113,6 +113,7 @@ foreach(name IN LISTS components)
   endif()
 endforeach()
 
+string(REGEX MATCH "^[0-9]+" caf_major "${CAF_VERSION}")
 configure_package_config_file(cmake/leaseholdConfig.cmake.in
   leaseholdConfig.cmake INSTALL_DESTINATION "${package_dir}")
 # Before 1.0 every minor version may break its users.

@@ -16,7 +16,8 @@ CLEAR = {
 }
 
 #: Overloads, private namespaces, and a template parameter.
-HARMLESS = {"inspect", "to_string", "detail", "internal", "T"}
+HARMLESS = {"from_integer", "from_string", "inspect", "to_string", "detail",
+            "internal", "T"}
 
 
 class Headers(BuildTest):

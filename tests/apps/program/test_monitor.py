@@ -492,22 +492,22 @@ class ServiceManager(MonitorTest):
     def test_the_units_are_good(self):
         if not shutil.which("systemd-analyze"):
             self.skipTest("there is no systemd-analyze")
-        units = os.path.join(os.path.dirname(os.path.dirname(
-            worlds.PROGRAM)), "packaging")
-        if not os.path.isdir(units):
+        build = os.path.dirname(os.path.dirname(worlds.PROGRAM))
+        if not os.path.isdir(os.path.join(build, "packaging")):
             self.skipTest("not in a build folder")
+        subprocess.run(["cmake", "--install", build, "--component", "program",
+                        "--prefix", self.world.path("usr")],
+                       check=True, capture_output=True)
         for name in "leasehold.service", "leasehold@.service":
-            with open(os.path.join(units, name)) as f:
-                text = re.sub(r"ExecStart=\S+",
-                              "ExecStart=" + worlds.PROGRAM, f.read())
+            text = self.world.read(f"usr/lib/systemd/system/{name}").decode()
             # All units share a folder; a store may come late; one command that
             # takes all memory is not all of them.
             for line in ("User=leasehold", "StartLimitIntervalSec=0",
                          "OOMPolicy=continue"):
                 self.assertIn(f"\n{line}\n", text)
             path = self.world.write(name, text)
-            got = subprocess.run(["systemd-analyze", "verify", path],
-                                 capture_output=True, text=True)
+            got = subprocess.run(["systemd-analyze", "verify", "--man=no",
+                                  path], capture_output=True, text=True)
             self.assertEqual((got.returncode, got.stderr), (0, ""), name)
 
 

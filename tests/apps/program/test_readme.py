@@ -25,7 +25,9 @@ class Readme(worlds.ProgramTest):
 
         def invoices():
             # Inside a run, the program is on the PATH.
-            got = self.world.run("run", "readme", "--", "sh", "-c", script)
+            got = self.world.run("run", "readme", "--", "env",
+                                 f"LEASEHOLD_STORE={self.world.url}",
+                                 "sh", "-c", script, limit=60)
             self.assertEqual(got.code, 0, got.err)
             return [int(x) for x in re.findall(r"invoice (\d+)", got.out)]
 
