@@ -35,6 +35,7 @@ leasehold_add_component(actors
     leasehold/fleet_actor.hpp
     leasehold/hold.hpp
     leasehold/internal/alarms.hpp
+    leasehold/internal/flow_limit.hpp
     leasehold/internal/hold.hpp
     leasehold/internal/inspectors.hpp
     leasehold/internal/messages.hpp

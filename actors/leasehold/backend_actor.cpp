@@ -2,6 +2,7 @@
 #include "leasehold/backend_actor.hpp"
 
 #include "leasehold/internal/backend_serializer.hpp"
+#include "leasehold/internal/flow_limit.hpp"
 #include "leasehold/internal/router.hpp"
 #include "leasehold/internal/run_end.hpp"
 #include "leasehold/internal/store_requests.hpp"
@@ -10,6 +11,7 @@
 #include <exception>
 #include <iterator>
 #include <mutex>
+#include <optional>
 #include <span>
 #include <utility>
 
@@ -91,8 +93,9 @@ private:
 };
 
 backend_serializer::backend_serializer(caf::actor_config& cfg,
-                                       backend::store_ptr store)
-  : backend_impl::base(cfg), store_(std::move(store)) {
+                                       backend::store_ptr store,
+                                       caller_runs* unit)
+  : backend_impl::base(cfg), store_(std::move(store)), unit_(unit) {
   // nop
 }
 
@@ -125,7 +128,7 @@ backend_serializer::behavior_type backend_serializer::make_behavior() {
         [&] { return store_->sweep(request.query); });
     },
     [this](const watch_freed& request) { subscribe(request); },
-    [this](const flush&) { run_queue(); },
+    [this](const flush&) { run_batch(); },
   };
 }
 
@@ -157,18 +160,31 @@ bool backend_serializer::is_late(actor_time not_after) {
               > std::chrono::nanoseconds{not_after};
 }
 
-void backend_serializer::run_queue() {
-  auto batch = std::exchange(queue_, {});
-  std::erase_if(batch, [this](waiting& item) {
-    if (!is_late(item.request.not_after))
-      return false;
-    item.promise.deliver(store_reply{
-      all_failed(item.request.ops.size(), ec::deadline_exceeded, late_text)});
-    return true;
-  });
+std::vector<backend_serializer::waiting> backend_serializer::take_batch() {
+  std::vector<waiting> batch;
+  for (std::size_t total = 0; !queue_.empty(); queue_.pop_front()) {
+    auto& item = queue_.front();
+    auto count = item.request.ops.size();
+    if (is_late(item.request.not_after)) {
+      item.promise.deliver(
+        store_reply{all_failed(count, ec::deadline_exceeded, late_text)});
+    } else if (total > 0
+               && (count >= statement_rows || total >= flow_limit::most)) {
+      post(this, flush{}).send(backend_impl{this});
+      break;
+    } else {
+      total += count;
+      batch.push_back(std::move(item));
+    }
+  }
+  return batch;
+}
+
+void backend_serializer::run_batch() {
+  auto batch = take_batch();
   if (batch.empty())
     return;
-  // The others make one batch; mostly it is one request, and nothing moves.
+  // Mostly it is one request, and nothing moves.
   std::vector<std::size_t> counts;
   auto ops = std::move(batch.front().request.ops);
   counts.push_back(ops.size());
@@ -181,6 +197,9 @@ void backend_serializer::run_queue() {
     if (op.request != 0 && spent_requests_.contains(op.request))
       op.request = 0;
   auto outcomes = execute(ops);
+  std::optional<caller_runs::turn> turn;
+  if (unit_ != nullptr && ops.size() == 1 && queue_.empty())
+    turn.emplace(*unit_, this);
   std::size_t next_op = 0;
   std::size_t next_outcome = 0;
   for (std::size_t i = 0; i < batch.size(); ++i) {
@@ -193,6 +212,10 @@ void backend_serializer::run_queue() {
       drop_reasons(reply);
     batch[i].promise.deliver(std::move(reply));
   }
+  // Enough for the way to the caller, and for its next call to come back.
+  constexpr int messages = 24;
+  if (turn)
+    turn->run(messages);
 }
 
 std::vector<backend::outcome>
@@ -233,24 +256,49 @@ void backend_serializer::undo_late_grants(const store_request& request,
       spent_requests_.insert(requests[i]);
 }
 
+namespace {
+
+backend_actor spawn_session(caf::actor_system& sys, backend::store_ptr store,
+                            caller_runs* unit) {
+  if (!store->may_wait())
+    return sys.spawn<backend_serializer>(std::move(store));
+  return sys.spawn<backend_serializer, caf::detached>(std::move(store), unit);
+}
+
+backend_actor spawn_router(caf::actor_system& sys,
+                           const session_factory& factory, std::size_t sessions,
+                           caller_runs* unit) {
+  std::vector<backend_actor> workers;
+  for (std::size_t i = 0; i < std::max<std::size_t>(sessions, 1); ++i)
+    workers.push_back(spawn_session(sys, factory(), unit));
+  return sys.spawn<router>(std::move(workers),
+                           spawn_session(sys, factory(), unit),
+                           spawn_session(sys, factory(), unit));
+}
+
+} // namespace
+
 } // namespace internal
 
 backend_actor spawn_backend(caf::actor_system& sys, backend::store_ptr store) {
-  if (!store->may_wait())
-    return sys.spawn<internal::backend_serializer>(std::move(store));
-  return sys.spawn<internal::backend_serializer, caf::detached>(
-    std::move(store));
+  return internal::spawn_session(sys, std::move(store), nullptr);
+}
+
+backend_actor spawn_backend(caf::actor_system& sys, backend::store_ptr store,
+                            caller_runs& unit) {
+  return internal::spawn_session(sys, std::move(store), &unit);
 }
 
 backend_actor spawn_backends(caf::actor_system& sys,
                              const session_factory& factory,
                              std::size_t sessions) {
-  std::vector<backend_actor> workers;
-  for (std::size_t i = 0; i < std::max<std::size_t>(sessions, 1); ++i)
-    workers.push_back(spawn_backend(sys, factory()));
-  return sys.spawn<internal::router>(std::move(workers),
-                                     spawn_backend(sys, factory()),
-                                     spawn_backend(sys, factory()));
+  return internal::spawn_router(sys, factory, sessions, nullptr);
+}
+
+backend_actor spawn_backends(caf::actor_system& sys,
+                             const session_factory& factory,
+                             std::size_t sessions, caller_runs& unit) {
+  return internal::spawn_router(sys, factory, sessions, &unit);
 }
 
 } // namespace leasehold

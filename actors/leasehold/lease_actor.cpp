@@ -180,7 +180,7 @@ private:
                  [this, tok](const caf::error&) { on_hold_down(tok); });
     send_keep(x);
     grant result{x.tok, std::move(got.previous), x.hold, x.window};
-    held_.insert_or_assign(work_id, std::move(x));
+    held_.emplace(work_id, std::move(x));
     return result;
   }
 
@@ -506,7 +506,8 @@ private:
   acquirer acquirer_;
   renewal_actor renewal_;
   watches watches_;
-  std::unordered_map<std::string, held> held_;
+  /// A key is the work ID in the token of its entry.
+  std::unordered_map<std::string_view, held> held_;
   std::size_t prune_at_ = 1000;
 };
 

@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/backend/memory.hpp"
+#include "leasehold/internal/backend_serializer.hpp"
+
 #include "support/world.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -15,7 +18,7 @@ struct callers_place {
 };
 
 /// Nothing runs here unless a test says so, or the caller does it.
-struct fixture : callers_place, test::world<> {
+struct fixture : callers_place, test::world<caf::id_block::leasehold> {
   int followed = 0;
 
   caf::actor follower = spawn_fn([this](caf::event_based_actor*) {
@@ -69,6 +72,25 @@ BOOST_AUTO_TEST_CASE(what_follows_the_answer_is_left_to_others) {
 BOOST_AUTO_TEST_CASE(who_asks_may_do_some_of_that_too) {
   ask(1);
   BOOST_TEST(followed == 1);
+}
+
+BOOST_AUTO_TEST_CASE(a_session_runs_the_receiver_of_a_lone_reply) {
+  backend_actor store = spawn<internal::backend_serializer>(
+    std::make_unique<backend::memory_store>(), &*callers);
+  auto is_answered = false;
+  spawn_fn([&](caf::event_based_actor* me) {
+    store_request request{
+      {backend::operation::acquire("w", "ann", std::chrono::seconds{1})}};
+    post(me, request)
+      .request(store, caf::infinite)
+      .then([&](const store_reply&) { is_answered = true; });
+  });
+  // The two starts, the request and the flush: the reply needs no step.
+  auto steps = 0;
+  for (; !is_answered && step(); ++steps)
+    ;
+  BOOST_TEST(is_answered);
+  BOOST_TEST(steps == 4);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -59,6 +59,8 @@ BOOST_AUTO_TEST_CASE(ten_thousand_idle_slots_ask_the_store_together) {
   auto ids = names(10'000);
   take_all(ids, 1h);
   run_it(pool_of(ids));
+  // The first poll finds out how much the store takes at once.
+  advance(2s);
   script->calls = 0;
   script->seen.clear();
   advance(12s);

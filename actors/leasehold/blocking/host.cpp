@@ -49,9 +49,10 @@ host::host(lease_options options, std::vector<backend::store_ptr> sessions)
     sessions.pop_back();
     return result;
   };
-  store_ = sessions.size() > 1
-             ? spawn_backends(sys_, next, sessions.size() - extra_sessions)
-             : spawn_backend(sys_, next());
+  store_
+    = sessions.size() > 1
+        ? spawn_backends(sys_, next, sessions.size() - extra_sessions, callers_)
+        : spawn_backend(sys_, next(), callers_);
   lease_ = *spawn_lease(sys_, store_, std::move(options));
 }
 

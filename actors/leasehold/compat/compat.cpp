@@ -79,16 +79,25 @@ void caller_runs::exec_later(caf::resumable* job) {
 }
 
 caller_runs::turn::turn(caller_runs& unit, caf::scoped_actor& self)
-  : unit_(&unit), self_(self), outer_(std::exchange(turn_, this)) {
+  : turn(unit, self.ptr()) {
+  waiter_ = self.ptr();
+}
+
+caller_runs::turn::turn(caller_runs& unit, caf::local_actor* self)
+  : unit_(&unit), self_(self), context_(self->context()),
+    outer_(std::exchange(turn_, this)) {
   self->context(&unit);
 }
 
 caller_runs::turn::~turn() {
   leave();
+  if (waiter_ == nullptr)
+    self_->context(context_);
 }
 
 void caller_runs::turn::run(int more) {
-  while (!jobs_.empty() && (!self_->has_next_message() || more-- > 0)) {
+  auto waits = [this] { return waiter_ && !waiter_->has_next_message(); };
+  while (!jobs_.empty() && (waits() || more-- > 0)) {
     auto* job = jobs_.front();
     jobs_.pop_front();
     if (job->resume(unit_, 1) == caf::resumable::resume_later)

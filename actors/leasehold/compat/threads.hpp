@@ -14,9 +14,8 @@ namespace leasehold {
 /// until that is gone: for as long as the thread lives, if need be.
 void forget_system();
 
-/// Runs actors on the requesting thread, which would otherwise just wait: the
-/// two thread wake-ups for a request and its reply take far longer than most
-/// handlers. Must outlive its system.
+/// Runs actors on the sending thread, which would otherwise just wait: waking
+/// another thread takes far longer than most handlers. Must outlive its system.
 #if LEASEHOLD_CAF_017
 class caller_runs : public caf::execution_unit {
 public:
@@ -30,6 +29,9 @@ public:
   class turn {
   public:
     turn(caller_runs& unit, caf::scoped_actor& self);
+
+    /// For a detached actor, which waits for no reply.
+    turn(caller_runs& unit, caf::local_actor* self);
 
     turn(const turn&) = delete;
     turn& operator=(const turn&) = delete;
@@ -47,7 +49,10 @@ public:
     void leave();
 
     caller_runs* unit_;
-    caf::scoped_actor& self_;
+    caf::local_actor* self_;
+    /// Null for a detached actor.
+    caf::blocking_actor* waiter_ = nullptr;
+    caf::execution_unit* context_;
     turn* outer_;
     std::deque<caf::resumable*> jobs_;
   };
@@ -67,6 +72,10 @@ public:
 
   struct turn {
     turn(caller_runs&, caf::scoped_actor&) {
+      // nop
+    }
+
+    turn(caller_runs&, caf::local_actor*) {
       // nop
     }
 

@@ -4,6 +4,7 @@
 #include "leasehold/messages.hpp"
 
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <set>
 #include <vector>
@@ -18,7 +19,8 @@ class freed_hub;
 
 /// Serializes one store session. While the store works on one batch, requests
 /// queue up in the mailbox; all of them make the next batch. So a lone request
-/// waits for nothing, and a thousand share a statement.
+/// waits for nothing, and a thousand share a statement. A request that fills a
+/// statement starts a new batch, so those before it are answered sooner.
 ///
 ///     request --> queue_ --(first one: flush to self)--> mailbox
 ///     request --> queue_                                    |
@@ -28,7 +30,9 @@ class freed_hub;
 /// Blocks while the store works: spawn it detached, except in tests.
 class backend_serializer : public backend_impl::base {
 public:
-  backend_serializer(caf::actor_config& cfg, backend::store_ptr store);
+  /// With `unit`, see spawn_backend.
+  backend_serializer(caf::actor_config& cfg, backend::store_ptr store,
+                     caller_runs* unit = nullptr);
 
   const char* name() const override;
 
@@ -46,7 +50,10 @@ private:
 
   bool is_late(actor_time not_after);
 
-  void run_queue();
+  /// Refuses the requests whose time is up, and leaves them out.
+  std::vector<waiting> take_batch();
+
+  void run_batch();
 
   std::vector<backend::outcome>
   execute(const std::vector<backend::operation>& ops);
@@ -56,10 +63,11 @@ private:
   void subscribe(const watch_freed& request);
 
   backend::store_ptr store_;
+  caller_runs* unit_;
   std::shared_ptr<freed_hub> hub_;
   /// Ends before the store does.
   std::unique_ptr<backend::listener> listener_;
-  std::vector<waiting> queue_;
+  std::deque<waiting> queue_;
   /// The request IDs of grants whose undo got no answer. The release may still
   /// take effect, so a retry must not recover such a grant.
   std::set<std::int64_t> spent_requests_;

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/internal/flow_limit.hpp"
 #include "leasehold/internal/store_requests.hpp"
 #include "leasehold/lease_options.hpp"
 #include "leasehold/messages.hpp"
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <vector>
@@ -23,8 +25,13 @@ struct send_time {
   caf::actor_clock::time_point actor;
 };
 
-/// The store operations of a LEASE. Everything that it submits during one pass
-/// over its mailbox goes to the store as a single request.
+/// The store operations of a LEASE. What it submits during one pass over its
+/// mailbox goes to the store as a single request. Calls with a token leave as
+/// soon as they fill a statement, so that the store works while more arrive.
+///
+/// What exceeds the flow_limit waits its turn, for as long as the store
+/// answers. Calls with a token do not wait for acquires; nothing else changes
+/// the order.
 class outbox {
 public:
   using on_outcome = std::function<void(backend::outcome&, const send_time&)>;
@@ -60,6 +67,26 @@ public:
   result_info info_of(const backend::outcome& got, const send_time& sent) const;
 
 private:
+  struct waiting {
+    backend::operation op;
+    on_outcome then;
+    std::uint64_t order = 0;
+  };
+
+  struct lane {
+    std::deque<waiting> queue;
+    flow_limit flow;
+  };
+
+  /// Returns false if nothing may be sent.
+  bool send_request();
+
+  void on_reply(const std::vector<on_outcome>& then, store_reply& reply,
+                const send_time& sent);
+
+  /// Answers all that has not been sent.
+  void fail_waiting(ec code, const std::string& detail);
+
   void send_note(backend::operation op, on_outcome then);
 
   void keep_note(backend::operation op);
@@ -67,8 +94,14 @@ private:
   lease_impl::base* self_;
   const window_clock* clock_;
   store_requests requests_;
-  std::vector<backend::operation> ops_;
-  std::vector<on_outcome> callbacks_;
+  duration store_timeout_;
+  lane acquires_;
+  lane token_calls_;
+  std::uint64_t last_order_ = 0;
+  bool expects_flush_ = false;
+  bool is_closed_ = false;
+  /// When the store last answered, or else when the wait for it began.
+  caf::actor_clock::time_point last_progress_;
   /// By fencing token.
   std::map<std::int64_t, backend::operation> unsent_notes_;
 };

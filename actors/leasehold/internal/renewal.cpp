@@ -25,7 +25,7 @@ renewal::renewal(caf::actor_config& cfg, backend_actor store,
     lease_(std::move(lease)), options_(std::move(options)),
     // Fine enough to lose little of a window, coarse enough that thousands of
     // leases make tens of requests per interval.
-    quantum_(options_.renew / 64) {
+    quantum_(options_.renew / 64), flow_(options_.store_timeout) {
   // nop
 }
 
@@ -157,7 +157,8 @@ void renewal::look() {
   if (must_send) {
     for (auto number : due)
       entries_.at(number).in_flight = true;
-    send_batch(due);
+    due_.insert(due_.end(), due.begin(), due.end());
+    send_due();
   }
   for (auto number : woken)
     arm(number, entries_.at(number));
@@ -167,18 +168,30 @@ void renewal::look() {
   store_.look(this, renewal_impl{this});
 }
 
-void renewal::send_batch(const std::vector<std::int64_t>& numbers) {
+void renewal::send_due() {
+  std::vector<std::int64_t> numbers;
   std::vector<backend::operation> ops;
-  ops.reserve(numbers.size());
-  for (auto number : numbers) {
-    auto& held = entries_.at(number).held;
+  ops.reserve(std::min(due_.size(), flow_limit::most));
+  for (; !due_.empty() && flow_.admits(ops.size()); due_.pop_front()) {
+    auto pos = entries_.find(due_.front());
+    // It may have been released or lost while it waited.
+    if (pos == entries_.end()
+        || pos->second.held.window->why_lost() != ec::none)
+      continue;
+    auto& held = pos->second.held;
+    numbers.push_back(pos->first);
     ops.push_back(backend::operation::renew(held.tok, held.terms->ttl));
   }
+  if (ops.empty())
+    return;
   auto began = clock().now();
   // Read last: windows count from before the request leaves.
   auto sent = options_.clock->now();
   store_.send(this, renewal_impl{this}, std::move(ops),
-              [this, numbers, sent, began](const store_reply& reply) {
+              [this, numbers, sent, began,
+               ticket = flow_.begin(numbers.size())](const store_reply& reply) {
+                flow_.end(ticket, clock().now() - began);
+                send_due();
                 for (std::size_t i = 0; i < numbers.size(); ++i)
                   settle(numbers[i], sent, began, reply.outcomes[i]);
                 alarms_.arm(this, renewal_impl{this});

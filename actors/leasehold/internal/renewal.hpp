@@ -2,10 +2,12 @@
 #pragma once
 
 #include "leasehold/internal/alarms.hpp"
+#include "leasehold/internal/flow_limit.hpp"
 #include "leasehold/internal/store_requests.hpp"
 #include "leasehold/lease_options.hpp"
 #include "leasehold/messages.hpp"
 
+#include <deque>
 #include <memory>
 #include <string>
 #include <unordered_map>
@@ -82,7 +84,8 @@ private:
   /// The early warning, if it is due.
   void warn_if_low(entry& x);
 
-  void send_batch(const std::vector<std::int64_t>& numbers);
+  /// Sends as many of `due_` as the flow allows.
+  void send_due();
 
   void settle(std::int64_t number, window_time sent, time_point began,
               const backend::outcome& got);
@@ -113,6 +116,9 @@ private:
   /// Leases due within so long of each other share a request.
   duration quantum_;
   std::unordered_map<std::int64_t, entry> entries_;
+  /// The numbers of attempts that wait their turn; they count as in flight.
+  std::deque<std::int64_t> due_;
+  flow_limit flow_;
   /// By number; 0 is the next look at both clocks.
   alarms<std::int64_t> alarms_;
   /// At the last look.

@@ -77,6 +77,8 @@ void router::on_exit() {
 std::size_t router::destination(const backend::operation& op) const {
   if (op.kind == backend::op_kind::renew)
     return workers_.size();
+  if (workers_.size() == 1)
+    return 0;
   return std::hash<std::string>{}(op.work_id) % workers_.size();
 }
 
@@ -115,6 +117,7 @@ caf::result<store_reply> router::split(store_request& request) {
   for (auto& [index, members] : parts) {
     store_request part;
     part.not_after = not_after;
+    part.ops.reserve(members.size());
     for (auto i : members)
       part.ops.push_back(std::move(request.ops[i]));
     post(this, std::move(part))

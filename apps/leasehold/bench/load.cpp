@@ -72,10 +72,16 @@ private:
 /// Bytes that differ from call to call.
 class state_maker {
 public:
-  explicit state_maker(std::size_t size) : bytes_(size, '\0') {
+  state_maker(std::size_t size, bool is_json) {
     std::minstd_rand random{std::random_device{}()};
-    for (auto& c : bytes_)
-      c = static_cast<char>(random() >> 8);
+    for (std::size_t i = 0; bytes_.size() < size; ++i)
+      if (is_json)
+        bytes_ += R"({"partition":)" + std::to_string(i) + R"(,"offset":)"
+                  + std::to_string(random() % 1'000'000)
+                  + R"(,"status":"running"},)";
+      else
+        bytes_ += static_cast<char>(random() >> 8);
+    bytes_.resize(size);
   }
 
   const std::string& next() {
@@ -99,7 +105,7 @@ public:
              std::promise<load_report>* answer)
     : caf::event_based_actor(cfg), lease_(std::move(lease)), kind_(kind),
       options_(*options), stop_(*stop), done_(*answer),
-      states_(options_.state_bytes) {
+      states_(options_.state_bytes, options_.has_json_states) {
     // nop
   }
 
@@ -294,19 +300,37 @@ private:
   load_report report_;
 };
 
+/// Set up as the actor system of a blocking::client.
+struct load_system {
+  struct config : config_base<caf::id_block::leasehold> {
+    config() {
+      // These actors mostly wait for each other: more threads would only wake
+      // each other up, at twice the processor time.
+      if (auto err = apply(
+            {"caf.scheduler.policy=sharing", "caf.scheduler.max-threads=1"}))
+        throw std::runtime_error("cannot configure the actor system: "
+                                 + render(err));
+    }
+  } cfg;
+
+  caller_runs unit{&sys};
+  caf::actor_system sys{cfg};
+};
+
 /// A LEASE with sessions of its own.
 class party {
 public:
-  party(caf::actor_system& sys, const backend::store_source& source,
+  party(load_system& host, const backend::store_source& source,
         const load_options& options, const std::string& holder_id)
     : store_(source.single_writer()
-               ? spawn_backend(sys, source.open())
+               ? spawn_backend(host.sys, source.open(), host.unit)
                : spawn_backends(
-                 sys, [&source] { return source.open(); }, options.sessions)) {
+                 host.sys, [&source] { return source.open(); },
+                 options.sessions, host.unit)) {
     lease_options terms;
     terms.holder_id = holder_id;
     terms.ttl = ttl;
-    auto made = spawn_lease(sys, store_, terms);
+    auto made = spawn_lease(host.sys, store_, terms);
     if (!made)
       throw std::runtime_error("cannot start: " + render(made.error()));
     lease_ = std::move(*made);
@@ -329,26 +353,24 @@ private:
   lease_actor lease_;
 };
 
-load_report run_calls(caf::actor_system& sys,
-                      const backend::store_source& source, load_kind kind,
-                      const load_options& options,
+load_report run_calls(load_system& host, const backend::store_source& source,
+                      load_kind kind, const load_options& options,
                       const std::atomic<bool>& stop) {
-  party us{sys, source, options, options.holder_id};
+  party us{host, source, options, options.holder_id};
   std::promise<load_report> done;
-  sys.spawn<load_actor>(us.lease(), kind, &options, &stop, &done);
+  host.sys.spawn<load_actor>(us.lease(), kind, &options, &stop, &done);
   return done.get_future().get();
 }
 
-load_report run_handoffs(caf::actor_system& sys,
-                         const backend::store_source& source,
+load_report run_handoffs(load_system& host, const backend::store_source& source,
                          const load_options& options,
                          const std::atomic<bool>& stop) {
-  party parties[] = {{sys, source, options, options.holder_id + "/a"},
-                     {sys, source, options, options.holder_id + "/b"}};
+  party parties[] = {{host, source, options, options.holder_id + "/a"},
+                     {host, source, options, options.holder_id + "/b"}};
   load_report report;
   report.figures = {{"handoff", {}}};
   auto& took = report.figures.front().took;
-  caf::scoped_actor self{sys};
+  caf::scoped_actor self{host.sys};
   auto fail = [&](const caf::error& err) { take_failure(report, err); };
   token held;
   auto take = [&](grant& got) { held = std::move(got.tok); };
@@ -397,17 +419,10 @@ load_report run_handoffs(caf::actor_system& sys,
 load_report run_load(const backend::store_source& source, load_kind kind,
                      const load_options& options,
                      const std::atomic<bool>& stop) {
-  config_base<caf::id_block::leasehold> cfg;
-  // These actors mostly wait for each other: more threads would only wake each
-  // other up, at twice the processor time.
-  if (auto err = cfg.apply(
-        {"caf.scheduler.policy=sharing", "caf.scheduler.max-threads=1"}))
-    throw std::runtime_error("cannot configure the actor system: "
-                             + render(err));
-  caf::actor_system sys{cfg};
+  load_system host;
   return kind == load_kind::handoff
-           ? run_handoffs(sys, source, options, stop)
-           : run_calls(sys, source, kind, options, stop);
+           ? run_handoffs(host, source, options, stop)
+           : run_calls(host, source, kind, options, stop);
 }
 
 } // namespace leasehold::app

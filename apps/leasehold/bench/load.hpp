@@ -36,8 +36,9 @@ struct load_options {
   /// Of all callers together, at least one for each call on its way.
   std::size_t leases = 1;
 
-  /// Of each checkpoint: bytes that no database can compress.
+  /// Of each checkpoint: bytes that no database can compress, or JSON.
   std::size_t state_bytes = 100;
+  bool has_json_states = false;
 
   duration span = std::chrono::seconds{5};
 

@@ -197,6 +197,9 @@ void add_bench(CLI::App& app, globals& flags, chosen& run) {
     ->add_option("--state-bytes", load.state_bytes,
                  "Size of each checkpoint (default: 100)")
     ->check(CLI::Range(1, 16 * 1024 * 1024));
+  cmd->add_flag(
+    "--json-states", load.has_json_states,
+    "Checkpoints are like JSON, which compresses (default: random bytes)");
   cmd
     ->add_option("--sessions", load.sessions,
                  "Connections for ordinary calls (default: 2)")
