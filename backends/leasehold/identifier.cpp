@@ -4,6 +4,7 @@
 #include "leasehold/internal/text.hpp"
 
 #include <cstdint>
+#include <cstring>
 
 namespace leasehold {
 
@@ -12,10 +13,17 @@ std::string_view identifier_problem(std::string_view id) noexcept {
     return "is empty";
   if (id.size() > max_identifier_bytes)
     return "is longer than 512 bytes";
+  // Every operation passes here, and nearly all IDs are ASCII: skips eight
+  // bytes at a time while each is from 1 to 127.
+  for (std::uint64_t word = 0; id.size() >= sizeof word;
+       id.remove_prefix(sizeof word)) {
+    std::memcpy(&word, id.data(), sizeof word);
+    if (((word | (word - 0x0101'0101'0101'0101)) & 0x8080'8080'8080'8080) != 0)
+      break;
+  }
   while (!id.empty()) {
     if (id.front() == '\0')
       return "contains a NUL byte";
-    // Every operation passes here, and nearly all IDs are ASCII.
     auto is_ascii = static_cast<unsigned char>(id.front()) < 0x80;
     auto length = is_ascii ? 1 : internal::decode_utf8(id).size;
     if (length == 0)

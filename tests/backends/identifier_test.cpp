@@ -25,6 +25,17 @@ BOOST_AUTO_TEST_CASE(refuses_what_no_store_could_keep_apart) {
     BOOST_TEST(identifier_problem(bad) == "is not valid UTF-8");
 }
 
+BOOST_AUTO_TEST_CASE(looks_at_every_byte_of_a_long_id) {
+  for (std::size_t at = 0; at < 24; ++at) {
+    auto with = [at](const std::string& text) {
+      return std::string(24, '\1').insert(at, text);
+    };
+    BOOST_TEST(identifier_problem(with("\0"s)) == "contains a NUL byte");
+    BOOST_TEST(identifier_problem(with("\x80")) == "is not valid UTF-8");
+    BOOST_TEST(identifier_problem(with("\xC3\xA9\x7F")) == "");
+  }
+}
+
 BOOST_AUTO_TEST_CASE(prints_ids_safely_and_briefly) {
   BOOST_TEST(printable("shard-7") == "\"shard-7\"");
   BOOST_TEST(printable("a\"b\\c\n\xff") == "\"a\\\"b\\\\c\\x0a\\xff\"");

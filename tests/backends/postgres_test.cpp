@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What can go wrong with a server.
+#include "leasehold/internal/digests.hpp"
+
 #include "support/locked_row.hpp"
 #include "support/postgres.hpp"
 #include "support/times.hpp"
@@ -16,6 +18,7 @@
 #include <limits>
 #include <map>
 #include <mutex>
+#include <random>
 #include <span>
 #include <thread>
 #include <vector>
@@ -1276,6 +1279,66 @@ BOOST_AUTO_TEST_CASE(locks_are_looked_for_where_they_are) {
                       " 'faulty_locks'")
              == "1");
   side.run("drop schema lease cascade; drop table faulty_locks");
+}
+
+BOOST_AUTO_TEST_CASE(states_are_compressed_in_new_and_in_old_tables) {
+  auto st = source().open();
+  auto stored_size = [&](const std::string& work_id, const std::string& state) {
+    auto tok = take(*st, work_id);
+    BOOST_TEST(run(*st, operation::checkpoint(tok, 60s, state)).ok());
+    BOOST_TEST((run(*st, operation::read(tok)).previous.state == state));
+    BOOST_TEST(*st->list({.work_id = work_id}).rows.at(0).state_bytes
+               == state.size());
+    return std::stoul(
+      side.run("select pg_column_size(checkpoint) from faulty where work_id = '"
+               + work_id + "'"));
+  };
+  std::string text;
+  std::string noise;
+  for (std::minstd_rand random{1}; noise.size() < 100'000;) {
+    text += "{\"done\": 7}"[text.size() % 11];
+    noise += static_cast<char>(random() >> 8);
+  }
+  auto has_lz4
+    = side.run("select 1 from pg_settings where name = "
+               "'default_toast_compression' and 'lz4' = any (enumvals)")
+      == "1";
+  BOOST_TEST((stored_size("new", text) < text.size() / 10) == has_lz4);
+  BOOST_TEST(stored_size("noise", noise) == noise.size());
+  if (!has_lz4)
+    return;
+  side.run("alter table faulty alter checkpoint set storage external, alter "
+           "checkpoint set compression default");
+  BOOST_TEST(stored_size("old", text) == text.size());
+  // A long reader postpones it, and nothing fails.
+  side.run("begin; select 1 from faulty");
+  BOOST_TEST(source().apply_schema().detail == "");
+  side.run("commit");
+  BOOST_TEST(source().apply_schema().detail == "");
+  BOOST_TEST(stored_size("upgraded", text) < text.size() / 10);
+  side.run("alter table faulty alter checkpoint set storage external");
+  BOOST_TEST(source().apply_schema().detail == "");
+  BOOST_TEST(stored_size("opted out", text) == text.size());
+}
+
+BOOST_AUTO_TEST_CASE(the_server_computes_the_same_digests) {
+  side.run("insert into faulty (work_id, holder_id, fencing_token, expires_at, "
+           "exit_mode) "
+           "select 'w' || i, 'ann', i * 99999999999989, now() + (i % 3 - 0.5) "
+           "* interval '1 h', "
+           "('{finished,abandoned,retired}'::text[])[i % 7] from "
+           "generate_series(100, 299) i");
+  auto st = source().open();
+  std::vector<std::string> bounds{"w100", "w150", "w150x", "w298"};
+  std::vector<internal::digest> wanted(3);
+  auto all = st->list({});
+  for (auto& x : all.rows)
+    if (auto at = std::ranges::lower_bound(bounds, x.work_id) - bounds.begin();
+        at > 0 && at < 4)
+      wanted[static_cast<std::size_t>(at - 1)].add(x, all.now_us);
+  BOOST_TEST(wanted[2].rows == 148);
+  BOOST_TEST(
+    (dynamic_cast<internal::digest_source&>(*st).digests(bounds) == wanted));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

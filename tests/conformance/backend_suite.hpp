@@ -977,6 +977,69 @@ BOOST_AUTO_TEST_CASE(a_batch_of_a_thousand_answers_each_row_in_its_place) {
                  == "state" + std::to_string(i));
 }
 
+BOOST_AUTO_TEST_CASE(a_batch_of_renewals_follows_the_rules_of_single_ones) {
+  std::vector<operation> ops;
+  for (int i = 0; i < 20; ++i)
+    ops.push_back(
+      operation::renew(take("job" + std::to_string(i), "ann", 1h), 2h));
+  auto lapsed = take("lapsed", "ann", 1s);
+  auto released = take("released", "ann", 1h);
+  auto longer = take("longer", "ann", 3h);
+  auto forgotten = take("forgotten", "ann", 1h);
+  BOOST_TEST(release(released) == ec::none);
+  BOOST_TEST(forget(forgotten) == ec::none);
+  pass(2s);
+  auto far_us = row_of("longer")->expires_us;
+  ops.emplace_back();
+  for (auto& [tok, code] : {std::pair{take("plain", "ann", 1h), ec::none},
+                            {longer, ec::none},
+                            {lapsed, ec::lease_expired},
+                            {released, ec::lease_expired},
+                            {forgotten, ec::fenced},
+                            {with_holder(longer, "an"), ec::fenced}}) {
+    ops.back() = operation::renew(tok, 2h);
+    auto got = st->execute(ops);
+    BOOST_TEST(got.back().code == code);
+    for (std::size_t i = 0; i + 1 < ops.size(); ++i) {
+      BOOST_TEST(got[i].code == ec::none);
+      BOOST_TEST(got[i].number == ops[i].number);
+      BOOST_TEST(got[i].expires_us == row_of(ops[i].work_id)->expires_us);
+      BOOST_TEST(got[i].expires_us - got[i].now_us == duration{2h}.count());
+    }
+  }
+  BOOST_TEST(row_of("longer")->expires_us == far_us);
+}
+
+BOOST_AUTO_TEST_CASE(batches_take_over_the_same_records_again_and_again) {
+  std::map<std::string, std::int64_t> last;
+  for (int round = 0; round < 5; ++round) {
+    auto holder = "h" + std::to_string(round);
+    std::vector<operation> ops;
+    for (auto id : {"a", "b", "c"})
+      ops.push_back(operation::acquire(id, holder, 1h, round + 1));
+    if (round == 4) {
+      take("held", "bob", 1h);
+      ops.push_back(operation::acquire("new", holder, 1h));
+      ops.push_back(operation::acquire("held", holder, 1h));
+    }
+    auto got = st->execute(ops);
+    for (std::size_t i = 0; i < 3; ++i) {
+      auto& id = ops[i].work_id;
+      BOOST_TEST_REQUIRE(got[i].code == ec::none);
+      BOOST_TEST(got[i].number > std::exchange(last[id], got[i].number));
+      BOOST_TEST(got[i].previous.state.value_or("")
+                 == (round == 0 ? "" : id + "h" + std::to_string(round - 1)));
+      auto tok = token_of(id, holder, got[i]);
+      BOOST_TEST(checkpoint(tok, id + holder) == ec::none);
+      BOOST_TEST(release(tok) == ec::none);
+    }
+    if (round == 4) {
+      BOOST_TEST(got[3].code == ec::none);
+      BOOST_TEST(got[4].holder_id == "bob");
+    }
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_list_is_in_byte_order_and_comes_in_pages) {
   for (auto name : {"b/2", "a", "b/1", "c", "b/3", "b", "B"})
     take(name);

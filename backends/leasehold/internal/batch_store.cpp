@@ -238,6 +238,8 @@ listing batch_store::list(const list_query& query) {
       return page;
     result.now_us = page.now_us;
     result.is_replica = page.is_replica;
+    if (result.rows.empty())
+      result.rows.reserve(page.rows.size());
     for (auto& row : page.rows) {
       cursor = row.work_id;
       if (cursor < lowest || (!query.after.empty() && cursor == query.after))

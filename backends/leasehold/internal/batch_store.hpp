@@ -134,6 +134,9 @@ protected:
 
   // -- for the hooks ----------------------------------------------------------
 
+  /// Starts the time limit.
+  void start_call();
+
   void fail(const indexes& chunk, const failure& why);
 
   /// Presets the answer for operations that turn out to match no record.
@@ -243,7 +246,6 @@ protected:
   bool can_isolate_ = false;
 
 private:
-  void start_call();
   void run_kind(op_kind kind, indexes all);
   void run_chunk(op_kind kind, const indexes& chunk);
   void acquire(indexes chunk);

@@ -114,13 +114,21 @@ std::string expand_history(std::string_view sql, dialect kind, bool has_history,
   auto* least = kind == dialect::sqlite ? "min" : "least";
   // The record itself is the newest run.
   auto past = std::max(runs, 1u) - 1;
-  auto history
-    = in.join({"case when $is_new then $line end", in.past_text(),
-               "'" + std::string{failure_mark} + "'", "l.last_failed_run"});
+  auto mark = "'" + std::string{failure_mark} + "'";
+  auto history = in.join({"case when $is_new then $line end", in.past_text(),
+                          mark, "l.last_failed_run"});
   return substitute(
     text,
     {
       {"$history", has_history ? history : "null"},
+      // The same without the record's own line, and the note for that if it has
+      // one.
+      {"$past_history", has_history
+                          ? in.join({in.past_text(), mark, "l.last_failed_run"})
+                          : "null"},
+      {"$note_of_line", has_history
+                          ? "case when $is_new then coalesce($own_note, '') end"
+                          : "null"},
       // What a claim and a fence do, where a statement sees the old row.
       {"$keep_run",
        "past_runs = case when $is_new then $push_line else l.past_runs end,"

@@ -43,13 +43,30 @@ run_line line_of(const backend::row& record) {
 }
 
 std::string to_text(const run_line& x) {
-  auto time = [](std::int64_t us) { return std::to_string(us / 1000); };
-  auto result = '\n' + std::to_string(x.number);
-  for (auto& field :
-       {x.exit, x.note, x.reason, time(x.began_us), time(x.updated_us),
-        x.expires_us == 0 ? "" : time(x.expires_us),
-        std::to_string(x.state_bytes), replace_all(x.holder_id, "\n", "\1")})
-    result.append("\t").append(field);
+  std::string result;
+  result.reserve(96 + x.note.size() + x.holder_id.size());
+  auto add_text
+    = [&result](std::string_view text) { (result += '\t') += text; };
+  auto add_number = [&result](char before, auto number) {
+    std::array<char, 21> text{before};
+    result.append(
+      text.data(),
+      std::to_chars(&text[1], text.data() + text.size(), number).ptr);
+  };
+  add_number('\n', x.number);
+  add_text(x.exit);
+  add_text(x.note);
+  add_text(x.reason);
+  add_number('\t', x.began_us / 1000);
+  add_number('\t', x.updated_us / 1000);
+  if (x.expires_us == 0)
+    add_text({});
+  else
+    add_number('\t', x.expires_us / 1000);
+  add_number('\t', x.state_bytes);
+  add_text(x.holder_id);
+  std::replace(result.end() - std::ssize(x.holder_id), result.end(), '\n',
+               '\1');
   return result;
 }
 

@@ -123,7 +123,8 @@ std::string_view mysql_rows::bytes(unsigned column) const noexcept {
 struct mysql_connection::session {
   explicit session(const std::string& parameters) {
     try {
-      sql.emplace(soci::mysql, parameters);
+      // Unlike the variable soci::mysql, a function can be loaded on demand.
+      sql.emplace(*soci::factory_mysql(), parameters);
     } catch (const soci::mysql_soci_error& e) {
       if (!is_refused_login(e.err_num_))
         throw;
@@ -131,10 +132,11 @@ struct mysql_connection::session {
       problem = e.get_error_message();
       return;
     }
-    mysql_optionsv(conn(), MARIADB_OPT_IO_WAIT, on_io_wait);
+    mysql_options(conn(), MARIADB_OPT_IO_WAIT,
+                  reinterpret_cast<const void*>(on_io_wait));
     // A server must not be able to ask for our files.
     unsigned off = 0;
-    mysql_optionsv(conn(), MYSQL_OPT_LOCAL_INFILE, &off);
+    mysql_options(conn(), MYSQL_OPT_LOCAL_INFILE, &off);
     // Else OpenSSL would block where libmariadb cannot call us.
     auto fd = mysql_get_socket(conn());
     ::fcntl(fd, F_SETFL, ::fcntl(fd, F_GETFL) | O_NONBLOCK);

@@ -53,6 +53,19 @@ std::string clock_function_of(const table_name& table) {
                      {"@from_sequence", from_sequence_of(table)}});
 }
 
+// lz4 gives up on incompressible bytes at once, which the server's own method
+// does not. A server before version 14, or without lz4, keeps states as they
+// are. No line ends with a semicolon, where a script may split `schema print`.
+constexpr std::string_view compression_sql = R"(do $do$ begin execute $alter$
+  alter table @table alter column checkpoint set compression lz4,
+    alter column checkpoint set storage extended
+$alter$; exception when feature_not_supported or syntax_error
+  then null; end $do$)";
+
+std::string compression_of(const table_name& table) {
+  return substitute(compression_sql, {{"@table", table.quoted()}});
+}
+
 /// The schemas of the search path, including those that the user may not use.
 constexpr std::string_view search_path
   = "regexp_split_to_array(replace(replace(current_setting('search_path'),"
@@ -136,10 +149,29 @@ public:
       if (auto why = change("alter table " + options_.table.quoted() + sql);
           !why.ok())
         return report.not_upgraded(why, why.code == ec::store_failed);
+    compress();
     return create_routines();
   }
 
 private:
+  /// For the states to come. All works without it, so this gives up quickly,
+  /// and leaves alone a column whose owner has chosen a method.
+  void compress() {
+    auto res = connection_.run_text(
+      "select from pg_attribute a join pg_class t on t.oid = a.attrelid"
+      " where t.oid = "
+        + oid_of(options_.table)
+        + " and a.attname = 'checkpoint'"
+          " and a.attstorage = 'e' and to_jsonb(a) ->> 'attcompression' = ''"
+          " and pg_has_role(t.relowner, 'usage') and exists (select from "
+          "pg_settings"
+          "  where name = 'default_toast_compression' and 'lz4' = any "
+          "(enumvals))",
+      end_);
+    if (res.ok() && result_view{res.result.get()}.rows() > 0)
+      (void)change(compression_of(options_.table), 1);
+  }
+
   failure create_routines() {
     auto& table = options_.table;
     auto all = routine_statements(dialect::postgres, table);
@@ -162,7 +194,7 @@ private:
     return why.ok() ? why : routines_missing(table, why.detail);
   }
 
-  failure change(const std::string& sql) {
+  failure change(const std::string& sql, int most_attempts = 0) {
     // A wait for a table lock blocks all later statements, including renewals.
     // So attempts are short, with pauses. Every fifth lasts long enough for the
     // server to cancel an autovacuum, which it does after a second.
@@ -182,7 +214,8 @@ private:
       auto fault = explain_fault(res, options_, true);
       if (fault.why.also == ec::schema_missing)
         fault.why.also = ec::none;
-      if (!fault.locked_row || limit_clock::now() + pause >= end_)
+      if (!fault.locked_row || attempt == most_attempts
+          || limit_clock::now() + pause >= end_)
         return fault.why;
       std::this_thread::sleep_for(pause);
     }
@@ -397,6 +430,7 @@ std::string from_sequence_of(const table_name& table,
 std::vector<std::string>
 postgres_schema_statements(const postgres_options& options) {
   auto result = schema_statements(postgres_schema, options.table);
+  result.push_back(compression_of(options.table));
   if (options.clock_tokens)
     result.push_back(clock_function_of(options.table));
   return with_routines(std::move(result), dialect::postgres, options.table);

@@ -5,6 +5,7 @@
 // `expand_details` and `expand_history` do the same for the other marks.
 #include "leasehold/postgres/postgres_sql.hpp"
 
+#include "leasehold/internal/digests.hpp"
 #include "leasehold/internal/history_sql.hpp"
 
 #include <sstream>
@@ -127,8 +128,8 @@ constexpr std::string_view comes_first
 constexpr std::string_view await_first_sql
   = "select pg_advisory_xact_lock_shared(hashtextextended($1, 1 + @seed))";
 
-// The fast path for a single claim: if its row exists and is free, an update
-// takes two thirds of the time. Returns nothing otherwise.
+// The fast path for claims: if a row exists and is free, an update takes two
+// thirds of the time. Returns nothing for the others.
 constexpr std::string_view retake_sql = R"(
 update @table l
 set holder_id = i.holder_id,
@@ -312,6 +313,24 @@ from (select 1) as one left join lateral (
 ) page on true
 )";
 
+// As digest::add.
+constexpr std::string_view digests_sql = R"(
+select i.ord, d.count, d.sum
+from @rows(low text, high text), lateral (
+  select count(*),
+    sum(x.seed * x.seed % @modulus * x.seed % @modulus * x.state)::bigint
+  from (
+    select (l.fencing_token % @modulus + @modulus / 3) % @modulus as seed,
+      case when l.exit_mode = 'retired' then 4
+        when l.exit_mode is not null then 3
+        when l.expires_at >= statement_timestamp() then 1 else 2 end as state
+    from @table l
+    where l.work_id collate "C" > i.low and l.work_id collate "C" <= i.high
+    offset 0
+  ) x
+) d
+)";
+
 constexpr std::string_view sweep_sql = R"(
 with c as materialized (
   select l.work_id from @table l
@@ -413,7 +432,7 @@ std::string expand(std::string_view sql, const postgres_options& options,
     = substitute(result, {{"@locked", is_single ? locked_row : locked_rows},
                           {"@free", is_free},
                           {"@inherit", inherit},
-                          {"@first", comes_first},
+                          {"@first", is_single ? comes_first : "true"},
                           {"@repeated", repeated}});
   result = substitute(expand_history(result, dialect::postgres,
                                      format.has_history, options.history_runs),
@@ -506,7 +525,7 @@ postgres_statements::postgres_statements(const postgres_options& options,
                 {"@unchanged", is_unchanged}}));
   pasts = make_both("lh_pasts", pasts_sql);
   columns = make("lh_columns", columns_sql);
-  retake = make("lh_retake", retake_sql);
+  retake = make_both("lh_retake", retake_sql);
   await_first = make("lh_await_first", await_first_sql);
   held = make_both("lh_held", held_sql);
   locked = make("lh_locked", locked_sql, false);
@@ -522,14 +541,23 @@ postgres_statements::postgres_statements(const postgres_options& options,
   auto make_lists = [&](const std::string& name, std::string_view bound) {
     decltype(list_from) result;
     for (std::size_t i = 0; i < result.size(); ++i)
-      result[i] = make(name + std::to_string(i),
-                       substitute(list_sql, {{"@bound", bound},
-                                             {"@details", listed_extras[i]}}));
+      result[i] = make(
+        name + std::to_string(i),
+        substitute(
+          list_sql,
+          {{"@bound", bound},
+           {"@details", listed_extras[i]},
+           // The server takes a third of its time to write the newest line.
+           {"$history", "$past_history, $note_of_line"}}));
     return result;
   };
   list_from = make_lists("lh_list_from", "");
   list_between
     = make_lists("lh_list_between", R"(and l.work_id collate "C" < $5::text)");
+  digests = make(
+    "lh_digests",
+    substitute(digests_sql, {{"@modulus", std::to_string(digest::modulus)}}),
+    false);
   sweep = make("lh_sweep", sweep_sql);
   find_sequence = make("lh_find_sequence", sequence_sql);
   catch_up = make("lh_catch_up", catch_up_sql);

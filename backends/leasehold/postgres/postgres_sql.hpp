@@ -29,9 +29,9 @@ struct postgres_statements {
 
   /// `acquire_with` also takes contact, schedule and version.
   batch_statement acquire, acquire_with, pasts, held, read, checkpoint, renew,
-    release, forget, fence, annotate;
-  prepared_statement retake, await_first, locked, flush, sweep, find_sequence,
-    catch_up, columns;
+    release, forget, fence, annotate, retake;
+  prepared_statement await_first, locked, flush, sweep, find_sequence, catch_up,
+    columns, digests;
 
   /// Without and with an upper bound; each for all of `listed_extras`.
   std::array<prepared_statement, listed_extras.size()> list_from, list_between;

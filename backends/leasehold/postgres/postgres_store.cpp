@@ -2,7 +2,9 @@
 #include "leasehold/postgres/postgres_store.hpp"
 
 #include "leasehold/internal/batch_store.hpp"
+#include "leasehold/internal/digests.hpp"
 #include "leasehold/internal/history_sql.hpp"
+#include "leasehold/internal/run_lines.hpp"
 #include "leasehold/postgres/binary.hpp"
 #include "leasehold/postgres/postgres_sql.hpp"
 
@@ -97,7 +99,7 @@ bool lacks_own_column(const reply& res) {
             });
 }
 
-class postgres_store : public batch_store {
+class postgres_store final : public batch_store, public digest_source {
 public:
   explicit postgres_store(const postgres_options& options)
     : batch_store("PostgreSQL", limits, options.connection.timeout,
@@ -111,6 +113,26 @@ public:
     if (!options_.notify)
       return nullptr;
     return make_postgres_listener(options_, std::move(tell));
+  }
+
+  std::optional<std::vector<digest>>
+  digests(std::span<const std::string> bounds) override {
+    start_call();
+    binary_array lows{pg_type::text};
+    binary_array highs{pg_type::text};
+    for (std::size_t i = 1; i < bounds.size(); ++i) {
+      lows.add(std::string_view{bounds[i - 1]});
+      highs.add(std::string_view{bounds[i]});
+    }
+    auto res = run(sql_.digests, {lows.finish(), highs.finish()});
+    if (!res.ok())
+      return std::nullopt;
+    std::vector<digest> result(lows.size());
+    result_view view{res.result.get()};
+    for (int r = 0; r < view.rows(); ++r)
+      result.at(static_cast<std::size_t>(view.integer(r, 0) - 1))
+        = {view.integer(r, 1), view.integer(r, 2)};
+    return result;
   }
 
 private:
@@ -335,10 +357,9 @@ private:
     auto is_plain = std::none_of(chunk.begin(), chunk.end(), [this](auto i) {
       return has_due_rule(ops_[i]) || !ops_[i].contact.empty();
     });
-    auto retakes = is_plain && is_single && is_first_attempt;
-    auto& stmt = retakes     ? sql_.retake
-                 : is_single ? sql_.acquire.one
-                             : sql_.acquire.many;
+    auto retakes
+      = is_plain && is_first_attempt && (is_single || expects_free_rows_);
+    auto& stmt = retakes ? sql_.retake : sql_.acquire;
     binary_array ttls{pg_type::bigint};
     for (auto i : chunk)
       ttls.add(std::int64_t{ops_[i].ttl.count()});
@@ -347,6 +368,11 @@ private:
                         : claim_with_details(chunk, ttls, requests);
     if (res.ok()) {
       auto answers = read_claims(chunk, res, incomplete);
+      if (is_first_attempt && !is_single)
+        expects_free_rows_ = std::ranges::all_of(chunk, [this](auto i) {
+          return results_[i].ok()
+                 && results_[i].previous.exit != exit_mode::none;
+        });
       if (retakes && answers > 0)
         unflushed_.clear();
       if (is_single && !retakes && answers == 0)
@@ -601,9 +627,16 @@ private:
     result_view view{res.result.get()};
     result.now_us = view.timestamp(0, 0);
     result.is_replica = view.integer(0, 1) != 0;
+    result.rows.reserve(static_cast<std::size_t>(view.rows()));
     for (int r = 0; r < view.rows() && !view.is_null(r, 2); ++r) {
-      result.rows.push_back(read_row(result_row{view, r}, 2));
-      read_extras(result_row{view, r}, 13, query, result.rows.back());
+      auto& row = result.rows.emplace_back(read_row(result_row{view, r}, 2));
+      read_extras(result_row{view, r}, 13, query, row);
+      if (row.history && !view.is_null(r, 18)) {
+        auto newest = line_of(row);
+        newest.note = view.bytes(r, 18);
+        newest.reason = view.bytes(r, 14);
+        row.history = to_text(newest).append(*row.history);
+      }
     }
     return result;
   }
@@ -624,6 +657,9 @@ private:
   /// Releases of the call in progress that may not be on disk yet.
   indexes unflushed_;
   bool is_second_forget_ = false;
+
+  /// Whether all claims of the last batch took over existing records.
+  bool expects_free_rows_ = false;
 };
 
 } // namespace

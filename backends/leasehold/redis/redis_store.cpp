@@ -19,6 +19,9 @@ namespace {
 constexpr chunk_limits limits{256, std::size_t{1024} * 1024,
                               std::size_t{64} * 1024};
 
+// Fewer renewals gain too little to risk a second round trip.
+constexpr std::size_t least_alike = 16;
+
 /// Why a record cannot be used; `found` is the type of its key, or "damaged".
 failure explain_record(const redis_keys& keys, std::string_view key,
                        std::string_view found) {
@@ -70,7 +73,8 @@ public:
     }
     // The given order is all that operations on one work ID need.
     for_each_chunk(ops, all, limits, [&](const indexes& chunk) {
-      run_chunk(ops, chunk, max_inline_state, results);
+      if (!renew_alike(ops, chunk, results))
+        run_chunk(ops, chunk, max_inline_state, results);
     });
     return results;
   }
@@ -127,6 +131,37 @@ private:
         break;
     }
     return {};
+  }
+
+  /// Returns whether the chunk has its answers.
+  bool renew_alike(std::span<const operation> ops, const indexes& chunk,
+                   std::vector<outcome>& results) {
+    auto ttl = ops[chunk.front()].ttl;
+    if (chunk.size() < least_alike || !std::ranges::all_of(chunk, [&](auto i) {
+          return ops[i].kind == op_kind::renew && ops[i].ttl == ttl;
+        }))
+      return false;
+    redis_words words;
+    words.add(ttl.count());
+    for (auto i : chunk)
+      words.add(keys_(ops[i].work_id));
+    std::string rest;
+    for (auto i : chunk)
+      words.add(rest.assign("  ")
+                  .append(std::to_string(ops[i].number))
+                  .append(" ")
+                  .append(ops[i].holder_id));
+    auto got = run(renew_script, {keys_.number, keys_.records}, words);
+    if (got.ok() && got.view().size() < 2)
+      return false;
+    auto answer = got.ok() ? outcome{} : result_of(explain(got, true));
+    answer.now_us = got.view()[0].integer();
+    answer.expires_us = got.view()[1].integer();
+    for (auto i : chunk) {
+      results[i] = answer;
+      results[i].number = got.ok() ? ops[i].number : 0;
+    }
+    return true;
   }
 
   void run_chunk(std::span<const operation> ops, const indexes& chunk,

@@ -48,7 +48,8 @@ enum lease_script : std::size_t {
   execute_script,
   list_script,
   sweep_script,
-  scan_script
+  scan_script,
+  renew_script
 };
 
 std::vector<std::string> lease_scripts(const table_options& options);
