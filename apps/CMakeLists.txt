@@ -35,6 +35,7 @@ target_link_libraries(leasehold_app
           prometheus-cpp::core Microhttpd::microhttpd leasehold_warnings)
 
 add_executable(leasehold leasehold/main.cpp)
+include(libraries/on_demand.cmake)
 target_link_libraries(leasehold PRIVATE
   leasehold_app CLI11::CLI11 fmt::fmt leasehold_warnings)
 

@@ -1,8 +1,12 @@
 # `cpack` in a build folder makes three Debian packages, and a tarball with the
 # program and the libraries that it needs.
 
+get_property(CPACK_LEASEHOLD_ON_DEMAND TARGET leasehold
+  PROPERTY leasehold_on_demand)
+
 # Only for the tarball.
 install(CODE "
+  set(on_demand [[${CPACK_LEASEHOLD_ON_DEMAND}]])
   set(program [[$<TARGET_FILE:leasehold>]])
   set(folder \"\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_LIBDIR}/leasehold\")
   include([[${CMAKE_CURRENT_LIST_DIR}/bundle.cmake]])"

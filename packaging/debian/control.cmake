@@ -29,6 +29,19 @@ set(CPACK_DEBIAN_PROGRAM_PACKAGE_DEPENDS tzdata)
 if(CPACK_LEASEHOLD_SHARED)
   string(APPEND CPACK_DEBIAN_PROGRAM_PACKAGE_DEPENDS ", ${same_library}")
 endif()
+# dpkg-shlibdeps does not see these.
+foreach(file IN LISTS CPACK_LEASEHOLD_ON_DEMAND)
+  cmake_path(GET file FILENAME name)
+  execute_process(COMMAND dpkg-query --search "*/${name}"
+    OUTPUT_VARIABLE owner COMMAND_ERROR_IS_FATAL ANY)
+  string(REGEX MATCH "^[^:]+(:[^ :]+)?" owner "${owner}")
+  execute_process(COMMAND dpkg-query --show
+    [[--showformat=${Package} (>= ${source:Upstream-Version})]] ${owner}
+    OUTPUT_VARIABLE needed COMMAND_ERROR_IS_FATAL ANY)
+  # Any patch level will do.
+  string(REGEX REPLACE "[.][^. ]*[)]$" ")" needed "${needed}")
+  string(APPEND CPACK_DEBIAN_PROGRAM_PACKAGE_DEPENDS ", ${needed}")
+endforeach()
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_CONTROL_EXTRA postinst prerm postrm)
 list(TRANSFORM CPACK_DEBIAN_PROGRAM_PACKAGE_CONTROL_EXTRA
   PREPEND "${CMAKE_CURRENT_LIST_DIR}/")

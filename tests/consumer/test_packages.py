@@ -61,6 +61,8 @@ class Packages(BuildTest):
             PATH=$(echo "$PWD"/*/bin):$PATH LEASEHOLD_STORE=sqlite:leases.db
             export LEASEHOLD_STORE
             leasehold run w -- sh -c "echo kept | leasehold checkpoint put"
+            leasehold version
+            find . | grep libmicrohttpd.so
             leasehold checkpoint get w'""")
         self.assertEqual(got.splitlines()[-1], "kept")
 
@@ -78,7 +80,10 @@ class Packages(BuildTest):
         self.assertRegex(got, r"(?s)succeeded.*crashed")
         if "LEASEHOLD_TEST_TIMES" in os.environ:
             self.assertLess(took, 60)
-        self.root.run("rm leases.db* && dpkg --purge leasehold")
+        # These need the libraries that the program loads on demand.
+        self.root.run("leasehold version && dpkg -s libmicrohttpd12")
+        self.root.run("mkdir /var/lib/leasehold && rm leases.db* && "
+                      "dpkg --purge leasehold && rmdir /var/lib/leasehold")
 
     def earlier_package(self):
         """The same with a lower version, and perhaps an earlier program."""

@@ -36,6 +36,9 @@ EXCEPTIONS = {"backends": {"nlohmann/": ["backends/leasehold/codec/json.hpp"]}}
 # Folders whose headers are not installed.
 PRIVATE = r"/internal/|/network/tls|^backends/leasehold/(?!backend/|codec/)\w+/"
 
+# Defines functions of third-party libraries, and calls none.
+STAND_INS = "apps/libraries/"
+
 # The one folder that knows CAF's version.
 COMPAT = "actors/leasehold/compat/"
 
@@ -112,7 +115,8 @@ def main():
                                 f"{where}: {folder} must not include {home} "
                                 f"({header})")
                     for prefix, (allowed, in_headers) in THIRD_PARTY.items():
-                        if not header.startswith(prefix):
+                        if not header.startswith(prefix) \
+                                or path.startswith(STAND_INS):
                             continue
                         only = EXCEPTIONS.get(folder, {}).get(prefix)
                         if folder not in allowed or only and path not in only:

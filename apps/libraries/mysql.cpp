@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "on_demand.hpp"
+
+#include <mysql.h>
+#include <soci/soci-backend.h>
+
+#define LEASEHOLD_LIBRARY LEASEHOLD_MYSQL_FILE
+
+// SOCI's backend, which brings the client library with it.
+extern "C" const soci::backend_factory* factory_mysql();
+
+LEASEHOLD_FORWARD(factory_mysql, 0)
+LEASEHOLD_FORWARD(mysql_errno, 1)
+LEASEHOLD_FORWARD(mysql_error, 1)
+LEASEHOLD_FORWARD(mysql_fetch_lengths, 1)
+LEASEHOLD_FORWARD(mysql_fetch_row, 1)
+LEASEHOLD_FORWARD(mysql_free_result, 1)
+LEASEHOLD_FORWARD(mysql_get_client_info, 0)
+LEASEHOLD_FORWARD(mysql_get_socket, 1)
+LEASEHOLD_FORWARD(mysql_get_ssl_cipher, 1)
+LEASEHOLD_FORWARD(mysql_next_result, 1)
+LEASEHOLD_FORWARD(mysql_num_rows, 1)
+LEASEHOLD_FORWARD(mysql_options, 3)
+LEASEHOLD_FORWARD(mysql_real_query, 3)
+LEASEHOLD_FORWARD(mysql_server_init, 3)
+LEASEHOLD_FORWARD(mysql_set_server_option, 2)
+LEASEHOLD_FORWARD(mysql_stmt_bind_param, 2)
+LEASEHOLD_FORWARD(mysql_stmt_close, 1)
+LEASEHOLD_FORWARD(mysql_stmt_errno, 1)
+LEASEHOLD_FORWARD(mysql_stmt_error, 1)
+LEASEHOLD_FORWARD(mysql_stmt_execute, 1)
+LEASEHOLD_FORWARD(mysql_stmt_init, 1)
+LEASEHOLD_FORWARD(mysql_stmt_prepare, 3)
+LEASEHOLD_FORWARD(mysql_stmt_send_long_data, 4)
+LEASEHOLD_FORWARD(mysql_store_result, 1)
