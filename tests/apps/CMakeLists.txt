@@ -26,6 +26,11 @@ leasehold_add_test(monitor
   LINK leasehold_app
   LABELS process realtime)
 
+leasehold_add_test(changes
+  SOURCES change_finder_test.cpp
+  LINK leasehold_app
+  LABELS unit)
+
 # The program as its users run it: in Python, on each store.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(run_program_tests

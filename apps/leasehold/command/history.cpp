@@ -86,14 +86,11 @@ void print_runs(const globals& flags, const std::vector<unit_run>& runs,
   if (flags.output == "name") {
     for (auto& x : runs)
       print(as_name(x.work_id) + '\n');
-  } else if (flags.output == "ndjson") {
-    for (auto& x : runs)
-      print(to_document(to_json(x.work_id, x.run, now_us), flags.output));
   } else if (wants_document(flags)) {
-    auto all = nlohmann::ordered_json::array();
+    list_printer out{flags.output, "runs"};
     for (auto& x : runs)
-      all.push_back(to_json(x.work_id, x.run, now_us));
-    print(to_document({{"runs", std::move(all)}}, flags.output));
+      out.add(x.work_id, x.run, now_us);
+    out.finish();
   } else if (!runs.empty()) {
     auto on = canvas_of(flags);
     if (flags.output == "wide")

@@ -13,7 +13,6 @@
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
-#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <functional>
@@ -36,40 +35,66 @@ struct list_options {
 
 using unit_list = std::vector<fleet::unit_report>;
 
-void print_totals(const unit_list& units, std::int64_t now_us) {
-  std::map<std::string_view, int> counts;
-  for (auto& x : units)
-    ++counts[state_of(x, now_us)];
-  std::string summary;
-  for (auto& [state, n] : counts)
-    summary += fmt::format("{}{} {}", summary.empty() ? ": " : ", ", n, state);
-  tell(fmt::format("{} lease{}{}", units.size(), units.size() == 1 ? "" : "s",
-                   summary));
-}
+/// Prints units as they come, in any format.
+class unit_printer {
+public:
+  unit_printer(const globals& flags, bool nul, const fleet::view& view)
+    : flags_(flags), nul_(nul), view_(view),
+      prints_names_(nul || flags.output == "name"),
+      prints_document_(!prints_names_ && wants_document(flags)),
+      document_(flags.output, "leases") {
+    // nop
+  }
 
-void print_rows(const unit_list& units, const globals& flags, bool nul,
-                const fleet::view& view) {
-  if (nul || flags.output == "name") {
-    for (auto& x : units)
-      print(nul ? x.work_id + '\0' : as_name(x.work_id) + '\n');
-  } else if (flags.output == "ndjson") {
-    for (auto& x : units)
-      print(to_document(to_json(x, view), flags.output));
-  } else if (wants_document(flags)) {
-    auto all = nlohmann::ordered_json::array();
-    for (auto& x : units)
-      all.push_back(to_json(x, view));
-    print(to_document({{"leases", std::move(all)}}, flags.output));
-  } else {
-    print_records(flags, units, view);
-    if (flags.quiet)
+  void add(fleet::unit_report&& x) {
+    if (prints_names_)
+      return print(nul_ ? x.work_id + '\0' : as_name(x.work_id) + '\n');
+    if (prints_document_)
+      return document_.add(x, view_);
+    if (lines_.size() == table_part_rows) {
+      print_records(flags_, lines_, view_,
+                    total_ == lines_.size() ? table_part::first
+                                            : table_part::later);
+      lines_.clear();
+    }
+    ++counts_[state_of(x, view_.now_us)];
+    ++total_;
+    lines_.push_back(std::move(x));
+  }
+
+  void finish() {
+    if (prints_document_)
+      document_.finish();
+    if (prints_document_ || prints_names_)
       return;
-    print_totals(units, view.now_us);
+    print_records(flags_, lines_, view_,
+                  total_ == lines_.size() ? table_part::whole
+                                          : table_part::later);
+    if (flags_.quiet)
+      return;
+    std::string summary;
+    for (auto& [state, n] : counts_)
+      summary
+        += fmt::format("{}{} {}", summary.empty() ? ": " : ", ", n, state);
+    tell(fmt::format("{} lease{}{}", total_, total_ == 1 ? "" : "s", summary));
     // Paused work need not have a record.
-    for (auto& wish : view.wishes)
+    for (auto& wish : view_.wishes)
       tell(wish_text(wish));
   }
-}
+
+private:
+  static constexpr std::size_t table_part_rows = 20'000;
+
+  const globals& flags_;
+  const bool nul_;
+  const fleet::view& view_;
+  const bool prints_names_;
+  const bool prints_document_;
+  list_printer document_;
+  unit_list lines_;
+  std::size_t total_ = 0;
+  std::map<std::string_view, std::size_t> counts_;
+};
 
 /// A unit is found by its condition, and by the state of its record.
 bool is_wanted(const fleet::unit_report& x, std::int64_t now_us,
@@ -108,7 +133,7 @@ void sort(unit_list& units, const std::string& by) {
 int print_nothing(const globals& flags, const backend::store_source& source,
                   bool nul) {
   if (wants_document(flags))
-    print_rows({}, flags, nul, {});
+    unit_printer{flags, nul, {}}.finish();
   else if (!flags.quiet)
     tell(fmt::format("store {}: no leases yet; create the table with: "
                      "leasehold schema apply{}",
@@ -124,24 +149,32 @@ int list(const globals& flags, const list_options& options) {
            + flags.output);
   auto source = choose_store(flags);
   fleet::view view;
+  unit_printer out{flags, options.nul, view};
+  // Only another order than that of the store needs all units at once.
+  auto sorts = options.sort != "work";
   unit_list units;
-  auto got = for_each_unit(source, options.prefix, options.with_reserved, view,
-                           [&](fleet::unit_report x) {
-                             if (!is_wanted(x, view.now_us, options))
-                               return;
-                             // Only the last run is shown, and why a unit is
-                             // failing.
-                             if (x.runs.size() > 1 && !is_trouble(x.condition))
-                               x.runs.resize(1);
-                             x.runs.shrink_to_fit();
-                             units.push_back(std::move(x));
-                           });
-  if (got.also == ec::schema_missing)
+  auto take = [&](fleet::unit_report&& x) {
+    if (!is_wanted(x, view.now_us, options))
+      return;
+    if (!sorts)
+      return out.add(std::move(x));
+    // Only the last run is shown, and why a unit is failing.
+    if (x.runs.size() > 1 && !is_trouble(x.condition))
+      x.runs.resize(1);
+    x.runs.shrink_to_fit();
+    units.push_back(std::move(x));
+  };
+  auto got
+    = for_each_unit(source, options.prefix, options.with_reserved, view, take);
+  // The table may also have been dropped after some pages.
+  if (got.also == ec::schema_missing && view.now_us == 0)
     return print_nothing(flags, source, options.nul);
   require_ok(source, got);
   warn_about(flags, source, got);
   sort(units, options.sort);
-  print_rows(units, flags, options.nul, view);
+  for (auto& x : units)
+    out.add(std::move(x));
+  out.finish();
   return exit_code::ok;
 }
 

@@ -91,7 +91,7 @@ int show_lease(const globals& flags, const show_options& options) {
   view.now_us = found.got.now_us;
   auto unit = fleet::unit_judge{view}.judge(x, view.now_us);
   if (wants_document(flags)) {
-    auto document = to_json(unit, view);
+    auto document = to_object(unit, view);
     document["state_base64"]
       = x.state ? nlohmann::ordered_json(process::encode_base64(*x.state))
                 : nlohmann::ordered_json(nullptr);

@@ -31,11 +31,18 @@ bool is_swept(const backend::row& x, std::int64_t now_us, duration retention,
 
 int show_swept(const globals& flags, const backend::store_source& source,
                duration retention, bool include_expired) {
-  auto got = list_all(*source.open(), "");
-  require_ok(source, got);
-  std::erase_if(got.rows, [&](const backend::row& x) {
-    return !is_swept(x, got.now_us, retention, include_expired);
+  backend::list_query query{.limit = backend::history_page_rows,
+                            .with_details = true};
+  std::vector<backend::row> rows;
+  auto got = list_pages(*source.open(), query, [&](backend::listing& page) {
+    hide_reserved(page.rows, {});
+    for (auto& x : page.rows)
+      if (is_swept(x, page.now_us, retention, include_expired))
+        rows.push_back(std::move(x));
+    return true;
   });
+  require_ok(source, got);
+  got.rows = std::move(rows);
   if (flags.output == "name") {
     for (auto& x : got.rows)
       print(as_name(x.work_id) + '\n');

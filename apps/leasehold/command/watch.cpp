@@ -2,6 +2,7 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/command/interrupt.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/store/change_finder.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/document.hpp"
@@ -13,12 +14,11 @@
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
-#include <nlohmann/json.hpp>
 #include <poll.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <csignal>
-#include <unordered_map>
 
 namespace leasehold::app {
 
@@ -32,67 +32,65 @@ struct watch_options {
   bool changes_only = false;
 };
 
-/// What was seen of one lease.
-struct snapshot {
-  backend::row row;
-  std::string_view state;
-};
-
-using snapshots = std::unordered_map<std::string, snapshot>;
+std::string_view state_seen(const seen_row& x) {
+  return state_of(x.row, x.at_us);
+}
 
 /// The event between two polls, if any. Renewals and checkpoints do not count.
-std::string_view event_between(const snapshot& before, const snapshot& after) {
+std::string_view event_between(const seen_row& before, const seen_row& after) {
   // `break` first changes the token and then ends the lease.
   auto was_fenced = after.row.acquired_us != 0
                     && after.row.acquired_us == before.row.acquired_us;
-  if (before.row.number != after.row.number && !was_fenced)
-    return after.state == "held"     ? "acquired"
-           : after.state == "lapsed" ? "lapsed"
-                                     : "released";
-  if (before.state == after.state)
+  auto is_new_grant = before.row.number != after.row.number && !was_fenced;
+  auto state = state_seen(after);
+  if (!is_new_grant && state == state_seen(before))
     return {};
-  return after.state == "held"     ? "revived"
-         : after.state == "lapsed" ? "lapsed"
-                                   : "released";
+  return state == "lapsed" ? "lapsed"
+         : state != "held" ? "released"
+         : is_new_grant    ? "acquired"
+                           : "revived";
 }
 
 class watcher {
 public:
-  watcher(const globals& flags, bool changes_only)
-    : flags_(flags), canvas_(canvas_of(flags)), quiet_(changes_only) {
+  watcher(const globals& flags, backend::store& from,
+          const watch_options& options)
+    : flags_(flags), canvas_(canvas_of(flags)), quiet_(options.changes_only),
+      hides_reserved_(!options.prefix.starts_with(reserved_prefix)),
+      changes_(from, options.prefix, std::bind_front(&watcher::take, this)) {
     // nop
   }
 
-  void take(backend::listing got) {
-    now_us_ = got.now_us;
-    snapshots seen;
-    seen.reserve(got.rows.size());
-    for (auto& x : got.rows) {
-      auto state = state_of(x, now_us_);
-      auto key = x.work_id;
-      snapshot now{std::move(x), state};
-      auto before = known_.find(key);
-      if (before == known_.end())
-        print_event(first_            ? "found"
-                    : state == "held" ? "acquired"
-                                      : "appeared",
-                    now);
-      else if (auto event = event_between(before->second, now); !event.empty())
-        print_event(event, now);
-      seen.emplace(std::move(key), std::move(now));
-    }
-    for (auto& [key, gone] : known_)
-      if (!seen.contains(key))
-        print_event("deleted", gone);
-    known_ = std::move(seen);
+  backend::listing look() {
+    auto got = changes_.look();
     first_ = false;
+    return got;
   }
 
 private:
-  void print_event(std::string_view event, const snapshot& what) {
-    if (first_ && quiet_)
-      return;
+  void take(const seen_row* before, const seen_row* after) {
+    now_us_ = changes_.now_us();
+    if (after == nullptr) {
+      auto gone = *before;
+      // It has stayed held by renewals that were not read.
+      if (state_seen(gone) == "held")
+        gone.row.expires_us = std::max(gone.row.expires_us, now_us_);
+      print_event("deleted", gone);
+    } else if (before == nullptr) {
+      print_event(first_                         ? "found"
+                  : state_seen(*after) == "held" ? "acquired"
+                                                 : "appeared",
+                  *after);
+    } else if (auto event = event_between(*before, *after); !event.empty()) {
+      print_event(event, *after);
+    }
+  }
+
+  void print_event(std::string_view event, const seen_row& what) {
     auto& x = what.row;
+    if ((first_ && quiet_)
+        || (hides_reserved_ && x.work_id.starts_with(reserved_prefix)))
+      return;
     if (flags_.output == "name") {
       print(as_name(x.work_id) + '\n');
       return;
@@ -104,20 +102,25 @@ private:
                         x.number, text_of(what)));
       return;
     }
-    nlohmann::ordered_json document;
-    document["event"] = event;
-    document["at"] = rfc3339(now_us_);
-    document.update(to_json(x, now_us_));
     // A stream: one document a line, or YAML documents.
-    print(flags_.output == "yaml" ? "---\n" + to_yaml(document)
-                                  : to_document(document, "ndjson"));
+    auto is_yaml = flags_.output == "yaml";
+    if (is_yaml)
+      print("---\n");
+    document_writer out{is_yaml ? "yaml" : "ndjson"};
+    out.begin_object();
+    out.text("event", event);
+    out.time("at", now_us_);
+    auto runs = runs_of(x, now_us_);
+    write_fields(out, x, runs.empty() ? nullptr : &runs.front(), now_us_);
+    out.end();
+    out.print();
   }
 
-  std::string text_of(const snapshot& what) const {
+  std::string text_of(const seen_row& what) const {
     auto& x = what.row;
-    if (what.state == "held")
+    if (state_seen(what) == "held")
       return fmt::format("{} left", left_of(x, now_us_));
-    if (what.state == "lapsed")
+    if (state_seen(what) == "lapsed")
       return to_text(state_cell("lapsed", canvas_), canvas_);
     return to_string(x.exit);
   }
@@ -125,9 +128,10 @@ private:
   const globals& flags_;
   canvas canvas_;
   bool quiet_;
+  bool hides_reserved_;
   bool first_ = true;
   std::int64_t now_us_ = 0;
-  snapshots known_;
+  change_finder changes_;
 };
 
 /// Returns false if it was stopped, or if nobody reads any more.
@@ -147,11 +151,13 @@ int watch(const globals& flags, const watch_options& options) {
   sigset_t open;
   pthread_sigmask(SIG_BLOCK, &caught, &open);
   auto session = source.open();
-  watcher what{flags, options.changes_only};
+  watcher what{flags, *session, options};
   auto reached = false;
   auto down = false;
   do {
-    auto got = list_all(*session, options.prefix);
+    auto got = what.look();
+    if (finish_output(exit_code::ok) != exit_code::ok)
+      return exit_code::io_failed;
     if (got.code != ec::none) {
       // Retry only if the store has been reachable before.
       if (!reached
@@ -166,9 +172,6 @@ int watch(const globals& flags, const watch_options& options) {
       complain(source, "reachable again");
     reached = true;
     down = false;
-    what.take(std::move(got));
-    if (finish_output(exit_code::ok) != exit_code::ok)
-      return exit_code::io_failed;
   } while (pause_for(interval, open));
   return exit_code::ok;
 }

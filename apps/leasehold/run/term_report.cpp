@@ -152,7 +152,8 @@ std::string to_json_line(const term_report& x, const run_settings& settings,
   line["detail"] = x.detail;
   run_record run{.began_us = x.began_us,
                  .ended_us = x.began_us + x.took.count()};
-  add_times(line, &run, 0);
+  line.update(
+    make_object([&run](document_writer& out) { write_times(out, &run, 0); }));
   // Valid JSON on one line, whatever bytes a message contains.
   return to_json_text(line, -1) + '\n';
 }

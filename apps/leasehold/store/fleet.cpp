@@ -59,20 +59,22 @@ fleet::view try_view(const backend::store_source& source,
 backend::listing
 for_each_unit(const backend::store_source& source, const std::string& prefix,
               bool with_reserved, fleet::view& all,
-              const std::function<void(fleet::unit_report)>& take) {
+              const std::function<void(fleet::unit_report&&)>& take) {
   auto session = source.open();
   std::optional<fleet::unit_judge> judge;
-  return list_pages(*session, fleet::overview_query(prefix),
-                    [&](backend::listing& page) {
-                      if (!judge)
-                        judge.emplace(all = try_view(source, *session));
-                      all.now_us = page.now_us;
-                      if (!with_reserved)
-                        hide_reserved(page.rows, prefix);
-                      for (auto& x : page.rows)
-                        take(judge->judge(std::move(x), page.now_us));
-                      return true;
-                    });
+  return list_pages(
+    *session, fleet::overview_query(prefix),
+    [&](backend::listing& page) {
+      if (!judge)
+        judge.emplace(all = try_view(source, *session));
+      all.now_us = page.now_us;
+      if (!with_reserved)
+        hide_reserved(page.rows, prefix);
+      for (auto& x : page.rows)
+        take(judge->judge(std::move(x), page.now_us));
+      return true;
+    },
+    true);
 }
 
 } // namespace leasehold::app

@@ -37,7 +37,7 @@ fleet::view try_view(const backend::store_source& source, backend::store& from);
 backend::listing
 for_each_unit(const backend::store_source& source, const std::string& prefix,
               bool with_reserved, fleet::view& all,
-              const std::function<void(fleet::unit_report)>& take);
+              const std::function<void(fleet::unit_report&&)>& take);
 
 /// Reports the error and fails unless the call has succeeded.
 template <class T>

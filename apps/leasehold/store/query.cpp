@@ -10,25 +10,20 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
+#include <future>
 
 namespace leasehold::app {
 
-namespace {
-
 using namespace std::chrono_literals;
 
-// Bounds the time and memory that one call takes.
-constexpr std::uint32_t page_rows = 5000;
-
-} // namespace
-
-backend::listing
-list_pages(backend::store& from, backend::list_query query,
-           const std::function<bool(backend::listing&)>& take) {
+backend::listing list_pages(backend::store& from, backend::list_query query,
+                            const std::function<bool(backend::listing&)>& take,
+                            bool reads_ahead) {
   backend::listing result;
-  for (;;) {
-    auto got = from.list(query);
+  auto read = [&] { return from.list(query); };
+  std::future<backend::listing> next;
+  for (auto is_first = true;; is_first = false) {
+    auto got = next.valid() ? next.get() : read();
     if (got.code != ec::none)
       return got;
     result.now_us = got.now_us;
@@ -38,25 +33,12 @@ list_pages(backend::store& from, backend::list_query query,
     auto full = got.rows.size() == query.limit;
     if (full)
       query.after = got.rows.back().work_id;
+    // Deferred if there is no thread to be had.
+    if (full && reads_ahead && !is_first)
+      next = std::async(std::launch::async | std::launch::deferred, read);
     if (!take(got) || !full)
       return result;
   }
-}
-
-backend::listing list_all(backend::store& from, const std::string& prefix) {
-  backend::list_query query;
-  query.with_details = true;
-  query.prefix = prefix;
-  query.limit = page_rows;
-  std::vector<backend::row> rows;
-  auto result = list_pages(from, query, [&](backend::listing& page) {
-    hide_reserved(page.rows, prefix);
-    std::move(page.rows.begin(), page.rows.end(), std::back_inserter(rows));
-    return true;
-  });
-  if (result.code == ec::none)
-    result.rows = std::move(rows);
-  return result;
 }
 
 void hide_reserved(std::vector<backend::row>& rows, std::string_view prefix) {

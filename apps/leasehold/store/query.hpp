@@ -26,12 +26,11 @@ struct finding {
 
 /// Passes `take` each page of what `query` selects, with at most `query.limit`
 /// rows, until it returns false. Returns the first failure, or else a listing
-/// without rows.
+/// without rows. With `reads_ahead`, another thread reads on while `take` runs,
+/// which may then use `from` only for the first page.
 backend::listing list_pages(backend::store& from, backend::list_query query,
-                            const std::function<bool(backend::listing&)>& take);
-
-/// All rows whose work IDs start with `prefix`, or the first failure.
-backend::listing list_all(backend::store& from, const std::string& prefix);
+                            const std::function<bool(backend::listing&)>& take,
+                            bool reads_ahead = false);
 
 /// Removes the records of the fleet, unless `prefix` asks for them.
 void hide_reserved(std::vector<backend::row>& rows, std::string_view prefix);

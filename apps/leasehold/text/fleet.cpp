@@ -57,17 +57,19 @@ std::string wish_note(const fleet::view& all, std::string_view work_id) {
   return on_one_line(x->reason.empty() ? text : text + ": " + x->reason);
 }
 
+void write_fields(document_writer& out, const fleet::wish& x) {
+  out.text("kind", to_string(x.kind));
+  out.text("subject", subject_of(x));
+  out.text("by", x.by);
+  out.text_or_null("reason", x.reason);
+  out.time("since", x.since_us);
+  out.time_or_null("until", x.until_us);
+  out.flag("stop", x.stop || x.kind == wish_kind::handover);
+  out.text("text", wish_text(x));
+}
+
 ordered_json to_json(const fleet::wish& x) {
-  ordered_json result;
-  result["kind"] = to_string(x.kind);
-  result["subject"] = subject_of(x);
-  result["by"] = x.by;
-  result["reason"] = text_or_null(x.reason);
-  result["since"] = rfc3339(x.since_us);
-  result["until"] = time_or_null(x.until_us);
-  result["stop"] = x.stop || x.kind == wish_kind::handover;
-  result["text"] = wish_text(x);
-  return result;
+  return to_object(x);
 }
 
 ordered_json to_json(const std::vector<fleet::wish>& all) {
@@ -95,22 +97,28 @@ ordered_json to_json(const std::vector<fleet::member>& all) {
   return result;
 }
 
-ordered_json to_json(const fleet::unit_report& x, const fleet::view& all) {
-  auto or_null = [](const fleet::wish* found) {
-    return found == nullptr ? ordered_json(nullptr) : to_json(*found);
+void write_fields(document_writer& out, const fleet::unit_report& x,
+                  const fleet::view& all) {
+  auto object_or_null = [&out](std::string_view key, auto* found, auto write) {
+    if (found == nullptr)
+      return out.null(key);
+    out.begin_object(key);
+    write(*found);
+    out.end();
   };
-  auto result = to_json(x.record.value_or(backend::row{}), all.now_us);
+  auto write_wish = [&out](const fleet::wish& y) { write_fields(out, y); };
   auto* last = x.runs.empty() ? nullptr : &x.runs.front();
-  add_times(result, last, all.now_us);
-  result["pause"] = or_null(pause_of(all, x.work_id));
-  result["handover"] = or_null(handover_of(all, x.work_id));
-  result["condition"] = to_string(x.condition);
-  result["due_at"] = time_or_null(x.due_us);
-  result["late"] = x.is_late;
-  result["progress"] = to_json(x.progress);
-  result["last_run"] = last == nullptr ? ordered_json(nullptr)
-                                       : to_json(x.work_id, *last, all.now_us);
-  return result;
+  if (x.record)
+    write_fields(out, *x.record, last, all.now_us);
+  object_or_null("pause", pause_of(all, x.work_id), write_wish);
+  object_or_null("handover", handover_of(all, x.work_id), write_wish);
+  out.text("condition", to_string(x.condition));
+  out.time_or_null("due_at", x.due_us);
+  out.flag("late", x.is_late);
+  write_progress(out, x.progress);
+  object_or_null("last_run", last, [&](const run_record& run) {
+    write_fields(out, x.work_id, run, all.now_us);
+  });
 }
 
 } // namespace leasehold::app

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/fleet/overview.hpp"
+#include "leasehold/text/document_writer.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -28,6 +29,8 @@ std::string subject_of(const fleet::wish& x);
 /// The pause or handover of a unit, short enough for a table; or empty.
 std::string wish_note(const fleet::view& all, std::string_view work_id);
 
+void write_fields(document_writer& out, const fleet::wish& x);
+
 nlohmann::ordered_json to_json(const fleet::wish& x);
 
 nlohmann::ordered_json to_json(const std::vector<fleet::wish>& all);
@@ -36,7 +39,7 @@ nlohmann::ordered_json to_json(const std::vector<fleet::member>& all);
 
 /// A lease with the wishes that apply to it, its condition and its last run.
 /// @pre It has a record.
-nlohmann::ordered_json to_json(const fleet::unit_report& x,
-                               const fleet::view& all);
+void write_fields(document_writer& out, const fleet::unit_report& x,
+                  const fleet::view& all);
 
 } // namespace leasehold::app

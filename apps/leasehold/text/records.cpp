@@ -96,33 +96,34 @@ std::string_view state_of(const backend::row& x, std::int64_t now_us) {
   return x.expires_us >= now_us ? "held" : "lapsed";
 }
 
+void write_fields(document_writer& out, const backend::row& x,
+                  const run_record* last, std::int64_t now_us) {
+  auto state = state_of(x, now_us);
+  out.text("work_id", x.work_id);
+  out.text("state", state);
+  out.text_or_null("holder_id",
+                   state == "held" ? std::string_view{x.holder_id} : "");
+  out.text("last_holder_id", x.holder_id);
+  out.number("token", x.number);
+  out.time("expires_at", x.expires_us);
+  out.seconds("left_seconds", x.expires_us - now_us);
+  out.time("acquired_at", x.acquired_us);
+  out.time("updated_at", x.updated_us);
+  out.text_or_null("exit", x.exit == exit_mode::none ? "" : to_string(x.exit));
+  out.text("previous_exit", to_string(x.previous_exit));
+  out.text_or_null("previous_holder_id", x.previous_holder_id);
+  out.number("state_bytes", x.state_bytes.value_or(0),
+             x.state_bytes.has_value());
+  out.text_or_null("contact", x.details.contact);
+  out.text("exit_reason", to_string(x.details.reason));
+  out.time_or_null("last_success_began_at", x.details.success_began_us);
+  out.time_or_null("last_success_ended_at", x.details.success_ended_us);
+  write_times(out, last, now_us);
+}
+
 nlohmann::ordered_json to_json(const backend::row& x, std::int64_t now_us) {
-  auto held = state_of(x, now_us) == "held";
-  nlohmann::ordered_json result;
-  result["work_id"] = x.work_id;
-  result["state"] = state_of(x, now_us);
-  result["holder_id"] = held ? text_or_null(x.holder_id) : nullptr;
-  result["last_holder_id"] = x.holder_id;
-  result["token"] = x.number;
-  result["expires_at"] = rfc3339(x.expires_us);
-  result["left_seconds"]
-    = static_cast<double>(x.expires_us - now_us) / 1'000'000;
-  result["acquired_at"] = rfc3339(x.acquired_us);
-  result["updated_at"] = rfc3339(x.updated_us);
-  result["exit"] = x.exit == exit_mode::none
-                     ? nlohmann::ordered_json(nullptr)
-                     : nlohmann::ordered_json(to_string(x.exit));
-  result["previous_exit"] = to_string(x.previous_exit);
-  result["previous_holder_id"] = text_or_null(x.previous_holder_id);
-  result["state_bytes"] = x.state_bytes ? nlohmann::ordered_json(*x.state_bytes)
-                                        : nlohmann::ordered_json(nullptr);
-  result["contact"] = text_or_null(x.details.contact);
-  result["exit_reason"] = to_string(x.details.reason);
-  result["last_success_began_at"] = time_or_null(x.details.success_began_us);
-  result["last_success_ended_at"] = time_or_null(x.details.success_ended_us);
   auto runs = runs_of(x, now_us);
-  add_times(result, runs.empty() ? nullptr : &runs.front(), now_us);
-  return result;
+  return to_object(x, runs.empty() ? nullptr : &runs.front(), now_us);
 }
 
 std::string left_of(const backend::row& x, std::int64_t now_us) {
@@ -162,7 +163,7 @@ cell exit_cell(exit_mode mode, const canvas& on) {
 
 void print_records(const globals& flags,
                    const std::vector<fleet::unit_report>& units,
-                   const fleet::view& all,
+                   const fleet::view& all, table_part part,
                    const std::vector<std::string>& when) {
   constexpr std::array names{
     "WHEN",      "WORK",     "STATE",           "HOLDER",
@@ -180,6 +181,7 @@ void print_records(const globals& flags,
   for (std::size_t i = 0; i < names.size(); ++i) {
     auto is_used = [i](auto& line) { return !line[i].text.empty(); };
     if ((i < work_column || i > (wide ? previous_column : exit_column))
+        && (part == table_part::whole || i < progress_column)
         && std::ranges::none_of(lines, is_used))
       continue;
     lines[0][i].text = names[i];
@@ -187,7 +189,7 @@ void print_records(const globals& flags,
       if (!is_used(line))
         line[i].text = "-";
   }
-  if (flags.no_headers)
+  if (flags.no_headers || part == table_part::later)
     lines.erase(lines.begin());
   constexpr std::array<std::size_t, 6> minor{previous_column, acquired_column,
                                              size_column,     updated_column,
@@ -209,7 +211,7 @@ void print_records(const globals& flags, const std::vector<backend::row>& rows,
   units.reserve(rows.size());
   for (auto& x : rows)
     units.push_back(judge.judge(x, now_us));
-  print_records(flags, units, alone, when);
+  print_records(flags, units, alone, table_part::whole, when);
 }
 
 } // namespace leasehold::app

@@ -5,6 +5,7 @@
 
 #include "leasehold/backend/store.hpp"
 #include "leasehold/fleet/overview.hpp"
+#include "leasehold/text/document_writer.hpp"
 #include "leasehold/text/table.hpp"
 
 #include <nlohmann/json.hpp>
@@ -26,6 +27,10 @@ std::string_view state_of(const fleet::unit_report& x, std::int64_t now_us);
 /// null, never absent.
 nlohmann::ordered_json to_json(const backend::row& x, std::int64_t now_us);
 
+/// The same, with the times of its `last` run, if that is not null.
+void write_fields(document_writer& out, const backend::row& x,
+                  const run_record* last, std::int64_t now_us);
+
 /// The time left on a lease; "-" after its release.
 std::string left_of(const backend::row& x, std::int64_t now_us);
 
@@ -40,11 +45,15 @@ cell state_cell(std::string_view state, const canvas& on);
 
 cell exit_cell(exit_mode mode, const canvas& on);
 
+/// A long table is printed in parts, each aligned by itself. They all have the
+/// columns for progress and notes, and only the first has a header.
+enum class table_part : std::uint8_t { whole, first, later };
+
 /// Prints the table of `list`, for units that have a record. `when`, if not
 /// empty, labels each row in an extra first column.
 void print_records(const globals& flags,
                    const std::vector<fleet::unit_report>& units,
-                   const fleet::view& all,
+                   const fleet::view& all, table_part part,
                    const std::vector<std::string>& when = {});
 
 /// The same for rows, as if there were no members and wishes.

@@ -2,7 +2,6 @@
 #include "leasehold/text/runs.hpp"
 
 #include "leasehold/internal/text.hpp"
-#include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
@@ -249,45 +248,41 @@ std::string runs_table(const std::vector<unit_run>& all, std::int64_t now_us,
     {.below = 8, .last = took, .name = 0, .last_elastic = holder});
 }
 
-void add_times(nlohmann::ordered_json& to, const run_record* x,
-               std::int64_t now_us) {
+void write_times(document_writer& out, const run_record* x,
+                 std::int64_t now_us) {
   auto is_known = x != nullptr && x->began_us != 0;
-  to["began_at"] = time_or_null(is_known ? x->began_us : 0);
-  to["ended_at"] = time_or_null(is_known ? x->ended_us : 0);
-  to["duration_seconds"] = nullptr;
+  out.time_or_null("began_at", is_known ? x->began_us : 0);
+  out.time_or_null("ended_at", is_known ? x->ended_us : 0);
   if (is_known)
-    to["duration_seconds"] = to_seconds(length_of(*x, now_us));
+    out.seconds("duration_seconds", length_of(*x, now_us).count());
+  else
+    out.null("duration_seconds");
 }
 
-nlohmann::ordered_json to_json(const std::string& work_id, const run_record& x,
-                               std::int64_t now_us) {
-  auto or_null = [](bool is_known, auto value) {
-    return is_known ? nlohmann::ordered_json(value)
-                    : nlohmann::ordered_json(nullptr);
-  };
-  nlohmann::ordered_json result;
-  result["work_id"] = work_id;
-  result["holder_id"] = x.holder_id;
-  result["token"] = x.number;
-  add_times(result, &x, now_us);
-  result["last_seen_at"] = time_or_null(x.seen_us);
-  result["ending"] = to_string(x.ending);
-  result["why"] = text_or_null(why_text(x));
-  result["exit_code"]
-    = or_null(x.note.exit_code.has_value(), x.note.exit_code.value_or(0));
-  result["signal"] = or_null(x.note.signal != 0, x.note.signal);
-  result["state_bytes"] = or_null(x.state_bytes != 0, x.state_bytes);
-  result["progress"] = to_json(x.note.progress);
-  return result;
+void write_fields(document_writer& out, const std::string& work_id,
+                  const run_record& x, std::int64_t now_us) {
+  out.text("work_id", work_id);
+  out.text("holder_id", x.holder_id);
+  out.number("token", x.number);
+  write_times(out, &x, now_us);
+  out.time_or_null("last_seen_at", x.seen_us);
+  out.text("ending", to_string(x.ending));
+  out.text_or_null("why", why_text(x));
+  out.number("exit_code", x.note.exit_code.value_or(0),
+             x.note.exit_code.has_value());
+  out.number("signal", x.note.signal, x.note.signal != 0);
+  out.number("state_bytes", x.state_bytes, x.state_bytes != 0);
+  write_progress(out, x.note.progress);
 }
 
-nlohmann::ordered_json to_json(const std::optional<run_progress>& x) {
+void write_progress(document_writer& out,
+                    const std::optional<run_progress>& x) {
   if (!x)
-    return nullptr;
-  nlohmann::ordered_json result{{"done", x->done}, {"total", nullptr}};
-  if (x->total != 0)
-    result["total"] = x->total;
-  return result;
+    return out.null("progress");
+  out.begin_object("progress");
+  out.number("done", x->done);
+  out.number("total", x->total, x->total != 0);
+  out.end();
 }
 
 } // namespace leasehold::app

@@ -5,9 +5,8 @@
 #pragma once
 
 #include "leasehold/fleet/overview.hpp"
+#include "leasehold/text/document_writer.hpp"
 #include "leasehold/text/table.hpp"
-
-#include <nlohmann/json.hpp>
 
 #include <cstdint>
 #include <optional>
@@ -69,13 +68,13 @@ struct unit_run {
 std::string runs_table(const std::vector<unit_run>& all, std::int64_t now_us,
                        bool with_work, bool with_header, const canvas& on);
 
-/// Adds `began_at`, `ended_at` and `duration_seconds`; null without a run.
-void add_times(nlohmann::ordered_json& to, const run_record* x,
-               std::int64_t now_us);
+/// Writes `began_at`, `ended_at` and `duration_seconds`; null without a run.
+void write_times(document_writer& out, const run_record* x,
+                 std::int64_t now_us);
 
-nlohmann::ordered_json to_json(const std::string& work_id, const run_record& x,
-                               std::int64_t now_us);
+void write_fields(document_writer& out, const std::string& work_id,
+                  const run_record& x, std::int64_t now_us);
 
-nlohmann::ordered_json to_json(const std::optional<run_progress>& x);
+void write_progress(document_writer& out, const std::optional<run_progress>& x);
 
 } // namespace leasehold::app

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/store/change_finder.hpp"
+
+#include "leasehold/store/query.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace leasehold::app {
+
+namespace {
+
+constexpr std::size_t block_rows = 256;
+constexpr std::size_t blocks_per_statement = 256;
+
+} // namespace
+
+change_finder::change_finder(backend::store& from, std::string prefix,
+                             on_record tell)
+  : from_(from), digests_(dynamic_cast<internal::digest_source*>(&from)),
+    prefix_(std::move(prefix)), tell_(std::move(tell)) {
+  // nop
+}
+
+backend::listing change_finder::look() {
+  for (auto& range : suspect_ranges())
+    if (auto got = read_range(range); got.code != ec::none)
+      return got;
+  return {};
+}
+
+std::vector<change_finder::id_range> change_finder::suspect_ranges() {
+  const id_range all{{}, {}, backend::history_page_rows};
+  // One statement reads that many anyway.
+  if (digests_ == nullptr
+      || blocks_.size() * block_rows <= backend::history_page_rows)
+    return {all};
+  // The first block and what follows the last have no two bounds.
+  auto pos = blocks_.begin();
+  std::vector<id_range> result{{{}, pos->first, pos->second.digest.rows}};
+  auto add = [&result](id_range next) {
+    if (result.back().last != next.after)
+      return result.push_back(std::move(next));
+    result.back().last = std::move(next.last);
+    result.back().known_rows += next.known_rows;
+  };
+  while (std::next(pos) != blocks_.end()) {
+    std::vector<std::string> bounds;
+    for (auto i = pos;
+         i != blocks_.end() && bounds.size() <= blocks_per_statement; ++i)
+      bounds.push_back(i->first);
+    auto found = digests_->digests(bounds);
+    if (!found)
+      return {all};
+    for (std::size_t i = 0; i < found->size(); ++i)
+      if (auto& known = (++pos)->second.digest; known != (*found)[i])
+        add({bounds[i], bounds[i + 1], std::max(known.rows, (*found)[i].rows)});
+  }
+  add({pos->first, {}, backend::history_page_rows});
+  return result;
+}
+
+backend::listing change_finder::read_range(const id_range& range) {
+  backend::list_query query{
+    .prefix = prefix_, .after = range.after, .with_details = true};
+  query.limit = static_cast<std::uint32_t>(std::clamp<std::int64_t>(
+    range.known_rows, block_rows, backend::history_page_rows));
+  auto after = range.after;
+  return list_pages(from_, query, [&](backend::listing& page) {
+    now_us_ = page.now_us;
+    // A page that is not full has all that follows.
+    std::optional<std::string> last;
+    if (page.rows.size() == query.limit)
+      last = page.rows.back().work_id;
+    replace({after, last}, std::move(page.rows));
+    after = last.value_or("");
+    return !range.last || after < *range.last;
+  });
+}
+
+void change_finder::replace(const id_range& range,
+                            std::vector<backend::row> rows) {
+  auto is_past
+    = [&](const std::string& id) { return range.last && id > *range.last; };
+  std::vector<seen_row> result;
+  result.reserve(rows.size() + 2 * block_rows);
+  auto next = rows.begin();
+  auto take_next = [&](const seen_row* before) {
+    result.push_back({std::move(*next++), now_us_});
+    tell_(before, &result.back());
+  };
+  std::vector<seen_row> known;
+  auto pos = blocks_.upper_bound(range.after);
+  // New records at the end join the last block.
+  if (pos == blocks_.end() && pos != blocks_.begin() && !rows.empty())
+    --pos;
+  for (auto is_last = false; pos != blocks_.end() && !is_last;
+       pos = blocks_.erase(pos)) {
+    is_last = range.last && pos->first >= *range.last;
+    known.clear();
+    unpack_rows(pos->second.rows, known);
+    for (auto& old : known) {
+      auto& id = old.row.work_id;
+      while (next != rows.end() && next->work_id < id)
+        take_next(nullptr);
+      if (next != rows.end() && next->work_id == id)
+        take_next(&old);
+      else if (id <= range.after || is_past(id))
+        result.push_back(std::move(old));
+      else
+        tell_(&old, nullptr);
+    }
+  }
+  while (next != rows.end())
+    take_next(nullptr);
+  // Of equal size, so that none is left small.
+  auto count = (result.size() + block_rows - 1) / block_rows;
+  for (std::span<const seen_row> rest{result}; count > 0; --count) {
+    auto part = rest.first(rest.size() / count);
+    rest = rest.subspan(part.size());
+    auto& made = blocks_[part.back().row.work_id];
+    made.rows = pack_rows(part);
+    for (auto& x : part)
+      made.digest.add(x.row, x.at_us);
+  }
+}
+
+} // namespace leasehold::app

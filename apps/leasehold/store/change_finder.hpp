@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/internal/digests.hpp"
+#include "leasehold/store/packed_rows.hpp"
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace leasehold::app {
+
+/// Compares the records of a store with what it saw last. It remembers them in
+/// packed blocks, and reads a block again only if the store's digest of it
+/// differs or the store has none.
+class change_finder {
+public:
+  /// `before` is null for a new record, `after` for a deleted one. Also called
+  /// for records that were read again and are the same.
+  using on_record
+    = std::function<void(const seen_row* before, const seen_row* after)>;
+
+  change_finder(backend::store& from, std::string prefix, on_record tell);
+
+  /// Returns the first failure, or else a listing without rows. The next call
+  /// makes up for a failed one, and repeats nothing.
+  backend::listing look();
+
+  /// The store's time at the last read.
+  std::int64_t now_us() const noexcept {
+    return now_us_;
+  }
+
+private:
+  struct block {
+    std::string rows;
+    internal::digest digest;
+  };
+
+  /// The work IDs above `after`, up to and including `last` if there is one.
+  struct id_range {
+    std::string after;
+    std::optional<std::string> last;
+    std::int64_t known_rows = 0;
+  };
+
+  std::vector<id_range> suspect_ranges();
+
+  backend::listing read_range(const id_range& range);
+
+  /// Replaces what is known of `range` by `rows`.
+  void replace(const id_range& range, std::vector<backend::row> rows);
+
+  backend::store& from_;
+  /// Null if the store has none.
+  internal::digest_source* digests_;
+  const std::string prefix_;
+  const on_record tell_;
+  /// By their last work ID.
+  std::map<std::string, block> blocks_;
+  std::int64_t now_us_ = 0;
+};
+
+} // namespace leasehold::app

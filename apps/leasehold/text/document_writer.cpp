@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/text/document_writer.hpp"
+
+#include "leasehold/duration.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/output.hpp"
+
+#include <charconv>
+#include <cstdlib>
+#include <cstring>
+#include <utility>
+
+namespace leasehold::app {
+
+document_writer::document_writer(std::string_view output)
+  : is_yaml_(output == "yaml"), is_one_line_(output == "ndjson") {
+  // nop
+}
+
+namespace {
+
+[[gnu::always_inline]] inline char* put_bytes(char* to,
+                                              std::string_view bytes) {
+  std::memcpy(to, bytes.data(), bytes.size());
+  return to + bytes.size();
+}
+
+[[gnu::always_inline]] inline char* put_line_start(char* to,
+                                                   std::size_t depth) {
+  for (*to++ = '\n'; depth > 0; --depth)
+    to = put_bytes(to, "  ");
+  return to;
+}
+
+} // namespace
+
+char* document_writer::start_value(std::string_view key, std::size_t bytes) {
+  auto* to = make_room(key.size() + bytes);
+  if (levels_.empty())
+    return to;
+  auto& parent = levels_.back();
+  auto is_first = std::exchange(parent.is_empty, false);
+  if (is_yaml_) {
+    // The first key of an item shares the line of its dash.
+    auto depth = levels_.size() - 1;
+    if (!is_first || (depth > 0 && !levels_[depth - 1].is_list))
+      to = put_line_start(to, depth);
+    if (parent.is_list)
+      return put_bytes(to, "- ");
+    return put_bytes(put_bytes(to, key), bytes > 0 ? ": " : ":");
+  }
+  if (!is_first)
+    *to++ = ',';
+  if (!is_one_line_)
+    to = put_line_start(to, levels_.size());
+  if (parent.is_list)
+    return to;
+  *to++ = '"';
+  return put_bytes(put_bytes(to, key), "\": ") - (is_one_line_ ? 1 : 0);
+}
+
+void document_writer::begin(std::string_view key, bool is_list) {
+  auto* to = start_value(key, 0);
+  if (!is_yaml_)
+    *to++ = is_list ? '[' : '{';
+  keep(to);
+  levels_.push_back({is_list});
+}
+
+void document_writer::end() {
+  auto* to = make_room(0);
+  auto ended = levels_.back();
+  levels_.pop_back();
+  if (!is_yaml_) {
+    if (!ended.is_empty && !is_one_line_)
+      to = put_line_start(to, levels_.size());
+    *to++ = ended.is_list ? ']' : '}';
+  } else if (ended.is_empty) {
+    if (!levels_.empty() && !levels_.back().is_list)
+      *to++ = ' ';
+    to = put_bytes(to, ended.is_list ? "[]" : "{}");
+  }
+  if (levels_.empty())
+    *to++ = '\n';
+  keep(to);
+}
+
+void document_writer::null(std::string_view key) {
+  keep(put_bytes(start_value(key, 4), "null"));
+}
+
+void document_writer::literal(std::string_view key, std::string_view value) {
+  keep(put_bytes(start_value(key, value.size()), value));
+}
+
+void document_writer::quoted(std::string_view key, std::string_view value) {
+  auto* to = start_value(key, value.size() + 2);
+  keep(put_bytes(put_bytes(put_bytes(to, "\""), value), "\""));
+}
+
+void document_writer::text(std::string_view key, std::string_view value) {
+  static constexpr auto needs_care = [] {
+    std::array<bool, 256> result{};
+    for (std::size_t c = 0; c < result.size(); ++c)
+      result[c] = c < ' ' || c > '~' || c == '"' || c == '\\';
+    return result;
+  }();
+  auto is_special = false;
+  for (auto c : value)
+    is_special |= needs_care[static_cast<unsigned char>(c)];
+  if (!is_special)
+    quoted(key, value);
+  else
+    literal(key, to_json_string(value));
+}
+
+void document_writer::text_or_null(std::string_view key,
+                                   std::string_view value) {
+  if (value.empty())
+    null(key);
+  else
+    text(key, value);
+}
+
+void document_writer::seconds(std::string_view key, std::int64_t microseconds) {
+  constexpr std::int64_t second = 1'000'000;
+  constexpr std::size_t room = 32;
+  auto* to = start_value(key, room);
+  if (microseconds < 0)
+    *to++ = '-';
+  auto* point = std::to_chars(to, to + 20, std::abs(microseconds / second)).ptr;
+  // The leading 1 keeps the zeros, and gives way to the point.
+  std::to_chars(point, point + 7, second + std::abs(microseconds % second));
+  *point = '.';
+  for (to = point + 7; to > point + 2 && to[-1] == '0';)
+    --to;
+  keep(to);
+}
+
+void document_writer::time(std::string_view key, std::int64_t time_us) {
+  auto millis
+    = std::chrono::floor<std::chrono::milliseconds>(duration{time_us});
+  auto& known
+    = times_[static_cast<std::size_t>(millis.count()) % times_.size()];
+  if (known.second.empty() || known.first != millis)
+    known = {millis, rfc3339(time_us)};
+  quoted(key, known.second);
+}
+
+void document_writer::time_or_null(std::string_view key, std::int64_t time_us) {
+  if (time_us == 0)
+    null(key);
+  else
+    time(key, time_us);
+}
+
+void document_writer::print() {
+  app::print(written());
+  size_ = 0;
+}
+
+void document_writer::print_if_full() {
+  if (size_ >= std::size_t{64} * 1024)
+    print();
+}
+
+nlohmann::ordered_json
+make_object(const std::function<void(document_writer&)>& write) {
+  document_writer out{"ndjson"};
+  out.begin_object();
+  write(out);
+  out.end();
+  return nlohmann::ordered_json::parse(out.written());
+}
+
+list_printer::list_printer(std::string_view output, std::string_view key)
+  : out_(output), is_one_document_(output != "ndjson") {
+  if (!is_one_document_)
+    return;
+  out_.begin_object();
+  out_.begin_list(key);
+}
+
+void list_printer::finish() {
+  if (is_one_document_) {
+    out_.end();
+    out_.end();
+  }
+  out_.print();
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <nlohmann/json.hpp>
+
+#include <array>
+#include <charconv>
+#include <chrono>
+#include <concepts>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace leasehold::app {
+
+/// Writes a document field by field, as `to_document` lays it out, without
+/// building it first. Keys must need no escaping; in a list they are empty.
+class document_writer {
+public:
+  /// `output` is json, ndjson or yaml.
+  explicit document_writer(std::string_view output);
+
+  void begin_object(std::string_view key = {}) {
+    begin(key, false);
+  }
+
+  void begin_list(std::string_view key) {
+    begin(key, true);
+  }
+
+  /// Ends the innermost object or list.
+  void end();
+
+  void null(std::string_view key);
+
+  void flag(std::string_view key, bool value) {
+    literal(key, value ? "true" : "false");
+  }
+
+  void text(std::string_view key, std::string_view value);
+
+  /// Null if it is empty.
+  void text_or_null(std::string_view key, std::string_view value);
+
+  template <std::integral Number>
+  void number(std::string_view key, Number value, bool is_known = true) {
+    if (!is_known)
+      return null(key);
+    constexpr std::size_t room = 20;
+    auto* to = start_value(key, room);
+    keep(std::to_chars(to, to + room, value).ptr);
+  }
+
+  void seconds(std::string_view key, std::int64_t microseconds);
+
+  /// RFC 3339.
+  void time(std::string_view key, std::int64_t time_us);
+
+  /// Null for 0.
+  void time_or_null(std::string_view key, std::int64_t time_us);
+
+  std::string_view written() const noexcept {
+    return {buffer_.data(), size_};
+  }
+
+  /// Prints what is written, and forgets it.
+  void print();
+
+  /// The same, if that is worth a system call.
+  void print_if_full();
+
+private:
+  struct level {
+    bool is_list = false;
+    bool is_empty = true;
+  };
+
+  void begin(std::string_view key, bool is_list);
+
+  /// Returns where to write up to `bytes`; `keep` takes the end.
+  char* make_room(std::size_t bytes) {
+    // And for indentation and punctuation.
+    auto needed = size_ + bytes + 2 * levels_.size() + 16;
+    if (buffer_.size() < needed) [[unlikely]]
+      buffer_.resize(2 * needed);
+    return buffer_.data() + size_;
+  }
+
+  /// The same after the key and all else that goes before a value; `bytes` is 0
+  /// for an object or a list.
+  char* start_value(std::string_view key, std::size_t bytes);
+
+  void keep(const char* end) {
+    size_ = static_cast<std::size_t>(end - buffer_.data());
+  }
+
+  void literal(std::string_view key, std::string_view value);
+
+  void quoted(std::string_view key, std::string_view value);
+
+  const bool is_yaml_;
+  const bool is_one_line_;
+  std::vector<level> levels_;
+  /// A record has most of its times twice.
+  std::array<std::pair<std::chrono::milliseconds, std::string>, 7> times_;
+  std::string buffer_;
+  std::size_t size_ = 0;
+};
+
+/// An object with the fields that `write` writes.
+nlohmann::ordered_json
+make_object(const std::function<void(document_writer&)>& write);
+
+/// An object with the fields that `write_fields` has for these arguments.
+template <class... Ts>
+nlohmann::ordered_json to_object(const Ts&... xs) {
+  return make_object([&](document_writer& out) { write_fields(out, xs...); });
+}
+
+/// Prints a list item by item: as `{KEY: [...]}`, or one object a line. Without
+/// `finish` the document stays open, so that no reader takes it for whole.
+class list_printer {
+public:
+  list_printer(std::string_view output, std::string_view key);
+
+  template <class... Ts>
+  void add(const Ts&... xs) {
+    out_.begin_object();
+    write_fields(out_, xs...);
+    out_.end();
+    out_.print_if_full();
+  }
+
+  void finish();
+
+private:
+  document_writer out_;
+  const bool is_one_document_;
+};
+
+} // namespace leasehold::app

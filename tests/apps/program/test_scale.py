@@ -1,0 +1,119 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Large stores, and what a start costs."""
+
+import json
+import os
+import re
+import subprocess
+import unittest
+
+import worlds
+
+#: The libraries that only some commands need.
+OPTIONAL = {"libpq", "libmariadb", "libhiredis", "libssl", "libmicrohttpd"}
+
+
+class LargeStore(worlds.ProgramTest):
+    stores = ("sqlite", "postgres")
+
+    def setUp(self):
+        super().setUp()
+        self.assertEqual(self.world.run("schema", "apply").code, 0)
+
+    def start(self, *args, **more):
+        return self.world.spawn(
+            [worlds.PROGRAM, *args, "-s", self.world.url], **more,
+            env=self.world.environment({"LEASEHOLD_TIMEOUT": "1m"}))
+
+    def peak_mib(self, process):
+        with open(f"/proc/{process.pid}/status") as f:
+            return int(re.search(r"VmHWM:\s+(\d+)", f.read())[1]) / 1024
+
+    def test_list_prints_records_as_it_reads_them(self):
+        self.world.insert_held(70_000)
+        for output, most_mib in ("json", 60), ("yaml", 60), ("table", 90):
+            process = self.start("list", "-q", "-o", output,
+                                 stdout=subprocess.PIPE)
+            with process.stdout as lines:
+                # It cannot end while so much is unread.
+                next(x for x in lines if b"shard-66000" in x)
+                self.assertLess(self.peak_mib(process), most_mib, output)
+                rest = lines.read()
+            self.assertIn(b"shard-70000", rest)
+            self.assertEqual(process.wait(), 0)
+
+    def test_a_long_table_has_one_header_and_all_columns(self):
+        self.world.insert_held(20_001)
+        got = self.world.run("list")
+        header, *lines = got.out.splitlines()
+        self.assertEqual(header.split()[-2:], ["PROGRESS", "NOTE"])
+        self.assertEqual([x.split()[0] for x in lines],
+                         [f"shard-{i:05}" for i in range(1, 20_002)])
+        self.assertEqual({len(x.split()) for x in lines},
+                         {len(lines[0].split())})
+        self.assertIn("20001 leases: 20001 held", got.err)
+
+    def test_documents_are_laid_out_as_json_writers_do(self):
+        for work in 'a "\\ \u00e9\n\u200b', "plain":
+            self.world.run("run", work, "--", "sh", "-c",
+                           "leasehold checkpoint put --progress 1/2; exit 3")
+        self.world.run("pause", "plain", "--reason", "why\tnot")
+        text = self.world.run("list", "-o", "json").out
+        document = json.loads(text)
+        worlds.validate("list", document)
+        self.assertEqual(document["leases"][1]["pause"]["kind"], "pause")
+        self.assertEqual(
+            text, json.dumps(document, indent=2, ensure_ascii=False)
+            .replace("\u200b", "\\u200b") + "\n")
+
+    def test_watch_finds_few_changes_among_many_records(self):
+        self.world.insert_held(70_000)
+        process = self.start("watch", "--interval", "50ms", "-o", "ndjson",
+                             stdout=subprocess.PIPE)
+        self.addCleanup(process.stdout.close)
+        next(x for x in process.stdout if b"shard-70000" in x)
+        table = self.world.table
+        for event, work, sql in (
+            ("released", 20000, f"update {table} set exit_mode = 'finished'"),
+            ("deleted", 40000, f"delete from {table}"),
+            ("deleted", 70000, f"delete from {table}"),
+        ):
+            self.world.sql(f"{sql} where work_id = 'shard-{work}'")
+            got = json.loads(process.stdout.readline())
+            self.assertEqual((got["event"], got["work_id"], got["token"]),
+                             (event, f"shard-{work}", work))
+        self.assertLess(self.peak_mib(process), 50)
+
+
+class Start(worlds.ProgramTest):
+    stores = ("sqlite", "postgres", "mysql", "redis")
+
+    def setUp(self):
+        super().setUp()
+        linked = subprocess.check_output(["ldd", worlds.PROGRAM], text=True)
+        if "libleasehold" in linked:
+            raise unittest.SkipTest("shared libraries bring all clients")
+
+    def test_only_the_client_of_the_store_is_loaded(self):
+        self.assertEqual(self.world.run("schema", "apply").code, 0)
+        got = self.world.run("run", "w", "--", "true", env={
+            "LD_DEBUG": "libs", "LD_DEBUG_OUTPUT": self.world.path("ld")})
+        self.assertEqual(got.code, 0, got.err)
+        loaded = {name for file in os.listdir(self.world.folder)
+                  if file.startswith("ld.") for name in re.findall(
+                      r"calling init: .*/(\w+)[.]so",
+                      self.world.read(file).decode())}
+        self.assertEqual(loaded & OPTIONAL, {
+            "sqlite": set(), "postgres": {"libpq", "libssl"},
+            "mysql": {"libmariadb", "libssl"},
+            "redis": {"libhiredis"}}[worlds.STORE])
+
+    def test_a_broken_client_is_named_and_stops_no_other_store(self):
+        self.world.write("libpq.so.5", "")
+        env = {"LD_LIBRARY_PATH": self.world.folder}
+        got = self.world.run("schema", "apply", env=env)
+        if worlds.STORE == "postgres":
+            self.assertEqual(got.code, 78)
+            self.assertIn("install the package that has libpq.so.5", got.err)
+        else:
+            self.assertEqual(got.code, 0, got.err)
