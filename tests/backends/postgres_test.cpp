@@ -1312,7 +1312,8 @@ BOOST_AUTO_TEST_CASE(states_are_compressed_in_new_and_in_old_tables) {
   BOOST_TEST(stored_size("old", text) == text.size());
   // A long reader postpones it, and nothing fails.
   side.run("begin; select 1 from faulty");
-  BOOST_TEST(source().apply_schema().detail == "");
+  auto postponed = source().apply_schema();
+  BOOST_TEST((postponed.ok() && has(postponed.detail, "does not compress")));
   side.run("commit");
   BOOST_TEST(source().apply_schema().detail == "");
   BOOST_TEST(stored_size("upgraded", text) < text.size() / 10);

@@ -21,10 +21,8 @@ outbox::outbox(lease_impl::base* self, backend_actor store,
                const lease_options& options)
   : self_(self), clock_(options.clock),
     requests_(std::move(store), options.store_timeout),
-    store_timeout_(options.store_timeout), acquires_{{},
-                                                     flow_limit{
-                                                       store_timeout_}},
-    token_calls_{{}, flow_limit{store_timeout_}} {
+    store_timeout_(options.store_timeout), acquires_(store_timeout_),
+    token_calls_(store_timeout_) {
   // nop
 }
 

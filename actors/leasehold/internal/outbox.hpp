@@ -74,6 +74,10 @@ private:
   };
 
   struct lane {
+    explicit lane(duration store_timeout) : flow(store_timeout) {
+      // nop
+    }
+
     std::deque<waiting> queue;
     flow_limit flow;
   };

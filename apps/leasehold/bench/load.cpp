@@ -7,6 +7,7 @@
 #include <sys/resource.h>
 
 #include <algorithm>
+#include <functional>
 #include <future>
 #include <random>
 #include <stdexcept>
@@ -158,19 +159,38 @@ private:
            || steady_clock::now() >= watch_.began() + options_.span;
   }
 
+  /// Returns false, or else sends a request and calls its argument afterwards.
+  using visitor = std::function<bool(unit&, std::function<void()>)>;
+
+  /// Visits all units, a thousand at a time: CAF 0.17 searches all open
+  /// requests of an actor for each reply.
+  void visit_units(const visitor& visit, const std::function<void()>& after) {
+    auto lanes = std::min<std::size_t>(options_.leases, 1000);
+    missing_ = lanes;
+    for (std::size_t i = 0; i < lanes; ++i)
+      visit_from(i, lanes, visit, after);
+  }
+
+  void visit_from(std::size_t i, std::size_t step, const visitor& visit,
+                  const std::function<void()>& after) {
+    for (; i < options_.leases; i += step)
+      if (visit(callers_[i % callers_.size()].units[i / callers_.size()],
+                [=, this] { visit_from(i + step, step, visit, after); }))
+        return;
+    if (--missing_ == 0)
+      after();
+  }
+
   /// Leases that are held all the time.
   void prepare() {
-    missing_ = options_.leases;
-    for (auto& c : callers_)
-      for (auto& u : c.units)
-        acquire(u, [this](bool) {
-          if (--missing_ > 0)
-            return;
-          if (report_.code == ec::none)
-            begin();
-          else
-            clean_up();
-        });
+    visit_units(
+      [this](unit& u, auto go_on) {
+        if (report_.code != ec::none || stop_)
+          return false;
+        acquire(u, [go_on](bool) { go_on(); });
+        return true;
+      },
+      [this] { report_.code == ec::none && !stop_ ? begin() : clean_up(); });
   }
 
   void begin() {
@@ -261,27 +281,30 @@ private:
 
   /// Deletes by token: what belongs to anybody else is not touched.
   void clean_up() {
-    missing_ = 1;
-    for (auto& c : callers_)
-      for (auto& u : c.units) {
+    visit_units(
+      [this](unit& u, auto go_on) {
         if (u.tok.empty())
-          continue;
-        ++missing_;
+          return false;
+        // Each further try would wait for the store as long.
+        if (is_store_down_) {
+          ++report_.left_behind;
+          return false;
+        }
         post(this, forget_request{u.tok})
           .request(lease_, caf::infinite)
-          .then([this](const confirmation&) { finish(); },
-                [this](const caf::error& err) {
+          .then([go_on](const confirmation&) { go_on(); },
+                [this, go_on](const caf::error& err) {
                   if (code_of(err) != ec::fenced)
                     ++report_.left_behind;
-                  finish();
+                  is_store_down_ = is_store_down_ || is_outage(code_of(err));
+                  go_on();
                 });
-      }
-    finish();
+        return true;
+      },
+      [this] { finish(); });
   }
 
   void finish() {
-    if (--missing_ > 0)
-      return;
     lease_ = nullptr;
     done_.set_value(std::move(report_));
     quit();
@@ -296,6 +319,7 @@ private:
   std::vector<caller> callers_;
   std::size_t missing_ = 0;
   bool counts_ = false;
+  bool is_store_down_ = false;
   stopwatch watch_;
   load_report report_;
 };

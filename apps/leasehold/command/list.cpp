@@ -82,6 +82,10 @@ public:
       tell(wish_text(wish));
   }
 
+  void break_off() const {
+    document_.break_off();
+  }
+
 private:
   static constexpr std::size_t table_part_rows = 20'000;
 
@@ -169,6 +173,8 @@ int list(const globals& flags, const list_options& options) {
   // The table may also have been dropped after some pages.
   if (got.also == ec::schema_missing && view.now_us == 0)
     return print_nothing(flags, source, options.nul);
+  if (got.code != ec::none)
+    out.break_off();
   require_ok(source, got);
   warn_about(flags, source, got);
   sort(units, options.sort);

@@ -76,8 +76,11 @@ response make_unit_page(const process_status& server,
                       axis.choices());
   } else if (seen.is_known()) {
     page.body += card("unit", name,
-                      "<div class=note>There is no such unit. <a "
-                      "href=\"./?find\">Find a unit</a></div>");
+                      seen.all->is_complete
+                        ? "<div class=note>There is no such unit. <a "
+                          "href=\"./?find\">Find a unit</a></div>"
+                        : "<div class=note>It is not among the units shown. "
+                          "<code>leasehold show</code> finds any unit.</div>");
   }
   return {x == nullptr && seen.is_known() ? 404 : 200, html_text,
           make_document(server, page)};

@@ -176,13 +176,18 @@ void add_fleet(families& to, const fleet::overview& all) {
   for (auto& x : all.units)
     ++pools[x.pool].at(static_cast<std::size_t>(x.condition));
   auto units = family("leasehold_fleet_units",
-                      "Units of work in the whole store, by condition.");
+                      "Units of work in the store, by condition.");
   for (auto& [pool, found] : pools)
     for (std::size_t i = 0; i < found.size(); ++i)
       add(units, static_cast<double>(found.at(i)),
           {{"condition", to_string(static_cast<fleet::unit_condition>(i))},
            {"pool", on_one_line(pool)}});
   to.push_back(std::move(units));
+  auto complete = family(
+    "leasehold_fleet_complete",
+    "0 if the store has more records than leasehold_fleet_units counts.");
+  add(complete, all.is_complete ? 1 : 0, {});
+  to.push_back(std::move(complete));
 }
 
 void add_elections(families& to, const process_status& now) {

@@ -33,6 +33,36 @@ bool lacks_states(const backend::listing& records) {
   });
 }
 
+/// Adds the records of the pools' units that follow `rows`, so that other
+/// records cannot crowd them out. Returns the last page, without its rows.
+backend::listing add_named_units(backend::store& from, const fleet::view& view,
+                                 const std::string& prefix,
+                                 std::vector<backend::row>& rows,
+                                 int& statements) {
+  fleet::unit_judge judge{view};
+  auto& named = judge.named();
+  auto query = fleet::overview_query(prefix);
+  auto next = named.upper_bound(rows.back().work_id);
+  backend::listing page;
+  for (int i = 0; i < most_overview_pages && next != named.end()
+                  && next->first.starts_with(prefix);
+       ++i) {
+    // Shortly before it.
+    query.after = next->first;
+    --query.after.back();
+    query.after += '\x7F';
+    ++statements;
+    page = from.list(query);
+    next = page.rows.size() < query.limit
+             ? named.end()
+             : named.upper_bound(page.rows.back().work_id);
+    for (auto& x : std::exchange(page.rows, {}))
+      if (named.contains(x.work_id) && x.work_id > rows.back().work_id)
+        rows.push_back(std::move(x));
+  }
+  return page;
+}
+
 overview_reading read_overview(const backend::store_source& source,
                                backend::store& from,
                                const std::string& prefix) {
@@ -56,6 +86,12 @@ overview_reading read_overview(const backend::store_source& source,
     if (records.code != ec::none)
       got = std::move(records);
   }
+  auto first_rows = got.rows.size();
+  if (got.code == ec::none && !is_complete)
+    if (auto more
+        = add_named_units(from, view, prefix, got.rows, result.statements);
+        more.code != ec::none)
+      got = std::move(more);
   if (got.code != ec::none) {
     result.found.failure = {got.code, got.also, got.detail};
     return result;
@@ -64,8 +100,9 @@ overview_reading read_overview(const backend::store_source& source,
   if (got.is_replica)
     caveat = "The store is a replica, and may be out of date.";
   else if (!is_complete)
-    caveat
-      = fmt::format("Only the first {} records are shown.", got.rows.size());
+    caveat = fmt::format(
+      "Only the first {} records are shown, and {} later units of pools.",
+      first_rows, got.rows.size() - first_rows);
   else if (has_fencing_tokens(source) && !got.rows.empty()
            && !got.rows.front().history)
     caveat = "No history is kept: run leasehold schema apply, and upgrade any "

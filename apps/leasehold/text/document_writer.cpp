@@ -159,9 +159,11 @@ void document_writer::print() {
   size_ = 0;
 }
 
-void document_writer::print_if_full() {
-  if (size_ >= std::size_t{64} * 1024)
+bool document_writer::print_if_full() {
+  auto is_full = size_ >= std::size_t{64} * 1024;
+  if (is_full)
     print();
+  return is_full;
 }
 
 nlohmann::ordered_json
@@ -187,6 +189,11 @@ void list_printer::finish() {
     out_.end();
   }
   out_.print();
+}
+
+void list_printer::break_off() const {
+  if (is_one_document_ && has_printed_)
+    print("\n");
 }
 
 } // namespace leasehold::app

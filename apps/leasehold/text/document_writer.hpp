@@ -69,8 +69,8 @@ public:
   /// Prints what is written, and forgets it.
   void print();
 
-  /// The same, if that is worth a system call.
-  void print_if_full();
+  /// The same, if that is worth a system call; returns whether it was.
+  bool print_if_full();
 
 private:
   struct level {
@@ -120,8 +120,7 @@ nlohmann::ordered_json to_object(const Ts&... xs) {
   return make_object([&](document_writer& out) { write_fields(out, xs...); });
 }
 
-/// Prints a list item by item: as `{KEY: [...]}`, or one object a line. Without
-/// `finish` the document stays open, so that no reader takes it for whole.
+/// Prints a list item by item: as `{KEY: [...]}`, or one object a line.
 class list_printer {
 public:
   list_printer(std::string_view output, std::string_view key);
@@ -131,14 +130,18 @@ public:
     out_.begin_object();
     write_fields(out_, xs...);
     out_.end();
-    out_.print_if_full();
+    has_printed_ |= out_.print_if_full();
   }
 
   void finish();
 
+  /// After an error: ends the line, but not the document.
+  void break_off() const;
+
 private:
   document_writer out_;
   const bool is_one_document_;
+  bool has_printed_ = false;
 };
 
 } // namespace leasehold::app

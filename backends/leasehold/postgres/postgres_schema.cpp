@@ -149,27 +149,32 @@ public:
       if (auto why = change("alter table " + options_.table.quoted() + sql);
           !why.ok())
         return report.not_upgraded(why, why.code == ec::store_failed);
-    compress();
-    return create_routines();
+    auto routines = create_routines();
+    auto states = compress();
+    return routines.detail.empty() ? states : routines;
   }
 
 private:
-  /// For the states to come. All works without it, so this gives up quickly,
-  /// and leaves alone a column whose owner has chosen a method.
-  void compress() {
+  /// For the states to come. All works without it, so this only warns, gives up
+  /// quickly, and leaves alone a column whose owner has chosen a method.
+  failure compress() {
     auto res = connection_.run_text(
-      "select from pg_attribute a join pg_class t on t.oid = a.attrelid"
-      " where t.oid = "
-        + oid_of(options_.table)
-        + " and a.attname = 'checkpoint'"
-          " and a.attstorage = 'e' and to_jsonb(a) ->> 'attcompression' = ''"
-          " and pg_has_role(t.relowner, 'usage') and exists (select from "
-          "pg_settings"
-          "  where name = 'default_toast_compression' and 'lz4' = any "
-          "(enumvals))",
+      "select from pg_attribute a where a.attrelid = " + oid_of(options_.table)
+        + " and a.attname = 'checkpoint' and a.attstorage = 'e'"
+          " and to_jsonb(a) ->> 'attcompression' = '' and exists ("
+          "  select from pg_settings where name = 'default_toast_compression'"
+          "  and 'lz4' = any (enumvals))",
       end_);
-    if (res.ok() && result_view{res.result.get()}.rows() > 0)
-      (void)change(compression_of(options_.table), 1);
+    if (!res.ok() || result_view{res.result.get()}.rows() == 0)
+      return {};
+    auto why = change(compression_of(options_.table), 1);
+    if (why.ok())
+      return {};
+    return {ec::none, ec::none,
+            "table " + options_.table.plain()
+              + " works, but does not compress states until its owner applies "
+                "the schema while nobody has it locked: "
+              + why.detail};
   }
 
   failure create_routines() {

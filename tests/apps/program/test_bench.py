@@ -45,6 +45,15 @@ class Bench(worlds.ProgramTest):
             self.assertLessEqual(x["p99_seconds"], x["max_seconds"])
         self.assertEqual(self.rows(), others)
 
+    def test_thousands_of_calls_at_once_wait_their_turn(self):
+        got = self.world.run("bench", "release", "checkpoint", "--for", "10ms",
+                             "--batch", "5000", "--json-states", "-o", "json",
+                             "--timeout", "1m")
+        self.assertEqual((got.code, got.err), (0, ""))
+        for x in got.json()["operations"]:
+            self.assertGreaterEqual(x["calls"], 5000)
+        self.assertEqual(self.rows(), [])
+
     def test_a_table_for_people(self):
         got = self.world.run("bench", "renew", "release", "--for", "50ms")
         self.assertEqual((got.code, got.err), (0, ""))

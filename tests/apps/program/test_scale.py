@@ -8,6 +8,7 @@ import subprocess
 import unittest
 
 import worlds
+from test_overview import fetch
 
 #: The libraries that only some commands need.
 OPTIONAL = {"libpq", "libmariadb", "libhiredis", "libssl", "libmicrohttpd"}
@@ -41,6 +42,17 @@ class LargeStore(worlds.ProgramTest):
                 rest = lines.read()
             self.assertIn(b"shard-70000", rest)
             self.assertEqual(process.wait(), 0)
+
+    def test_a_list_that_fails_halfway_is_no_whole_document(self):
+        self.world.insert_held(20_000)
+        process = self.start("list", "-o", "json", stdout=subprocess.PIPE,
+                             stderr=subprocess.STDOUT)
+        with process.stdout as output:
+            start = output.read(100)
+            self.world.sql(f"drop table {self.world.table}")
+            text, _, error = (start + output.read()).partition(b"\nleasehold:")
+        self.assertEqual(process.wait(), 65, error)
+        self.assertTrue(text.endswith(b"\n    }"))
 
     def test_a_long_table_has_one_header_and_all_columns(self):
         self.world.insert_held(20_001)
@@ -83,6 +95,18 @@ class LargeStore(worlds.ProgramTest):
             self.assertEqual((got["event"], got["work_id"], got["token"]),
                              (event, f"shard-{work}", work))
         self.assertLess(self.peak_mib(process), 50)
+
+    def test_other_records_do_not_hide_the_units_of_a_pool(self):
+        self.world.insert_held(30_000)
+        config = self.world.config(command=["sleep", "600"],
+                                   work=["shard-25000x", "z\u00c0"])
+        pool = self.world.pool(config, args=["--http", "127.0.0.1:0"])
+        url = "http://" + pool.await_event("http_listening")["address"]
+        pool.await_event("acquired", count=2)
+        wanted = 'leasehold_fleet_units{condition="running",pool="p"} 2\n'
+        worlds.wait_for(lambda: wanted in fetch(url + "/metrics"), 20, wanted)
+        self.assertIn("leasehold_fleet_complete 0", fetch(url + "/metrics"))
+        self.assertIn("Last runs", fetch(url + "/unit?id=shard-25000x"))
 
 
 class Start(worlds.ProgramTest):
