@@ -1342,4 +1342,17 @@ BOOST_AUTO_TEST_CASE(the_server_computes_the_same_digests) {
     (dynamic_cast<internal::digest_source&>(*st).digests(bounds) == wanted));
 }
 
+// Last, because the statistics stay.
+BOOST_AUTO_TEST_CASE(a_database_with_many_sequences_is_no_obstacle) {
+  side.run("create schema crowd");
+  for (int i = 0; i < 300; ++i)
+    side.run("create sequence crowd.s" + std::to_string(i));
+  side.run("analyze");
+  BOOST_TEST(source().check_schema().detail == "");
+  take(*source().open(), "job");
+  side.run("drop table faulty");
+  BOOST_TEST(source().apply_schema().detail == "");
+  side.run("drop schema crowd cascade");
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -293,7 +293,7 @@ private:
           " union all select 'sequence ' || s.oid::regclass, 'use it', 'usage',"
           " quote_ident(current_user)"
         + from_sequence_of(options_.table)
-        + " and not has_sequence_privilege(s.oid, 'usage')";
+        + " and not has_sequence_privilege(q.seqrelid, 'usage')";
     auto rows = query(sql, report);
     result_view view{rows.get()};
     std::string grants;
@@ -406,16 +406,17 @@ std::string create_and_repair_sql(const table_name& table) {
   std::string sql;
   for (auto& stmt : schema_statements(postgres_schema, table))
     sql += stmt + "; ";
-  auto joins = " cross join (select max(l.fencing_token) as highest from "
-               + table.quoted() + " l where l.fencing_token < "
-               + std::to_string(implausible_token)
-               + ") x cross join lateral (select nextval(s.oid) as number) n";
+  auto joins
+    = " cross join (select max(l.fencing_token) as highest from "
+      + table.quoted() + " l where l.fencing_token < "
+      + std::to_string(implausible_token)
+      + ") x cross join lateral (select nextval(q.seqrelid) as number) n";
   return sql + "lock table " + table.quoted()
          + " in share row exclusive mode;"
            " select case when n.number <= x.highest"
            " then setval(s.oid::regclass, x.highest) end"
          + from_sequence_of(table, joins)
-         + " and coalesce(pg_sequence_last_value(s.oid), 0) < x.highest";
+         + " and coalesce(pg_sequence_last_value(q.seqrelid), 0) < x.highest";
 }
 
 } // namespace

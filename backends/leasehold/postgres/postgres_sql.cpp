@@ -362,7 +362,7 @@ select quote_literal(s.oid::regclass::text), (exists (
     ) x where x.fencing_token > coalesce(pg_sequence_last_value(s.oid), 0)
       and x.fencing_token < @wrong
   ) or coalesce(pg_sequence_last_value(s.oid), 0) < $1::bigint)::int::bigint
-@from_sequence and has_sequence_privilege(s.oid, 'usage')
+@from_sequence and has_sequence_privilege(q.seqrelid, 'usage')
 )";
 
 // Advances the sequence to the highest token, and at least to $1; returns its

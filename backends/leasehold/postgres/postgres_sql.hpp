@@ -39,7 +39,8 @@ struct postgres_statements {
 
 /// FROM and WHERE clauses for a table `t`, the sequence `s` of its tokens, the
 /// settings `q` of that, and `joins`. No row unless the column's default names
-/// the sequence directly.
+/// the sequence directly. A condition must pass `q.seqrelid` to a function for
+/// sequences: the server may test `s` before it knows that to be one.
 std::string from_sequence_of(const table_name& table,
                              const std::string& joins = {});
 

@@ -100,7 +100,9 @@ class LargeStore(worlds.ProgramTest):
         self.world.insert_held(30_000)
         config = self.world.config(command=["sleep", "600"],
                                    work=["shard-25000x", "z\u00c0"])
-        pool = self.world.pool(config, args=["--http", "127.0.0.1:0"])
+        settings = json.loads(self.world.read(config))
+        settings["http"] = {"listen": "127.0.0.1:0"}
+        pool = self.world.pool(self.world.write(config, json.dumps(settings)))
         url = "http://" + pool.await_event("http_listening")["address"]
         pool.await_event("acquired", count=2)
         wanted = 'leasehold_fleet_units{condition="running",pool="p"} 2\n'
