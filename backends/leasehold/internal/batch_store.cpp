@@ -189,6 +189,29 @@ void batch_store::assume_fenced(const indexes& chunk, std::int64_t now_us) {
   }
 }
 
+bool batch_store::are_alike(const indexes& chunk) const {
+  auto& first = ops_[chunk.front()];
+  return std::all_of(chunk.begin(), chunk.end(), [&](auto i) {
+    return ops_[i].ttl == first.ttl && ops_[i].holder_id == first.holder_id;
+  });
+}
+
+void batch_store::confirm_renewals(const indexes& chunk, std::int64_t now_us) {
+  for (auto i : chunk) {
+    results_[i].now_us = now_us;
+    results_[i].number = ops_[i].number;
+    results_[i].expires_us = now_us + ops_[i].ttl.count();
+  }
+}
+
+void batch_store::finish_renewals(const indexes& chunk, std::size_t found,
+                                  const statement_fault& fault) {
+  isolate(op_kind::renew, chunk, fault);
+  for (auto i : chunk)
+    if (found > 0 && results_[i].code == ec::unavailable)
+      results_[i].code = ec::unknown_outcome;
+}
+
 indexes batch_store::unanswered(const indexes& chunk) const {
   indexes result;
   for (auto i : chunk)

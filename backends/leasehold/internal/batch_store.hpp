@@ -147,6 +147,18 @@ protected:
   void isolate(op_kind kind, const indexes& chunk,
                const statement_fault& fault);
 
+  /// Whether all have one holder and one ttl, as the fast path for renewals
+  /// needs.
+  bool are_alike(const indexes& chunk) const;
+
+  /// After that path has given all of them a whole ttl from `now_us` on.
+  void confirm_renewals(const indexes& chunk, std::int64_t now_us);
+
+  /// After it has renewed `found`, and the general statement has run with
+  /// `fault`.
+  void finish_renewals(const indexes& chunk, std::size_t found,
+                       const statement_fault& fault);
+
   /// The acquires that have no answer yet.
   indexes unanswered(const indexes& chunk) const;
 

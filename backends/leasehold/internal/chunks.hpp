@@ -22,6 +22,9 @@ struct chunk_limits {
   std::size_t state_bytes = 0;
 };
 
+/// Fewer renewals gain too little from a fast path to risk a second round trip.
+inline constexpr std::size_t least_alike = 16;
+
 /// Whether an operation carries a state that goes by itself.
 inline bool is_large(const backend::operation& op, const chunk_limits& limits) {
   return op.kind == backend::op_kind::checkpoint && op.state

@@ -324,10 +324,7 @@ private:
 
   statement_fault renew(const indexes& chunk) {
     auto& first = ops_[chunk.front()];
-    auto are_alike = std::all_of(chunk.begin(), chunk.end(), [&](auto i) {
-      return ops_[i].ttl == first.ttl && ops_[i].holder_id == first.holder_id;
-    });
-    if (!are_alike)
+    if (!are_alike(chunk))
       return apply(sql_.renew, chunk);
     std::string tokens = "(work_id, fencing_token) in (";
     for (auto i : chunk) {
@@ -349,19 +346,10 @@ private:
     row.next();
     auto now = row.integer(0);
     auto found = static_cast<std::size_t>(row.integer(1));
-    if (found < chunk.size()) {
-      isolate(op_kind::renew, chunk, apply(sql_.renew, chunk));
-      // Even if that failed, the first packet has renewed some.
-      for (auto i : chunk)
-        if (found > 0 && results_[i].code == ec::unavailable)
-          results_[i].code = ec::unknown_outcome;
-      return {};
-    }
-    for (auto i : chunk) {
-      results_[i].now_us = now;
-      results_[i].number = ops_[i].number;
-      results_[i].expires_us = now + first.ttl.count();
-    }
+    if (found == chunk.size())
+      confirm_renewals(chunk, now);
+    else
+      finish_renewals(chunk, found, apply(sql_.renew, chunk));
     return {};
   }
 

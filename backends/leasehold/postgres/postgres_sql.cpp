@@ -217,6 +217,19 @@ where l.work_id between i.work_id and i.work_id and l.holder_id = i.holder_id
 returning i.ord, l.expires_at, l.updated_at
 )";
 
+// renew_sql for one holder and one ttl, with a single row for an answer: how
+// many were renewed, their latest expiry, and the time.
+std::string renew_alike_sql() {
+  return "with u as ("
+         + substitute(
+           renew_sql,
+           {{"@rows(work_id text, holder_id text, number bigint, ttl interval)",
+             "(select i.*, $3::text as holder_id, $4::interval as ttl"
+             " from @rows(work_id text, number bigint)) i"},
+            {"i.ord, l.expires_at, l.updated_at", "l.expires_at"}})
+         + ") select count(*), max(u.expires_at), statement_timestamp() from u";
+}
+
 // A stale checkpoint extends the lease, but does not replace the state.
 constexpr std::string_view checkpoint_sql = R"(
 update @table l
@@ -532,6 +545,7 @@ postgres_statements::postgres_statements(const postgres_options& options,
   read = make_both("lh_read", read_sql);
   checkpoint = make_both("lh_checkpoint", checkpoint_sql);
   renew = make_both("lh_renew", renew_sql);
+  renew_alike = make("lh_renew_alike", renew_alike_sql(), false);
   release = make_both("lh_release", release_sql);
   flush = make("lh_flush", flush_sql);
   forget = make_both("lh_forget", forget_sql);

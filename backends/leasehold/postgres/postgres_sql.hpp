@@ -31,7 +31,7 @@ struct postgres_statements {
   batch_statement acquire, acquire_with, pasts, held, read, checkpoint, renew,
     release, forget, fence, annotate, retake;
   prepared_statement await_first, locked, flush, sweep, find_sequence, catch_up,
-    columns, digests;
+    columns, digests, renew_alike;
 
   /// Without and with an upper bound; each for all of `listed_extras`.
   std::array<prepared_statement, listed_extras.size()> list_from, list_between;

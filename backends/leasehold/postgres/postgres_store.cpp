@@ -424,6 +424,29 @@ private:
   // -- changing ---------------------------------------------------------------
 
   statement_fault change(op_kind kind, const indexes& chunk) override {
+    if (kind != op_kind::renew || chunk.size() < least_alike
+        || !are_alike(chunk))
+      return change_each(kind, chunk);
+    auto& first = ops_[chunk.front()];
+    auto work_ids = column(chunk, pg_type::text, &operation::work_id);
+    auto tokens = tokens_of(chunk);
+    binary_array ttl{pg_type::interval};
+    ttl.add(first.ttl);
+    auto res = run(sql_.renew_alike, {work_ids, tokens, first.holder_id, ttl});
+    if (!res.ok())
+      return fault_of(res, kind);
+    result_view view{res.result.get()};
+    auto found = static_cast<std::size_t>(view.integer(0, 0));
+    auto now = view.timestamp(0, 2);
+    if (found == chunk.size()
+        && view.timestamp(0, 1) == now + first.ttl.count())
+      confirm_renewals(chunk, now);
+    else
+      finish_renewals(chunk, found, change_each(kind, chunk));
+    return {};
+  }
+
+  statement_fault change_each(op_kind kind, const indexes& chunk) {
     auto res = run_change(kind, chunk);
     if (!res.ok())
       return fault_of(res, kind);

@@ -19,9 +19,6 @@ namespace {
 constexpr chunk_limits limits{256, std::size_t{1024} * 1024,
                               std::size_t{64} * 1024};
 
-// Fewer renewals gain too little to risk a second round trip.
-constexpr std::size_t least_alike = 16;
-
 /// Why a record cannot be used; `found` is the type of its key, or "damaged".
 failure explain_record(const redis_keys& keys, std::string_view key,
                        std::string_view found) {
