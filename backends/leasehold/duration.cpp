@@ -237,7 +237,7 @@ std::optional<std::uint64_t> parse_size(std::string_view text) {
 
 namespace {
 
-/// Ten times as fast as the C library, for lists with millions of times.
+/// Faster than the C library, for lists with millions of times.
 std::string rfc3339_by_digits(std::int64_t seconds, std::int64_t millis) {
   constexpr std::int64_t day = 86'400;
   std::chrono::year_month_day date{

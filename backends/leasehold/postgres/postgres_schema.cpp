@@ -53,7 +53,7 @@ std::string clock_function_of(const table_name& table) {
                      {"@from_sequence", from_sequence_of(table)}});
 }
 
-// lz4 gives up on incompressible bytes at once, which the server's own method
+// lz4 gives up on incompressible bytes quickly, which the server's own method
 // does not. A server before version 14, or without lz4, keeps states as they
 // are. No line ends with a semicolon, where a script may split `schema print`.
 constexpr std::string_view compression_sql = R"(do $do$ begin execute $alter$
@@ -406,17 +406,16 @@ std::string create_and_repair_sql(const table_name& table) {
   std::string sql;
   for (auto& stmt : schema_statements(postgres_schema, table))
     sql += stmt + "; ";
-  auto joins
-    = " cross join (select max(l.fencing_token) as highest from "
-      + table.quoted() + " l where l.fencing_token < "
-      + std::to_string(implausible_token)
-      + ") x cross join lateral (select nextval(q.seqrelid) as number) n";
+  auto joins = " cross join (select max(l.fencing_token) as highest from "
+               + table.quoted() + " l where l.fencing_token < "
+               + std::to_string(implausible_token) + ") x";
+  // Only in the select list is `s` sure to be our sequence.
   return sql + "lock table " + table.quoted()
          + " in share row exclusive mode;"
-           " select case when n.number <= x.highest"
-           " then setval(s.oid::regclass, x.highest) end"
-         + from_sequence_of(table, joins)
-         + " and coalesce(pg_sequence_last_value(q.seqrelid), 0) < x.highest";
+           " select case when coalesce(pg_sequence_last_value(s.oid), 0)"
+           " < x.highest then case when nextval(s.oid) <= x.highest"
+           " then setval(s.oid::regclass, x.highest) end end"
+         + from_sequence_of(table, joins);
 }
 
 } // namespace

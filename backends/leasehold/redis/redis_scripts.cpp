@@ -279,11 +279,8 @@ function run.checkpoint(key, expires, exit, owner, ttl, sequence, state)
   return store(key, later(expires, ttl), '', owner)
 end
 
-function run.renew(key, expires, exit, owner, ttl)
-  if exit ~= '' or tonumber(expires) <= now then
-    return {'expired', owner, expires}
-  end
-  return store(key, later(expires, ttl), '', owner)
+function run.renew(key, expires, exit, owner)
+  return {'expired', owner, expires}
 end
 
 function run.release(key, expires, exit, owner, mode, again, reason, note)
@@ -334,6 +331,14 @@ function run.fence(key, expires, exit, owner, ttl, why)
   return store(key, text(math.min(expires, now + ttl)), '', owner)
 end
 
+-- The fast path for a renewal that succeeds; nil otherwise.
+local function renew(key, who, ttl)
+  local expires, owner = string.match(records[key] or '', '^(%d+) %d+  (.*)$')
+  if owner == who and tonumber(expires) > now then
+    return store(key, later(expires, ttl), '', owner)
+  end
+end
+
 local function apply(key, kind, who, ...)
   local expires, updated, exit, owner = parts(records[key])
   if records[key] and not expires then return {'damaged'} end
@@ -350,7 +355,11 @@ local words = {acquire = 6, read = 2, checkpoint = 5, renew = 3, release = 6,
 local first = 3
 for i = 4, #KEYS do
   local last = first + words[ARGV[first]] - 1
-  local done, result = pcall(apply, KEYS[i], unpack(ARGV, first, last))
+  local done, result = true, ARGV[first] == 'renew'
+    and renew(KEYS[i], ARGV[first + 1], ARGV[first + 2])
+  if not result then
+    done, result = pcall(apply, KEYS[i], unpack(ARGV, first, last))
+  end
   out[i - 2] = done and result or failure(result, KEYS[i])
   first = last + 1
 end
