@@ -29,7 +29,7 @@ leasehold_add_test(monitor
 leasehold_add_test(changes
   SOURCES change_finder_test.cpp
   LINK leasehold_app
-  LABELS unit)
+  LABELS process)
 
 # The program as its users run it: in Python, on each store.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
