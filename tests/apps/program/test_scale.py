@@ -121,8 +121,7 @@ class Start(worlds.ProgramTest):
             raise unittest.SkipTest("shared libraries bring all clients")
 
     def test_only_the_client_of_the_store_is_loaded(self):
-        self.assertEqual(self.world.run("schema", "apply").code, 0)
-        got = self.world.run("run", "w", "--", "true", env={
+        got = self.world.run("list", env={
             "LD_DEBUG": "libs", "LD_DEBUG_OUTPUT": self.world.path("ld")})
         self.assertEqual(got.code, 0, got.err)
         loaded = {name for file in os.listdir(self.world.folder)
@@ -137,7 +136,7 @@ class Start(worlds.ProgramTest):
     def test_a_broken_client_is_named_and_stops_no_other_store(self):
         self.world.write("libpq.so.5", "")
         env = {"LD_LIBRARY_PATH": self.world.folder}
-        got = self.world.run("schema", "apply", env=env)
+        got = self.world.run("list", env=env)
         if worlds.STORE == "postgres":
             self.assertEqual(got.code, 78)
             self.assertIn("install the package that has libpq.so.5", got.err)
