@@ -19,6 +19,7 @@ leasehold_add_component(actors
     leasehold/codec/binary.hpp
     leasehold/codec/work.hpp
     leasehold/compat/config.hpp
+    leasehold/compat/gate.hpp
     leasehold/compat/inspection.hpp
     leasehold/compat/messaging.hpp
     leasehold/compat/passive_actor.hpp
@@ -39,6 +40,7 @@ leasehold_add_component(actors
     leasehold/internal/hold.hpp
     leasehold/internal/inspectors.hpp
     leasehold/internal/messages.hpp
+    leasehold/internal/overruns.hpp
     leasehold/internal/renewal.hpp
     leasehold/internal/router.hpp
     leasehold/internal/run_end.hpp

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend_actor.hpp"
 
+#include "leasehold/compat/placement.hpp"
 #include "leasehold/internal/backend_serializer.hpp"
 #include "leasehold/internal/flow_limit.hpp"
 #include "leasehold/internal/router.hpp"
@@ -261,7 +262,8 @@ namespace {
 backend_actor spawn_session(caf::actor_system& sys, backend::store_ptr store,
                             caller_runs* unit) {
   if (!store->may_wait())
-    return sys.spawn<backend_serializer>(std::move(store));
+    return spawn_placed<backend_serializer>(sys, senders_thread,
+                                            std::move(store));
   return sys.spawn<backend_serializer, caf::detached>(std::move(store), unit);
 }
 
@@ -271,9 +273,9 @@ backend_actor spawn_router(caf::actor_system& sys,
   std::vector<backend_actor> workers;
   for (std::size_t i = 0; i < std::max<std::size_t>(sessions, 1); ++i)
     workers.push_back(spawn_session(sys, factory(), unit));
-  return sys.spawn<router>(std::move(workers),
-                           spawn_session(sys, factory(), unit),
-                           spawn_session(sys, factory(), unit));
+  return spawn_placed<router>(sys, senders_thread, std::move(workers),
+                              spawn_session(sys, factory(), unit),
+                              spawn_session(sys, factory(), unit));
 }
 
 } // namespace

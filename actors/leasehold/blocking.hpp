@@ -192,6 +192,10 @@ struct client_options {
   /// Where this holder can be reached, for example a URL. Published with each
   /// lease while it is held: see find_holder. At most 512 bytes.
   std::string contact{};
+
+  /// Abort the process if a work function still runs when its lost window has
+  /// ended, after lease_observer::on_overrun.
+  bool abort_on_overrun = false;
 };
 
 struct acquire_options {

@@ -7,10 +7,10 @@ namespace leasehold {
 
 namespace {
 
-constexpr internal::enum_names<10> lease_events{
+constexpr internal::enum_names<11> lease_events{
   "lease_event_kind",
   {"acquire", "checkpoint", "renew", "release", "read_checkpoint", "forget",
-   "fenced", "window_low", "window_safe", "lost"}};
+   "fenced", "window_low", "window_safe", "lost", "overrun"}};
 
 constexpr internal::enum_names<3> leader_events{
   "leader_event_kind", {"elected", "lost", "relinquished"}};
@@ -193,6 +193,14 @@ void event_sender::on_lost(const token& tok, const loss_report& report) {
     event.attempt = static_cast<std::int32_t>(report.attempts.size());
     event.detail = report.last_error;
     event.silent_for = report.silent_for;
+    return event;
+  });
+}
+
+void event_sender::on_overrun(const token& tok, ec cause) {
+  send([&] {
+    auto event = lease_event_of(lease_event_kind::overrun, tok);
+    event.code = cause;
     return event;
   });
 }

@@ -56,6 +56,8 @@ public:
 
   void on_lost(const token& tok, const loss_report& report) override;
 
+  void on_overrun(const token& tok, ec cause) override;
+
   void on_slot_acquired(const token& tok, const prior& found) override;
 
   void on_slot_lost(const token& tok, ec cause,

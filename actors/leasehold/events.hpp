@@ -38,9 +38,11 @@ enum class lease_event_kind : std::uint8_t {
   /// `code` is the cause, `also` says more, `attempt` (how many failed),
   /// `detail` (the last of them), `silent_for`
   lost,
+  /// `code` is the cause of the loss
+  overrun,
 };
 
-inline constexpr auto last_lease_event_kind = lease_event_kind::lost;
+inline constexpr auto last_lease_event_kind = lease_event_kind::overrun;
 
 /// "acquire", "read_checkpoint", ...
 std::string to_string(lease_event_kind x);

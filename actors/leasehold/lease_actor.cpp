@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/lease_actor.hpp"
 
+#include "leasehold/compat/placement.hpp"
 #include "leasehold/fleet/internal/actor_port.hpp"
 #include "leasehold/internal/acquirer.hpp"
 #include "leasehold/internal/hold.hpp"
@@ -41,6 +42,10 @@ void answer(caf::typed_response_promise<confirmation>& promise,
     promise.deliver(to_error(got));
 }
 
+auto placement_for(const lease_options& options) {
+  return options.own_threads ? own_thread : nullptr;
+}
+
 } // namespace
 
 /// See lease_actor. Tracks the leases that this process holds and serves the
@@ -73,7 +78,9 @@ protected:
         end_holds(msg.reason);
         quit(std::move(msg.reason));
       },
-      [this](acquire_request& x) {
+      [this](acquire_request& x) -> caf::result<grant> {
+        if (is_remote(this, current_sender()))
+          return local_only_error(x.work_id);
         prune();
         return acquirer_.start(x);
       },
@@ -135,6 +142,8 @@ private:
     lease_terms_ptr terms;
     /// Null once it ended.
     hold_actor hold;
+    /// What its RENEWAL knows it by.
+    caf::actor_id hold_id = 0;
     bool managed = true;
     /// Managed renewal was ended on purpose: windows no longer decide.
     bool stopped = false;
@@ -175,9 +184,11 @@ private:
     x.terms = terms;
     x.window = std::make_shared<lease_window>(*options_.clock, until);
     x.hold = make_passive<hold, hold_actor>(system(), x.tok);
+    x.hold_id = x.hold.id();
     // The first monitor is notified last: see held::after_down.
-    watches_.add(this, x.hold,
-                 [this, tok](const caf::error&) { on_hold_down(tok); });
+    watches_.add(this, x.hold, [this, tok, id = x.hold_id](const caf::error&) {
+      on_hold_down(tok, id);
+    });
     send_keep(x);
     grant result{x.tok, std::move(got.previous), x.hold, x.window};
     held_.emplace(work_id, std::move(x));
@@ -185,9 +196,10 @@ private:
   }
 
   /// This is also how the LEASE learns of a loss that its RENEWAL found.
-  void on_hold_down(const token& tok) {
+  void on_hold_down(const token& tok, caf::actor_id id) {
     auto* entry = find(tok);
-    if (entry == nullptr)
+    // After a failover, a unit may be granted the same number again.
+    if (entry == nullptr || entry->hold_id != id)
       return;
     entry->hold = nullptr;
     auto why = entry->window->why_lost();
@@ -240,7 +252,8 @@ private:
   }
 
   void spawn_renewal() {
-    renewal_ = spawn<renewal>(outbox_.store(), address(), options_);
+    renewal_ = spawn_placed<renewal>(system(), placement_for(options_),
+                                     outbox_.store(), address(), options_);
     watches_.add(this, renewal_,
                  [this](const caf::error&) { replace_renewal(); });
   }
@@ -460,7 +473,7 @@ private:
       return;
     }
     x.stopped = true;
-    post(this, drop{x.tok.number(), ec::none, ec::none, {}}).send(renewal_);
+    post(this, drop_hold{x.hold_id, {}}).send(renewal_);
     if (x.hold)
       send_exit(x.hold, caf::error{});
   }
@@ -468,7 +481,8 @@ private:
   /// Marks the window, and has the RENEWAL end the HOLD: the lease is lost.
   void lose(held& x, ec cause, ec also, const std::string& detail) {
     x.window->lose(cause);
-    post(this, drop{x.tok.number(), cause, also, detail}).send(renewal_);
+    post(this, drop_hold{x.hold_id, {x.tok.number(), cause, also, detail}})
+      .send(renewal_);
   }
 
   /// Applies what an answer says about the lease, then answers the caller.
@@ -504,7 +518,7 @@ private:
   lease_options options_;
   outbox outbox_;
   acquirer acquirer_;
-  renewal_actor renewal_;
+  renewal_impl renewal_;
   watches watches_;
   /// A key is the work ID in the token of its entry.
   std::unordered_map<std::string_view, held> held_;
@@ -525,8 +539,9 @@ spawned<lease_actor> spawn_lease(caf::actor_system& sys, backend_actor store,
     return fail(ec::nil_backend, {}, ec::config_invalid);
   if (auto err = check(options))
     return err;
-  return lease_actor{sys.spawn<internal::lease>(std::move(store),
-                                                completed(std::move(options)))};
+  auto place = internal::placement_for(options);
+  return lease_actor{internal::spawn_placed<internal::lease>(
+    sys, place, std::move(store), completed(std::move(options)))};
 }
 
 } // namespace leasehold

@@ -58,6 +58,15 @@ struct lease_options {
   /// Where this holder can be reached, for example a URL. Published with each
   /// lease while it is held: see find_holder. At most 512 bytes.
   std::string contact{};
+
+  /// Abort the process if a handler of a worker still runs when its lost window
+  /// has ended, after lease_observer::on_overrun.
+  bool abort_on_overrun = false;
+
+  /// The LEASE and its RENEWAL each get a thread, so that busy actors cannot
+  /// delay them. Turn it off only where no actor ever blocks. In virtual time
+  /// it has no effect.
+  bool own_threads = true;
 };
 
 /// config_invalid with its own code (ttl_invalid, holder_invalid), or no error.

@@ -4,6 +4,7 @@
 #include "leasehold/identifier.hpp"
 #include "leasehold/internal/alarms.hpp"
 #include "leasehold/internal/run_end.hpp"
+#include "leasehold/internal/store_requests.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -117,6 +118,8 @@ private:
   };
 
   caf::result<lock_grant> take(const lock_request& request) {
+    if (is_remote(this, current_sender()))
+      return local_only_error(name_);
     if (closed_)
       return fail(ec::closed, "the manager of lock " + printable(name_)
                                 + " is closed; use another one");

@@ -3,8 +3,9 @@
 // The protocol of leasehold's actors: each interface with its messages. Errors
 // are ec codes; error.hpp says what to do about each.
 //
-// Only the backend_actor interface and events may cross the network. All other
-// messages stay in one process: they carry windows, which depend on its clock.
+// All messages may cross the network but grant, lock_grant and keep. These
+// carry windows, which depend on the clock of their process: a LEASE or LOCK
+// refuses to acquire for another one.
 #pragma once
 
 #include "leasehold/backend/store.hpp"
@@ -259,7 +260,7 @@ struct keep {
   bool managed = true;
 };
 
-/// Stops both. A renewal in flight is ignored.
+/// Stops both, for all leases with this number. A renewal in flight is ignored.
 struct drop {
   std::int64_t number = 0;
 
@@ -271,6 +272,16 @@ struct drop {
 
 /// A name that stays clear beside `using namespace caf`.
 using drop_lease = drop;
+
+namespace internal {
+
+/// LEASE to RENEWAL: a drop of exactly one lease. Units may share a number.
+struct drop_hold {
+  caf::actor_id hold = 0;
+  drop what;
+};
+
+} // namespace internal
 
 /// Keeps all leases of one LEASE alive, and ends the HOLDs of those that are
 /// lost. Ends with it.

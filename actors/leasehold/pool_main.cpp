@@ -2,9 +2,12 @@
 #include "leasehold/pool_main.hpp"
 
 #include "leasehold/identifier.hpp"
+#include "leasehold/internal/stop_signals.hpp"
 
 #include <cstdio>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <utility>
 
 namespace leasehold {
@@ -44,22 +47,40 @@ private:
   }
 };
 
-} // namespace
-
-caf::expected<pool_result> run_to_end(caf::actor_system& sys,
-                                      pool_options options) {
+/// Runs a pool until it has ended. `listen` is called with the running pool,
+/// and what it returns lives until then.
+template <class Listen>
+caf::expected<pool_result> run_pool_here(caf::actor_system& sys,
+                                         pool_options options, Listen listen) {
   auto pool = spawn_pool(sys, std::move(options));
   if (!pool)
     return pool.error();
   caf::expected<pool_result> result{pool_result{}};
   caf::scoped_actor self{sys};
   // No timeout: work may take days.
-  post(self, run_pool{})
-    .request(*pool, caf::infinite)
-    .receive([&](const pool_result& got) { result = got; },
-             [&](const caf::error& why) { result = why; });
+  auto answer = post(self, run_pool{}).request(*pool, caf::infinite);
+  // Must follow the request, or there would be nothing to stop.
+  auto listener = listen(*pool);
+  // NOLINTNEXTLINE(performance-move-const-arg): CAF 1.x needs an rvalue.
+  std::move(answer).receive([&](const pool_result& got) { result = got; },
+                            [&](const caf::error& why) { result = why; });
   caf::anon_send_exit(*pool, caf::exit_reason::user_shutdown);
   return result;
+}
+
+} // namespace
+
+caf::expected<pool_result> run_to_end(caf::actor_system& sys,
+                                      pool_options options) {
+  return run_to_end(sys, std::move(options), std::stop_token{});
+}
+
+caf::expected<pool_result> run_to_end(caf::actor_system& sys,
+                                      pool_options options,
+                                      const std::stop_token& stop) {
+  return run_pool_here(sys, std::move(options), [&](const pool_actor& pool) {
+    return std::stop_callback{stop, [pool] { post_anon(pool, stop_pool{}); }};
+  });
 }
 
 int pool_main(caf::actor_system& sys, const caf::expected<lease_actor>& lease,
@@ -73,11 +94,24 @@ int pool_main(caf::actor_system& sys, const caf::expected<lease_actor>& lease,
   options.work_ids = std::move(work_ids);
   options.work = std::move(work);
   options.observer = std::make_shared<complaining_observer>();
-  auto got = run_to_end(sys, std::move(options));
+  std::optional<caf::actor_clock::time_point> first;
+  auto is_cut_short = false;
+  auto on_signal = [&](const pool_actor& pool) {
+    auto now = sys.clock().now();
+    // A terminal and a wrapper script may pass on the same signal.
+    is_cut_short = first && now - *first >= std::chrono::seconds{1};
+    first = first.value_or(now);
+    post_anon(pool, stop_pool{is_cut_short ? stop_mode::now : stop_mode::stop});
+    return !is_cut_short;
+  };
+  auto got
+    = run_pool_here(sys, std::move(options), [&](const pool_actor& pool) {
+        return internal::stop_signals{std::bind_front(on_signal, pool)};
+      });
   caf::anon_send_exit(*lease, caf::exit_reason::user_shutdown);
   if (!got)
     complain(render(got.error()));
-  return got && got->dead == 0 ? 0 : 1;
+  return got && got->dead == 0 && !is_cut_short ? 0 : 1;
 }
 
 } // namespace leasehold

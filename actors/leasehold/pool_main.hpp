@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs a pool from an ordinary thread. Both calls block.
+// Runs a pool from an ordinary thread. All calls block.
 #pragma once
 
 #include "leasehold/pool.hpp"
 
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -15,9 +16,21 @@ namespace leasehold {
 caf::expected<pool_result> run_to_end(caf::actor_system& sys,
                                       pool_options options);
 
+/// As above, or until `stop`: then running work is asked to stop, its state is
+/// stored and its leases are released.
+caf::expected<pool_result> run_to_end(caf::actor_system& sys,
+                                      pool_options options,
+                                      const std::stop_token& stop);
+
 /// The rest of a `main`: run_to_end with default options, then ends the LEASE.
 /// Writes each problem to standard error, also that of a `lease` that could not
-/// be opened. Returns 0 if all units were retired, and otherwise 1.
+/// be opened.
+///
+/// TERM, INT and QUIT stop the pool, unless the program handles or ignores
+/// them. A second signal, at least a second later, skips the grace period, and
+/// a third ends the process.
+///
+/// Returns 1 after an error, a dead unit or a second signal; otherwise 0.
 [[nodiscard]] int pool_main(caf::actor_system& sys,
                             const caf::expected<lease_actor>& lease,
                             std::vector<std::string> work_ids,

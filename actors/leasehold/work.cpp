@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/work.hpp"
 
+#include "leasehold/worker.hpp"
+
 #include <algorithm>
 #include <exception>
 #include <utility>
@@ -95,8 +97,8 @@ caf::error work_context::checkpoint(std::optional<std::string> state) {
 
 worker_factory run_function(work_function fn) {
   return [fn = std::move(fn)](caf::actor_system& sys, assignment job) {
-    return caf::actor{
-      sys.spawn<function_worker, caf::detached>(std::move(job), fn)};
+    return spawn_worker<function_worker, caf::detached>(sys, std::move(job),
+                                                        fn);
   };
 }
 

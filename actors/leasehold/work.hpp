@@ -25,9 +25,10 @@ public:
     return stop_.stop_requested() || !window_->held();
   }
 
-  /// Triggered by a stop or a loss. Its callbacks run in an actor: they must
-  /// return quickly, and not ask leasehold for anything. After a process pause
-  /// it fires a moment later than `stop_requested` turns true.
+  /// Triggered by a stop or a loss; by a loss however busy the scheduler is.
+  /// Its callbacks may run on the thread that renews: they must return quickly,
+  /// and not ask leasehold for anything. After a process pause it fires a
+  /// moment later than `stop_requested` turns true.
   std::stop_token stop_token() const noexcept {
     return stop_.get_token();
   }
@@ -82,7 +83,8 @@ struct assignment {
 };
 
 /// Starts one run as an actor, which must not be shared between runs. It
-///  - monitors `assignment::hold` and ends when that ends,
+///  - monitors `assignment::hold` and ends when that ends; spawn_worker also
+///    keeps its handlers from beginning after the window,
 ///  - takes an exit message with user_shutdown as the wish to stop: it may
 ///    store a last checkpoint, but must end within the pool's grace;
 ///    `matches(reason, ec::handover)` or `ec::paused` tells it why,

@@ -11,9 +11,11 @@
 //
 //   worker_of<importer>("/var/spool/in")
 //
-// work.hpp says what a worker owes to its slot.
+// Nothing of such a worker begins after its window: see spawn_worker. work.hpp
+// says what a worker owes to its slot.
 #pragma once
 
+#include "leasehold/compat/gate.hpp"
 #include "leasehold/work.hpp"
 
 #include <chrono>
@@ -46,6 +48,41 @@ auto checkpoint(Self* self, const assignment& job,
     .request(job.lease, checkpoint_answer_limit);
 }
 
+namespace detail {
+
+/// Null if `job` has no window or no HOLD.
+std::shared_ptr<gate> gate_for(const assignment& job);
+
+/// Spawns the worker of worker_from.
+caf::actor spawn_function(
+  caf::actor_system& sys, assignment job,
+  std::function<caf::behavior(caf::event_based_actor*, assignment)> fn);
+
+} // namespace detail
+
+/// Spawns a worker of class `Impl` from (job, xs...); for factories of your
+/// own.
+///
+/// It looks at the window before it starts and before each handler,
+/// continuation and timeout. After a loss, none of these begins: requests to
+/// it fail, it gets the down message of its HOLD if it monitors that, and it
+/// quits with the reason of the loss.
+///
+/// A `final` class or a blocking actor has no place for that look. It is
+/// spawned as it is, and has to end with its HOLD by itself.
+template <class Impl, caf::spawn_options Options = caf::no_spawn_options,
+          class... Ts>
+caf::actor spawn_worker(caf::actor_system& sys, assignment job, Ts&&... xs) {
+  if constexpr (detail::gateable<Impl, assignment, Ts...>) {
+    if (auto gate = detail::gate_for(job))
+      return caf::actor_cast<caf::actor>(
+        sys.spawn<detail::gated<Impl>, Options>(std::move(gate), std::move(job),
+                                                std::forward<Ts>(xs)...));
+  }
+  return caf::actor_cast<caf::actor>(
+    sys.spawn<Impl, Options>(std::move(job), std::forward<Ts>(xs)...));
+}
+
 /// Makes one actor of class `Impl` per run, from (assignment, args...). `Impl`
 /// may be typed or untyped; each run gets copies of `args`. Add caf::detached
 /// as the second template argument if its handlers block.
@@ -56,8 +93,7 @@ worker_factory worker_of(Args... args) {
            caf::actor_system& sys, assignment job) {
     return std::apply(
       [&](const Args&... xs) {
-        return caf::actor_cast<caf::actor>(
-          sys.spawn<Impl, Options>(std::move(job), xs...));
+        return spawn_worker<Impl, Options>(sys, std::move(job), xs...);
       },
       args);
   };
@@ -71,17 +107,16 @@ worker_factory worker_of(Args... args) {
 template <class F>
 worker_factory worker_from(F fn) {
   return [fn = std::move(fn)](caf::actor_system& sys, assignment job) {
-    auto body = [fn, job = std::move(job)](
-                  caf::event_based_actor* self) mutable -> caf::behavior {
-      end_with(self, job.hold);
-      if constexpr (std::is_void_v<decltype(fn(self, std::move(job)))>) {
-        fn(self, std::move(job));
+    auto body = [fn](caf::event_based_actor* self,
+                     assignment own) mutable -> caf::behavior {
+      if constexpr (std::is_void_v<decltype(fn(self, std::move(own)))>) {
+        fn(self, std::move(own));
         return {};
       } else {
-        return fn(self, std::move(job));
+        return fn(self, std::move(own));
       }
     };
-    return caf::actor{sys.spawn(std::move(body))};
+    return detail::spawn_function(sys, std::move(job), std::move(body));
   };
 }
 

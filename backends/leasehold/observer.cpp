@@ -39,6 +39,10 @@ void lease_observer::on_window_safe(const token&, duration) {
 void lease_observer::on_lost(const token&, const loss_report&) {
 }
 
+void lease_observer::on_overrun(const token&, ec) {
+  // nop
+}
+
 pool_observer::~pool_observer() = default;
 
 void pool_observer::on_slot_acquired(const token&, const prior&) {

@@ -97,6 +97,10 @@ public:
 
   /// A lease under managed renewal ended against its holder's will.
   virtual void on_lost(const token& tok, const loss_report& report);
+
+  /// The window of a lost lease has ended, and a handler or function of its
+  /// worker is still running: another holder may work beside it.
+  virtual void on_overrun(const token& tok, ec cause);
 };
 
 /// Learns of what the slots of a pool do. Same rules as lease_observer.

@@ -5,6 +5,7 @@ leasehold_add_test(actors
     caller_runs_test.cpp
     codec_test.cpp
     events_test.cpp
+    gate_test.cpp
     leader_test.cpp
     lease_actor_test.cpp
     lock_actor_test.cpp
@@ -15,6 +16,7 @@ leasehold_add_test(actors
     retry_test.cpp
     run_end_test.cpp
     runner_test.cpp
+    shared_token_test.cpp
     vacuum_test.cpp
     worker_test.cpp
   # Virtual time of CAF 1.x.
@@ -36,8 +38,9 @@ endif()
 
 leasehold_add_test(actors_threads
   ARGS ${unsupported}
-  SOURCES blocking_test.cpp embedding_test.cpp fleet_calls_test.cpp
-          function_worker_test.cpp lock_test.cpp
+  SOURCES blocking_test.cpp busy_scheduler_test.cpp embedding_test.cpp
+          fleet_calls_test.cpp function_worker_test.cpp lock_test.cpp
+          pool_main_test.cpp
   LINK leasehold::actors leasehold::sql
   LABELS threads realtime)
 
@@ -52,6 +55,11 @@ leasehold_add_test(actors_wake
   LINK leasehold::actors leasehold::sql SOCI::postgresql
   LABELS sql realtime
   WRAPPER "${PROJECT_SOURCE_DIR}/tests/support/postgres_server" run)
+
+leasehold_add_test(actors_middleman
+  SOURCES middleman_test.cpp
+  LINK leasehold::actors CAF::io
+  LABELS network realtime)
 
 # Processes of their own.
 foreach(name forgetful paused_holder lock_at_exit)

@@ -348,6 +348,40 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
                                      exit_mode::retired, ec::fenced});
 }
 
+BOOST_AUTO_TEST_CASE(what_is_asked_of_a_fleet_arrives_whole) {
+  using namespace fleet;
+  const wish wanted{wish_kind::drain,      "s", "by", "why", 1, 2, true,
+                    {{"w", {"a", 3, "b"}}}};
+  check_wire(wanted);
+  check_wire(member{"id", 1, "p", "h", "c",  "v",          2,  3,  4,  5, 6,
+                    7,    8, 9,   10,  true, duration{11}, 12, 13, "r"});
+  check_wire<3>(view{1, {member{"id"}}, {wanted}});
+  check_wire<0>(get_view{});
+  check_wire<1>(find_holder{"w"});
+  check_wire<6>(
+    pause_request{"eu-", "by", "why", duration{1}, true, duration{2}});
+  check_wire<3>(running_unit{"w", "a", true});
+  check_wire(pause_report{wanted, 1, {{"w"}}}, [](auto& a, auto& b) {
+    return a.written == b.written && a.stopped == b.stopped
+           && a.running.size() == b.running.size();
+  });
+  check_wire<2>(resume_request{"eu-", "a"});
+  check_wire<2>(resume_report{{wanted}, {wanted, wanted}});
+  check_wire<7>(
+    handover_request{{"w"}, "a", "b", "by", "why", duration{1}, duration{2}});
+  check_wire<5>(
+    handed_unit{"w", handover_result::lapsed, "a", "b", duration{1}});
+  check_wire<3>(internal::slot_asks{1, 2, ec::not_due});
+  check_wire<3>(internal::slot_order{1, ec::paused, "x"});
+}
+
+BOOST_AUTO_TEST_CASE(what_carries_a_window_cannot_be_written) {
+  std::string bytes;
+  BOOST_TEST(!to_binary(grant{}, bytes));
+  BOOST_TEST(!to_binary(lock_grant{}, bytes));
+  BOOST_TEST(!to_binary(keep{}, bytes));
+}
+
 BOOST_AUTO_TEST_CASE(values_that_an_enum_does_not_have_are_refused) {
   std::string bytes;
   BOOST_TEST_REQUIRE(to_binary(

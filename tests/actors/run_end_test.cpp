@@ -49,6 +49,7 @@ BOOST_AUTO_TEST_CASE(fenced_comes_before_everything) {
 BOOST_AUTO_TEST_CASE(a_lost_window_records_nothing) {
   auto lost = ec::lease_window_exhausted;
   check_plan({ec::none, lost, true}, false, exit_mode::none, lost);
+  check_plan({ec::work_threw, lost, false}, false, exit_mode::none, lost);
   check_plan({ec::retire, lost, true}, false, exit_mode::none, ec::retire);
   check_plan({ec::work_failed, lost, true}, false, exit_mode::none,
              ec::work_failed);

@@ -50,6 +50,12 @@
   X(waiter_is_forgotten, "who waits does not look again")                      \
   X(stop_waits_for_a_lease, "a slot that waits for a lease does not stop")     \
   X(leader_hears_both, "a leader that lost also relinquishes")                 \
+  X(loss_waits_in_the_mailbox, "a worker goes on until it reads of its loss")  \
+  X(renewal_needs_the_scheduler,                                               \
+    "busy workers keep leases from being renewed")                             \
+  X(stop_token_needs_the_slot,                                                 \
+    "a stop token fires when the slot gets its turn")                          \
+  X(token_is_the_name, "leases are known by their number alone")               \
   X(weights_are_ignored, "all members get the same share")                     \
   X(orphans_stay, "a unit that nobody took is left to others for ever")        \
   X(surplus_is_kept, "nobody gives up what exceeds its share")                 \
@@ -68,6 +74,9 @@ enum class bug : std::uint8_t {
   LEASEHOLD_BUGS(LEASEHOLD_BUG)
 #undef LEASEHOLD_BUG
 };
+
+/// This and the next ones show in the scene "load".
+inline constexpr bug first_load_bug = bug::loss_waits_in_the_mailbox;
 
 /// This and all later ones show in the scene "fleet".
 inline constexpr bug first_fleet_bug = bug::weights_are_ignored;

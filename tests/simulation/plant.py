@@ -9,8 +9,8 @@ here, update it so that it still plants the same bug.
 import os
 import sys
 
-# Bug -> file, text that occurs once in it, replacement. BUG is true while the
-# bug is switched on.
+# Bug -> file, text that occurs once in it, replacement; perhaps the same three
+# again. BUG is true while the bug is switched on.
 BUGS = {
     "window_from_the_grant": (
         "actors/leasehold/lease_actor.cpp",
@@ -18,8 +18,8 @@ BUGS = {
         "auto until = (BUG ? options_.clock->now() : sent.window) + lasts"),
     "renewal_survives_release": (
         "actors/leasehold/lease_actor.cpp",
-        "post(this, drop{x.tok.number(), ec::none,",
-        "if (!BUG) post(this, drop{x.tok.number(), ec::none,"),
+        "post(this, drop_hold{x.hold_id, {}})",
+        "if (!BUG) post(this, drop_hold{x.hold_id, {}})"),
     "waiter_is_forgotten": (
         "actors/leasehold/internal/acquirer.cpp",
         "// Free from the first millisecond after the expiry on.",
@@ -39,8 +39,8 @@ BUGS = {
         " options_.observer->on_lost(x.held.tok, report);"),
     "stalled_request_blocks": (
         "actors/leasehold/internal/renewal.cpp",
-        "alarms_.set(number, x.in_flight ? next",
-        "alarms_.set(number, x.in_flight ? (BUG ? time_point::max() : next)"),
+        "alarms_.set(id, x.in_flight ? next",
+        "alarms_.set(id, x.in_flight ? (BUG ? time_point::max() : next)"),
     "retired_runs_again": (
         "actors/leasehold/pool.cpp",
         "return x.phase == slot_phase::retired ||",
@@ -63,6 +63,25 @@ BUGS = {
         "{ options_.observer->on_lost(got.tok, got.lost, got.detail);"
         " if (BUG) options_.observer->on_relinquished("
         "got.tok, exit_mode::finished); }"),
+    "loss_waits_in_the_mailbox": (
+        "actors/leasehold/worker.cpp",
+        "if (!job.hold ||",
+        "if (BUG || !job.hold ||"),
+    "renewal_needs_the_scheduler": (
+        "actors/leasehold/lease_actor.cpp",
+        "return options.own_threads ?",
+        "return options.own_threads && !BUG ?"),
+    "stop_token_needs_the_slot": (
+        "actors/leasehold/internal/slot.cpp",
+        "    if (why)\n      control->request_stop();",
+        "    if (why && !BUG)\n      control->request_stop();"),
+    "token_is_the_name": (
+        "actors/leasehold/internal/renewal.cpp",
+        "auto id = what.hold.id();",
+        "auto id = BUG ? lease_id(what.tok.number()) : what.hold.id();",
+        "actors/leasehold/lease_actor.cpp",
+        "x.hold_id = x.hold.id();",
+        "x.hold_id = BUG ? caf::actor_id(tok.number()) : x.hold.id();"),
     "weights_are_ignored": (
         "actors/leasehold/fleet/internal/agent.cpp",
         "self_.weight = ",
@@ -111,7 +130,9 @@ def main():
     for source in sources:
         with open(source, encoding="utf-8") as f:
             texts[os.path.relpath(source, root)] = f.read()
-    for bug, (path, old, new) in BUGS.items():
+    changes = [(bug, *parts[i:i + 3]) for bug, parts in BUGS.items()
+               for i in range(0, len(parts), 3)]
+    for bug, path, old, new in changes:
         found = texts[path].count(old)
         if found != 1:
             print(f"tests/simulation/plant.py: {bug}: {old!r} must occur once"

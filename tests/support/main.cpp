@@ -6,6 +6,7 @@
 #include <boost/test/tree/observer.hpp>
 #include <boost/test/unit_test.hpp>
 
+#include <cstdlib>
 #include <iostream>
 
 namespace {
@@ -27,5 +28,9 @@ struct case_names : boost::unit_test::test_observer {
       std::cout << unit.p_name << std::endl;
   }
 } names;
+
+/// A broken invariant of the actors fails the test, also in its child
+/// processes.
+[[maybe_unused]] const int strict = setenv("LEASEHOLD_INVARIANTS", "abort", 1);
 
 } // namespace

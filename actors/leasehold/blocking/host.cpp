@@ -91,6 +91,9 @@ lease_options to_lease_options(client_options& x) {
   result.observer = std::move(x.observer);
   result.clock = x.clock != nullptr ? x.clock : &system_window_clock();
   result.random = x.random ? std::move(x.random) : system_random();
+  result.abort_on_overrun = x.abort_on_overrun;
+  // No work runs on the scheduler of a host.
+  result.own_threads = false;
   return result;
 }
 

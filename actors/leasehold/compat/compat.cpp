@@ -72,8 +72,8 @@ caf::actor reminder::make_relay(caf::actor_system& sys, caf::actor_addr to) {
 }
 
 void caller_runs::exec_later(caf::resumable* job) {
-  if (turn_ != nullptr && turn_->unit_ == this)
-    turn_->jobs_.push_back(job);
+  if (takes_jobs(this))
+    add(job);
   else
     system().scheduler().enqueue(job);
 }

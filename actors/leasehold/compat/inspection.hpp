@@ -120,6 +120,19 @@ using inspect_result = typename Inspector::result_type;
     linkage template void inspect(caf::detail::stringification_inspector&,     \
                                   type&);
 
+/// For a message that cannot leave its process. CAF 0.17 would send one that
+/// is merely allowed to be unsafe, and leave out its content. Global scope.
+#  define LEASEHOLD_LOCAL_MESSAGE(type)                                        \
+    namespace leasehold {                                                      \
+    template <class Inspector>                                                 \
+    inspect_result<Inspector> inspect(Inspector& f, type&) {                   \
+      if constexpr (std::is_void_v<inspect_result<Inspector>>)                 \
+        f(caf::meta::type_name(#type));                                        \
+      else                                                                     \
+        return caf::make_error(caf::sec::invalid_argument, "local");           \
+    }                                                                          \
+    }
+
 // NOLINTEND(bugprone-macro-parentheses)
 
 template <class Inspector, class T, class... Ts>
@@ -138,6 +151,8 @@ using inspect_result = bool;
 
 // CAF 1.x instantiates `inspect` only where the type is registered.
 #  define LEASEHOLD_INSTANTIATE_INSPECT(linkage, type)
+
+#  define LEASEHOLD_LOCAL_MESSAGE(type) CAF_ALLOW_UNSAFE_MESSAGE_TYPE(type)
 
 template <class Inspector, class T, class... Ts>
 bool fields(Inspector& f, T& x, field_t<Ts>... xs) {
@@ -158,6 +173,12 @@ namespace backend {
 using leasehold::inspect;
 
 } // namespace backend
+
+namespace fleet {
+
+using leasehold::inspect;
+
+} // namespace fleet
 
 namespace internal {
 

@@ -205,18 +205,26 @@ private:
 #endif
 };
 
-/// Makes `self` quit when `whom` does, with the same reason. Takes over the
-/// down handler of `self` on CAF 0.17.
+#if !LEASEHOLD_CAF_017
+namespace detail {
+
+void quit_with(caf::scheduled_actor* self, caf::abstract_actor* whom);
+
+} // namespace detail
+#endif
+
+/// Makes `self` quit when `whom` does, with the same reason and ahead of what
+/// waits in its mailbox. Takes over the down handler of `self` on CAF 0.17.
 template <class Self, class Handle>
 void end_with(Self* self, const Handle& whom) {
 #if LEASEHOLD_CAF_017
-  self->monitor(whom);
+  self->template monitor<caf::message_priority::high>(whom);
   self->set_down_handler([self, addr = whom.address()](caf::down_msg& msg) {
     if (msg.source == addr)
       self->quit(std::move(msg.reason));
   });
 #else
-  self->monitor(whom, [self](const caf::error& reason) { self->quit(reason); });
+  detail::quit_with(self, caf::actor_cast<caf::abstract_actor*>(whom));
 #endif
 }
 

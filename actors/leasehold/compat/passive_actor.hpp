@@ -11,6 +11,15 @@
 
 namespace leasehold {
 
+#if !LEASEHOLD_CAF_017
+namespace detail {
+
+/// The passive actor whose monitors this thread is telling of its end.
+extern thread_local const caf::abstract_actor* ending_actor;
+
+} // namespace detail
+#endif
+
 /// Base of an actor that exists to be monitored: it ends by an exit message,
 /// whatever the reason, and may answer one kind of request. It is a tenth of
 /// the size of an event-based actor, because it has no mailbox and is never
@@ -63,7 +72,9 @@ public:
   bool enqueue(caf::mailbox_element_ptr what, caf::scheduler* host) override {
     if (what->payload.match_elements<caf::exit_msg>()) {
       auto reason = what->payload.get_as<caf::exit_msg>(0).reason;
+      auto* outer = std::exchange(detail::ending_actor, this);
       cleanup(std::move(reason), host);
+      detail::ending_actor = outer;
       return true;
     }
     if (is_terminated()) {

@@ -25,6 +25,16 @@ public:
 
   void exec_later(caf::resumable* job) override;
 
+  /// Whether `unit` is one of these, and this thread is in a turn of it.
+  static bool takes_jobs(const caf::execution_unit* unit) {
+    return turn_ != nullptr && turn_->unit_ == unit;
+  }
+
+  /// Adds a job to the turn of this thread.
+  static void add(caf::resumable* job) {
+    turn_->jobs_.push_back(job);
+  }
+
   /// Collects the actors that `self` activates, to be executed by `run`.
   class turn {
   public:
@@ -67,6 +77,14 @@ public:
   static constexpr bool is_supported = false;
 
   explicit caller_runs(caf::actor_system*) {
+    // nop
+  }
+
+  static bool takes_jobs(const caf::scheduler*) {
+    return false;
+  }
+
+  static void add(caf::resumable*) {
     // nop
   }
 

@@ -25,6 +25,17 @@
 
 namespace leasehold {
 
+namespace detail {
+
+/// What runs actors.
+#if LEASEHOLD_CAF_017
+using executor = caf::execution_unit;
+#else
+using executor = caf::scheduler;
+#endif
+
+} // namespace detail
+
 /// The version of CAF that this was compiled with: "0.17.6".
 std::string caf_version();
 

@@ -46,6 +46,14 @@ public:
     when_.clear();
   }
 
+  bool contains(const Key& key) const {
+    return when_.contains(key);
+  }
+
+  std::size_t size() const noexcept {
+    return when_.size();
+  }
+
   /// Takes the earliest deadline that is not after `now`.
   std::optional<Key> pop_due(time_point now) {
     if (order_.empty() || order_.begin()->first > now)

@@ -3,6 +3,8 @@
 
 #include "leasehold/messages.hpp"
 
+#include <atomic>
+
 namespace leasehold::internal {
 
 /// See hold_actor. Has no timer and sends nothing: its LEASE or RENEWAL ends it
@@ -17,11 +19,16 @@ public:
   /// does not reveal whether such a monitor is still alive.
   bool is_watched();
 
+  /// True while the worker of this lease runs a handler, if it has a gate. Null
+  /// if `whom` is not one of ours.
+  static std::atomic<bool>* busy_flag(const hold_actor& whom);
+
 protected:
   token answer() const override;
 
 private:
   token tok_;
+  std::atomic<bool> busy_{false};
 };
 
 } // namespace leasehold::internal

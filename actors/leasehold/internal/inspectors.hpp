@@ -235,6 +235,58 @@ LEASEHOLD_INSPECT(sweep_event, field("retention", x.retention),
 
 namespace fleet {
 
+bool from_string(std::string_view name, wish_kind& x);
+
+bool from_integer(std::uint8_t raw, wish_kind& x);
+
+bool from_string(std::string_view name, handover_result& x);
+
+bool from_integer(std::uint8_t raw, handover_result& x);
+
+LEASEHOLD_INSPECT(member, field("id", x.id), field("number", x.number),
+                  field("pool", x.pool), field("holder_id", x.holder_id),
+                  field("contact", x.contact), field("version", x.version),
+                  field("weight", x.weight), field("max_held", x.max_held),
+                  field("units", x.units), field("held", x.held),
+                  field("room", x.room), field("digest", x.digest),
+                  field("started_us", x.started_us),
+                  field("joined_us", x.joined_us),
+                  field("updated_us", x.updated_us),
+                  field("drained", x.drained), field("rerun", x.rerun),
+                  field("due_us", x.due_us), field("next_us", x.next_us),
+                  field("roster", x.roster))
+LEASEHOLD_INSPECT(transfer, field("from", x.from), field("number", x.number),
+                  field("to", x.to))
+LEASEHOLD_INSPECT(wish, field("kind", x.kind), field("subject", x.subject),
+                  field("by", x.by), field("reason", x.reason),
+                  field("since_us", x.since_us), field("until_us", x.until_us),
+                  field("stop", x.stop), field("units", x.units))
+LEASEHOLD_INSPECT(view, field("now_us", x.now_us), field("members", x.members),
+                  field("wishes", x.wishes))
+LEASEHOLD_INSPECT(get_view)
+LEASEHOLD_INSPECT(find_holder, field("work_id", x.work_id))
+LEASEHOLD_INSPECT(watch_holder, field("work_id", x.work_id),
+                  field("whom", x.whom), field("poll", x.poll))
+LEASEHOLD_INSPECT(pause_request, field("prefix", x.prefix), field("by", x.by),
+                  field("reason", x.reason), field("period", x.period),
+                  field("stop", x.stop), field("timeout", x.timeout))
+LEASEHOLD_INSPECT(running_unit, field("work_id", x.work_id),
+                  field("holder_id", x.holder_id),
+                  field("is_member", x.is_member))
+LEASEHOLD_INSPECT(pause_report, field("written", x.written),
+                  field("stopped", x.stopped), field("running", x.running))
+LEASEHOLD_INSPECT(resume_request, field("prefix", x.prefix),
+                  field("holder_id", x.holder_id))
+LEASEHOLD_INSPECT(resume_report, field("withdrawn", x.withdrawn),
+                  field("remaining", x.remaining))
+LEASEHOLD_INSPECT(handover_request, field("work_ids", x.work_ids),
+                  field("from", x.from), field("to", x.to), field("by", x.by),
+                  field("reason", x.reason), field("timeout", x.timeout),
+                  field("drain", x.drain))
+LEASEHOLD_INSPECT(handed_unit, field("work_id", x.work_id),
+                  field("result", x.result), field("from", x.from),
+                  field("to", x.to), field("took", x.took))
+LEASEHOLD_INSPECT(handover_report, field("units", x.units))
 LEASEHOLD_INSPECT(holder_info, field("work_id", x.work_id),
                   field("holder_id", x.holder_id), field("contact", x.contact),
                   field("number", x.number), field("left", x.left))
@@ -253,6 +305,11 @@ LEASEHOLD_INSPECT(slot_is, field("index", x.index), field("phase", x.phase),
 LEASEHOLD_INSPECT(slot_sleeps, field("index", x.index), field("pause", x.pause),
                   field("cause", x.cause))
 LEASEHOLD_INSPECT(slot_wake)
+LEASEHOLD_INSPECT(slot_asks, field("index", x.index), field("number", x.number),
+                  field("due_ignored", x.due_ignored))
+LEASEHOLD_INSPECT(slot_order, field("number", x.number), field("code", x.code),
+                  field("detail", x.detail))
+LEASEHOLD_INSPECT(drop_hold, field("hold", x.hold), field("what", x.what))
 LEASEHOLD_INSPECT(slot_yields, field("number", x.number))
 LEASEHOLD_INSPECT(run_once, field("call", x.call))
 LEASEHOLD_INSPECT(run_report, field("tok", x.tok), field("code", x.code),

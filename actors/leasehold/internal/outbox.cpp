@@ -55,7 +55,8 @@ void outbox::annotate_later(const token& tok, const run_note& note) {
 }
 
 void outbox::forget_note(const token& tok) {
-  unsent_notes_.erase(tok.number());
+  if (!unsent_notes_.empty())
+    unsent_notes_.erase({tok.number(), tok.work_id()});
 }
 
 void outbox::send_note(backend::operation op, on_outcome then) {
@@ -70,8 +71,9 @@ void outbox::send_note(backend::operation op, on_outcome then) {
 
 void outbox::keep_note(backend::operation op) {
   constexpr std::size_t most = 100'000;
+  std::pair key{op.number, op.work_id};
   if (unsent_notes_.size() < most)
-    unsent_notes_.insert_or_assign(op.number, std::move(op));
+    unsent_notes_.insert_or_assign(std::move(key), std::move(op));
 }
 
 void outbox::on_flush() {
@@ -144,7 +146,7 @@ void outbox::on_reply(const std::vector<on_outcome>& then, store_reply& reply,
   for (std::size_t i = 0; i < then.size(); ++i)
     then[i](reply.outcomes[i], sent);
   if (is_back)
-    for (auto& [number, op] : std::exchange(unsent_notes_, {}))
+    for (auto& [key, op] : std::exchange(unsent_notes_, {}))
       send_note(std::move(op), {});
 }
 

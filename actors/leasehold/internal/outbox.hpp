@@ -106,8 +106,9 @@ private:
   bool is_closed_ = false;
   /// When the store last answered, or else when the wait for it began.
   caf::actor_clock::time_point last_progress_;
-  /// By fencing token.
-  std::map<std::int64_t, backend::operation> unsent_notes_;
+  /// By fencing token and work ID.
+  std::map<std::pair<std::int64_t, std::string>, backend::operation>
+    unsent_notes_;
 };
 
 } // namespace leasehold::internal

@@ -2,6 +2,7 @@
 #include "leasehold/internal/renewal.hpp"
 
 #include "leasehold/internal/hold.hpp"
+#include "leasehold/internal/invariant.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -15,7 +16,7 @@ using std::chrono::duration_cast;
 namespace {
 
 /// The alarm of notice_suspend.
-constexpr std::int64_t clocks = 0;
+constexpr caf::actor_id clocks = 0;
 
 } // namespace
 
@@ -41,16 +42,15 @@ renewal::behavior_type renewal::make_behavior() {
         busy_lease_ = caf::actor_cast<caf::strong_actor_ptr>(lease_);
       alarms_.arm(this, renewal_impl{this});
     },
-    [this](drop& what) {
-      if (what.cause != ec::none) {
-        lose(what);
-        return;
-      }
-      entries_.erase(what.number);
-      alarms_.clear(what.number);
-      if (entries_.empty())
-        busy_lease_ = nullptr;
+    [this](const drop& what) {
+      std::vector<lease_id> ids;
+      for (auto& [id, x] : entries_)
+        if (x.held.tok.number() == what.number)
+          ids.push_back(id);
+      for (auto id : ids)
+        forget(id, what);
     },
+    [this](const drop_hold& x) { forget(x.hold, x.what); },
     [this](const wake&) { look(); },
   };
 }
@@ -61,10 +61,14 @@ void renewal::on_exit() {
   busy_lease_ = nullptr;
   entries_.clear();
   alarms_.clear();
+  overruns_.clear();
 }
 
 void renewal::start(keep& what) {
-  auto number = what.tok.number();
+  auto id = what.hold.id();
+  if (auto pos = entries_.find(id);
+      pos != entries_.end() && pos->second.held.window != what.window)
+    give_up(id, "no lease takes the place of another");
   auto now = clock().now();
   if (entries_.empty()) {
     seen_ = now;
@@ -74,8 +78,8 @@ void renewal::start(keep& what) {
   entry x;
   x.held = std::move(what);
   x.due = x.held.managed ? now + first_wait(x.held) : time_point::max();
-  auto& stored = entries_[number] = std::move(x);
-  arm(number, stored);
+  auto& stored = entries_[id] = std::move(x);
+  arm(id, stored);
 }
 
 duration renewal::first_wait(const keep& what) const {
@@ -117,10 +121,10 @@ void renewal::notice_suspend() {
   // Less than that is two clocks that differ a little.
   if (slept < pulse() / 4)
     return;
-  for (auto& [number, x] : entries_) {
+  for (auto& [id, x] : entries_) {
     if (x.held.managed)
       x.due -= slept;
-    arm(number, x);
+    arm(id, x);
   }
 }
 
@@ -134,42 +138,44 @@ void renewal::look() {
       busy_lease_ = nullptr;
   }
   auto soon = now + quantum_;
-  std::vector<std::int64_t> woken;
-  std::vector<std::int64_t> due;
+  std::vector<lease_id> woken;
+  std::vector<lease_id> due;
   auto must_send = false;
-  while (auto number = alarms_.pop_due(soon)) {
-    if (*number == clocks)
+  while (auto id = alarms_.pop_due(soon)) {
+    if (*id == clocks)
       continue;
-    auto& x = entries_.at(*number);
+    auto& x = entries_.at(*id);
     if (auto why = x.held.window->why_lost(); why != ec::none) {
-      end(*number, why);
+      end(*id, why);
       continue;
     }
     warn_if_low(x);
-    woken.push_back(*number);
+    woken.push_back(*id);
     if (!x.in_flight && x.due <= soon) {
-      due.push_back(*number);
+      due.push_back(*id);
       must_send = must_send || x.due <= now;
     }
   }
   // What is due soon goes along with what is due, but does not go early for
   // the sake of a warning.
   if (must_send) {
-    for (auto number : due)
-      entries_.at(number).in_flight = true;
+    for (auto id : due)
+      entries_.at(id).in_flight = true;
     due_.insert(due_.end(), due.begin(), due.end());
     send_due();
   }
-  for (auto number : woken)
-    arm(number, entries_.at(number));
+  for (auto id : woken)
+    arm(id, entries_.at(id));
   if (!entries_.empty())
     alarms_.set(clocks, seen_ + pulse());
+  check_alarms();
   alarms_.arm(this, renewal_impl{this});
+  overruns_.look(this, renewal_impl{this}, options_);
   store_.look(this, renewal_impl{this});
 }
 
 void renewal::send_due() {
-  std::vector<std::int64_t> numbers;
+  std::vector<lease_id> ids;
   std::vector<backend::operation> ops;
   ops.reserve(std::min(due_.size(), flow_limit::most));
   for (; !due_.empty() && flow_.admits(ops.size()); due_.pop_front()) {
@@ -179,7 +185,7 @@ void renewal::send_due() {
         || pos->second.held.window->why_lost() != ec::none)
       continue;
     auto& held = pos->second.held;
-    numbers.push_back(pos->first);
+    ids.push_back(pos->first);
     ops.push_back(backend::operation::renew(held.tok, held.terms->ttl));
   }
   if (ops.empty())
@@ -188,19 +194,19 @@ void renewal::send_due() {
   // Read last: windows count from before the request leaves.
   auto sent = options_.clock->now();
   store_.send(this, renewal_impl{this}, std::move(ops),
-              [this, numbers, sent, began,
-               ticket = flow_.begin(numbers.size())](const store_reply& reply) {
+              [this, ids, sent, began,
+               ticket = flow_.begin(ids.size())](const store_reply& reply) {
                 flow_.end(ticket, clock().now() - began);
                 send_due();
-                for (std::size_t i = 0; i < numbers.size(); ++i)
-                  settle(numbers[i], sent, began, reply.outcomes[i]);
+                for (std::size_t i = 0; i < ids.size(); ++i)
+                  settle(ids[i], sent, began, reply.outcomes[i]);
                 alarms_.arm(this, renewal_impl{this});
               });
 }
 
-void renewal::settle(std::int64_t number, window_time sent, time_point began,
+void renewal::settle(lease_id id, window_time sent, time_point began,
                      const backend::outcome& got) {
-  auto pos = entries_.find(number);
+  auto pos = entries_.find(id);
   if (pos == entries_.end())
     return; // Dropped meanwhile; the answer has no effect.
   auto& x = pos->second;
@@ -213,7 +219,7 @@ void renewal::settle(std::int64_t number, window_time sent, time_point began,
   if (got.ok()) {
     auto until = sent + x.held.terms->window();
     if (!x.held.window->extend(until)) {
-      end(number, x.held.window->why_lost());
+      end(id, x.held.window->why_lost());
       return;
     }
     x.attempt = 1;
@@ -224,11 +230,11 @@ void renewal::settle(std::int64_t number, window_time sent, time_point began,
   } else if (got.code == ec::fenced) {
     options_.observer->on_fenced(x.held.tok, "Renew");
     note_failure(x, got.code, got.detail);
-    end(number, ec::fenced);
+    end(id, ec::fenced);
     return;
   } else if (got.code == ec::lease_expired) {
     note_failure(x, got.code, got.detail);
-    end(number, ec::lease_window_exhausted, ec::lease_expired);
+    end(id, ec::lease_window_exhausted, ec::lease_expired);
     return;
   } else {
     note_failure(x, got.code, to_string(got.code) + ": " + got.detail);
@@ -240,17 +246,42 @@ void renewal::settle(std::int64_t number, window_time sent, time_point began,
     x.due = now + wait;
     ++x.attempt;
   }
-  arm(number, x);
+  arm(id, x);
 }
 
-void renewal::lose(drop& what) {
-  auto pos = entries_.find(what.number);
+void renewal::forget(lease_id id, const drop& what) {
+  auto pos = entries_.find(id);
   if (pos == entries_.end())
     return; // Found out here, too, or stopped before.
+  if (what.cause == ec::none) {
+    entries_.erase(pos);
+    alarms_.clear(id);
+    if (entries_.empty())
+      busy_lease_ = nullptr;
+    return;
+  }
   if (!pos->second.bad)
     pos->second.bad = std::make_unique<trouble>();
-  pos->second.bad->last_error = std::move(what.detail);
-  end(what.number, what.cause, what.also);
+  pos->second.bad->last_error = what.detail;
+  end(id, what.cause, what.also);
+}
+
+void renewal::give_up(lease_id id, std::string_view invariant) {
+  auto& tok = entries_.at(id).held.tok;
+  forget(id, {tok.number(), ec::lease_window_exhausted, ec::none,
+              broken(invariant, tok.work_id())});
+}
+
+void renewal::check_alarms() {
+  // One more is for the clocks.
+  if (alarms_.size() > entries_.size())
+    return;
+  std::vector<lease_id> forgotten;
+  for (auto& [id, x] : entries_)
+    if (!alarms_.contains(id))
+      forgotten.push_back(id);
+  for (auto id : forgotten)
+    give_up(id, "an alarm watches each window");
 }
 
 void renewal::note_failure(entry& x, ec code, std::string detail) {
@@ -267,9 +298,9 @@ void renewal::note_failure(entry& x, ec code, std::string detail) {
   bad.last_error = std::move(detail);
 }
 
-void renewal::end(std::int64_t number, ec cause, ec also) {
-  auto node = entries_.extract(number);
-  alarms_.clear(number);
+void renewal::end(lease_id id, ec cause, ec also) {
+  auto node = entries_.extract(id);
+  alarms_.clear(id);
   if (node.empty())
     return;
   auto& x = node.mapped();
@@ -292,6 +323,8 @@ void renewal::end(std::int64_t number, ec cause, ec also) {
     report.attempts = x.bad->attempts;
   }
   send_exit(x.held.hold, fail(cause, std::string{report.last_error}, also));
+  if (overruns_.watch(x.held, now))
+    post(this, wake{}).send(renewal_impl{this});
   if (x.held.managed)
     options_.observer->on_lost(x.held.tok, report);
   if (entries_.empty())
@@ -318,11 +351,11 @@ bool renewal::is_abandoned() const {
          && std::none_of(entries_.begin(), entries_.end(), in_use);
 }
 
-void renewal::arm(std::int64_t number, const entry& x) {
+void renewal::arm(lease_id id, const entry& x) {
   auto next = window_end(x);
   if (x.held.managed && !(x.bad && x.bad->warned))
     next -= x.held.terms->warn_below;
-  alarms_.set(number, x.in_flight ? next : std::min(x.due, next));
+  alarms_.set(id, x.in_flight ? next : std::min(x.due, next));
 }
 
 renewal::time_point renewal::window_end(const entry& x) {

@@ -3,6 +3,7 @@
 
 #include "leasehold/internal/alarms.hpp"
 #include "leasehold/internal/flow_limit.hpp"
+#include "leasehold/internal/overruns.hpp"
 #include "leasehold/internal/store_requests.hpp"
 #include "leasehold/lease_options.hpp"
 #include "leasehold/messages.hpp"
@@ -17,7 +18,7 @@ namespace leasehold::internal {
 
 using renewal_impl
   = typed_actor<caf::result<void>(keep), caf::result<void>(drop),
-                caf::result<void>(wake)>;
+                caf::result<void>(drop_hold), caf::result<void>(wake)>;
 
 /// Keeps every lease of one LEASE alive with one timer and, for all leases due
 /// at about the same time, one request.
@@ -44,6 +45,9 @@ protected:
 
 private:
   using time_point = caf::actor_clock::time_point;
+
+  /// Names a lease: the ID of its HOLD. Units may share a fencing token.
+  using lease_id = caf::actor_id;
 
   /// What went wrong since the last confirmation.
   struct trouble {
@@ -87,19 +91,25 @@ private:
   /// Sends as many of `due_` as the flow allows.
   void send_due();
 
-  void settle(std::int64_t number, window_time sent, time_point began,
+  void settle(lease_id id, window_time sent, time_point began,
               const backend::outcome& got);
 
   /// Keeps a failed attempt for the report of a loss.
   void note_failure(entry& x, ec code, std::string detail);
 
-  /// The LEASE met a refusal that says so.
-  void lose(drop& what);
+  /// Stops renewing; with a cause, the LEASE met a refusal that says so.
+  void forget(lease_id id, const drop& what);
 
-  void end(std::int64_t number, ec cause, ec also = ec::none);
+  /// Ends a lease because `invariant` does not hold for it.
+  void give_up(lease_id id, std::string_view invariant);
+
+  /// Gives up the leases that no alarm would bring back to mind.
+  void check_alarms();
+
+  void end(lease_id id, ec cause, ec also = ec::none);
 
   /// Sets the alarm of an entry to whatever comes first.
-  void arm(std::int64_t number, const entry& x);
+  void arm(lease_id id, const entry& x);
 
   /// Where a window ends, on the actor clock.
   time_point window_end(const entry& x);
@@ -115,12 +125,13 @@ private:
   lease_options options_;
   /// Leases due within so long of each other share a request.
   duration quantum_;
-  std::unordered_map<std::int64_t, entry> entries_;
-  /// The numbers of attempts that wait their turn; they count as in flight.
-  std::deque<std::int64_t> due_;
+  std::unordered_map<lease_id, entry> entries_;
+  /// The attempts that wait their turn; they count as in flight.
+  std::deque<lease_id> due_;
   flow_limit flow_;
-  /// By number; 0 is the next look at both clocks.
-  alarms<std::int64_t> alarms_;
+  /// 0 is the next look at both clocks.
+  alarms<lease_id> alarms_;
+  overruns overruns_;
   /// At the last look.
   time_point seen_;
   window_time seen_window_{0};

@@ -20,7 +20,9 @@ run_plan plan_end(const run_facts& facts) {
     return plan;
   }
   if (facts.lost != ec::none) {
-    plan.result = facts.work == ec::none ? facts.lost : facts.work;
+    // Work that threw, or had to be killed, gave no verdict of its own.
+    auto is_silent = facts.work == ec::none || facts.work == ec::work_threw;
+    plan.result = is_silent ? facts.lost : facts.work;
     return plan;
   }
   if (facts.work == ec::work_threw) {

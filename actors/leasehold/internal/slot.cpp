@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/internal/slot.hpp"
 
+#include "leasehold/compat/placement.hpp"
+#include "leasehold/internal/invariant.hpp"
 #include "leasehold/retry.hpp"
 
 #include <algorithm>
@@ -32,6 +34,11 @@ ec cleanup_code(const caf::error& err) {
                                           : code_of(err);
 }
 
+// A LEASE that has ended will not come back.
+bool has_ended(const caf::error& err) {
+  return err == caf::sec::request_receiver_down;
+}
+
 // How a worker that sent no result ended, by its exit reason.
 work_result result_of(const caf::error& reason) {
   if (!reason)
@@ -43,6 +50,60 @@ work_result result_of(const caf::error& reason) {
   return {ec::work_failed, "the worker ended: " + caf::to_string(reason),
           std::nullopt};
 }
+
+using closer_actor = typed_actor<caf::result<run_report>(wake)>;
+
+/// Stores the final state and then releases, once. Nothing renews the lease
+/// between the two, so the release must not wait for a turn of the SLOT. An
+/// error is that of the checkpoint; the report is about the release.
+class closer : public closer_actor::base {
+public:
+  closer(caf::actor_config& cfg, lease_actor lease, checkpoint_request state,
+         release_request release)
+    : closer_actor::base(cfg), lease_(std::move(lease)),
+      state_(std::move(state)), release_(std::move(release)) {
+    // nop
+  }
+
+protected:
+  behavior_type make_behavior() override {
+    return {[this](const wake&) -> caf::result<run_report> {
+      promise_ = make_response_promise<run_report>();
+      auto result = promise_;
+      post(this, std::move(state_))
+        .request(lease_, caf::infinite)
+        .then([this](const confirmation&) { release(); },
+              [this](caf::error& err) { answer(std::move(err)); });
+      return result;
+    }};
+  }
+
+private:
+  void release() {
+    post(this, std::move(release_))
+      .request(lease_, caf::infinite)
+      .then([this](const confirmation&) { answer(run_report{}); },
+            [this](const caf::error& err) {
+              answer(failed_run(cleanup_code(err), render(err)));
+            });
+  }
+
+  template <class T>
+  void answer(T what) {
+    promise_.deliver(std::move(what));
+    quit();
+  }
+
+  void on_exit() override {
+    // The promise holds a reference to this actor.
+    promise_ = {};
+  }
+
+  lease_actor lease_;
+  checkpoint_request state_;
+  release_request release_;
+  caf::typed_response_promise<run_report> promise_;
+};
 
 } // namespace
 
@@ -223,6 +284,12 @@ void slot::on_refusal(const caf::error& why) {
 }
 
 void slot::on_grant(grant& won) {
+  if (run_) {
+    broken("a slot has one run at a time", work_id_);
+    post(this, stop_request{won.tok}).send(options_->lease);
+    quit(ec::work_threw);
+    return;
+  }
   recall_.reset();
   run_ = std::make_unique<run>();
   run_->held = std::move(won);
@@ -258,8 +325,6 @@ void slot::obey(slot_order& order) {
   } else if (order.code != ec::none) {
     run_->order.code = order.code;
     give_back(order.code, std::move(order.detail));
-  } else if (auto why = run_->held.window->why_lost(); why != ec::none) {
-    give_back(why, printable(work_id_) + " was lost before its work began");
   } else {
     begin();
   }
@@ -273,8 +338,17 @@ void slot::give_back(ec why, std::string detail) {
 }
 
 void slot::begin() {
-  enter(slot_phase::running, true);
   auto& held = run_->held;
+  if (auto why = held.window->why_lost(); why != ec::none) {
+    give_back(why, printable(work_id_) + " was lost before its work began");
+    return;
+  }
+  enter(slot_phase::running, true);
+  // On the thread that ends the HOLD: this actor's turn may come much later.
+  held.hold->attach_functor([control = run_->control](const caf::error& why) {
+    if (why)
+      control->request_stop();
+  });
   watches_.add(this, held.hold,
                [this](const caf::error& reason) { on_hold_down(reason); });
   options_->observer->on_slot_acquired(held.tok, held.found);
@@ -378,6 +452,12 @@ void slot::escalate() {
 
 void slot::conclude() {
   auto& x = *run_;
+  if (x.worker) {
+    x.lost = ec::lease_window_exhausted;
+    x.lost_detail
+      = broken("no lease is released while its worker lives", work_id_);
+    send_exit(x.worker, caf::exit_reason::kill);
+  }
   watches_.remove(this, x.held.hold.address());
   // The HOLD's down message may still be on its way; the window knows.
   if (x.lost == ec::none)
@@ -407,10 +487,7 @@ void slot::clean_up() {
     release();
 }
 
-bool slot::tries_again(const caf::error& err, ec got) {
-  // A LEASE that has ended will not come back.
-  if (err == caf::sec::request_receiver_down)
-    return false;
+bool slot::tries_again(ec got) {
   // Reserve time for the release in case the checkpoint keeps failing.
   auto end = run_->cleanup_end;
   if (run_->plan.checkpoint)
@@ -426,21 +503,29 @@ bool slot::tries_again(const caf::error& err, ec got) {
 }
 
 void slot::store_final_state() {
-  post(this, checkpoint_request{run_->held.tok, run_->result->state})
-    .request(options_->lease, run_->cleanup_end - clock().now())
+  auto both = spawn_placed<closer>(
+    system(), senders_thread, options_->lease,
+    checkpoint_request{run_->held.tok, run_->result->state}, to_release());
+  post(this, wake{})
+    .request(both, run_->cleanup_end - clock().now())
     .then(
-      [this](const confirmation&) {
+      [this](run_report& got) {
         run_->plan = after_checkpoint(run_->plan, ec::none);
-        release();
+        on_release(got.code, std::move(got.detail));
       },
-      [this](const caf::error& err) {
+      [this, both](const caf::error& err) {
+        send_exit(both, caf::exit_reason::user_shutdown);
         auto code = cleanup_code(err);
-        if (tries_again(err, code))
+        if (!has_ended(err) && tries_again(code))
           return;
         run_->plan = after_checkpoint(run_->plan, code);
         run_->detail = render(err);
         release();
       });
+}
+
+release_request slot::to_release() const {
+  return {run_->held.tok, run_->plan.release, run_->result->reason, note()};
 }
 
 run_note slot::note() const {
@@ -479,25 +564,26 @@ void slot::release() {
     settle(after_release(run_->plan, ec::deadline_exceeded));
     return;
   }
-  auto mode = run_->plan.release;
-  post(this,
-       release_request{run_->held.tok, mode, run_->result->reason, note()})
+  post(this, to_release())
     .request(options_->lease, left)
-    .then(
-      [this, mode](const confirmation&) {
-        run_->recorded = mode;
-        // A grant that the wishes turned down was never reported as acquired.
-        if (!run_->unused || run_->order.code == ec::none)
-          options_->observer->on_slot_released(run_->held.tok, mode);
-        settle(after_release(run_->plan, ec::none));
-      },
-      [this](const caf::error& err) {
-        auto code = cleanup_code(err);
-        if (tries_again(err, code))
-          return;
-        run_->detail = render(err);
-        settle(after_release(run_->plan, code));
-      });
+    .then([this](const confirmation&) { on_release(ec::none, {}); },
+          [this](const caf::error& err) {
+            on_release(cleanup_code(err), render(err), has_ended(err));
+          });
+}
+
+void slot::on_release(ec got, std::string detail, bool is_final) {
+  if (got == ec::none) {
+    run_->recorded = run_->plan.release;
+    // A grant that the wishes turned down was never reported as acquired.
+    if (!run_->unused || run_->order.code == ec::none)
+      options_->observer->on_slot_released(run_->held.tok, run_->recorded);
+  } else if (!is_final && tries_again(got)) {
+    return;
+  } else {
+    run_->detail = std::move(detail);
+  }
+  settle(after_release(run_->plan, got));
 }
 
 void slot::settle(ec result) {
@@ -544,8 +630,10 @@ void slot::settle(ec result) {
   } else {
     observer.on_slot_backoff(work_id_, tok, result, ended->detail,
                              timing.backoff);
+    auto has_failed
+      = ended->recorded == exit_mode::abandoned && !is_loss(result);
     sleep(slot_phase::backoff, timing.backoff,
-          ended->recorded == exit_mode::abandoned ? ec::work_failed : ec::none);
+          has_failed ? ec::work_failed : ec::none);
   }
 }
 

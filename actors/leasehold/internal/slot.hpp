@@ -153,14 +153,20 @@ private:
   void clean_up();
 
   /// After an answer of the store: whether there will be another attempt.
-  bool tries_again(const caf::error& err, ec got);
+  bool tries_again(ec got);
 
+  /// And releases, if that succeeds.
   void store_final_state();
+
+  release_request to_release() const;
 
   /// What the history is to say of the run that has ended.
   run_note note() const;
 
   void release();
+
+  /// `is_final`: another attempt would be in vain.
+  void on_release(ec got, std::string detail, bool is_final = false);
 
   void settle(ec result);
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/identifier.hpp"
 #include "leasehold/internal/alarms.hpp"
 #include "leasehold/messages.hpp"
 
@@ -29,6 +30,15 @@ template <class Self, class Handle>
 bool is_remote(Self* self, const Handle& whom) {
   auto is_ours = !whom || whom->node() == self->system().node();
   return !is_ours;
+}
+
+/// The answer to another process that asks for a grant.
+inline caf::error local_only_error(const std::string& work_id) {
+  return fail(ec::invalid_argument,
+              printable(work_id)
+                + " cannot be acquired for another process, because a window "
+                  "depends on the clock of its holder; spawn a lease actor "
+                  "there, on a store that both reach");
 }
 
 /// Leaves out of a reply what such an actor may not be able to read.
@@ -85,7 +95,11 @@ public:
       .request(store_, caf::infinite)
       .then(
         [this, id](store_reply& reply) {
-          if (auto node = take(id))
+          auto node = take(id);
+          if (node && reply.outcomes.size() != node.mapped().count)
+            fail(node.mapped(), ec::unknown_outcome,
+                 "the store returned the wrong number of outcomes");
+          else if (node)
             node.mapped().then(reply);
         },
         [this, id](const caf::error& err) {

@@ -8,23 +8,17 @@
 #include "leasehold/messages.hpp"
 
 // These carry windows and never leave the process.
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::lock_grant)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::grant)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::keep)
+LEASEHOLD_LOCAL_MESSAGE(leasehold::lock_grant)
+LEASEHOLD_LOCAL_MESSAGE(leasehold::grant)
+LEASEHOLD_LOCAL_MESSAGE(leasehold::keep)
 
-// Nor do these.
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::internal::slot_asks)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::internal::slot_order)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::fleet::get_view)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::fleet::view)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::fleet::find_holder)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::fleet::watch_holder)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::fleet::pause_request)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::fleet::pause_report)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::fleet::resume_request)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::fleet::resume_report)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::fleet::handover_request)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::fleet::handover_report)
+namespace leasehold::internal {
+
+// CAF 0.17 knows a type by its name as it is spelled below. Under their plain
+// names, version 0.1 accepts these messages and ignores their fields.
+namespace fleet2 = leasehold::fleet;
+
+} // namespace leasehold::internal
 
 #ifndef LEASEHOLD_FIRST_TYPE_ID
 /// Embedders whose own message types collide with ours define another value.
@@ -121,18 +115,19 @@ CAF_BEGIN_TYPE_ID_BLOCK(leasehold, LEASEHOLD_FIRST_TYPE_ID)
   CAF_ADD_TYPE_ID(leasehold, (leasehold::lock_actor))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::slot_asks))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::slot_order))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::get_view))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::view))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::find_holder))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::watch_holder))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::pause_request))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::pause_report))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::resume_request))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::resume_report))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::handover_request))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::handover_report))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::get_view))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::view))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::find_holder))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::watch_holder))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::pause_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::pause_report))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::resume_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::resume_report))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::handover_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::handover_report))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::holder_info))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet_actor))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::drop_hold))
 CAF_END_TYPE_ID_BLOCK(leasehold)
 
 extern template void

@@ -429,23 +429,23 @@ public:
                                              : "window"]
       .Increment();
     std::lock_guard guard{mtx_};
-    if (running_.contains(tok.number()))
-      lost_at_[tok.number()] = steady_clock::now();
+    if (running_.contains(key_of(tok)))
+      lost_at_[key_of(tok)] = steady_clock::now();
   }
 
   void on_slot_acquired(const token& tok, const prior& found) override {
     if (auto* handoff = handoff_of(found))
       takeovers_[handoff].Increment();
     std::lock_guard guard{mtx_};
-    running_.insert(tok.number());
+    running_.insert(key_of(tok));
   }
 
   void on_slot_lost(const token& tok, ec, std::string_view) override {
     std::lock_guard guard{mtx_};
-    running_.erase(tok.number());
+    running_.erase(key_of(tok));
     // LEASE and slot tell of it on their own; where the work had ended before
     // the loss was told, it took no time.
-    auto node = lost_at_.extract(tok.number());
+    auto node = lost_at_.extract(key_of(tok));
     stops_["loss"].Observe(
       node ? to_seconds(steady_clock::now() - node.mapped()) : 0);
   }
@@ -477,11 +477,18 @@ private:
     return info.code == ec::fenced ? "fenced" : "error";
   }
 
+  /// Units may share a fencing token.
+  using lease_key = std::pair<std::int64_t, std::string>;
+
+  static lease_key key_of(const token& tok) {
+    return {tok.number(), tok.work_id()};
+  }
+
   void note_end(const token& tok) {
     std::lock_guard guard{mtx_};
-    lost_at_.erase(tok.number());
+    lost_at_.erase(key_of(tok));
     auto began = stop_began_.load();
-    if (running_.erase(tok.number()) > 0 && began != 0)
+    if (running_.erase(key_of(tok)) > 0 && began != 0)
       stops_["stop"].Observe(to_seconds(steady_clock::now().time_since_epoch()
                                         - steady_clock::duration{began}));
   }
@@ -501,9 +508,9 @@ private:
   series<pm::Histogram> stops_;
   series<pm::Counter> exits_;
   std::mutex mtx_;
-  /// By fencing number: when leases were lost whose work has not ended yet.
-  std::map<std::int64_t, steady_time> lost_at_;
-  std::set<std::int64_t> running_;
+  /// When leases were lost whose work has not ended yet.
+  std::map<lease_key, steady_time> lost_at_;
+  std::set<lease_key> running_;
 };
 
 } // namespace

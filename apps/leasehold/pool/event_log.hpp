@@ -20,18 +20,18 @@ class lost_runs {
 public:
   void note(const token& tok) {
     std::lock_guard guard{mtx_};
-    numbers_.insert(tok.number());
+    leases_.emplace(tok.number(), tok.work_id());
   }
 
   /// Whether it was noted.
   bool take(const token& tok) {
     std::lock_guard guard{mtx_};
-    return numbers_.erase(tok.number()) > 0;
+    return leases_.erase({tok.number(), tok.work_id()}) > 0;
   }
 
 private:
   std::mutex mtx_;
-  std::set<std::int64_t> numbers_;
+  std::set<std::pair<std::int64_t, std::string>> leases_;
 };
 
 lease_observer_ptr make_lease_log(const pool_context& context, std::string pool,

@@ -102,10 +102,11 @@ def seconds(text):
 
 
 def without_leasehold(environment):
-    """Without anything that the program heeds."""
+    """Without anything that the program heeds; broken invariants abort."""
     return {key: value for key, value in environment.items()
             if not key.startswith("LEASEHOLD_")
-            and key not in ("NO_COLOR", "RUNTIME_DIRECTORY", "XDG_RUNTIME_DIR")}
+            and key not in ("NO_COLOR", "RUNTIME_DIRECTORY", "XDG_RUNTIME_DIR")
+            } | {"LEASEHOLD_INVARIANTS": "abort"}
 
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(HERE)))

@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Actors that look at a lease window before each of their handlers.
+#pragma once
+
+#include "leasehold/compat/version.hpp"
+#include "leasehold/lease_window.hpp"
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <type_traits>
+#include <utility>
+
+namespace leasehold::detail {
+
+/// Stands between a worker and its mailbox. It closes for good when the window
+/// is lost or the HOLD fails. From then on only the HOLD's own down message
+/// passes, and the worker ends right after it.
+class gate {
+public:
+  enum class verdict : std::uint8_t {
+    handle,
+    /// The HOLD's down message: handle it, whatever the worker awaits.
+    farewell,
+    /// Drop it. A request has been answered as by an actor that is down.
+    refuse,
+    /// As `refuse`, and the worker must quit.
+    end,
+  };
+
+  /// Call it before the worker is constructed, so that the gate hears of the
+  /// end of `hold` after all monitors of the worker. `busy` is true while a
+  /// handler runs; it belongs to `hold`, or is null.
+  static std::shared_ptr<gate> make(caf::strong_actor_ptr hold,
+                                    lease_window_ptr window,
+                                    std::atomic<bool>* busy);
+
+  /// For the constructor of the worker.
+  void install(caf::scheduled_actor* worker);
+
+  bool is_open() const noexcept {
+    return !hold_failed_.load(std::memory_order_acquire) && window_->held();
+  }
+
+  /// No error while it is open.
+  caf::error why_closed();
+
+  /// Whether code of the worker may begin; if so, it runs until `leave`.
+  bool enter() noexcept {
+    auto open = is_open();
+    busy_->store(open, std::memory_order_relaxed);
+    return open;
+  }
+
+  verdict enter(caf::mailbox_element& x) {
+    return enter() ? verdict::handle : judge(x);
+  }
+
+  void leave() noexcept {
+    busy_->store(false, std::memory_order_relaxed);
+  }
+
+  const caf::strong_actor_ptr& hold() const noexcept {
+    return hold_;
+  }
+
+private:
+  verdict judge(caf::mailbox_element& x);
+
+  void on_hold_down(const caf::error& reason);
+
+  caf::strong_actor_ptr hold_;
+  lease_window_ptr window_;
+  std::atomic<bool> own_busy_{false};
+  std::atomic<bool>* busy_ = &own_busy_;
+  std::atomic<bool> hold_failed_{false};
+
+  std::mutex mtx_;
+  caf::actor_addr worker_;
+  bool hold_ended_ = false;
+  caf::error reason_;
+  /// Follows the down message in the mailbox. Only compared.
+  const caf::mailbox_element* last_message_ = nullptr;
+};
+
+#if LEASEHOLD_CAF_017
+/// Makes `self` quit after this call of its `consume`, streams or not.
+caf::invoke_message_result end_now(caf::scheduled_actor* self,
+                                   caf::error reason);
+#endif
+
+/// `Impl` behind a gate.
+template <class Impl>
+class gated final : public Impl {
+  // `Impl` may hide any name of CAF's.
+  using base = caf::scheduled_actor;
+
+public:
+  template <class... Ts>
+  gated(caf::actor_config& cfg, std::shared_ptr<gate> own, Ts&&... xs)
+    : Impl(cfg, std::forward<Ts>(xs)...), gate_(std::move(own)) {
+    gate_->install(this);
+    is_new_.store(true, std::memory_order_release);
+  }
+
+  caf::resumable::resume_result resume(executor* unit,
+                                       std::size_t most) override {
+    if (is_new_.load(std::memory_order_acquire) && !start(unit))
+      return caf::resumable::done;
+    return base::resume(unit, most);
+  }
+
+#if LEASEHOLD_CAF_017
+  caf::invoke_message_result consume(caf::mailbox_element& x) override {
+    switch (gate_->enter(x)) {
+      case gate::verdict::handle:
+        break;
+      case gate::verdict::farewell:
+        base::awaited_responses_.clear();
+        break;
+      case gate::verdict::refuse:
+        return caf::invoke_message_result::dropped;
+      case gate::verdict::end:
+        return end_now(this, gate_->why_closed());
+    }
+    auto result = caf::invoke_message_result::dropped;
+    // A class may override CAF's function, or hide it by one of its own.
+    if constexpr (requires { result = this->Impl::consume(x); })
+      result = Impl::consume(x);
+    else
+      result = base::consume(x);
+    gate_->leave();
+    return result;
+  }
+
+  bool cleanup(caf::error&& reason, caf::execution_unit* host) override {
+    gate_->leave();
+    if (auto why = gate_->why_closed())
+      reason = std::move(why);
+    if constexpr (requires { this->Impl::cleanup(std::move(reason), host); })
+      return Impl::cleanup(std::move(reason), host);
+    else
+      return base::cleanup(std::move(reason), host);
+  }
+#else
+  // The gate is in the mailbox. These actions bypass it.
+  void delay(caf::action what) override {
+    base::delay(caf::make_action([this, what]() mutable {
+      if (gate_->enter())
+        what.run();
+      else
+        what.dispose();
+    }));
+  }
+
+  // CAF calls it after each handler, before it looks whether the actor lives.
+  void run_actions() override {
+    base::run_actions();
+    if (!base::alive())
+      if (auto why = gate_->why_closed())
+        base::fail_state_ = std::move(why);
+  }
+#endif
+
+private:
+  /// Returns whether the actor lives on.
+  bool start(executor* unit) {
+    is_new_.store(false, std::memory_order_relaxed);
+    if (!gate_->enter()) {
+      base::context(unit);
+      base::quit(gate_->why_closed());
+      base::finalize();
+      return false;
+    }
+    auto lives = base::activate(unit);
+    gate_->leave();
+    return lives;
+  }
+
+  std::shared_ptr<gate> gate_;
+  std::atomic<bool> is_new_{false};
+};
+
+/// Whether `gated<Impl>` can be built from `Ts`.
+template <class Impl, class... Ts>
+concept gateable
+  = std::is_base_of_v<caf::scheduled_actor, Impl> && !std::is_final_v<
+      Impl> && std::is_constructible_v<Impl, caf::actor_config&, Ts...> && requires(Impl & x) {
+  x.initialize();
+};
+
+} // namespace leasehold::detail

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/compat/placement.hpp"
+
+#include "leasehold/compat/threads.hpp"
+
+#include <condition_variable>
+#include <limits>
+#include <mutex>
+
+namespace leasehold::internal {
+
+namespace {
+
+/// Hands the actors that a job wakes to the scheduler.
+executor* scheduler_of(caf::actor_system& sys) {
+#if LEASEHOLD_CAF_017
+  return sys.dummy_execution_unit();
+#else
+  return &sys.scheduler();
+#endif
+}
+
+void run_until_idle(caf::resumable* job, executor* context) {
+  while (job->resume(context, std::numeric_limits<std::size_t>::max())
+         == caf::resumable::resume_later)
+    ;
+  caf::intrusive_ptr_release(job);
+}
+
+class on_senders_thread : public placement {
+public:
+  explicit on_senders_thread(caf::actor_system& sys) : sys_(sys) {
+    // nop
+  }
+
+  void run(caf::resumable* job, executor* sender) override {
+    run_until_idle(job, caller_runs::takes_jobs(sender) ? sender
+                                                        : scheduler_of(sys_));
+  }
+
+private:
+  caf::actor_system& sys_;
+};
+
+/// What a thread and its actor share. An actor is never scheduled twice at a
+/// time, so there is one job at most.
+struct job_slot {
+  void close() {
+    {
+      std::lock_guard guard{mtx};
+      is_closed = true;
+    }
+    changed.notify_one();
+  }
+
+  /// Null once it is closed.
+  caf::resumable* take() {
+    std::unique_lock guard{mtx};
+    changed.wait(guard, [this] { return job != nullptr || is_closed; });
+    return std::exchange(job, nullptr);
+  }
+
+  std::mutex mtx;
+  std::condition_variable changed;
+  caf::resumable* job = nullptr;
+  bool is_closed = false;
+};
+
+class on_own_thread : public placement {
+public:
+  explicit on_own_thread(caf::actor_system& sys) {
+    // A detached actor lends its thread, which the system knows and awaits.
+    sys.spawn<caf::detached + caf::hidden>([&sys, slot = slot_] {
+      while (auto* job = slot->take())
+        run_until_idle(job, scheduler_of(sys));
+    });
+  }
+
+  ~on_own_thread() override {
+    slot_->close();
+  }
+
+  void run(caf::resumable* job, executor* sender) override {
+    if (caller_runs::takes_jobs(sender)) {
+      caller_runs::add(job);
+      return;
+    }
+    // The job may end, and with it this object, before the call returns.
+    auto slot = slot_;
+    {
+      std::lock_guard guard{slot->mtx};
+      slot->job = job;
+    }
+    slot->changed.notify_one();
+  }
+
+  void close() override {
+    slot_->close();
+  }
+
+private:
+  std::shared_ptr<job_slot> slot_ = std::make_shared<job_slot>();
+};
+
+} // namespace
+
+bool has_virtual_time(caf::actor_system& sys) {
+  using real_clock = caf::actor_clock::clock_type;
+  auto before = real_clock::now();
+  auto shown = sys.clock().now();
+  return shown < before || shown > real_clock::now();
+}
+
+placement::~placement() = default;
+
+void placement::close() {
+  // nop
+}
+
+placement_ptr own_thread(caf::actor_system& sys) {
+  return std::make_shared<on_own_thread>(sys);
+}
+
+placement_ptr senders_thread(caf::actor_system& sys) {
+  return std::make_shared<on_senders_thread>(sys);
+}
+
+} // namespace leasehold::internal

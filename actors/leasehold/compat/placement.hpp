@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Actors that CAF's scheduler does not run, so that they go on while its
+// threads are busy. In virtual time they are scheduled like all others.
+#pragma once
+
+#include "leasehold/compat/version.hpp"
+
+#include <memory>
+#include <utility>
+
+namespace leasehold::internal {
+
+using detail::executor;
+
+/// Whether the clock of `sys` is that of a test.
+bool has_virtual_time(caf::actor_system& sys);
+
+/// Runs one actor whenever it has something to do.
+class placement {
+public:
+  virtual ~placement();
+
+  /// Takes over one reference to `job`. `sender` may be null.
+  virtual void run(caf::resumable* job, executor* sender) = 0;
+
+  /// The actor has ended.
+  virtual void close();
+};
+
+using placement_ptr = std::shared_ptr<placement>;
+
+using make_placement = placement_ptr (*)(caf::actor_system&);
+
+/// A thread that ends with its actor. That of a detached actor would last, and
+/// make the system wait, until the last handle is gone.
+placement_ptr own_thread(caf::actor_system& sys);
+
+/// The thread that sends the actor a message. For actors that never wait, run
+/// no observer and set no timer.
+placement_ptr senders_thread(caf::actor_system& sys);
+
+/// Stands in for the scheduler during one call, and keeps what CAF schedules.
+class job_catcher : public executor {
+public:
+#if LEASEHOLD_CAF_017
+  using executor::executor;
+
+  void exec_later(caf::resumable* what) override {
+    job = what;
+  }
+#else
+  explicit job_catcher(caf::actor_system*) {
+    // nop
+  }
+
+  void schedule(caf::resumable* what) override {
+    job = what;
+  }
+
+  void delay(caf::resumable* what) override {
+    job = what;
+  }
+
+  void start() override {
+    // nop
+  }
+
+  void stop() override {
+    // nop
+  }
+#endif
+
+  caf::resumable* job = nullptr;
+};
+
+/// Lets a simulated scheduler tell which actors it cannot hold up.
+struct placement_tag {
+  bool needs_scheduler = true;
+};
+
+template <class Impl>
+class placed final : public Impl, public placement_tag {
+public:
+  template <class... Ts>
+  placed(caf::actor_config& cfg, placement_tag tag, placement_ptr where,
+         Ts&&... xs)
+    : Impl(cfg, std::forward<Ts>(xs)...), placement_tag(tag),
+      where_(std::move(where)) {
+    if (where_)
+      this->attach_functor([own = where_] { own->close(); });
+  }
+
+  using Impl::enqueue;
+
+#if LEASEHOLD_CAF_017
+  void enqueue(caf::mailbox_element_ptr what, executor* from) override {
+    redirect(from, [&](executor* to) { Impl::enqueue(std::move(what), to); });
+  }
+#else
+  bool enqueue(caf::mailbox_element_ptr what, executor* from) override {
+    auto result = false;
+    redirect(
+      from, [&](executor* to) { result = Impl::enqueue(std::move(what), to); });
+    return result;
+  }
+#endif
+
+  void launch(executor* from, bool lazy, bool hide) override {
+    redirect(from, [&](executor* to) { Impl::launch(to, lazy, hide); });
+  }
+
+private:
+  template <class F>
+  void redirect(executor* from, F schedule) {
+    if (!where_)
+      return schedule(from);
+    job_catcher caught{&this->home_system()};
+    schedule(&caught);
+    if (caught.job != nullptr)
+      where_->run(caught.job, from);
+  }
+
+  placement_ptr where_;
+};
+
+/// Spawns an actor that `place` runs, or the scheduler if that is null.
+template <class Impl, class... Ts>
+auto spawn_placed(caf::actor_system& sys, make_placement place, Ts&&... xs) {
+  auto where
+    = place != nullptr && !has_virtual_time(sys) ? place(sys) : nullptr;
+  return sys.spawn<placed<Impl>>(placement_tag{place == nullptr},
+                                 std::move(where), std::forward<Ts>(xs)...);
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Checks of what must be true, where a mistake of ours would cost a lease.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+
+namespace leasehold::internal {
+
+/// Writes one line to standard error.
+void log_line(const std::string& text);
+
+/// Reports that `invariant` does not hold for a unit, and returns the text of
+/// the report. The caller ends the work at stake, with that as the reason.
+///
+/// The report is a log line. With LEASEHOLD_INVARIANTS=abort in the
+/// environment, as in all tests, the process then aborts.
+std::string broken(std::string_view invariant, std::string_view work_id);
+
+/// Gets the reports instead, if it is set. Set it while no actor runs.
+extern std::function<void(const std::string&)> on_broken_invariant;
+
+} // namespace leasehold::internal

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <thread>
+
+namespace leasehold::internal {
+
+/// While it lives, TERM, INT and QUIT call a function, on a thread of its own,
+/// instead of ending the process. Signals that the program handles or ignores
+/// are left alone. Any number may live at once.
+class stop_signals {
+public:
+  /// Once `on_signal` returns false, the signals are given back.
+  explicit stop_signals(std::function<bool()> on_signal);
+
+  stop_signals(const stop_signals&) = delete;
+  stop_signals& operator=(const stop_signals&) = delete;
+
+  ~stop_signals();
+
+private:
+  std::jthread thread_;
+};
+
+} // namespace leasehold::internal
