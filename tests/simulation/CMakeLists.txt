@@ -19,7 +19,7 @@ leasehold_add_test(checker
 # The simulator, over the real actors.
 add_library(simulator STATIC
   environment.cpp buggy_store.cpp fleet_scenes.cpp fleet_users.cpp
-  node.cpp simulation.cpp users.cpp)
+  load_scene.cpp node.cpp simulation.cpp users.cpp)
 target_link_libraries(simulator
   PUBLIC proof_checker leasehold::actors $<TARGET_NAME_IF_EXISTS:CAF::test>
   PRIVATE Boost::unit_test_framework leasehold_warnings)
@@ -62,6 +62,7 @@ add_simulation(seeds simulate --seeds 1-500)
 add_simulation(same_seed_same_run simulate --seeds 501-520 --times 2)
 add_simulation(sqlite simulate --seeds 1-20 --store sqlite)
 add_simulation(planted_bugs simulate_bugs --seeds 1-200 --bug all)
+add_simulation(load simulate --scene load --seeds 1-100)
 add_simulation(fleet simulate --scene fleet --seeds 1-100)
 add_simulation(rolling_restart simulate --scene rolling --seeds 1-10)
 add_simulation(nights simulate --scene nights --seeds 1)

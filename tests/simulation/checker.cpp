@@ -60,7 +60,7 @@ struct surroundings {
     if (auto pos = stood_still.find(by); pos != stood_still.end())
       for (auto* x : pos->second)
         if (x->since <= result && x->at > when)
-          result = x->at + options.slack;
+          result = std::max(result, x->at + options.slack);
     return result;
   }
 
@@ -82,7 +82,9 @@ public:
        std::vector<violation>& out)
     : work_(work), calls_(std::move(calls)), marks_(std::move(marks)),
       all_(all), out_(out) {
-    // nop
+    for (auto* m : marks_)
+      if (m->kind == mark_kind::undone)
+        failovers_.push_back(m);
   }
 
   const std::vector<era>& eras() const {
@@ -92,8 +94,10 @@ public:
   void check() {
     find_eras();
     for (std::size_t i = 0; i < eras_.size(); ++i) {
-      check_grant(i);
-      check_calls(i);
+      if (i == 0 || !is_undone(eras_[i - 1]))
+        check_grant(i);
+      if (!is_undone(eras_[i]))
+        check_calls(i);
     }
     check_windows();
     check_runs();
@@ -169,6 +173,14 @@ private:
   /// When a later token was granted: surely after `low`, known at `high`.
   span next_after(const era& x) const {
     return next_[static_cast<std::size_t>(&x - eras_.data())];
+  }
+
+  /// Whether a failover took back writes during an era. Its holder is then
+  /// bound only by what it was told.
+  bool is_undone(const era& x) const {
+    return std::any_of(failovers_.begin(), failovers_.end(), [&](auto* m) {
+      return x.granted.low <= m->at && next_after(x).high >= m->since;
+    });
   }
 
   // -- what a holder finds ----------------------------------------------------
@@ -402,7 +414,7 @@ private:
       auto other = next_after(*held).high;
       auto late = m->kind == mark_kind::wrote ? all_.options.slack : 0;
       if (m->at > other + (other == never ? 0 : late) && !taken_away(*held)
-          && !all_.clock_was_set(held->granted.low, m->at))
+          && !is_undone(*held) && !all_.clock_was_set(held->granted.low, m->at))
         report("window", m->at,
                m->by + (late != 0 ? " worked" : " believed that it holds")
                  + " with token " + std::to_string(m->token) + " at "
@@ -526,6 +538,7 @@ private:
   std::vector<const mark*> marks_;
   const surroundings& all_;
   std::vector<violation>& out_;
+  std::vector<const mark*> failovers_;
   std::vector<era> eras_;
   /// When a token later than that of an era was granted.
   std::vector<span> next_;
@@ -607,6 +620,8 @@ std::vector<violation> check(const history& what, check_options options) {
       by_work[x.work].marks.push_back(&x);
   }
   std::sort(all.steps.begin(), all.steps.end());
+  for (auto& [by, marks] : all.stood_still)
+    std::ranges::stable_sort(marks, {}, &mark::since);
   std::vector<violation> out;
   std::vector<unit> units;
   units.reserve(by_work.size());
@@ -621,6 +636,8 @@ std::vector<violation> check(const history& what, check_options options) {
     added.check();
     for (auto& held : added.eras())
       eras.emplace_back(&held, &work);
+    if (options.tokens_per_unit)
+      check_tokens(std::exchange(eras, {}), out);
   }
   check_tokens(std::move(eras), out);
   check_shutdowns(what, all, out);

@@ -24,6 +24,9 @@ struct violation {
 struct check_options {
   /// How late processes may be: to stop, to say that a lease was lost.
   instant slack = 100'000;
+
+  /// Whether tokens need to grow only within each unit.
+  bool tokens_per_unit = false;
 };
 
 /// All violations in order of time; none means that nothing contradicts the

@@ -6,6 +6,7 @@
 
 #include "leasehold/backend/store.hpp"
 
+#include "simulation/checker.hpp"
 #include "simulation/dice.hpp"
 #include "simulation/history.hpp"
 
@@ -47,8 +48,13 @@ enum class fault_kind : std::uint8_t {
   suspend,
   crash,
   restart,
+  // Only in the scene "load". All threads of a process's scheduler are busy.
+  starve,
+  // The store loses what it confirmed while this lasted.
+  failover,
 };
 
+/// The last that all scenes have.
 inline constexpr auto last_fault_kind = fault_kind::restart;
 
 std::string_view to_string(fault_kind kind);
@@ -153,6 +159,14 @@ public:
 
   void note(mark_kind kind, std::size_t who, const std::string& work = {},
             std::int64_t token = 0, instant until = 0, instant since = 0);
+
+  /// A violation that the history does not show.
+  void complain(std::string rule, std::string work, std::string text) {
+    problems.push_back(
+      {std::move(rule), std::move(work), at(), std::move(text)});
+  }
+
+  std::vector<violation> problems;
 
   const std::string& name_of(std::size_t who) const {
     return members_.at(who).name;

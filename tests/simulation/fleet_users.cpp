@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "simulation/fleet_users.hpp"
 
+#include "leasehold/worker.hpp"
+
 namespace leasehold::proof {
 
 namespace {
@@ -109,8 +111,7 @@ private:
 
 worker_factory steady_work(site& at, ledger& book) {
   return [&at, &book](caf::actor_system& sys, assignment job) {
-    auto worker
-      = caf::actor{sys.spawn<steady_worker>(std::move(job), at, book)};
+    auto worker = spawn_worker<steady_worker>(sys, std::move(job), at, book);
     at.own(worker.address());
     return worker;
   };

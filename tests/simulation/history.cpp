@@ -14,10 +14,10 @@ namespace {
 
 using json = nlohmann::json;
 
-constexpr std::array<std::string_view, 15> mark_names{
-  "begin",   "end",     "wrote",        "held",    "lost",
-  "elected", "deposed", "relinquished", "retired", "gone",
-  "resumed", "stepped", "swept",        "wanted",  "stopping",
+constexpr std::array<std::string_view, 16> mark_names{
+  "begin",   "end",          "wrote",    "held",   "lost",    "elected",
+  "deposed", "relinquished", "retired",  "gone",   "resumed", "stepped",
+  "swept",   "wanted",       "stopping", "undone",
 };
 
 /// Takes members out of an object and keeps the first problem.

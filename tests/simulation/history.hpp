@@ -105,9 +105,11 @@ enum class mark_kind : std::uint8_t {
   wanted,
   /// The process was told to end, and has to be gone by `until`.
   stopping,
+  /// The store has lost the writes to `work` that it confirmed since `since`.
+  undone,
 };
 
-inline constexpr auto last_mark_kind = mark_kind::stopping;
+inline constexpr auto last_mark_kind = mark_kind::undone;
 
 std::string_view to_string(mark_kind kind);
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "simulation/node.hpp"
 
+#include "leasehold/compat/placement.hpp"
 #include "leasehold/internal/backend_serializer.hpp"
 #include "leasehold/leader.hpp"
 #include "leasehold/lease_actor.hpp"
@@ -172,6 +173,10 @@ public:
 
   void on_lost(const token& tok, const loss_report&) override {
     at_.note(mark_kind::lost, tok);
+    auto pos = at_.stop_tokens.find({tok.work_id(), tok.number()});
+    if (pos != at_.stop_tokens.end() && !pos->second.stop_requested())
+      at_.outside.complain("stop-token", tok.work_id(),
+                           "it was lost, and its work has not been told");
   }
 
 private:
@@ -237,7 +242,13 @@ public:
                             });
     site_.end_of = [this](const lease_window& x) { return clock_.end_of(x); };
     none_ = alive();
-    auto store = sys.spawn<line>(outside_, site_.me, mail_);
+    if (plan_.has_load)
+      site_.take_time = [this](duration time) {
+        if (outside_.now() < plan_.calm)
+          occupy(time.count() * microsecond);
+      };
+    auto store = internal::spawn_placed<line>(sys, internal::own_thread,
+                                              outside_, site_.me, mail_);
     mail_->owner = internal::backend_impl{store};
     own(store);
     spawn_actors(backend_actor{mail_->owner});
@@ -248,19 +259,40 @@ public:
   }
 
   bool can_run() override {
-    return has_job();
+    return is_occupied() ? !jobs_with_threads().empty() : has_job();
   }
 
   void step(std::uint64_t pick) override {
     set_time(local_now());
+    if (is_occupied()) {
+      auto able = jobs_with_threads();
+      pick = able[pick % able.size()];
+    }
     engine::step(pick);
   }
 
   ticks next_timer() override {
     auto due = engine::next_timer();
+    auto free = is_occupied() ? occupied_until_ : never;
     if (!due)
-      return never;
-    return clock_.when(nanoseconds{*due - actor_start_}.count());
+      return free;
+    return std::min(free,
+                    clock_.when(nanoseconds{*due - actor_start_}.count()));
+  }
+
+  void occupy(ticks time) override {
+    auto until = outside_.now() + time;
+    if (!can_starve() || site_.stopping || until <= occupied_until_)
+      return;
+    occupied_until_ = until;
+    // Its workers cannot end meanwhile.
+    outside_.story().marks.push_back({mark_kind::resumed,
+                                      outside_.instant_of(until),
+                                      outside_.name_of(site_.me),
+                                      {},
+                                      0,
+                                      outside_.at(),
+                                      0});
   }
 
   void fire_timers() override {
@@ -276,6 +308,7 @@ public:
 
   void stop() override {
     site_.stopping = true;
+    occupied_until_ = 0;
     for (auto& user : users_)
       post_anon(user, std::string{"stop"});
     users_.clear();
@@ -326,6 +359,17 @@ public:
 
 private:
   using engine = test::detail::engine<caf::id_block::leasehold>;
+
+  bool is_occupied() const {
+    return outside_.now() < occupied_until_;
+  }
+
+  std::vector<std::uint64_t> jobs_with_threads() {
+    return find_jobs([](auto* job) {
+      auto* tag = dynamic_cast<internal::placement_tag*>(job);
+      return tag != nullptr && !tag->needs_scheduler;
+    });
+  }
 
   caf::actor_clock::time_point local_now() const {
     return actor_start_
@@ -427,11 +471,16 @@ private:
   std::shared_ptr<mailroom> mail_;
   site site_;
   std::size_t none_ = 0;
+  ticks occupied_until_ = 0;
   bool end_all_ = false;
   std::vector<caf::actor> users_;
 };
 
 } // namespace
+
+bool can_starve() {
+  return test::detail::engine<caf::id_block::leasehold>::knows_jobs;
+}
 
 std::unique_ptr<node> start_node(environment& outside, std::size_t place,
                                  std::string name, node_plan plan) {

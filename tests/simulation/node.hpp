@@ -43,6 +43,9 @@ struct node_plan {
   /// fleets: it ignores wishes and is no member.
   leasehold::fleet::options fleet{.enabled = false};
 
+  /// Whether workers have backlogs and, before `calm`, slow handlers.
+  bool has_load = false;
+
   /// If set, work is steady and writes its runs into this.
   ledger* book = nullptr;
 
@@ -70,6 +73,9 @@ public:
   /// It was suspended for so long: only its window clock went on.
   virtual void slept(ticks time) = 0;
 
+  /// Its scheduler runs nothing for so long, or until it is told to stop.
+  virtual void occupy(ticks time) = 0;
+
   /// Asks it to end in good order.
   virtual void stop() = 0;
 
@@ -85,6 +91,9 @@ public:
   /// Dies on the spot. Returns how many actors could not be ended: none.
   virtual std::size_t crash() = 0;
 };
+
+/// Whether `occupy` has an effect, which depends on the version of CAF.
+bool can_starve();
 
 /// Starts a process at `place`. `name` is for the history.
 std::unique_ptr<node> start_node(environment& outside, std::size_t place,

@@ -4,6 +4,7 @@
 #include "leasehold/backend/open.hpp"
 
 #include "simulation/bugs.hpp"
+#include "simulation/node.hpp"
 #include "simulation/simulation.hpp"
 
 #include <sys/wait.h>
@@ -33,6 +34,8 @@ constexpr const char* usage
     "Runs one virtual hour for each seed and prints what was broken.\n"
     "\n"
     "  --scene NAME  leases: that hour (default)\n"
+    "                load: backlogs, slow handlers, starved schedulers, units\n"
+    "                      that share tokens, failovers that lose writes\n"
     "                fleet: minutes of shares, wishes and due times\n"
     "                rolling: a rolling restart of 3 members with 40 units\n"
     "                nights: 1,000 nights of three crons\n"
@@ -91,7 +94,9 @@ backend::store_ptr open_sqlite(const store_clock& clock) {
 run_options options_for(const settings& how, std::uint64_t seed) {
   run_options result;
   result.seed = seed;
-  result.scene = planted >= first_fleet_bug ? "fleet" : how.scene;
+  result.scene = planted >= first_fleet_bug  ? "fleet"
+                 : planted >= first_load_bug ? "load"
+                                             : how.scene;
   if (how.sqlite)
     result.open = open_sqlite;
   return result;
@@ -204,6 +209,8 @@ int run_bugs(const settings& how) {
   for (auto& x : all_bugs) {
     if (how.bug_name == "list")
       std::cout << x.name << ": " << x.what << '\n';
+    else if (x.id == bug::renewal_needs_the_scheduler && !can_starve())
+      continue;
     else if (how.bug_name == "all" || how.bug_name == x.name)
       wanted.push_back(&x);
   }
@@ -263,8 +270,9 @@ int main(int argc, char** argv) {
     } else if (name == "--store" && (value == "memory" || value == "sqlite")) {
       how.sqlite = value == "sqlite";
     } else if (name == "--scene"
-               && (value == "leases" || value == "fleet" || value == "rolling"
-                   || value == "nights" || value == "crowd")) {
+               && (value == "leases" || value == "load" || value == "fleet"
+                   || value == "rolling" || value == "nights"
+                   || value == "crowd")) {
       how.scene = value;
     } else if (name == "--save" && !value.empty()) {
       how.save = value;

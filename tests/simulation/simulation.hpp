@@ -44,7 +44,9 @@ struct run_report {
 /// told to end. Then checks what happened.
 run_report simulate(const run_options& how);
 
-/// The scenes other than "leases".
+run_report simulate_load(run_options how);
+
+/// The scenes other than "leases" and "load".
 run_report simulate_fleet(const run_options& how);
 
 /// Leaves out faults without which the run still breaks the same rule.

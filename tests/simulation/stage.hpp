@@ -2,9 +2,11 @@
 #pragma once
 
 #include "leasehold/backend/memory.hpp"
+#include "leasehold/internal/invariant.hpp"
 
 #include "simulation/node.hpp"
 #include "simulation/simulation.hpp"
+#include "simulation/weak_store.hpp"
 
 #include <algorithm>
 #include <memory>
@@ -29,6 +31,8 @@ struct plan {
   /// How probably the same process, or the oldest message, comes next.
   double in_bursts = 0;
   double in_order = 0;
+  /// Whether the store is a weak_store.
+  bool has_weak_store = false;
   std::vector<node_plan> nodes;
   std::vector<fault> faults;
   /// For the scheduler and the network.
@@ -41,6 +45,8 @@ public:
   stage(const run_options& how, plan what)
     : plan_(std::move(what)), luck_(plan_.luck.split()),
       outside_(plan_.luck.split(), options_for(how)), length_(how.length) {
+    internal::on_broken_invariant
+      = [this](const std::string& text) { complain("invariant", {}, text); };
     for (std::size_t i = 0; i < plan_.nodes.size(); ++i) {
       places_.emplace_back();
       start(i);
@@ -52,6 +58,13 @@ public:
       if (x.kind < fault_kind::clock_forward)
         at(x.at + x.lasts, [this, &x] { outside_.end(x); });
     }
+  }
+
+  stage(const stage&) = delete;
+  stage& operator=(const stage&) = delete;
+
+  ~stage() {
+    internal::on_broken_invariant = nullptr;
   }
 
   void run() {
@@ -103,8 +116,7 @@ public:
   }
 
   void complain(std::string rule, std::string work, std::string text) {
-    problems_.push_back(
-      {std::move(rule), std::move(work), outside_.at(), std::move(text)});
+    outside_.complain(std::move(rule), std::move(work), std::move(text));
   }
 
   /// Ends the processes that are left, and checks the history.
@@ -123,8 +135,8 @@ public:
       return x.code == ec::lease_held || x.code == ec::not_due
              || x.work.starts_with(reserved_prefix);
     });
-    result.violations = check(result.story, {0});
-    for (auto& x : problems_)
+    result.violations = check(result.story, {0, plan_.has_weak_store});
+    for (auto& x : outside_.problems)
       result.violations.push_back(std::move(x));
     return result;
   }
@@ -147,6 +159,8 @@ private:
     result.store = how.open != nullptr
                      ? how.open(clock)
                      : std::make_unique<backend::memory_store>(clock);
+    if (plan_.has_weak_store)
+      result.store.reset(weak_ = new weak_store{clock});
     result.ttl = plan_.ttl;
     result.tells_releases = plan_.tells_releases;
     result.processes = plan_.nodes.size();
@@ -175,11 +189,12 @@ private:
 
   void end(place& x) {
     if (auto left = x.now->crash(); left > 0)
-      problems_.push_back({"shutdown",
-                           {},
-                           outside_.at(),
-                           std::to_string(left) + " actors of "
-                             + outside_.name_of(x.who) + " did not end"});
+      outside_.problems.push_back({"shutdown",
+                                   {},
+                                   outside_.at(),
+                                   std::to_string(left) + " actors of "
+                                     + outside_.name_of(x.who)
+                                     + " did not end"});
     x.now = nullptr;
   }
 
@@ -220,8 +235,9 @@ private:
   /// Somebody who can do something, or nobody.
   node* next() {
     if (++same_time_ > 1'000'000) {
-      if (problems_.empty())
-        problems_.push_back({"idle", {}, outside_.at(), "time stands still"});
+      if (outside_.problems.empty())
+        outside_.problems.push_back(
+          {"idle", {}, outside_.at(), "time stands still"});
       return nullptr;
     }
     auto able = [](place& x) { return x.now && x.awake && x.now->can_run(); };
@@ -242,6 +258,10 @@ private:
       outside_.begin(x);
       return;
     }
+    if (x.kind == fault_kind::failover) {
+      fail_over_in(x.lasts);
+      return;
+    }
     auto i = x.who % places_.size();
     auto& victim = places_[i];
     if (!victim.now || !victim.awake)
@@ -251,6 +271,8 @@ private:
       outside_.after(std::max(x.lasts, millisecond), [this, i] { start(i); });
     } else if (x.kind == fault_kind::restart) {
       restart(i);
+    } else if (x.kind == fault_kind::starve) {
+      victim.now->occupy(x.lasts);
     } else if (!victim.stopping) {
       victim.awake = false;
       auto since = outside_.now();
@@ -277,6 +299,14 @@ private:
                                             0});
         });
     }
+  }
+
+  void fail_over_in(ticks lag) {
+    outside_.after(lag, [this, replica = weak_->copy(), since = outside_.at()] {
+      for (auto& work : weak_->go_back_to(replica))
+        outside_.story().marks.push_back(
+          {mark_kind::undone, outside_.at(), "operator", work, 0, since, 0});
+    });
   }
 
   /// Nothing is broken any more: all that is free and wanted must be taken.
@@ -309,6 +339,8 @@ private:
   }
 
   plan plan_;
+  /// Belongs to `outside_`.
+  weak_store* weak_ = nullptr;
   dice luck_;
   environment outside_;
   ticks length_;
@@ -317,7 +349,6 @@ private:
   std::size_t last_ = 0;
   std::uint64_t steps_ = 0;
   std::uint64_t same_time_ = 0;
-  std::vector<violation> problems_;
 };
 
 } // namespace leasehold::proof

@@ -51,6 +51,8 @@ public:
     : caf::event_based_actor(cfg), job_(std::move(job)), at_(at),
       steps_(at.luck.below(at.luck.chance(0.1) ? 100 : 12)) {
     end_with(this, job_.hold);
+    at_.stop_tokens[{job_.tok.work_id(), job_.tok.number()}]
+      = job_.control->stop_token();
   }
 
 protected:
@@ -60,11 +62,12 @@ protected:
     go_on();
     return exit_aware(
       this, [this](caf::exit_msg& msg) { asked_to_stop(msg); },
-      [this](int) { step(); });
+      [this](int) { step(); }, [this](double) { do_chore(); });
   }
 
   void on_exit() override {
     at_.note(mark_kind::end, job_.tok);
+    at_.stop_tokens.erase({job_.tok.work_id(), job_.tok.number()});
     job_ = assignment{};
   }
 
@@ -86,7 +89,29 @@ private:
             });
   }
 
+  /// Fills the mailbox, and may then wait for a checkpoint with it.
+  void pile_up() {
+    for (auto n = at_.luck.below(60); n > 0; --n)
+      post(this, 1.0).send(caf::actor{this});
+    auto go_on = [this](auto&) { at_.note(mark_kind::wrote, job_.tok); };
+    if (at_.luck.chance(0.5))
+      checkpoint(this, job_, next_state())
+        .await([go_on](const confirmation& x) { go_on(x); },
+               [go_on](const caf::error& x) { go_on(x); });
+  }
+
+  void do_chore() {
+    at_.note(mark_kind::wrote, job_.tok);
+    if (at_.luck.chance(0.3))
+      at_.take_time(at_.pause(0, at_.luck.chance(0.01) ? 3 : 0.03));
+  }
+
   void step() {
+    if (at_.take_time) {
+      at_.note(mark_kind::wrote, job_.tok);
+      if (at_.luck.chance(0.1))
+        pile_up();
+    }
     at_.note_window(job_.tok, *job_.window);
     if (steps_ == 0) {
       end();
@@ -524,7 +549,7 @@ private:
 
 worker_factory simulated_work(site& at) {
   return [&at](caf::actor_system& sys, assignment job) {
-    auto worker = caf::actor{sys.spawn<simulated_worker>(std::move(job), at)};
+    auto worker = spawn_worker<simulated_worker>(sys, std::move(job), at);
     at.own(worker.address());
     return worker;
   };

@@ -12,7 +12,9 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <set>
+#include <stop_token>
 #include <string>
 #include <utility>
 #include <vector>
@@ -35,6 +37,12 @@ struct site {
 
   /// The end of a window on the clock of the history.
   std::function<instant(const lease_window&)> end_of;
+
+  /// If set, workers have backlogs, and call it in handlers that take time.
+  std::function<void(duration)> take_time;
+
+  /// Of its workers, by work ID and fencing token.
+  std::map<std::pair<std::string, std::int64_t>, std::stop_token> stop_tokens;
 
   /// Units of work that its pool will not run again.
   std::set<std::string> done;

@@ -51,6 +51,19 @@ public:
     return sched_.has_job();
   }
 
+  /// Whether `find_jobs` works.
+  static constexpr bool knows_jobs = true;
+
+  /// The picks for `step` of the actors with a message that `wanted` accepts.
+  template <class Predicate>
+  std::vector<std::uint64_t> find_jobs(Predicate wanted) {
+    std::vector<std::uint64_t> result;
+    for (std::size_t i = 0; i < sched_.jobs.size(); ++i)
+      if (wanted(sched_.jobs[i]))
+        result.push_back(i);
+    return result;
+  }
+
   std::optional<caf::actor_clock::time_point> next_timer() {
     auto& timers = sched_.clock().schedule();
     if (timers.empty())
@@ -128,6 +141,13 @@ public:
 
   bool has_job() {
     return mail_count() > 0;
+  }
+
+  static constexpr bool knows_jobs = false;
+
+  template <class Predicate>
+  std::vector<std::uint64_t> find_jobs(Predicate) {
+    return {};
   }
 
   std::optional<caf::actor_clock::time_point> next_timer() {
