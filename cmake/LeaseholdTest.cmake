@@ -11,6 +11,9 @@ function(leasehold_add_test name)
   target_link_libraries(${target} PRIVATE ${arg_LINK}
     Boost::unit_test_framework leasehold_warnings)
   target_include_directories(${target} PRIVATE "${PROJECT_SOURCE_DIR}/tests")
+  if(LEASEHOLD_SANITIZE MATCHES thread AND TARGET caf_for_tsan)
+    target_link_libraries(${target} PRIVATE caf_for_tsan)
+  endif()
   target_compile_features(${target} PRIVATE cxx_std_20)
   # Suites are found in the sources, so that a new one cannot be forgotten.
   set(suites)

@@ -2,6 +2,13 @@ separate_arguments(test_flags UNIX_COMMAND "${LEASEHOLD_TEST_FLAGS}")
 add_compile_options(${test_flags})
 include(../cmake/LeaseholdTest.cmake)
 
+# Other builds only know its flags, for clang-tidy.
+if(CAF_VERSION VERSION_LESS 1)
+  add_library(caf_for_tsan OBJECT EXCLUDE_FROM_ALL support/caf_for_tsan.cpp)
+  target_link_libraries(caf_for_tsan PUBLIC CAF::core ${CMAKE_DL_LIBS})
+  target_compile_features(caf_for_tsan PRIVATE cxx_std_20)
+endif()
+
 foreach(folder backends conformance actors config apps network lint simulation
   chaos fuzz)
   add_subdirectory(${folder})
