@@ -122,4 +122,19 @@ foreach(server postgres mariadb mysql redis)
     LABELS "sql;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
 endforeach()
 
+leasehold_add_test(replication
+  SOURCES replication_test.cpp
+  LINK leasehold::sql SOCI::mysql SOCI::postgresql SOCI::sqlite3
+       Threads::Threads
+  LABELS sql
+  WRAPPER "${PROJECT_SOURCE_DIR}/tests/support/postgres_server" run)
+foreach(server mariadb mysql)
+  add_test(NAME replication.replication_suite.${server}
+    COMMAND "${PROJECT_SOURCE_DIR}/tests/support/${server}_server" run
+            $<TARGET_FILE:replication_test> --report_level=short)
+  set_tests_properties(replication.replication_suite.${server} PROPERTIES
+    ENVIRONMENT "LEASEHOLD_TEST_MYSQL_OPTIONS=--log-bin=log --binlog-format=row"
+    LABELS sql TIMEOUT 600 SKIP_RETURN_CODE 77)
+endforeach()
+
 add_subdirectory(../transactions transactions)

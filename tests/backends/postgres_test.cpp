@@ -915,6 +915,25 @@ BOOST_AUTO_TEST_CASE(numbers_grow_while_the_sequence_is_behind_the_rows) {
       }
 }
 
+BOOST_AUTO_TEST_CASE(a_single_row_ahead_of_the_sequence_is_noticed) {
+  side.run("insert into faulty (work_id, holder_id, expires_at) select "
+           "'job' || i, 'ann', now() from generate_series(1, 5000) i;"
+           "update faulty set fencing_token = 9000 where work_id = 'job999'");
+  BOOST_TEST(take(*source().open(), "new").number() > 9000);
+  // As if a sample had missed it: by the fast path, and by the general one.
+  for (auto ahead : {20'000, 30'000}) {
+    auto st = source().open();
+    auto name = std::to_string(ahead);
+    take(*st, "before " + name);
+    side.run("update faulty set expires_at = '2000-01-01', fencing_token = "
+             + name + " where work_id = 'job999'");
+    auto op = operation::acquire("job999", "ann", 60s);
+    op.contact = ahead == 20'000 ? "" : "host";
+    BOOST_TEST(run(*st, op).number == ahead + 1);
+    BOOST_TEST(take(*st, "after " + name).number() > ahead + 1);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(who_may_only_use_the_sequence_still_gets_higher_numbers) {
   auto st = source().open();
   auto tok = take(*st, "job");

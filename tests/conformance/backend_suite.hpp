@@ -1110,6 +1110,22 @@ BOOST_AUTO_TEST_CASE(a_list_carries_states_on_demand) {
   BOOST_TEST(!found.rows[2].state.has_value());
 }
 
+BOOST_AUTO_TEST_CASE(equal_numbers_in_a_batch_are_told_apart_by_work_id) {
+  auto other = take("a");
+  auto own = take("b");
+  auto wrong = with_number(other, own.number());
+  auto results = st->execute(std::vector{
+    operation::renew(wrong, 10s), operation::renew(own, 10s),
+    operation::checkpoint(wrong, 10s, "a"),
+    operation::checkpoint(own, 10s, "b"), operation::read(wrong),
+    operation::read(own), operation::release(wrong, exit_mode::finished),
+    operation::release(own, exit_mode::finished), operation::forget(wrong),
+    operation::forget(own)});
+  for (std::size_t i = 0; i < results.size(); ++i)
+    BOOST_TEST(results[i].code == (i % 2 == 0 ? ec::fenced : ec::none), i);
+  BOOST_TEST(!prior_of(other).state.has_value());
+}
+
 BOOST_AUTO_TEST_CASE(a_store_that_grants_is_no_replica) {
   take("job");
   BOOST_TEST(!st->list({}).is_replica);

@@ -116,6 +116,20 @@ BOOST_AUTO_TEST_CASE(many_at_once_are_answered_each_in_its_place) {
     BOOST_TEST((results[i].code == (i % 10 == 0 ? ec::fenced : ec::none)));
 }
 
+BOOST_AUTO_TEST_CASE(equal_numbers_in_a_batch_are_told_apart_by_name) {
+  take("a", "bob");
+  auto granted
+    = st->execute(std::vector{operation::acquire("a", "ann", 10s, 7),
+                              operation::acquire("b", "ann", 10s, 7)});
+  BOOST_TEST(granted[0].code == ec::lease_held);
+  BOOST_TEST(granted[1].code == ec::none);
+  auto renewed = st->execute(
+    std::vector{operation::renew(token_of("a", "ann", granted[1]), 10s),
+                operation::renew(token_of("b", "ann", granted[1]), 10s)});
+  BOOST_TEST(renewed[0].code == ec::fenced);
+  BOOST_TEST(renewed[1].code == ec::none);
+}
+
 BOOST_AUTO_TEST_CASE(names_that_differ_in_one_byte_are_different_locks) {
   std::vector<std::string> odd{"A",
                                "a",

@@ -180,6 +180,28 @@ BOOST_AUTO_TEST_CASE(a_lapsed_lease_is_held_during_the_commit_and_after_it) {
   BOOST_TEST(renew(tok) == ec::none);
 }
 
+BOOST_AUTO_TEST_CASE(leases_that_share_a_number_stay_apart) {
+  std::vector<token> all(40);
+  for (auto i = 0; auto& tok : all)
+    tok = with_number(take("job" + std::to_string(++i), "ann", 100s), 7);
+  world.sql << "update leasehold_leases set fencing_token = 7";
+  auto run_all = [&](auto make) {
+    std::vector<operation> ops(all.size());
+    std::ranges::transform(all, ops.begin(), make);
+    return st->execute(ops);
+  };
+  run_all([](auto& x) { return operation::checkpoint(x, 9s, x.work_id()); });
+  checkpoint_in(world.sql, all[0], "first");
+  BOOST_TEST(release(all[1]) == ec::none);
+  auto renewed = run_all([](auto& x) { return operation::renew(x, 200s); });
+  auto found = run_all(operation::read);
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    BOOST_TEST(renewed[i].code == (i == 1 ? ec::lease_expired : ec::none));
+    BOOST_TEST(found[i].previous.state.value_or("")
+               == (i == 0 ? "first" : all[i].work_id()));
+  }
+}
+
 BOOST_AUTO_TEST_CASE(errors_say_what_to_do_and_show_no_state) {
   auto tok = take("job");
   BOOST_CHECK_EXCEPTION(checkpoint_in(world.sql, tok, "secret", "absent"),

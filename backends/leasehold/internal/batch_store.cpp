@@ -84,6 +84,25 @@ void batch_store::run_chunk(op_kind kind, const indexes& chunk) {
     read(chunk);
   else
     isolate(kind, chunk, change(kind, chunk));
+  confirm_repeats();
+}
+
+// A commit can be visible before a synchronous replica has it. Only a later
+// write waits for that.
+void batch_store::confirm_repeats() {
+  auto chunk = std::exchange(repeats_, {});
+  std::erase_if(chunk, [this](auto i) { return !results_[i].ok(); });
+  if (chunk.empty())
+    return;
+  std::ranges::sort(
+    chunk, {}, [this](auto i) -> auto& { return ops_[i].work_id; });
+  std::size_t found = 0;
+  auto why = rewrite(chunk, found).why;
+  if (why.ok() && found == chunk.size())
+    return;
+  fail(chunk, {ec::unknown_outcome, why.also,
+               "an earlier attempt took effect, but could not be confirmed: "
+                 + (why.ok() ? "a record changed meanwhile" : why.detail)});
 }
 
 void batch_store::isolate(op_kind kind, const indexes& chunk,

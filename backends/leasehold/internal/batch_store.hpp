@@ -103,6 +103,10 @@ protected:
   /// Answers renew, checkpoint, release, forget and fence.
   virtual statement_fault change(op_kind kind, const indexes& chunk) = 0;
 
+  /// Writes the matching records, unchanged, and counts them. One matches by
+  /// `token_of`, and by being released if that is what its operation does.
+  virtual statement_fault rewrite(const indexes& chunk, std::size_t& found) = 0;
+
   /// Stores the notes of `operation::annotate`.
   virtual statement_fault annotate(const indexes& chunk) = 0;
 
@@ -253,6 +257,9 @@ protected:
   /// An acquire with a due rule claims an existing record only if it still has
   /// this %version.
   std::vector<std::int64_t> versions_;
+  /// The hooks add operations that found the effect of their earlier attempt,
+  /// and so wrote nothing.
+  indexes repeats_;
   /// Whether the current chunk has other rows to continue with if one is
   /// locked.
   bool can_isolate_ = false;
@@ -260,6 +267,7 @@ protected:
 private:
   void run_kind(op_kind kind, indexes all);
   void run_chunk(op_kind kind, const indexes& chunk);
+  void confirm_repeats();
   void acquire(indexes chunk);
   statement_fault refuse_undue(indexes& chunk);
   void read(const indexes& chunk);

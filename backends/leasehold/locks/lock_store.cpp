@@ -9,6 +9,7 @@
 #include <charconv>
 #include <functional>
 #include <map>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -157,22 +158,29 @@ void lock_store::run_all(lock_verb verb, std::span<const operation> ops,
     results[i].number = number;
     calls.push_back({op.work_id, to_owner(op.holder_id, number)});
   }
-  auto got = run(verb, ops[chosen.front()].ttl, calls, end_);
+  std::set<std::string_view> owners;
+  for (auto& call : calls)
+    owners.insert(call.owner);
+  auto shares_owner = owners.size() < calls.size();
+  lock_answer got;
+  if (!shares_owner)
+    got = run(verb, ops[chosen.front()].ttl, calls, end_);
   // A name that is too long for the column of another program, say, or a row
   // that somebody keeps locked.
-  if (got.by_one_row && chosen.size() > 1) {
+  if (shares_owner || (got.by_one_row && chosen.size() > 1)) {
     for (auto& i : chosen)
       run_all(verb, ops, {&i, 1}, results);
     return;
   }
-  // By their owner, which is unique: a table of somebody else's may not tell
-  // apart all names that we do.
+  // By their owner, which is unique here: a table of somebody else's may not
+  // tell apart all names that we do.
   std::map<std::string_view, const lock_record*> mine;
   std::map<std::string_view, const lock_record*> all;
   for (auto& record : got.records) {
     mine.emplace(record.owner, &record);
     all.emplace(record.name, &record);
   }
+  indexes repeats;
   for (std::size_t k = 0; k < chosen.size(); ++k) {
     auto& op = ops[chosen[k]];
     auto& result = results[chosen[k]];
@@ -196,8 +204,14 @@ void lock_store::run_all(lock_verb verb, std::span<const operation> ops,
       }
     } else if (op.kind != op_kind::release || !op.repeat) {
       result.code = ec::fenced;
+    } else {
+      repeats.push_back(chosen[k]);
     }
   }
+  // No replica may have the deletion yet that an earlier attempt committed.
+  if (auto why = repeats.empty() ? failure{} : await_replicas(end_); !why.ok())
+    for (auto i : repeats)
+      results[i] = result_of({ec::unknown_outcome, why.also, why.detail});
 }
 
 void lock_store::read(const operation& op, outcome& result) {

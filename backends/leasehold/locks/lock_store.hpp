@@ -113,6 +113,12 @@ protected:
   virtual lock_answer look(const std::string& name, limit_clock::time_point end)
     = 0;
 
+  /// Writes something that nobody sees, in order to wait for the server's
+  /// synchronous replicas.
+  virtual backend::failure await_replicas(limit_clock::time_point) {
+    return {};
+  }
+
 private:
   void run_all(lock_verb verb, std::span<const backend::operation> ops,
                std::span<const std::size_t> chosen,

@@ -24,9 +24,9 @@ select <key>, <owner>, <expires>, @lh_now from <table> where <key> in (<names>)
 )";
 
 // MariaDB takes the key for several pairs, but not for a single one: hence the
-// names.
+// names. The expiry always moves, or the update would wait for no replica.
 constexpr std::string_view extend_sql = R"(
-update <table> set <expires> = greatest(<expires>, @lh_now + <ttl>)
+update <table> set <expires> = greatest(<expires> + 1, @lh_now + <ttl>)
 where <key> in (<names>) and (<key>, <owner>) in (<rows>)
   and <expires> > @lh_now;
 select <key>, <owner>, <expires>, @lh_now from <table> where <key> in (<names>)
@@ -45,6 +45,13 @@ where <key> in (<names>) and (<key>, <owner>) in (<rows>)
 delete from <table> where <key> in (<names>) and (<key>, <owner>) in (<rows>)
   and <expires> < @lh_now - <ttl>
 )";
+
+// The only transaction: it leaves nothing but its trace in the binary log.
+constexpr std::string_view lock_trace_sql = R"(
+start transaction;
+insert into <table> (<key>, <owner>, <expires>) values (<name>, '', 0);
+delete from <table> where <key> = <name>;
+commit)";
 
 constexpr std::string_view lock_look_sql
   = "select <key>, <owner>, <expires>, @lh_now from <table>";
@@ -93,6 +100,17 @@ protected:
       text += with_names(" where <key> = ", options_.table, names_, mysql_quote)
               + literal(name);
     return ask(text, 0, end);
+  }
+
+  failure await_replicas(limit_clock::time_point end) override {
+    auto text = substitute(
+      with_names(lock_trace_sql, options_.table, names_, mysql_quote),
+      {{"<name>", literal(hex_digits(system_random()->next()))}});
+    auto got = connection_.run(text, end);
+    if (got.ok())
+      return {};
+    connection_.drop(); // ends the transaction
+    return explain_fault(got, options_, true).why;
   }
 
 private:

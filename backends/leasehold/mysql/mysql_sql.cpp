@@ -273,6 +273,27 @@ commit;
 <answer>
 )";
 
+// There and back: an update that changes nothing is not replicated.
+constexpr std::string_view rewrite_sql = R"(
+set @lh_in = '<rows>', @lh_found = null;
+start transaction;
+<shift> + 1 <matching>;
+select row_count() into @lh_found;
+<shift> - 1 <matching>;
+commit;
+select @lh_found;
+)";
+constexpr std::string_view shift_sql
+  = R"(update json_table(@lh_in, '$[*]' columns (
+    i varchar(1024) character set latin1 path '$[1]',
+    h varchar(1024) character set latin1 path '$[2]',
+    n bigint path '$[3]', r int path '$[4]')) j
+  straight_join <table> l force index (primary) on l.work_id = unhex(j.i)
+  set l.updated_at = l.updated_at)";
+constexpr std::string_view matching_sql
+  = "where l.holder_id = unhex(j.h) and l.fencing_token = j.n"
+    " and (l.exit_mode is not null) = j.r";
+
 // Answers 3, and keeps the row, if the counter is behind its token: otherwise
 // smaller tokens would follow.
 constexpr std::string_view forget_sql = R"(
@@ -463,6 +484,8 @@ mysql_packets::mysql_packets(const mysql_options& options,
   renew = make(renew_sql);
   renew_alike = make(renew_alike_sql);
   release = make(release_sql);
+  rewrite
+    = make(rewrite_sql, {{"<shift>", shift_sql}, {"<matching>", matching_sql}});
   forget = make(forget_sql);
   behind = make(behind_sql);
   catch_up = make(catch_up_sql);

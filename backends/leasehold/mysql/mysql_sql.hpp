@@ -25,7 +25,7 @@ struct mysql_packets {
 
   mysql_packet look, claim, locked, read, checkpoint, large_checkpoint, renew,
     renew_alike, release, forget, behind, catch_up, fence, annotate, sweep,
-    pasts, transactions, probe_details, probe_history;
+    pasts, transactions, probe_details, probe_history, rewrite;
 
   /// For each of `listed_extras`.
   std::array<mysql_packet, listed_extras.size()> list;

@@ -269,6 +269,7 @@ private:
         result.holder_id = found.bytes(4);
         continue;
       }
+      repeats_.push_back(index_at(found));
       result.previous.exit = exit_mode_from_store(found.bytes(5));
       result.previous.holder_id = found.bytes(6);
       result.previous.reason = reason_from_store(found.bytes(9));
@@ -399,6 +400,7 @@ private:
   statement_fault apply(const mysql_packet& sql, const indexes& chunk,
                         const std::string* state = nullptr) {
     constexpr int expired = 1;
+    constexpr int found_again = 2;
     constexpr int counter_behind = 3;
     auto res = run(sql, {{"<given>", issued()}, {"<rows>", change_rows(chunk)}},
                    state);
@@ -412,11 +414,26 @@ private:
         = found.integer(1) == expired ? ec::lease_expired : ec::none;
       results_[i].number = ops_[i].number;
       results_[i].expires_us = found.integer(2);
+      if (found.integer(1) == found_again)
+        repeats_.push_back(i);
       if (found.integer(1) == counter_behind)
         kept.push_back(i);
     }
     if (!kept.empty())
       isolate(op_kind::forget, kept, catch_up_and_forget(kept));
+    return {};
+  }
+
+  statement_fault rewrite(const indexes& chunk, std::size_t& found) override {
+    json_rows rows;
+    for (auto i : chunk) {
+      add_token(rows, i);
+      rows.add(ops_[i].kind == op_kind::release ? 1 : 0);
+    }
+    auto res = run(sql_.rewrite, {{"<rows>", rows.finish()}});
+    if (!res.ok())
+      return fault_of(res, sql_.rewrite);
+    found = static_cast<std::size_t>(header_of(res).integer(0));
     return {};
   }
 

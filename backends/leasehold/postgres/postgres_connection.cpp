@@ -320,6 +320,9 @@ reply postgres_connection::finish(limit_clock::time_point end) {
                   : result.message;
     return lost(true, what);
   }
+  if (session_->is_unreplicated())
+    return lost(true, "the wait for a synchronous standby was cancelled; look "
+                      "for the standby in pg_stat_replication");
   // A session that is about to end reports that as an error of its own, and
   // the transaction may have been committed before it.
   auto& state = result.sqlstate;

@@ -4,6 +4,7 @@
 #include "leasehold/internal/schema.hpp"
 #include "leasehold/internal/server_io.hpp"
 #include "leasehold/internal/session_opener.hpp"
+#include "leasehold/postgres/binary.hpp"
 
 #include <libpq-fe.h>
 
@@ -35,6 +36,43 @@ struct prepared_statement {
 struct parameter {
   std::string_view bytes;
   bool is_null = false;
+};
+
+/// The parameters of a statement. Refers to its arguments: strings for single
+/// values, arrays for columns with one value per row.
+class parameters {
+public:
+  template <class... Values>
+  parameters(Values&... values) {
+    list_.reserve(sizeof...(values));
+    (add(values), ...);
+  }
+
+  std::span<const parameter> all() const {
+    return list_;
+  }
+
+  bool is_single() const {
+    return is_single_;
+  }
+
+private:
+  void add(binary_array& column) {
+    is_single_ = column.size() == 1;
+    if (!is_single_)
+      list_.push_back({column.finish(), false});
+    else if (auto value = column.only())
+      add(*value);
+    else
+      list_.push_back({{}, true});
+  }
+
+  void add(std::string_view bytes) {
+    list_.push_back({bytes, false});
+  }
+
+  std::vector<parameter> list_;
+  bool is_single_ = false;
 };
 
 /// How a statement went.
@@ -80,6 +118,28 @@ public:
 
 private:
   const PGresult* res_;
+};
+
+/// One row of a result.
+struct result_row {
+  result_view view;
+  int row;
+
+  bool is_null(int column) const {
+    return view.is_null(row, column);
+  }
+
+  std::int64_t integer(int column) const {
+    return view.integer(row, column);
+  }
+
+  std::int64_t timestamp(int column) const {
+    return view.timestamp(row, column);
+  }
+
+  std::string_view bytes(int column) const {
+    return view.bytes(row, column);
+  }
 };
 
 struct connection_options {

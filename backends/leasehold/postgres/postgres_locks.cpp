@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/postgres/binary.hpp"
-#include "leasehold/postgres/postgres_store.hpp"
+#include "leasehold/postgres/postgres_sql.hpp"
 
 namespace leasehold::internal {
 
@@ -119,6 +119,11 @@ protected:
     const parameter which[] = {{name}};
     return name.empty() ? ask(look_, {}, end, false)
                         : ask(look_at_, which, end, false);
+  }
+
+  failure await_replicas(limit_clock::time_point end) override {
+    auto got = connection_.run({"lh_flush", std::string{flush_sql}}, {}, end);
+    return got.ok() ? failure{} : explain_fault(got, options_, true).why;
   }
 
 private:

@@ -16,9 +16,11 @@ namespace leasehold::internal {
 
 namespace {
 
-// libpq's own processors print to stderr.
-void ignore_notice(void*, const PGresult*) {
-  // nop
+// libpq's own processors print to stderr. The text may be in any language.
+void read_notice(void* is_unreplicated, const PGresult* notice) {
+  auto* source = PQresultErrorField(notice, PG_DIAG_SOURCE_FUNCTION);
+  if (source != nullptr && std::string_view{source} == "SyncRepWaitForLSN")
+    *static_cast<bool*>(is_unreplicated) = true;
 }
 
 using options_ptr
@@ -141,7 +143,7 @@ postgres_connection::session::session(const connection_options& options,
           PQfinish) {
   if (!conn_)
     throw std::bad_alloc{};
-  PQsetNoticeReceiver(conn(), ignore_notice, nullptr);
+  PQsetNoticeReceiver(conn(), read_notice, &is_unreplicated_);
   // Includes the SQLSTATE.
   PQsetErrorVerbosity(conn(), PQERRORS_VERBOSE);
   auto end = limit_clock::now()

@@ -28,12 +28,19 @@ public:
     return refusal_;
   }
 
+  /// Whether a commit's wait for a standby was cancelled. The server only warns
+  /// of that, and reports success.
+  bool is_unreplicated() const {
+    return is_unreplicated_;
+  }
+
 private:
   void await(short events, limit_clock::time_point end,
              const std::stop_token& stop) const;
 
   std::unique_ptr<PGconn, decltype(&PQfinish)> conn_;
   refusal refusal_;
+  bool is_unreplicated_ = false;
 };
 
 } // namespace leasehold::internal

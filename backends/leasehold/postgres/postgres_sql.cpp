@@ -52,7 +52,8 @@ constexpr std::string_view inherit = R"(exit_mode = null,
   success_ended_at = %ended]][|,
   run_note_token = null, run_note = null[+, $keep_run+]|])";
 
-// The first column is 0 for a repeated grant, 1 for a new one, 2 for a refusal.
+// The first column is 0 for a repeated grant, 1 for a new one, 2 for a refusal,
+// and 3 for a new one whose token the sequence has not reached.
 constexpr std::string_view acquire_sql = R"(
 with p as materialized (
   select i.work_id, i.holder_id, i.ttl, i.request, l.holder_id as owner,
@@ -90,10 +91,11 @@ with p as materialized (
     @unchanged
   returning l.work_id, l.fencing_token, l.expires_at, l.prev_exit_mode,
     l.prev_holder_id, l.checkpoint, l.free_since as free_since,
-    %prior_reason::text as reason
+    %prior_reason::text as reason, @granted as answer
 )
-select 1, statement_timestamp(), g.work_id, g.fencing_token, g.expires_at,
-  g.prev_exit_mode, g.prev_holder_id, octet_length(g.checkpoint)::bigint,
+select g.answer, statement_timestamp(), g.work_id, g.fencing_token,
+  g.expires_at, g.prev_exit_mode, g.prev_holder_id,
+  octet_length(g.checkpoint)::bigint,
   case when octet_length(g.checkpoint) <= @inline then g.checkpoint end,
   g.free_since, g.reason
 from g
@@ -145,7 +147,7 @@ set holder_id = i.holder_id,
 from @rows(work_id text, holder_id text, ttl bigint, request bigint)
 where l.work_id between i.work_id and i.work_id
   and case when @free then @first end
-returning 1, l.updated_at, l.work_id, l.fencing_token, l.expires_at,
+returning @granted, l.updated_at, l.work_id, l.fencing_token, l.expires_at,
   l.prev_exit_mode, l.prev_holder_id, octet_length(l.checkpoint)::bigint,
   case when octet_length(l.checkpoint) <= @inline then l.checkpoint end,
   l.free_since, %prior_reason::text
@@ -268,9 +270,13 @@ returning i.ord, l.expires_at, l.updated_at,
   case when i.told < 0 then set_config('synchronous_commit', 'off', true) end
 )";
 
-// Returns once all earlier commits are on disk.
-constexpr std::string_view flush_sql
-  = "select pg_logical_emit_message(true, 'leasehold', '')";
+constexpr std::string_view rewrite_sql = R"(
+update @table l set updated_at = l.updated_at
+from @rows(work_id text, holder_id text, number bigint, released bigint)
+where l.work_id between i.work_id and i.work_id and l.holder_id = i.holder_id
+  and l.fencing_token = i.number and (l.exit_mode is null) = (i.released = 0)
+returning i.ord
+)";
 
 constexpr std::string_view forget_sql = R"(
 with s as materialized (
@@ -365,16 +371,14 @@ select (select count(*) from c), (select count(*) from d),
   (select max(c.work_id collate "C") from c)
 )";
 
-// The sequence, and whether it is behind $1 or a sample of rows. After a
-// restore or a change of servers it is behind most of them.
+// The sequence, and whether it is behind $1 or a row. Of a large table this
+// reads 4 MiB at random; a row that it misses is noticed when it is claimed.
 constexpr std::string_view sequence_sql = R"(
-select quote_literal(s.oid::regclass::text), (exists (
-    select from (
-      select o.work_id, o.fencing_token from @table o order by o.work_id
-      limit 16
-    ) x where x.fencing_token > coalesce(pg_sequence_last_value(s.oid), 0)
-      and x.fencing_token < @wrong
-  ) or coalesce(pg_sequence_last_value(s.oid), 0) < $1::bigint)::int::bigint
+select quote_literal(s.oid::regclass::text), (greatest($1::bigint, (
+    select max(o.fencing_token) from @table o tablesample system (
+      100.0 * 4194304 / greatest(4194304, pg_relation_size('@table')))
+    where o.fencing_token < @wrong
+  )) > coalesce(pg_sequence_last_value(s.oid), 0))::int::bigint
 @from_sequence and has_sequence_privilege(q.seqrelid, 'usage')
 )";
 
@@ -493,6 +497,7 @@ std::string expand(std::string_view sql, const postgres_options& options,
      {"@next_number", "greatest(@draw, l.fencing_token + 1)"},
      {"@draw", can_draw ? draw : "0"},
      {"@inline", std::to_string(max_inline_state)},
+     {"@granted", "case when @is_reached then 1 else 3 end"},
      {"@is_reached", is_reached},
      {"@sequence", sequence + "::regclass"},
      {"@from_sequence", from_sequence_of(table)},
@@ -548,6 +553,7 @@ postgres_statements::postgres_statements(const postgres_options& options,
   renew_alike = make("lh_renew_alike", renew_alike_sql(), false);
   release = make_both("lh_release", release_sql);
   flush = make("lh_flush", flush_sql);
+  rewrite = make_both("lh_rewrite", rewrite_sql);
   forget = make_both("lh_forget", forget_sql);
   fence = make_both("lh_fence", fence_sql);
   annotate = make_both("lh_annotate",

@@ -14,6 +14,10 @@ namespace leasehold::internal {
 inline constexpr std::array<std::string_view, 3> own_columns{
   "request_id", "checkpoint_seq", "free_since"};
 
+/// Returns once all earlier commits are on disk, and on synchronous standbys.
+inline constexpr std::string_view flush_sql
+  = "select pg_logical_emit_message(true, 'leasehold', '')";
+
 /// A statement for many rows, and the same for one: without arrays it is
 /// faster, and a large state does not pass through the server's work memory.
 struct batch_statement {
@@ -29,7 +33,7 @@ struct postgres_statements {
 
   /// `acquire_with` also takes contact, schedule and version.
   batch_statement acquire, acquire_with, pasts, held, read, checkpoint, renew,
-    release, forget, fence, annotate, retake;
+    release, forget, fence, annotate, retake, rewrite;
   prepared_statement await_first, locked, flush, sweep, find_sequence, catch_up,
     columns, digests, renew_alike;
 

@@ -28,65 +28,6 @@ constexpr chunk_limits limits{256, std::size_t{1024} * 1024,
 // A read locks nothing, so it can be much larger.
 constexpr auto max_read_rows = std::size_t{16} * 1024;
 
-/// The parameters of a statement. Refers to its arguments: strings for single
-/// values, arrays for columns with one value per row.
-class parameters {
-public:
-  template <class... Values>
-  parameters(Values&... values) {
-    list_.reserve(sizeof...(values));
-    (add(values), ...);
-  }
-
-  std::span<const parameter> all() const {
-    return list_;
-  }
-
-  bool is_single() const {
-    return is_single_;
-  }
-
-private:
-  void add(binary_array& column) {
-    is_single_ = column.size() == 1;
-    if (!is_single_)
-      list_.push_back({column.finish(), false});
-    else if (auto value = column.only())
-      add(*value);
-    else
-      list_.push_back({{}, true});
-  }
-
-  void add(std::string_view bytes) {
-    list_.push_back({bytes, false});
-  }
-
-  std::vector<parameter> list_;
-  bool is_single_ = false;
-};
-
-/// One row of a result.
-struct result_row {
-  result_view view;
-  int row;
-
-  bool is_null(int column) const {
-    return view.is_null(row, column);
-  }
-
-  std::int64_t integer(int column) const {
-    return view.integer(row, column);
-  }
-
-  std::int64_t timestamp(int column) const {
-    return view.timestamp(row, column);
-  }
-
-  std::string_view bytes(int column) const {
-    return view.bytes(row, column);
-  }
-};
-
 /// The operation whose position in `chunk`, from 1, is in the first column.
 std::size_t index_at(const indexes& chunk, const result_view& view, int row) {
   return chunk[static_cast<std::size_t>(view.integer(row, 0) - 1)];
@@ -259,6 +200,7 @@ private:
     if (!res.ok())
       return fault_of(res).why;
     prepared_session_ = connection_.sessions();
+    has_caught_up_ = false;
     result_view view{res.result.get()};
     auto is_known = view.rows() == 1;
     std::string found{is_known ? view.bytes(0, 0) : std::string_view{}};
@@ -283,6 +225,7 @@ private:
     auto res = run(sql_.catch_up, {least});
     if (!res.ok())
       return false;
+    has_caught_up_ = true;
     result_view view{res.result.get()};
     return view.integer(0, 0) >= view.integer(0, 1);
   }
@@ -389,8 +332,9 @@ private:
   /// Returns the number of answers. There is none for a lease that someone else
   /// claimed between the statement's read and its write.
   int read_claims(const indexes& chunk, const reply& res, indexes& incomplete) {
-    constexpr int granted = 1;
+    constexpr int found_again = 0;
     constexpr int held = 2;
+    constexpr int ahead_of_sequence = 3;
     result_view view{res.result.get()};
     for (int r = 0; r < view.rows(); ++r) {
       auto pos = index_of(chunk, view.bytes(r, 2));
@@ -411,8 +355,12 @@ private:
                          view.is_null(r, 4) ? "expires_at" : "holder_id"));
         continue;
       }
-      if (view.integer(r, 0) == granted)
+      if (view.integer(r, 0) == found_again)
+        repeats_.push_back(*pos);
+      else
         note_token(result.number);
+      if (view.integer(r, 0) == ahead_of_sequence && !has_caught_up_)
+        is_behind_ = true;
       result.free_since_us = view.timestamp(r, 9);
       result.previous.reason = reason_from_store(view.bytes(r, 10));
       if (!read_prior(result_row{view, r}, 5, result.previous))
@@ -512,6 +460,17 @@ private:
                   column(chunk, pg_type::bigint, &operation::sequence), states);
   }
 
+  statement_fault rewrite(const indexes& chunk, std::size_t& found) override {
+    binary_array released{pg_type::bigint};
+    for (auto i : chunk)
+      released.add(std::int64_t{ops_[i].kind == op_kind::release});
+    auto res = run_on(chunk, sql_.rewrite, tokens_of(chunk), released);
+    if (!res.ok())
+      return fault_of(res, op_kind::renew);
+    found = static_cast<std::size_t>(result_view{res.result.get()}.rows());
+    return {};
+  }
+
   statement_fault annotate(const indexes& chunk) override {
     auto res = run_on(chunk, sql_.annotate, tokens_of(chunk), notes_of(chunk));
     return res.ok() ? statement_fault{} : fault_of(res, op_kind::renew);
@@ -534,6 +493,8 @@ private:
         continue;
       }
       auto is_done = op.repeat && view.bytes(r, 6) == to_string(op.exit);
+      if (is_done)
+        repeats_.push_back(i);
       results_[i].code = is_done ? ec::none : ec::lease_expired;
       results_[i].number = op.number;
       results_[i].expires_us = view.timestamp(r, 1);
@@ -676,6 +637,9 @@ private:
   /// The highest token that this store has issued.
   std::int64_t highest_ = 0;
   bool is_behind_ = false;
+
+  /// Whether this session has compared the sequence with all rows.
+  bool has_caught_up_ = false;
 
   /// Releases of the call in progress that may not be on disk yet.
   indexes unflushed_;
