@@ -35,6 +35,8 @@ WORKERS = {"cpp": OPTIONS.build / "tests/backends/transactions/import_worker",
 SERVER = (os.getenv("LEASEHOLD_TEST_POSTGRES")
           or os.getenv("LEASEHOLD_TEST_MYSQL") or "")
 FENCED = "superseded or released"
+UNSET = "to the lease token"
+ALONE = "turn autocommit off"
 
 
 def leasehold(*words):
@@ -44,8 +46,9 @@ def leasehold(*words):
                           stdout=subprocess.PIPE).stdout
 
 
-def guard(column):
-    return leasehold("schema", "guard", "imported", "--work", column, "-q")
+def guard(column, *options):
+    return leasehold("schema", "guard", "imported", "--work", column, "-q",
+                     *options)
 
 
 class Transactions(unittest.TestCase):
@@ -77,6 +80,13 @@ class Transactions(unittest.TestCase):
         got = subprocess.run(database.client(self.url), input=text, text=True,
                              capture_output=True)
         self.assertEqual(got.returncode, 0, got.stderr)
+        return got.stdout + got.stderr
+
+    def pipe_carelessly(self, text):
+        careless = [x for x in database.client(self.url)
+                    if x not in ("-bail", "-vON_ERROR_STOP=1")]
+        return subprocess.run(careless, input=text, text=True,
+                              capture_output=True).stderr
 
     def hold(self, work="job", ttl="60s", *options):
         """A process that holds a lease until its input ends, and its token."""
@@ -122,6 +132,64 @@ class Transactions(unittest.TestCase):
         self.sql(text.replace(":work_id, :token, :state", "?, ?, ?"),
                  "job", self.hold()[1], state)
         self.assertEqual(self.state(), state)
+
+    @unittest.skipUnless(SERVER, "SQLite has no warnings")
+    def test_a_call_outside_a_transaction_warns_and_counts(self):
+        call = database.CALLS[self.sql.kind].format("checkpoint")
+        call += f"('job', {self.hold()[1]}, 'x');"
+        write = "insert into imported values (1);"
+        inside = [f"begin; {write} {call}", f"begin; {call}"]
+        if self.sql.kind == "mysql":
+            call += "show warnings;"
+            inside.append(f"set autocommit = 0; {call}")
+            inside = [x + "show warnings;" for x in inside]
+        self.assertIn(ALONE, self.pipe(write + call))
+        self.assertEqual(self.state(), "x")
+        for text in inside:
+            self.assertNotIn(ALONE, self.pipe(text + "commit;"))
+
+    @unittest.skipUnless(SERVER, "SQLite has one writer")
+    def test_serializable_transactions_of_two_units_both_commit(self):
+        units = [(self.connect(self.url), x, self.hold(x, "1h")[1])
+                 for x in "ab"]
+        is_mysql = self.sql.kind == "mysql"
+        self.sql(f"analyze {'table' if is_mysql else ''} leasehold_leases")
+        for sql, work, token in units:
+            if is_mysql:
+                sql("set transaction isolation level serializable")
+            sql("begin" if is_mysql else "begin isolation level serializable")
+            sql.call("checkpoint", work, token, "1")
+        for sql, _, _ in units:
+            sql("commit")
+
+    @unittest.skipIf(SERVER, "only its state has no type")
+    def test_a_whole_number_is_stored_without_a_fraction(self):
+        token = self.hold()[1]
+        for state, text in (3.0, "3"), (3.5, "3.5"), ("3.0", "3.0"):
+            self.sql.call("checkpoint", "job", float(token), state)
+            self.assertEqual(self.state(), text)
+
+    def test_applying_the_schema_updates_the_routines(self):
+        new, found = {
+            "postgresql": (ALONE, "select min(prosrc) from pg_proc where"
+                           " proname = 'leasehold_leases_verify'"),
+            "mysql": (ALONE, "select routine_definition"
+                      " from information_schema.routines"
+                      " where routine_name = 'leasehold_leases_verify'"),
+            "sqlite": ("typeof(new.state)",
+                       "select group_concat(sql) from sqlite_master"),
+        }[self.sql.kind]
+        if self.sql.kind == "mysql" and "Maria" not in self.sql(
+                "select version()")[0]:
+            self.skipTest("MySQL cannot replace a procedure")
+        for name in "checkpoint", "verify":
+            if self.sql.kind != "postgresql":
+                self.sql(f"drop {'procedure' if SERVER else 'view'}"
+                         f" leasehold_leases_{name}")
+        self.pipe(leasehold("schema", "print").replace(new, "0"))
+        self.assertNotIn(new, self.sql(found)[0])
+        leasehold("schema", "apply", "-q")
+        self.assertIn(new, self.sql(found)[0])
 
     def test_the_runner_keeps_the_latest_state(self):
         got = leasehold(
@@ -266,7 +334,7 @@ class Transactions(unittest.TestCase):
         for late in ((write, "a", 9), (write, "b", 1), (announce, "a", 9),
                      ("update imported set n = 2, fencing_token = 9",)):
             self.assertRaisesRegex(self.sql.Error, FENCED, self.sql, *late)
-        self.assertRaisesRegex(self.sql.Error, "to the lease token", self.sql,
+        self.assertRaisesRegex(self.sql.Error, UNSET, self.sql,
                                write, "a", None)
         # The store is made anew.
         for name in "first", "second":
@@ -275,12 +343,47 @@ class Transactions(unittest.TestCase):
                 "printenv", "LEASEHOLD_TOKEN").strip())
         self.assertEqual(self.sql("select sum(n) from imported")[0], 6)
 
+    def test_a_guard_refuses_an_update_that_omits_the_token(self):
+        self.drop("imported")
+        self.sql("create table imported (n int primary key, shard varchar(9))"
+                 + ("" if SERVER else " without rowid"))
+        self.pipe(guard("shard", "--keep-token"))
+        self.sql("insert into imported (n, shard, fencing_token)"
+                 " values (1, 'a', 7)")
+        omits = "update imported set shard = 'a'"
+        self.sql(omits)
+        self.assertEqual(self.sql("select fencing_token from imported")[0], 7)
+        self.pipe_carelessly(guard("shard"))
+        upsert = "insert into imported values (?, 'a', ?) on " + (
+            "duplicate key update fencing_token = values(fencing_token)"
+            if self.sql.kind == "mysql" else
+            "conflict (n) do update set fencing_token = excluded.fencing_token"
+        )
+        for write in (("update imported set fencing_token = 8",),
+                      (upsert, 1, 8), (upsert, 2, 8)):
+            self.sql(*write)
+            self.assertRaisesRegex(self.sql.Error, UNSET, self.sql, omits)
+            self.assertEqual(
+                self.sql("select max(fencing_token) from imported")[0], 0)
+        self.assertRaisesRegex(self.sql.Error, FENCED, self.sql, upsert, 1, 7)
+
+    @unittest.skipUnless("mysql" in SERVER, "only its triggers have a definer")
+    def test_a_guard_whose_definer_is_gone_is_repaired(self):
+        admin = self.connect(self.url.replace("lease:lease", "admin:admin"))
+        admin("create user gone")
+        admin("grant all on lease.* to gone")
+        text = leasehold("schema", "guard", "imported", "--work=n", "-qojson")
+        for statement in json.loads(text)["statements"]:
+            admin(statement.replace("*/ trigger", "*/ definer = gone trigger"))
+        admin("drop user gone")
+        write = "insert into imported values (1, ?)"
+        self.assertRaisesRegex(self.sql.Error, "definer", self.sql, write, 9)
+        self.pipe(guard("n"))
+        self.sql(write, 9)
+        self.assertRaisesRegex(self.sql.Error, FENCED, self.sql, write, 8)
+
     def test_a_guard_with_a_wrong_column_changes_nothing(self):
-        careless = [x for x in database.client(self.url)
-                    if x not in ("-bail", "-vON_ERROR_STOP=1")]
-        got = subprocess.run(careless, input=guard("typo"), text=True,
-                             capture_output=True)
-        self.assertIn("typo", got.stderr)
+        self.assertIn("typo", self.pipe_carelessly(guard("typo")))
         self.sql("insert into imported values (1)")
         self.pipe(guard("n"))
         write = "insert into imported (n, fencing_token) values (1, ?)"

@@ -28,6 +28,7 @@ struct guard_options {
   std::string work_column;
   std::string token_column = "fencing_token";
   std::string dialect_name;
+  bool keep_token = false;
 };
 
 struct apply_options {
@@ -101,7 +102,8 @@ void print_transaction(const globals& flags,
                      source.display()));
   auto table = require_table(source.table(), *kind);
   if (!wants_document(flags))
-    print("-- Run one of these in your transaction, directly before COMMIT.\n");
+    print("-- Run one of these in your transaction, directly before COMMIT.\n"
+          "-- Turn autocommit off, and bind the token as a 64-bit integer.\n");
   print_statements(
     flags,
     {routine_call(*kind, table, "checkpoint", ":work_id, :token, :state"),
@@ -155,10 +157,10 @@ int print_guard(const globals& flags, const guard_options& options) {
            options.work_column));
   auto kind = guard_dialect(flags, options.dialect_name);
   auto table = require_table(options.table, kind);
-  print_statements(
-    flags,
-    guard_statements(kind, table, options.work_column, options.token_column),
-    kind == dialect::mysql);
+  print_statements(flags,
+                   guard_statements(kind, table, options.work_column,
+                                    options.token_column, options.keep_token),
+                   kind == dialect::mysql);
   if (!wants_document(flags))
     print(fmt::format(
       "-- Use tokens=clock in the store's URL.\n"
@@ -253,6 +255,8 @@ void add_schema(CLI::App& app, globals& flags, chosen& run) {
     ->add_option("--dialect", names.dialect_name,
                  "postgresql, mariadb, mysql or sqlite (default: the store's)")
     ->type_name("NAME");
+  guard->add_flag("--keep-token", names.keep_token,
+                  "Leave the token in the row; not safe with an ORM");
 }
 
 } // namespace leasehold::app

@@ -403,9 +403,8 @@ mysql_reply mysql_connection::run(std::string_view sql,
     if (auto res = upload(*state, end); !res.ok())
       return res;
   // The semicolons of a procedure do not end statements.
-  return is_galera_ && !sql.starts_with("create procedure")
-           ? exchange_each(sql, end)
-           : exchange(sql, end);
+  return is_galera_ && !sql.starts_with("create ") ? exchange_each(sql, end)
+                                                   : exchange(sql, end);
 }
 
 mysql_reply mysql_connection::upload(std::string_view bytes,

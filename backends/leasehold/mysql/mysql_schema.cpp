@@ -204,14 +204,25 @@ failure upgrade(mysql_connection& connection, const mysql_options& options,
   auto& table = options.table;
   auto all = routine_statements(dialect::mysql, table);
   auto res = connection.run(
-    "select 1 from information_schema.routines where routine_schema = "
+    "select instr(routine_definition, '" + std::string{alone_text}
+      + "') = 0"
+        " from information_schema.routines where routine_schema = "
       + database_of(table) + " and routine_name in ('"
       + named_after(table, "checkpoint").base + "', '"
       + named_after(table, "verify").base + "')",
     end);
-  if (res.ok() && res.rows().size() == all.size())
+  // MySQL could only drop them, with their grants, and calls would fail.
+  auto replaces = false;
+  if (res.ok() && connection.version().find("MariaDB") != std::string::npos)
+    while (res.rows().next())
+      replaces = replaces || res.rows().integer(0) != 0;
+  if (res.ok() && res.rows().size() == all.size() && !replaces)
     return {};
   for (auto& stmt : all) {
+    if (replaces)
+      stmt
+        = substitute(stmt, {{"create procedure", "create or replace procedure"},
+                            {"/*M! if not exists */", ""}});
     res = connection.run(stmt, end);
     // A user without rights to procedures does not see that they exist.
     if (is_denied(res) && !is_old && !are_new)

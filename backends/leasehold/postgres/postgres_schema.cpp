@@ -188,7 +188,9 @@ private:
                                + named_after(table, "verify").base
                                // They name the schema, which may be renamed.
                                + "') and strpos(p.prosrc, 'update ' || "
-                                 "t.relnamespace::regnamespace || '.') > 0",
+                                 "t.relnamespace::regnamespace || '.') > 0"
+                                 " and strpos(p.prosrc, '"
+                               + std::string{alone_text} + "') > 0",
                              end_);
     if (result_view{res.result.get()}.rows() >= std::ssize(all))
       return {};

@@ -76,9 +76,11 @@ schema_report check_details(soci::session& sql, const sqlite_options& options) {
 
 bool has_routines(soci::session& sql, const table_name& table) {
   auto count = 0;
-  sql << "select count(*) from sqlite_master where type = 'trigger' and name "
-         "collate nocase in ('"
-           + named_after(table, "checkpoint").base + "', '"
+  // An outdated one does not look at the type of the state.
+  sql << "select count(*) from sqlite_master where type = 'trigger' and (name "
+         "collate nocase = '"
+           + named_after(table, "checkpoint").base
+           + "' and instr(sql, 'typeof(new.state)') or name collate nocase = '"
            + named_after(table, "verify").base + "')",
     soci::into(count);
   return count == 2;

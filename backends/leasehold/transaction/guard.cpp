@@ -3,6 +3,11 @@
 // A guard is a table with the highest token of each work ID, which refuses to
 // go back, and triggers that copy the token of each written row into it. Its
 // row lock orders the transactions of two holders.
+//
+// The row itself is stored with token 0. Otherwise an UPDATE that omits the
+// token, as those of ORMs do if it seems unchanged, would pass with that of the
+// row's last writer. [[This]] is left out of a guard that keeps the token.
+#include "leasehold/internal/details.hpp"
 #include "leasehold/transaction.hpp"
 #include "leasehold/transaction/routines.hpp"
 
@@ -12,9 +17,11 @@ namespace {
 
 // A blank line ends a statement. With a wrong column nothing may change, even
 // though psql and sqlite3 go on after an error.
+//
+// On servers, the update of an upsert gets the row that the insert's trigger
+// has cleared. So the token is remembered for the rest of the statement.
 
-constexpr std::string_view postgres_guard
-  = R"(do $guard$ begin
+constexpr std::string_view postgres_guard = R"(do $guard$ begin
 perform from <table> t where t.<work> is null limit 0;
 alter table <table> add column if not exists <token> bigint;
 create table if not exists <fence> (
@@ -28,11 +35,20 @@ drop trigger if exists <check> on <fence>;
 create trigger <check> before update on <fence>
 for each row when (new.token < old.token) execute function <schema><check>();
 create or replace function <schema><write>() returns trigger
-language plpgsql as $$ begin
+language plpgsql as $$ begin[[
+  if new.<token> = 0 then
+    new.<token> := case when current_setting('leasehold.guard_at', true)
+      = extract(epoch from statement_timestamp())::text
+      then current_setting('leasehold.guard_token') end;
+  end if;]]
   if new.<work> is null or new.<token> is null then
     raise not_null_violation using message = '<unset>';
   end if;
-  <call>;
+  <call>;[[
+  perform set_config('leasehold.guard_token', new.<token>::text, true),
+    set_config('leasehold.guard_at',
+      extract(epoch from statement_timestamp())::text, true);
+  new.<token> := 0;]]
   return new;
 end $$;
 drop trigger if exists <write> on <table>;
@@ -46,6 +62,8 @@ end $guard$
 
 )";
 
+// Triggers are replaced, since their definer may be gone. MySQL has to drop
+// them first, and keeps writers out meanwhile; MariaDB reads comments there.
 constexpr std::string_view mysql_guard
   = R"(do (select t.<work> from <table> t limit 0)
 
@@ -61,7 +79,11 @@ execute leasehold
 create table if not exists <fence> (
   work_id varbinary(512) primary key, token bigint not null) engine = InnoDB
 
-create trigger /*!80029 if not exists */ /*M! if not exists */
+/*!80000 lock tables <table> write, <fence> write */
+
+/*!80000 drop trigger if exists <schema><check> */
+
+create /*M! or replace */ trigger
   <schema><check> before update on <fence> for each row
 if new.token < old.token then
   signal sqlstate '<sqlstate>' set message_text =
@@ -71,19 +93,28 @@ end if
 )";
 
 constexpr std::string_view mysql_guard_event
-  = R"(create trigger /*!80029 if not exists */ /*M! if not exists */
+  = R"(/*!80000 drop trigger if exists <schema><write> */
+
+create /*M! or replace */ trigger
   <schema><write> before <event> on <table> for each row
-begin
-  if new.<work> is null or new.<token> is null then
+begin[[
+  if new.<token> = 0 then
+    set new.<token> = if(@leasehold_guard_at = utc_timestamp(6),
+      @leasehold_guard_token, 0);
+  end if;]]
+  if new.<work> is null or new.<token> is null[[ or new.<token> = 0]] then
     signal sqlstate '23000' set message_text = '<unset>';
   end if;
-  <call>;
+  <call>;[[
+  set @leasehold_guard_at = utc_timestamp(6),
+    @leasehold_guard_token = new.<token>, new.<token> = 0;]]
 end
 
 )";
 
-constexpr std::string_view sqlite_guard
-  = R"(begin immediate
+constexpr std::string_view mysql_guard_end = "/*!80000 unlock tables */\n\n";
+
+constexpr std::string_view sqlite_guard = R"(begin immediate
 
 select t.<work> from <table> t limit 0
 
@@ -92,6 +123,12 @@ alter table <table> add column <token> bigint
 create table if not exists <fence> (
   work_id text not null primary key,
   token bigint not null check (typeof(token) = 'integer'))
+
+drop index if exists <index>[[
+
+create index <index> on <table> (<token>) where <token> > 0]]
+
+drop trigger if exists <check>
 
 create trigger <check> before update on <fence>
 when new.token < old.token
@@ -102,13 +139,25 @@ end
 
 )";
 
+// A trigger cannot change the new row, so another update clears it. That finds
+// it by the index, since a table may have no rowid.
 constexpr std::string_view sqlite_guard_event
-  = R"(create trigger <write> before <event> on <table>
+  = R"(drop trigger if exists <write>
+
+create trigger <write> before <event> on <table>[[<unless_clearing>]]
 begin
   select raise(rollback, '<unset>')
-  where new.<work> is null or typeof(new.<token>) <> 'integer';
+  where new.<work> is null or typeof(new.<token>) <> 'integer'[[
+    or new.<token> = 0]];
   <call>;
 end
+
+drop trigger if exists <clear>[[
+
+create trigger <clear> after <event> on <table> when new.<token> > 0
+begin
+  update <table> set <token> = 0 where <token> > 0 and <token> = new.<token>;
+end]]
 
 )";
 
@@ -148,7 +197,8 @@ std::string guard_call(dialect kind, const table_name& table,
 
 std::vector<std::string> guard_statements(dialect kind, const table_name& table,
                                           std::string_view work_column,
-                                          std::string_view token_column) {
+                                          std::string_view token_column,
+                                          bool keeps_token) {
   auto is_mysql = kind == dialect::mysql;
   auto values = is_mysql ? mysql_guard_values : "new.<work>, new.<token>";
   auto mark = quote_of(kind);
@@ -157,8 +207,12 @@ std::vector<std::string> guard_statements(dialect kind, const table_name& table,
   std::vector<std::string> result;
   auto add = [&](std::string_view sql, const std::string& event = "write") {
     auto text = substitute(
-      sql,
-      {{"<call>", guard_call(kind, table, values)},
+      keep_marked(std::string{sql}, "[[", "]]", !keeps_token),
+      {{"<unless_clearing>",
+        event == "update"
+          ? "\nwhen (new.<token> = 0 and old.<token> > 0) is not 1"
+          : ""},
+       {"<call>", guard_call(kind, table, values)},
        {"<base>", table.base},
        {"<database>",
         table.schema.empty() ? "database()" : "'" + table.schema + "'"},
@@ -169,6 +223,8 @@ std::vector<std::string> guard_statements(dialect kind, const table_name& table,
        {"<fence>", named_after(table, "fence").quoted(mark)},
        {"<check>", quoted(named_after(table, "fence_check").base)},
        {"<write>", quoted(named_after(table, "fence_" + event).base)},
+       {"<clear>", quoted(named_after(table, "fence_clear_" + event).base)},
+       {"<index>", quoted(named_after(table, "fence_index").base)},
        {"<event>", event},
        {"<unset>", "set the work ID, and <token> to the lease token"},
        {"<work>", quoted(work_column)},
@@ -188,8 +244,7 @@ std::vector<std::string> guard_statements(dialect kind, const table_name& table,
   add(is_mysql ? mysql_guard : sqlite_guard);
   for (auto* event : {"insert", "update"})
     add(is_mysql ? mysql_guard_event : sqlite_guard_event, event);
-  if (!is_mysql)
-    add(sqlite_guard_end);
+  add(is_mysql ? mysql_guard_end : sqlite_guard_end);
   return result;
 }
 

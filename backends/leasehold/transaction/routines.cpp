@@ -17,16 +17,24 @@ namespace {
 
 // Lives in the table's schema, whatever the search path is. The advisory lock
 // tells claims why the row is locked. A grant of an older program has no
-// grant_ttl, but its last renewal shows it.
+// grant_ttl, but its last renewal shows it. A scan of the table would make
+// serializable transactions of all units conflict. Only the simple protocol,
+// which has no unnamed portal, shows whether a statement is the first.
 constexpr std::string_view postgres_routine
   = R"(do $do$ begin execute format($create$
 create or replace function %1$s."<name>"(
   work_id text, token bigint<parameter>) returns void
-language plpgsql as $$
+language plpgsql set enable_seqscan = off as $$
 declare
   time_left interval;
   setting constant text := 'idle_in_transaction_session_timeout';
 begin
+  if txid_current_if_assigned() is null then
+    if statement_timestamp() = transaction_timestamp()
+        or exists (select from pg_cursors c where c.name = '') then
+      raise warning '<alone>';
+    end if;
+  end if;
   perform pg_advisory_xact_lock(hashtextextended($1,
     $name$%1$s."<base>"$name$::regclass::oid::bigint));
   update %1$s."<base>" l
@@ -49,7 +57,8 @@ end $$ $create$, (select relnamespace::regnamespace from pg_class
 end $do$)";
 
 // An error does not end a transaction here, so the handler does.
-// last_transaction tells claims which connection has locked the row.
+// last_transaction tells claims which connection has locked the row. Outside a
+// transaction a savepoint does not last.
 constexpr std::string_view mysql_routine
   = R"(create procedure /*!80029 if not exists */ /*M! if not exists */
   <routine>(work_id varbinary(4096), token bigint<parameter>)
@@ -57,7 +66,13 @@ modifies sql data sql security invoker
 begin
   declare now_us bigint
     default timestampdiff(microsecond, '1970-01-01', utc_timestamp(6));
+  declare is_alone bool default false;
   declare exit handler for sqlexception begin rollback; resignal; end;
+  if @@autocommit then begin
+    declare continue handler for 1305 set is_alone = true;
+    savepoint leasehold_probe;
+    release savepoint leasehold_probe;
+  end; end if;
   update <table> l force index (primary)
   set l.expires_at = greatest(l.expires_at, now_us
       + if(l.grant_token = token, l.grant_ttl, l.expires_at - l.updated_at)),
@@ -67,8 +82,17 @@ begin
   if row_count() = 0 then
     signal sqlstate '<sqlstate>' set message_text =
       '<fenced>';
+  elseif is_alone then
+    signal sqlstate '01000' set message_text =
+      '<alone>';
   end if;
 end)";
+
+// JavaScript binds every number as a real.
+constexpr std::string_view sqlite_state = R"(checkpoint = nullif(cast(case
+      when typeof(new.state) = 'real' and new.state = round(new.state)
+        and abs(new.state) < 1e18 then cast(new.state as integer)
+      else new.state end as blob), x''))";
 
 // Only a trigger can fail with a text of its own.
 constexpr std::string_view sqlite_view
@@ -136,6 +160,7 @@ std::vector<std::string> routine_statements(dialect kind,
        {"<now>", "cast((julianday('now') - 2440587.5) * 864e8 as integer)"},
        {"<sqlstate>", fenced_sqlstate},
        {"<fenced>", fenced_text},
+       {"<alone>", alone_text},
        // Scripts split the printed schema where a semicolon ends a line.
        {";\n", "; \n"}}));
   };
@@ -151,8 +176,7 @@ std::vector<std::string> routine_statements(dialect kind,
     add(mysql_routine);
   } else {
     for (auto sql : {sqlite_view, sqlite_trigger}) {
-      add(sql, ", null as state",
-          "checkpoint = nullif(cast(new.state as blob), x'')");
+      add(sql, ", null as state", std::string{sqlite_state});
       add(sql);
     }
   }
@@ -172,7 +196,7 @@ backend::failure routines_missing(const table_name& table,
           named_after(table, "checkpoint").plain() + " and "
             + named_after(table, "verify").plain()
             + ", which only checkpoints in your own transactions need, could "
-              "not be created: "
+              "not be created or updated: "
             + why};
 }
 

@@ -16,6 +16,11 @@ namespace leasehold::internal {
 inline constexpr std::string_view fenced_text
   = "the lease token is superseded or released; roll back and stop this work";
 
+/// A warning. Routines on a server that lack it are outdated.
+inline constexpr std::string_view alone_text
+  = "the lease token protects no earlier write; turn autocommit off, and call "
+    "this last in the transaction";
+
 /// By URL scheme or SOCI backend.
 std::optional<dialect> dialect_named(std::string_view name);
 
@@ -40,10 +45,11 @@ std::string routine_call(dialect kind, const table_name& table,
                          std::string_view routine, std::string_view arguments);
 
 /// Makes a user's table refuse writes with a superseded token. The column names
-/// must have been checked.
+/// must have been checked. Unless it `keeps_token`, rows are stored with 0.
 std::vector<std::string> guard_statements(dialect kind, const table_name& table,
                                           std::string_view work_column,
-                                          std::string_view token_column);
+                                          std::string_view token_column,
+                                          bool keeps_token);
 
 /// Shows a token to the guard of `table`, and fails if it is superseded.
 std::string guard_call(dialect kind, const table_name& table,
