@@ -38,6 +38,15 @@ backend::list_query view_query() {
 }
 
 view to_view(const backend::listing& records) {
+  backend::listing as_written;
+  as_written.now_us = records.now_us;
+  for (auto& x : records.rows)
+    if (x.work_id.starts_with(reserved_prefix))
+      cut_group_lines(as_written.rows.emplace_back(x));
+  return to_view_by_group(as_written);
+}
+
+view to_view_by_group(const backend::listing& records) {
   view all{records.now_us};
   for (auto& record : records.rows) {
     if (auto x = decode_wish(record); x && is_in_force(*x, all.now_us))

@@ -55,13 +55,53 @@ struct guard::mail {
   }
 };
 
-/// A list that is put together from the prefixes that the client may see.
+/// A list that is put together from the prefixes that the client may see, and
+/// then from the fleet's records.
 struct guard::partial_list {
   list_request request;
+  /// What is still to be read.
   std::vector<std::string> prefixes;
+  std::optional<backend::list_query> fleet;
   on_reply reply;
-  std::size_t next = 0;
+  std::string cursor = request.query.after;
   std::vector<backend::row> rows = {};
+
+  list_request next_part() const {
+    auto part = request;
+    if (prefixes.empty() && fleet) {
+      part.query = *fleet;
+    } else {
+      part.query.prefix = prefixes.front();
+      part.query.after = cursor;
+      part.query.limit -= static_cast<std::uint32_t>(rows.size());
+    }
+    return part;
+  }
+
+  void add_work(std::vector<backend::row>& page, bool skips_fleet) {
+    if (rows.size() + page.size() < request.query.limit)
+      prefixes.erase(prefixes.begin());
+    else
+      cursor = page.back().work_id;
+    // A work prefix such as "l" selects the fleet's records too.
+    for (auto& x : page)
+      if (!skips_fleet || !x.work_id.starts_with(reserved_prefix))
+        rows.push_back(std::move(x));
+    if (rows.size() < request.query.limit)
+      return;
+    prefixes.clear();
+    if (cursor < reserved_prefix)
+      fleet.reset();
+  }
+
+  void add_fleet(std::vector<backend::row> shown) {
+    fleet.reset();
+    auto place = std::ranges::lower_bound(rows, std::string{reserved_prefix},
+                                          {}, &backend::row::work_id);
+    rows.insert(place, std::make_move_iterator(shown.begin()),
+                std::make_move_iterator(shown.end()));
+    rows.resize(std::min<std::size_t>(rows.size(), request.query.limit));
+  }
 };
 
 guard::guard(caf::actor_system& sys, const backend_actor& store,
@@ -74,6 +114,8 @@ guard::guard(caf::actor_system& sys, const backend_actor& store,
     self_(inbox::make(sys, std::bind_front(&mail::push, mail_))) {
   if (!store)
     throw std::runtime_error{std::string{explain(ec::nil_backend)}};
+  if (rules_.hides_work())
+    screen_.emplace(rules_);
 }
 
 caf::message guard::refusal(caf::message& request, ec code,
@@ -132,11 +174,23 @@ void guard::handle(packet request, const on_reply& reply) {
 void guard::execute(store_request request, const on_reply& reply) {
   store_request allowed{{}, relative_only(request.not_after)};
   auto result = std::make_shared<store_reply>();
-  // The position of each allowed operation, and the lease that it would free.
-  std::vector<std::pair<std::size_t, std::string>> places;
+
+  /// Of an allowed operation.
+  struct place {
+    std::size_t index;
+    /// The lease that it would free.
+    std::string freed_id;
+    bool is_screened;
+  };
+
+  std::vector<place> places;
   for (auto& op : request.ops) {
     auto verdict = backend::check(op, max_state_bytes_);
-    if (auto why = rules_.objection(op); verdict.ok() && !why.empty())
+    auto why = rules_.objection(op);
+    auto is_screened = screen_ && op.work_id.starts_with(reserved_prefix);
+    if (why.empty() && screen_)
+      why = screen_->admit(op);
+    if (verdict.ok() && !why.empty())
       verdict = result_of({ec::store_failed, not_allowed, std::move(why)});
     if (verdict.ok()) {
       // A BACKEND releases a grant that comes after the deadline. By then the
@@ -145,7 +199,8 @@ void guard::execute(store_request request, const on_reply& reply) {
         allowed.not_after = 0;
       auto frees = op.kind == op_kind::release || op.kind == op_kind::forget
                    || op.kind == op_kind::fence;
-      places.emplace_back(result->outcomes.size(), frees ? op.work_id : "");
+      places.push_back(
+        {result->outcomes.size(), frees ? op.work_id : "", is_screened});
       allowed.ops.push_back(std::move(op));
       verdict = unanswered<backend::outcome>(ec::unknown_outcome);
     }
@@ -157,9 +212,11 @@ void guard::execute(store_request request, const on_reply& reply) {
         auto* answer = content_as<store_reply>(got);
         if (answer != nullptr && answer->outcomes.size() == at.size())
           for (std::size_t i = 0; i < at.size(); ++i) {
-            if (answer->outcomes[i].ok() && !at[i].second.empty())
-              notice.work_ids.push_back(at[i].second);
-            result->outcomes[at[i].first] = std::move(answer->outcomes[i]);
+            if (answer->outcomes[i].ok() && !at[i].freed_id.empty())
+              notice.work_ids.push_back(at[i].freed_id);
+            if (at[i].is_screened)
+              fleet_screen::conceal(answer->outcomes[i]);
+            result->outcomes[at[i].index] = std::move(answer->outcomes[i]);
           }
         reply(caf::make_message(std::move(*result)));
         if (!store_announces_ && !notice.work_ids.empty())
@@ -170,23 +227,23 @@ void guard::execute(store_request request, const on_reply& reply) {
 void guard::list(list_request request, const on_reply& reply) {
   auto& query = request.query;
   auto prefixes = rules_.visible_parts(query.prefix);
-  if (query.work_id.empty() ? prefixes.empty() : !rules_.may_see(query.work_id))
-    query = probe_query();
+  auto fleet = screen_ ? fleet_screen::source_for(query) : std::nullopt;
   if (!query.work_id.empty())
+    prefixes.assign(!fleet && rules_.may_see(query.work_id) ? 1 : 0, "");
+  if (prefixes.empty() && !fleet) {
+    query = probe_query();
     prefixes = {""};
+  }
   // One more row shows whether the answer would be incomplete.
   if (query.limit == 0 || query.limit > max_batch)
     query.limit = max_batch + 1;
   request.not_after = relative_only(request.not_after);
-  list_next(std::make_shared<partial_list>(
-    partial_list{std::move(request), std::move(prefixes), reply}));
+  list_next(std::make_shared<partial_list>(partial_list{
+    std::move(request), std::move(prefixes), std::move(fleet), reply}));
 }
 
 void guard::list_next(const std::shared_ptr<partial_list>& job) {
-  auto part = job->request;
-  part.query.prefix = job->prefixes[job->next++];
-  part.query.limit -= static_cast<std::uint32_t>(job->rows.size());
-  ask(caf::make_message(std::move(part)), [this, job](caf::message got) {
+  ask(caf::make_message(job->next_part()), [this, job](caf::message got) {
     auto* answer = content_as<listing>(got);
     auto result = answer != nullptr ? std::move(*answer)
                                     : unanswered<listing>(ec::unavailable);
@@ -196,13 +253,13 @@ void guard::list_next(const std::shared_ptr<partial_list>& job) {
                                    "the node's database is a replica; point "
                                    "the node at the primary"});
     if (result.code == ec::none) {
-      auto& rows = job->rows;
-      std::move(result.rows.begin(), result.rows.end(),
-                std::back_inserter(rows));
-      if (job->next < job->prefixes.size()
-          && rows.size() < job->request.query.limit)
+      if (job->prefixes.empty() && screen_)
+        job->add_fleet(screen_->show(result, job->request.query));
+      else
+        job->add_work(result.rows, screen_.has_value());
+      if (!job->prefixes.empty() || job->fleet)
         return list_next(job);
-      result.rows = std::move(rows);
+      result.rows = std::move(job->rows);
     }
     if (result.rows.size() > max_batch)
       result = result_of<listing>({ec::invalid_argument, ec::none,
@@ -253,8 +310,12 @@ void guard::deliver() {
       entry.mapped()(std::move(what));
     } else if (auto* notice = content_as<freed>(what)) {
       store_announces_ = true;
-      auto hidden = std::erase_if(
-        notice->work_ids, [this](auto& x) { return !rules_.may_see(x); });
+      auto hidden = std::erase_if(notice->work_ids, [this](auto& x) {
+        return !x.starts_with(reserved_prefix) && !rules_.may_see(x);
+      });
+      for (auto& x : notice->work_ids)
+        if (screen_ && x.starts_with(reserved_prefix))
+          fleet_screen::conceal(x);
       if (hidden == 0 || !notice->work_ids.empty())
         announce_(*notice);
     }

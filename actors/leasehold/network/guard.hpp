@@ -3,11 +3,13 @@
 
 #include "leasehold/compat/network/basp.hpp"
 #include "leasehold/messages.hpp"
+#include "leasehold/network/fleet_screen.hpp"
 #include "leasehold/network/rules.hpp"
 
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -61,6 +63,8 @@ private:
   void note_health(std::span<Answer> answers);
 
   access_rules rules_;
+  /// Only if the rules hide work.
+  std::optional<fleet_screen> screen_;
   std::size_t max_state_bytes_;
   decltype(node_options::on_store) on_store_;
   std::function<void(const freed&)> announce_;

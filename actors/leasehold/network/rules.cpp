@@ -32,7 +32,8 @@ access_rules::access_rules(node_rights rights) : rights_(std::move(rights)) {
     if (auto why = identifier_problem(prefix); !why.empty())
       throw std::runtime_error{
         ("the work prefix " + printable(prefix)).append(" ").append(why)};
-  all.emplace_back(all.empty() ? std::string_view{} : reserved_prefix);
+  if (all.empty())
+    all.emplace_back();
   std::sort(all.begin(), all.end());
   for (auto& prefix : all)
     if (!may_see(prefix))
@@ -40,7 +41,16 @@ access_rules::access_rules(node_rights rights) : rights_(std::move(rights)) {
 }
 
 bool access_rules::is_restricted() const noexcept {
-  return !rights_.holder_prefix.empty() || !rights_.work_prefixes.empty();
+  return !rights_.holder_prefix.empty() || hides_work();
+}
+
+bool access_rules::hides_work() const noexcept {
+  return !rights_.work_prefixes.empty();
+}
+
+bool access_rules::owns_holder(std::string_view holder_id) const {
+  return !rights_.holder_prefix.empty()
+         && holder_id.starts_with(rights_.holder_prefix);
 }
 
 std::string access_rules::objection(const backend::operation& op) const {
@@ -48,7 +58,7 @@ std::string access_rules::objection(const backend::operation& op) const {
       && !op.work_id.starts_with(member_prefix))
     return "this node's clients cannot pause or hand over work; use the "
            "database, or a node without prefixes";
-  if (!may_see(op.work_id)) {
+  if (!may_see(op.work_id) && !op.work_id.starts_with(member_prefix)) {
     std::string known;
     for (auto& prefix : rights_.work_prefixes)
       known.append(known.empty() ? "" : " or ").append(printable(prefix));

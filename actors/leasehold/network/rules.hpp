@@ -64,6 +64,12 @@ public:
   /// Why `op` is not allowed; empty if it is.
   std::string objection(const backend::operation& op) const;
 
+  bool hides_work() const noexcept;
+
+  /// Whether `holder_id` has the holder prefix, if there is one at all.
+  bool owns_holder(std::string_view holder_id) const;
+
+  /// For work. `fleet_screen` decides about the fleet's records.
   bool may_see(std::string_view work_id) const;
 
   /// Disjoint prefixes, in byte order, that cover what is visible of `prefix`.

@@ -80,7 +80,7 @@ void lookout::take(const backend::listing& got, bool is_poll) {
     tell_({got, is_poll, nullptr});
     return;
   }
-  auto before = std::exchange(seen_, to_view(got));
+  auto before = std::exchange(seen_, to_view_by_group(got));
   seen_at_ = io_.now();
   if (!is_poll)
     seen_.members = std::move(before.members);

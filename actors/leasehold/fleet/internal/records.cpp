@@ -14,6 +14,8 @@ namespace {
 
 using internal::replace_all;
 
+constexpr std::string_view group_mark = "\ngroup ";
+
 template <class F>
 void each_key(member& x, F&& f) {
   f("token", x.number);
@@ -182,6 +184,28 @@ std::optional<wish> decode_wish(const backend::row& record) {
       return x;
   }
   return std::nullopt;
+}
+
+std::string group_lines(const member& x, const std::string& group,
+                        bool has_direct_peers) {
+  line_writer out{std::string{group_mark} + group + '\n'};
+  // One of those peers then keeps its roster, by which nodes recognize them.
+  if (has_direct_peers)
+    out("roster", std::string{});
+  else
+    out("pool", x.pool + '@' + group);
+  return out.text;
+}
+
+std::string cut_group_lines(backend::row& record) {
+  if (!record.state || !record.work_id.starts_with(member_prefix))
+    return {};
+  auto start = record.state->rfind(group_mark);
+  if (start == std::string::npos)
+    return {};
+  auto lines = record.state->substr(start + group_mark.size());
+  record.state->resize(start);
+  return lines.substr(0, lines.find('\n'));
 }
 
 bool is_held(const backend::row& record, std::int64_t now_us) {

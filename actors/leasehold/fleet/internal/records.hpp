@@ -27,6 +27,18 @@ std::optional<member> decode_member(const backend::row& record);
 
 std::optional<wish> decode_wish(const backend::row& record);
 
+/// What a node appends to the state of a client's member, to say which `group`
+/// wrote it. Later lines win, so they also give the pool a name that no other
+/// has, unless it may share with members that use the store directly.
+std::string group_lines(const member& x, const std::string& group,
+                        bool has_direct_peers);
+
+/// Removes these lines from a record. Returns the group, or nothing.
+std::string cut_group_lines(backend::row& record);
+
+/// As `to_view`, but with the names that nodes gave to their clients' pools.
+view to_view_by_group(const backend::listing& records);
+
 bool is_held(const backend::row& record, std::int64_t now_us);
 
 bool is_in_force(const wish& x, std::int64_t now_us);

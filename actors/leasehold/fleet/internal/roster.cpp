@@ -5,6 +5,7 @@
 #include <charconv>
 #include <cstdint>
 #include <tuple>
+#include <utility>
 
 namespace leasehold::fleet {
 
@@ -48,6 +49,18 @@ struct numbered_name {
   }
 };
 
+/// Removes the first entry of `text`. Returns its first name and its count.
+std::pair<numbered_name, std::uint64_t> take_entry(std::string_view& text) {
+  auto entry = text.substr(0, text.find(entry_end));
+  text.remove_prefix(std::min(entry.size() + 1, text.size()));
+  auto name = entry.substr(0, entry.find(count_mark));
+  std::uint64_t count = name.empty() ? 0 : 1;
+  if (!name.empty() && name.size() < entry.size())
+    std::from_chars(entry.data() + name.size() + 1, entry.data() + entry.size(),
+                    count);
+  return {numbered_name{name}, count};
+}
+
 } // namespace
 
 std::string encode_roster(const std::vector<std::string_view>& work_ids) {
@@ -80,21 +93,44 @@ std::string encode_roster(const std::vector<std::string_view>& work_ids) {
 roster decode_roster(std::string_view text, std::size_t most) {
   roster result;
   while (!text.empty()) {
-    auto entry = text.substr(0, text.find(entry_end));
-    text.remove_prefix(std::min(entry.size() + 1, text.size()));
-    auto name = entry.substr(0, entry.find(count_mark));
-    std::uint64_t count = name.empty() ? 0 : 1;
-    if (!name.empty() && name.size() < entry.size())
-      std::from_chars(entry.data() + name.size() + 1,
-                      entry.data() + entry.size(), count);
+    auto [first, count] = take_entry(text);
     auto room = most - result.work_ids.size();
     if (count == 0 || count > room)
       result.is_complete = false;
-    numbered_name first{name};
     for (std::uint64_t i = 0; i < std::min<std::uint64_t>(count, room); ++i)
       result.work_ids.push_back(first.text(i));
   }
   return result;
+}
+
+bool is_whole_roster(std::string_view text) {
+  while (!text.empty())
+    if (take_entry(text).second == 0)
+      return false;
+  return true;
+}
+
+bool all_in_roster(std::string_view text,
+                   const std::function<bool(std::string_view)>& allows) {
+  while (!text.empty()) {
+    auto [first, count] = take_entry(text);
+    if (count > UINT32_MAX)
+      return false;
+    // Names of one length begin with all that the first and the last share.
+    for (std::uint64_t done = 0, step = count; done < count;) {
+      auto low = first.text(done);
+      auto high = first.text(done + step - 1);
+      auto is_same_length = low.size() == high.size();
+      low.erase(std::ranges::mismatch(low, high).in1, low.end());
+      if (allows(is_same_length ? std::string_view{low} : first.prefix)) {
+        done += step;
+        step = count - done;
+      } else if ((step /= 2) == 0) {
+        return false;
+      }
+    }
+  }
+  return true;
 }
 
 } // namespace leasehold::fleet

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,5 +26,13 @@ std::string encode_roster(const std::vector<std::string_view>& work_ids);
 
 /// At most `most` names.
 roster decode_roster(std::string_view text, std::size_t most);
+
+/// Whether it has all names of its pool.
+bool is_whole_roster(std::string_view text);
+
+/// Whether `allows` holds for each name, however many there are. If it holds
+/// for some text, it must also hold for all that begins with that text.
+bool all_in_roster(std::string_view text,
+                   const std::function<bool(std::string_view)>& allows);
 
 } // namespace leasehold::fleet

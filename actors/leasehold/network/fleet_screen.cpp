@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/network/fleet_screen.hpp"
+
+#include "leasehold/fleet/internal/digest.hpp"
+#include "leasehold/fleet/internal/records.hpp"
+#include "leasehold/fleet/internal/roster.hpp"
+#include "leasehold/internal/text.hpp"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+namespace leasehold::network {
+
+namespace {
+
+/// Every pool of every group reads each member's record once a second.
+constexpr std::size_t max_member_bytes = std::size_t{32} * 1024;
+
+bool needs_only_wishes(const backend::list_query& x) {
+  return (x.work_id.empty() ? x.prefix : x.work_id)
+    .starts_with(fleet::wish_prefix);
+}
+
+bool selects(const backend::list_query& x, const std::string& work_id) {
+  return work_id > x.after
+         && (x.work_id.empty() ? work_id.starts_with(x.prefix)
+                               : work_id == x.work_id);
+}
+
+} // namespace
+
+fleet_screen::fleet_screen(const access_rules& rules) : rules_(rules) {
+  std::string all;
+  for (auto& prefix : rules.visible_parts(""))
+    all.append(prefix).append(1, '\0');
+  group_ = internal::hex_digits(fleet::digest_of(all));
+}
+
+std::string fleet_screen::admit(backend::operation& op) const {
+  if (op.kind != backend::op_kind::checkpoint || !op.state
+      || !op.work_id.starts_with(member_prefix))
+    return {};
+  if (op.state->size() > max_member_bytes)
+    return "a member's record of " + std::to_string(op.state->size())
+           + " bytes is too large for this node; shorten the pool's name";
+  backend::row record;
+  record.work_id = op.work_id;
+  record.number = op.number;
+  record.state = op.state;
+  auto x = fleet::decode_member(record);
+  if (!x)
+    return "the state for " + printable(op.work_id)
+           + " describes no member; leave these records to pools";
+  if (!names_only_own_work(*x))
+    return "pool " + printable(x->pool)
+           + " has work that this node does not serve; remove that work from "
+             "the pool, or use another node";
+  *op.state += fleet::group_lines(*x, group_,
+                                  families_.contains({"", x->pool, x->digest}));
+  return {};
+}
+
+void fleet_screen::conceal(backend::outcome& got) {
+  got.previous = {};
+  got.holder_id.clear();
+  if (!got.ok())
+    got.number = 0;
+}
+
+void fleet_screen::conceal(std::string& work_id) {
+  work_id
+    = work_id.starts_with(member_prefix) ? member_prefix : fleet::wish_prefix;
+}
+
+std::optional<backend::list_query>
+fleet_screen::source_for(const backend::list_query& wanted) {
+  auto& start = wanted.work_id.empty() ? wanted.prefix : wanted.work_id;
+  auto is_within = start.starts_with(reserved_prefix);
+  auto is_around = wanted.work_id.empty() && reserved_prefix.starts_with(start);
+  if (!(is_within || is_around) || wanted.work_id == probe_query().work_id
+      || wanted.after.substr(0, reserved_prefix.size()) > reserved_prefix)
+    return std::nullopt;
+  auto result = fleet::view_query();
+  if (needs_only_wishes(wanted))
+    result.prefix = fleet::wish_prefix;
+  result.with_details = wanted.with_details;
+  result.with_history = wanted.with_history;
+  return result;
+}
+
+std::vector<backend::row>
+fleet_screen::show(backend::listing source, const backend::list_query& wanted) {
+  if (!needs_only_wishes(wanted))
+    screen_members(source);
+  std::vector<backend::row> result;
+  for (auto& x : source.rows) {
+    if (!selects(wanted, x.work_id)
+        || !(x.work_id.starts_with(member_prefix) || screen_wish(x)))
+      continue;
+    // Records are reused, also by other groups.
+    x.previous_holder_id.clear();
+    if (x.history)
+      x.history->clear();
+    x.state_bytes = x.state ? std::optional{x.state->size()} : std::nullopt;
+    if (!wanted.with_state
+        || (wanted.only_small_states
+            && x.state_bytes > backend::small_state_bytes))
+      x.state.reset();
+    result.push_back(std::move(x));
+  }
+  return result;
+}
+
+bool fleet_screen::names_only_own_work(const fleet::member& x) const {
+  return fleet::all_in_roster(
+    x.roster, [this](std::string_view id) { return rules_.may_see(id); });
+}
+
+void fleet_screen::screen_members(backend::listing& source) {
+  std::map<std::string, family> family_of;
+  auto before = std::exchange(families_, {});
+  for (auto& record : source.rows) {
+    auto group = fleet::cut_group_lines(record);
+    auto x = fleet::decode_member(record);
+    if (!x)
+      continue;
+    auto& key = family_of[record.work_id] = {group, x->pool, x->digest};
+    // Only one member of a family has the roster, and none while that changes.
+    if (group == group_ || before.contains(key)
+        || (!x->roster.empty() && names_only_own_work(*x)
+            && (fleet::is_whole_roster(x->roster)
+                || rules_.owns_holder(x->holder_id))))
+      families_.insert(key);
+  }
+  holders_.clear();
+  for (auto& record : source.rows) {
+    if (!record.work_id.starts_with(member_prefix))
+      continue;
+    auto pos = family_of.find(record.work_id);
+    if (pos != family_of.end() && families_.contains(pos->second))
+      holders_.insert(record.holder_id);
+    else if (rules_.owns_holder(record.holder_id))
+      record.state.reset(); // It can still be reused or deleted.
+    else
+      record = {};
+  }
+  std::erase_if(source.rows, [](auto& x) { return x.work_id.empty(); });
+}
+
+bool fleet_screen::screen_wish(backend::row& record) const {
+  auto x = fleet::decode_wish(record);
+  if (!x)
+    return false;
+  if (std::erase_if(x->units,
+                    [this](auto& unit) { return !rules_.may_see(unit.first); })
+      > 0)
+    record.state = fleet::encode(*x);
+  if (x->kind == fleet::wish_kind::pause)
+    return !rules_.visible_parts(x->subject).empty();
+  if (x->kind == fleet::wish_kind::drain)
+    return rules_.owns_holder(x->subject) || holders_.contains(x->subject);
+  return !x->units.empty();
+}
+
+} // namespace leasehold::network
