@@ -191,6 +191,21 @@ BOOST_AUTO_TEST_CASE(one_member_publishes_the_roster_for_all) {
   BOOST_TEST(publishers() == "b");
 }
 
+BOOST_AUTO_TEST_CASE(a_roster_is_held_to_prefixes_without_being_expanded) {
+  auto is_within = [](const std::string& first, const std::string& count) {
+    return fleet::all_in_roster(first + '\x1f' + count + '\x1e', [](auto id) {
+      return id.starts_with("t0") || id.starts_with("t1")
+             || id.starts_with("t3") || id.starts_with("u");
+    });
+  };
+  BOOST_TEST(is_within("t000", "200"));
+  BOOST_TEST(!is_within("t000", "201"));
+  BOOST_TEST(!is_within("t000", "400"));
+  BOOST_TEST(!is_within("t1", "10"));
+  BOOST_TEST(is_within("u1", "4000000000"));
+  BOOST_TEST(!is_within("t1", "18446744073709551615"));
+}
+
 BOOST_AUTO_TEST_CASE(a_roster_names_only_its_units_and_says_if_not_all) {
   std::minstd_rand random{18};
   for (int round = 0; round < 200; ++round) {
@@ -209,6 +224,7 @@ BOOST_AUTO_TEST_CASE(a_roster_names_only_its_units_and_says_if_not_all) {
     BOOST_TEST_REQUIRE(std::ranges::includes(names, back.work_ids));
     BOOST_TEST_REQUIRE(back.is_complete
                        == (back.work_ids.size() == names.size()));
+    BOOST_TEST_REQUIRE(fleet::is_whole_roster(text) == back.is_complete);
   }
   use_units(10'000, fleet::share_mode::even);
   auto text

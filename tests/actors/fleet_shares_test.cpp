@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/fleet/internal/records.hpp"
+
 #include "support/fleet_world.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -184,6 +186,40 @@ BOOST_AUTO_TEST_CASE(a_pool_works_quietly_on_a_table_of_plain_locks) {
   BOOST_TEST(starts == 20);
   BOOST_TEST(log->events.size() == 20u);
   BOOST_TEST(heard->warnings.empty());
+}
+
+// contract 322
+BOOST_AUTO_TEST_CASE(a_pool_says_that_its_record_is_refused_and_joins_later) {
+  use_units(6, share_mode::move);
+  refuse(ec::state_too_large, ec::none, [](auto& op) {
+    return op.kind == backend::op_kind::checkpoint
+           && op.work_id.starts_with(member_prefix);
+  });
+  join("a");
+  join("b");
+  advance(5s);
+  BOOST_TEST(starts == 6);
+  BOOST_TEST((heard->warnings == std::vector(2, ec::state_too_large)));
+  script->filter = nullptr;
+  advance(20s);
+  BOOST_TEST(shares() == "3 3");
+}
+
+BOOST_AUTO_TEST_CASE(a_pool_gives_nothing_to_a_member_of_another_group) {
+  use_units(6, share_mode::move);
+  join("a");
+  advance(5s);
+  auto x = fleet::read_view(desk).value().members.at(0);
+  auto op = backend::operation::acquire("leasehold:member/b", "b", 1h);
+  x.number = data.execute({&op, 1}).at(0).number;
+  x.held = 0;
+  x.room = 6;
+  op = backend::operation::checkpoint(
+    internal::token_access::make(op.work_id, "b", x.number, 0), 1h,
+    encode(x) + group_lines(x, "other", false));
+  BOOST_TEST(data.execute({&op, 1}).at(0).ok());
+  advance(20s);
+  BOOST_TEST(heard->interrupts == 0);
 }
 
 // contract 322

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/fleet/internal/records.hpp"
 #include "leasehold/fleet_actor.hpp"
 
 #include "support/fleet_world.hpp"
@@ -271,6 +272,66 @@ BOOST_AUTO_TEST_CASE(a_watcher_hears_of_each_holder_and_its_contact) {
   BOOST_TEST(told == "@ b@host:1 @ node-a@ ");
   advance(2s);
   BOOST_TEST(told == "@ b@host:1 @ node-a@ @ ");
+}
+
+// contract 225
+BOOST_AUTO_TEST_CASE(a_pause_whose_writer_is_cut_off_outlives_sweeps) {
+  refuse(ec::unknown_outcome, ec::none,
+         [](auto& op) { return op.kind == backend::op_kind::release; });
+  BOOST_TEST(!fleet::pause(desk, {"eu"}).ok());
+  script->filter = nullptr;
+  advance(1h);
+  BOOST_TEST(data.sweep({1s, true}).deleted == 0u);
+  // No store of any version sweeps what is finished.
+  join("a");
+  advance(3s);
+  BOOST_TEST(
+    (data.list(fleet::view_query()).rows.back().exit == exit_mode::finished));
+  BOOST_TEST(fleet::read_view(desk).value().wishes.size() == 1u);
+}
+
+BOOST_AUTO_TEST_CASE(a_call_that_is_cut_off_says_what_may_be_in_force) {
+  using backend::op_kind;
+  join("a");
+  for (auto kind : {op_kind::acquire, op_kind::checkpoint, op_kind::release}) {
+    auto says = [&](const std::string& what, const auto& call) {
+      refuse(ec::unknown_outcome, ec::none, [=](auto& op) {
+        return op.kind == kind && op.work_id.starts_with("leasehold:wish/");
+      });
+      auto detail = call().why().detail;
+      script->filter = nullptr;
+      advance(20s);
+      return detail.find(what + " may be in force") != std::string::npos;
+    };
+    auto has_written = kind != op_kind::acquire;
+    BOOST_TEST(says("pause", [&] { return fleet::pause(desk, {"eu"}); })
+               == has_written);
+    fleet::pause(desk, {"eu"}).value();
+    BOOST_TEST(says("pause", [&] { return fleet::resume(desk, {"eu"}); }));
+    BOOST_TEST(
+      says("handover", [&] { return fleet::hand_over(desk, {{"w"}}, waiting); })
+      == has_written);
+    BOOST_TEST(
+      says("drain of \"a\"",
+           [&] { return fleet::hand_over(desk, {.from = "a"}, waiting); })
+      == has_written);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_pause_of_a_slow_writer_is_not_deleted_as_a_leftover) {
+  std::vector<token> stale;
+  auto is_first = true;
+  refuse(ec::none, ec::none, [&](auto& op) {
+    if (op.kind == backend::op_kind::checkpoint
+        && std::exchange(is_first, false)) {
+      advance(6s);
+      stale = fleet::leftovers(data.list(fleet::view_query()));
+    }
+    return false;
+  });
+  fleet::pause(desk, {"eu"}).value();
+  data.execute(std::vector{backend::operation::forget(stale.at(0))});
+  BOOST_TEST(fleet::read_view(desk).value().wishes.size() == 1u);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

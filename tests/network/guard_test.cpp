@@ -7,6 +7,10 @@
 #include "leasehold/backend/open.hpp"
 #include "leasehold/backend_actor.hpp"
 #include "leasehold/compat/network/inbox.hpp"
+#include "leasehold/fleet/control.hpp"
+#include "leasehold/fleet/internal/records.hpp"
+#include "leasehold/fleet/internal/roster.hpp"
+#include "leasehold/fleet/internal/shares.hpp"
 #include "leasehold/network/client.hpp"
 #include "leasehold/network/connect.hpp"
 #include "leasehold/network/node.hpp"
@@ -20,6 +24,7 @@
 #include <array>
 #include <atomic>
 #include <random>
+#include <set>
 
 using namespace leasehold;
 using namespace leasehold::network;
@@ -161,6 +166,35 @@ struct guard_fixture {
     return result;
   }
 
+  /// Does what a pool does to become a member.
+  ec join(backend::store& on, fleet::member x,
+          const std::vector<std::string_view>& roster = {}) {
+    auto id = "leasehold:member/" + std::to_string(++members);
+    x.number = run(on, operation::acquire(id, x.holder_id, 1h)).number;
+    x.roster += fleet::encode_roster(roster);
+    auto tok = internal::token_access::make(id, x.holder_id, x.number, 0);
+    return run(on, operation::checkpoint(tok, 1h, encode(x))).code;
+  }
+
+  void store_wish(const fleet::wish& x) {
+    auto tok = take(record_id(x), "operator");
+    root.execute(std::vector{operation::checkpoint(tok, 1h, encode(x)),
+                             operation::release(tok, exit_mode::finished)});
+  }
+
+  /// With whom the pool of `holder` shares, if it uses `on`.
+  static std::string peers(backend::store& on, const std::string& holder) {
+    auto all = fleet::to_view_by_group(on.list(fleet::view_query())).members;
+    auto self = std::ranges::find(all, holder, &fleet::member::holder_id);
+    BOOST_REQUIRE(self != all.end());
+    std::string result;
+    for (auto& x : all)
+      if (&x != &*self && are_peers(x, *self))
+        result.append(x.holder_id).append(" ");
+    return result;
+  }
+
+  int members = 0;
   const node_options group{.rights = {"a-", {"z/", "a/", "a/x"}}};
   const operation claim = operation::acquire("job", "ann", 1h, 7);
   backend::memory_store root;
@@ -336,19 +370,149 @@ BOOST_AUTO_TEST_CASE(a_group_writes_only_its_own_work_and_memberships) {
   BOOST_TEST(store->sweep({1s, true}).code == ec::store_failed);
 }
 
-BOOST_AUTO_TEST_CASE(a_group_sees_only_its_own_work_and_the_fleet) {
-  for (auto* id :
-       {"a", "a/1", "a/x1", "b/1", "leasehold:pause/b", "z/1", "z/2"})
+BOOST_AUTO_TEST_CASE(a_group_sees_only_its_own_work_and_members) {
+  for (auto* id : {"a", "a/1", "a/x1", "b/1", "leasehold:member/0",
+                   "leasehold:other", "z/1", "z/2"})
     take(id, "ann");
+  join(root, {.holder_id = "own"}, {"a/1"});
   auto server = serve(group);
   auto store = open(server->address());
-  BOOST_TEST(names(*store, {}) == "a/1 a/x1 leasehold:pause/b z/1 z/2 ");
+  BOOST_TEST(names(*store, {}) == "a/1 a/x1 leasehold:member/1 z/1 z/2 ");
   BOOST_TEST(names(*store, {"a", "", ""}) == "a/1 a/x1 ");
   BOOST_TEST(names(*store, {"", "", "a/1", 3})
-             == "a/x1 leasehold:pause/b z/1 ");
+             == "a/x1 leasehold:member/1 z/1 ");
   BOOST_TEST(names(*store, {"b", "", ""}) == "");
   BOOST_TEST(names(*store, {"a/", "b/1", ""}) == "");
   BOOST_TEST(names(*store, {"b/", "a/1", ""}) == "a/1 ");
+  BOOST_TEST(names(*store, {"", "leasehold:member/0", ""}) == "");
+  BOOST_TEST(names(*store, {"", "", "leasehold:member/1"}) == "z/1 z/2 ");
+  // This prefix is also one of the fleet's records.
+  take("lz", "ann");
+  auto odd = serve({.rights = {"", {"l"}}});
+  BOOST_TEST(names(*open(odd->address()), {"", "", "", 1}) == "lz ");
+  BOOST_TEST(names(*open(odd->address()), {"", "leasehold:member/1", ""})
+             == "");
+}
+
+BOOST_AUTO_TEST_CASE(a_group_joins_no_pool_of_another_whatever_it_claims) {
+  for (auto* holder_prefix : {"a-", ""}) {
+    auto server = serve({.rights = {holder_prefix, {"a/"}}});
+    auto store = open(server->address());
+    auto other = serve({.rights = {"b-", {"b/"}}});
+    auto other_store = open(other->address());
+    std::string pool = holder_prefix;
+    auto claims = [&](const char* holder) {
+      return fleet::member{
+        .pool = pool, .holder_id = holder + pool, .digest = 7 + pool.size()};
+    };
+    join(root, claims("b-1"), {"b/1"});
+    names(*other_store, fleet::view_query());
+    join(*other_store, claims("b-2"));
+    BOOST_TEST(join(*store, claims("a-0"), {"a/1", "b/1"}) == ec::store_failed);
+    BOOST_TEST(join(*store, claims("a-1"), {"a/1"}) == ec::none);
+    BOOST_TEST(peers(*store, "a-1" + pool) == "");
+    BOOST_TEST(join(*store, claims("a-2")) == ec::none);
+    BOOST_TEST(peers(*store, "a-1" + pool) == "a-2" + pool + " ");
+    BOOST_TEST(peers(root, "b-1" + pool) == "b-2" + pool + " ");
+    BOOST_TEST(peers(*other_store, "b-2" + pool) == "b-1" + pool + " ");
+    // People see the name that the pool has.
+    BOOST_TEST(fleet::read_view(root).value().members.back().pool == pool);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_roster_that_is_cut_short_does_not_show_the_group) {
+  auto server = serve(group);
+  auto store = open(server->address());
+  join(root, {.pool = "p", .holder_id = "b-1", .roster = "\x1e"}, {"a/1"});
+  join(root, {.pool = "q", .holder_id = "a-1", .roster = "\x1e"}, {"a/1"});
+  BOOST_TEST(names(*store, fleet::view_query()) == "leasehold:member/2 ");
+}
+
+BOOST_AUTO_TEST_CASE(a_group_learns_only_the_wishes_that_concern_it) {
+  using fleet::wish_kind;
+  join(root, {.holder_id = "own"}, {"a/1"});
+  for (auto* subject : {"", "a", "a/1", "b/", "leasehold:"})
+    store_wish({wish_kind::pause, subject});
+  for (auto* subject : {"a-1", "b-1", "own"})
+    store_wish({wish_kind::drain, subject});
+  store_wish({.kind = wish_kind::handover,
+              .subject = "1",
+              .units = {{"a/1", {}}, {"b/1", {}}}});
+  store_wish(
+    {.kind = wish_kind::handover, .subject = "2", .units = {{"b/1", {}}}});
+  auto server = serve(group);
+  auto store = open(server->address());
+  auto query = fleet::view_query();
+  for (auto prefix : {reserved_prefix, fleet::wish_prefix}) {
+    query.prefix = prefix;
+    auto got = store->list(query);
+    std::set<std::string> seen;
+    for (auto& x : fleet::to_view(got).wishes)
+      seen.insert(x.subject);
+    BOOST_TEST(
+      (seen == std::set<std::string>{"", "a", "a/1", "a-1", "own", "1"}));
+    for (auto& x : got.rows)
+      BOOST_TEST(x.state.value_or("").find("b/") == std::string::npos);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_reused_record_says_nothing_of_its_former_member) {
+  join(root, {.holder_id = "b-1"}, {"b/1"});
+  auto server = serve(group);
+  auto store = open(server->address());
+  auto reuse = operation::acquire("leasehold:member/1", "a-1", 1h);
+  auto refused = run(*store, reuse);
+  BOOST_TEST((refused.holder_id.empty() && refused.number == 0));
+  run(root, operation::release(
+              internal::token_access::make(reuse.work_id, "b-1",
+                                           root.list({}).rows.at(0).number, 0),
+              exit_mode::retired));
+  BOOST_TEST((run(*store, reuse).previous == prior{}));
+  auto row = store->list({.with_state = true, .with_history = true}).rows.at(0);
+  BOOST_TEST(
+    (!row.state && row.previous_holder_id.empty() && row.history == ""));
+}
+
+BOOST_AUTO_TEST_CASE(notices_name_nothing_of_another_group) {
+  struct announcing_store : gated_store {
+    using gated_store::gated_store;
+
+    std::unique_ptr<backend::listener> listen(backend::on_freed tell) override {
+      later = std::move(tell);
+      return nullptr;
+    }
+
+    backend::listing list(const backend::list_query& query) override {
+      later(std::vector<std::string>{"a/1", "b/1", "leasehold:member/1",
+                                     "leasehold:wish/pause/1"});
+      return real->list(query);
+    }
+
+    backend::on_freed later;
+  };
+
+  auto store = std::make_unique<announcing_store>(root.share(), gate);
+  node server{sys,
+              spawn_backend(sys, std::move(store)),
+              {.listen = "127.0.0.1:0", .rights = group.rights}};
+  raw_client peer{server};
+  peer.session.subscribe();
+  peer.write(peer.session.take_output());
+  BOOST_TEST(peer.expect<freed>().work_ids.empty());
+  names(*open(server.address()), {"a/"});
+  BOOST_TEST((peer.expect<freed>().work_ids
+              == std::vector<std::string>{"a/1", "leasehold:member/",
+                                          "leasehold:wish/"}));
+}
+
+BOOST_AUTO_TEST_CASE(the_limit_for_checkpoints_spares_members_and_wishes) {
+  auto server = serve({.max_state_bytes = 10});
+  auto store = open(server->address());
+  BOOST_TEST(join(*store, {.holder_id = "ann"}, {"job"}) == ec::none);
+  BOOST_TEST(fleet::pause(*store, {"job"}).ok());
+  BOOST_TEST(
+    join(*store, {.pool = std::string(mebibyte, 'x'), .holder_id = "ann"})
+    == ec::state_too_large);
 }
 
 BOOST_AUTO_TEST_CASE(a_slow_node_leaves_a_grant_that_was_recovered_elsewhere) {

@@ -118,6 +118,39 @@ class Serving(NodeTest):
         pool.await_event("released")
         self.assertEqual(pool.stop(), 0)
 
+    def test_a_group_shares_its_own_pool_and_no_other(self):
+        node = self.node(**{"holder-prefix": "a-", "work-prefixes": ["a/"],
+                            "max-checkpoint-size": "1KiB"})
+
+        def pool(holder, group, url=None):
+            return self.world.pool(self.world.config(
+                command=["sleep", "600"], pool={"share": "move"}, ttl="60s",
+                work=[f"{group}/{x * 400}" for x in "wxyz"], url=url),
+                holder=holder)
+
+        def members(url):
+            return self.expect(0, "", url, "members", "-o", "name").out.split()
+
+        # All these pools have the same name.
+        other = pool("b-1", "b")
+        other.await_event("acquired", count=4)
+        stray = pool("a-0", "b", node.url)
+        self.assertIn("does not serve",
+                      stray.await_event("fleet_limited")["detail"])
+        for own in pool("a-1", "a", node.url), pool("a-2", "a", node.url):
+            own.await_event("share", members="2", share="2")
+        self.assertEqual(members(self.world.url), ["a-1", "a-2", "b-1"])
+        self.assertEqual(members(node.url), ["a-1", "a-2"])
+        self.assertEqual(other.having("interrupted"), [])
+        self.expect(0, "", self.world.url, "pause", "b/")
+        other.await_event("wish")
+        self.assertEqual(other.having("share"),
+                         other.having("share", members="1"))
+        for command in (["members"], ["list"], ["list", "--reserved"],
+                        ["history"]):
+            got = self.expect(0, "", node.url, *command, "-o", "json")
+            self.assertNotRegex(got.out + got.err, r"\bb/|b-1|wish/")
+
     def test_mistakes_are_explained(self):
         self.certificates()
         for network, text in (

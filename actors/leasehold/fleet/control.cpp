@@ -83,7 +83,9 @@ pause(backend::store& store, const pause_request& request, const waiter& wait) {
       {wish_kind::pause, request.prefix, request.by, request.reason}};
     report.written.stop = request.stop;
     // Write, then list; holders acquire, then read. So one sees the other.
-    steps.write(report.written, request.period);
+    steps.write(report.written, request.period,
+                "the pause may be in force all the same: repeat it to be "
+                "sure, or resume the work");
     grants running;
     steps.each_held(request.prefix, [&](const backend::row& x) {
       running[x.work_id] = {x.holder_id, x.number};
@@ -118,6 +120,9 @@ blocking::result<resume_report> resume(backend::store& store,
       if (x.kind != (is_pause ? wish_kind::pause : wish_kind::drain))
         continue;
       if (x.subject == subject) {
+        steps.warn_on_failure(
+          "the " + to_string(x.kind)
+          + " may be in force still: resume again to be sure");
         steps.withdraw(x);
         report.withdrawn.push_back(x);
       } else if (is_pause

@@ -92,8 +92,12 @@ private:
       return;
     // Before the list, so that it starts nothing that the list misses.
     if (wish drain{wish_kind::drain, from, request_.by, request_.reason};
-        drains)
-      steps_.write(drain, request_.drain);
+        drains) {
+      drain_warning_
+        = "the drain of " + printable(from)
+          + " may be in force: repeat the handover, or resume that holder";
+      steps_.write(drain, request_.drain, drain_warning_);
+    }
     steps_.each_held("", [&](const backend::row& x) {
       if (x.holder_id == from)
         add(x.work_id, &x);
@@ -107,11 +111,15 @@ private:
   bool direct() {
     wish_.subject = std::to_string(wish_.units.begin()->second.number) + '-'
                     + std::to_string(steps_.now_us());
-    steps_.write(wish_, wish_life);
+    auto warning
+      = "the handover may be in force for up to " + format_duration(wish_life)
+        + ", and work that was asked to stop still does; "
+        + (drain_warning_.empty() ? "check who holds it" : drain_warning_);
+    steps_.write(wish_, wish_life, warning);
     while (!wish_.units.empty()) {
       duration age{wish_life.count() - (wish_.until_us - steps_.now_us())};
       if (age >= (changed_ ? 250ms : wish_life / 4)) {
-        steps_.write(wish_, wish_life);
+        steps_.write(wish_, wish_life, warning);
         changed_ = false;
       }
       steps_.rest(wish_.units.size());
@@ -175,6 +183,7 @@ private:
   /// Names the units that have no result yet.
   wish wish_;
   bool changed_ = false;
+  std::string drain_warning_;
   std::map<std::string, std::int64_t> free_since_;
   std::map<std::string, handed_unit> results_;
 };

@@ -147,6 +147,11 @@ outcome check(const operation& op, std::size_t max_state_bytes) {
                    "the note for " + printable(op.work_id)
                      + " is too long, or not printable ASCII; make it with "
                        "encode_note");
+  // The limit is for the checkpoints of work. A handover names all its units.
+  if (op.work_id.starts_with(reserved_prefix))
+    max_state_bytes = std::max<std::size_t>(
+      max_state_bytes,
+      op.work_id.starts_with(member_prefix) ? 64 << 10 : 4 << 20);
   if (op.state && op.state->size() > max_state_bytes)
     return refused(ec::state_too_large,
                    "state of " + std::to_string(op.state->size())

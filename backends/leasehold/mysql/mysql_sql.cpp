@@ -404,7 +404,7 @@ select json_arrayagg(json_array(hex(c.work_id))) into @lh_in from (
   select work_id from <table>
   where work_id > unhex('<start>') and updated_at < @lh_now - <retention>
     and (exit_mode = 'retired' or (<expired> <> 0 and exit_mode is null
-      and expires_at < @lh_now))
+      and expires_at < @lh_now and work_id not like 'leasehold:wish/%'))
   order by work_id limit <limit>) c;
 start transaction;
 select json_arrayagg(json_array(j.i)),

@@ -357,7 +357,8 @@ with c as materialized (
     and case when l.updated_at
         < statement_timestamp() - $2::bigint * interval '1 microsecond'
       and (l.exit_mode = 'retired' or ($3::bigint <> 0 and l.exit_mode is null
-        and l.expires_at < statement_timestamp()))
+        and l.expires_at < statement_timestamp()
+        and l.work_id collate "C" not like 'leasehold:wish/%'))
       then (select pg_advisory_xact_lock(@space, 64) is not null)
         and pg_try_advisory_xact_lock(@space, @bucket(l.work_id)) end
   order by l.work_id collate "C" limit $4::bigint

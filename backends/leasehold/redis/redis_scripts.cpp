@@ -456,8 +456,8 @@ return out
 )";
 
 // KEYS: the names, the records. ARGV from 2: the start, the retention, whether
-// to include lapsed leases, the limit for rows. Replies with the time, the last
-// name read, and the number of deleted records.
+// to include lapsed leases, the limit for rows, the prefix of wishes. Replies
+// with the time, the last name read, and the number of deleted records.
 constexpr std::string_view sweep_lua = R"(
 local keys = redis.call('ZRANGEBYLEX', KEYS[1], '(' .. ARGV[2], '+', 'LIMIT', 0,
   ARGV[5])
@@ -466,7 +466,8 @@ for _, key in ipairs(keys) do
   local expires, updated, exit = parts(redis.call('HGET', KEYS[2], key))
   if exit and not wrong_type(key, 'hash')
     and now - updated > tonumber(ARGV[3]) and (exit == 'retired'
-      or ARGV[4] == '1' and exit == '' and tonumber(expires) < now) then
+      or ARGV[4] == '1' and exit == '' and tonumber(expires) < now
+      and key:sub(1, #ARGV[6]) ~= ARGV[6]) then
     redis.call('ZREM', KEYS[1], key)
     redis.call('HDEL', KEYS[2], key)
     redis.call('DEL', key)

@@ -524,6 +524,7 @@ sweep_result sqlite_store::sweep(const sweep_query& query) {
       long long oldest = before - query.retention.count();
       long long expired = query.include_expired ? 1 : 0;
       auto limit = page;
+      std::string wishes = "leasehold:wish/*";
       std::string work_id;
       auto& table = options_.table;
       statement stmt
@@ -532,10 +533,12 @@ sweep_result sqlite_store::sweep(const sweep_query& query) {
                   + " where work_id in (select work_id from " + table.quoted()
                   + " where work_id > :cursor and updated_at < :oldest"
                     " and (exit_mode = 'retired' or (:expired <> 0 and"
-                    " exit_mode is null and expires_at < :now))"
+                    " exit_mode is null and expires_at < :now"
+                    " and work_id not glob :wishes))"
                     " order by work_id limit :n) returning work_id",
            into(work_id), use(cursor, "cursor"), use(oldest, "oldest"),
-           use(expired, "expired"), use(before, "now"), use(limit, "n"));
+           use(expired, "expired"), use(before, "now"), use(wishes, "wishes"),
+           use(limit, "n"));
       auto highest = cursor;
       for (auto found = stmt.execute(true); found; found = stmt.fetch()) {
         highest = std::max(highest, work_id);

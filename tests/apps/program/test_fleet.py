@@ -1,7 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Shares, handovers, pauses and contacts."""
 
+import re
+import select
 import signal
+import socket
+import time
 
 import fleets
 import worlds
@@ -55,6 +59,34 @@ class OnEveryStore(fleets.FleetTest):
         self.call("handover", "w", "--to", "b")
         self.assertIn("no address", self.call("where", "w", code=1).err)
         self.assertEqual(a.having("backoff") + a.having("quarantined"), [])
+
+    def test_a_pause_that_is_cut_off_says_so_and_is_never_swept(self):
+        self.start("node", "node", "--listen", "127.0.0.1:0")
+        port = wait_for(lambda: re.search(
+            rb"node_listening.*?127.0.0.1:(\d+)\D", self.world.read("node")),
+            6, "the node")[1]
+        with socket.create_server(("127.0.0.1", 0)) as door:
+            door.settimeout(10 * worlds.PATIENCE)
+            pause = self.start("pause", "pause", "eu-", "--reason", "cut here",
+                               "-s", "leasehold://%s:%d" % door.getsockname())
+            near = door.accept()[0]
+        with near, socket.create_connection(("127.0.0.1", int(port))) as far:
+            data = b""
+            while b"cut here" not in data:
+                source = select.select([near, far], [], [])[0][0]
+                data = source.recv(1 << 16)
+                self.assertTrue(data, self.world.read("pause"))
+                (far if source is near else near).sendall(data)
+            near.shutdown(socket.SHUT_RDWR)
+            self.assert_ends(pause, 69)
+            self.assertIn(b"may be in force", self.world.read("pause"))
+            wait_for(lambda: "lapsed" in self.call(
+                "list", "--reserved", "-o", "json").out or time.sleep(0.5),
+                10, "the end of the writer's lock")
+        self.call("sweep", "--older", "1s", "--include-expired", "--yes")
+        self.call("run", "eu-1", "--", "true", code=80)
+        self.call("resume", "eu-")
+        self.call("run", "eu-1", "--", "true")
 
     def test_a_pause_stops_its_prefix_until_it_is_resumed(self):
         pool = self.pool("a", work=["eu-1", "us-1"], rerun="1h")

@@ -281,9 +281,9 @@ void agent::on_failure(const backend::listing& got) {
 }
 
 void agent::on_membership(const backend::outcome& got) {
-  refused_ = got.code == ec::store_failed || got.code == ec::invalid_argument;
+  refused_ = is_refusal(got.code);
   // A table of plain locks has no members, which is no news to most pools.
-  if (refused_ && (got.code == ec::store_failed || !is_greedy()))
+  if (refused_ && (got.code != ec::invalid_argument || !is_greedy()))
     warn("the pool cannot become a member and takes all units that it gets",
          got.code, got.detail);
   if (refused_ && !plan_.drained)

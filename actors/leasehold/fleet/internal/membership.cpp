@@ -45,6 +45,7 @@ void membership::update(const member& self, const backend::listing& records) {
     report();
   if (left > duration::zero())
     tidy(stale);
+  preserve(records);
 }
 
 void membership::join(const std::string& leftover) {
@@ -78,20 +79,24 @@ void membership::report() {
   self_.id = record_.work_id();
   self_.number = record_.number();
   ++in_flight_;
-  io_.execute({operation::checkpoint(record_, ttl_, encode(self_))},
-              [this, sent = self_](auto& outcomes) {
-                --in_flight_;
-                const backend::outcome& got = outcomes.front();
-                if (got.ok()) {
-                  reported_ = sent;
-                  expires_us_ = got.expires_us;
-                } else if (got.code == ec::fenced
-                           || got.code == ec::lease_expired) {
-                  record_ = {};
-                }
-                if (leaving_)
-                  tell_({});
-              });
+  io_.execute(
+    {operation::checkpoint(record_, ttl_, encode(self_))},
+    [this, sent = self_](auto& outcomes) {
+      --in_flight_;
+      const backend::outcome& got = outcomes.front();
+      if (got.ok()) {
+        reported_ = sent;
+        expires_us_ = got.expires_us;
+      } else if (got.code == ec::fenced || got.code == ec::lease_expired) {
+        record_ = {};
+      }
+      auto was_refused = is_refused_;
+      is_refused_ = is_refusal(got.code) || (was_refused && !got.ok());
+      if (leaving_)
+        tell_({});
+      else if (is_refusal(got.code) || (was_refused && got.ok()))
+        tell_(got);
+    });
 }
 
 void membership::tidy(const std::vector<token>& stale) {
@@ -107,6 +112,31 @@ void membership::tidy(const std::vector<token>& stale) {
         == 0)
       tidy_at_ = long_ago;
   });
+}
+
+void membership::preserve(const backend::listing& records) {
+  if (io_.now() < preserve_at_)
+    return;
+  for (auto& x : records.rows) {
+    if (x.exit != exit_mode::none || is_held(x, records.now_us))
+      continue;
+    auto found = decode_wish(x);
+    if (!found || found->kind == wish_kind::handover
+        || !is_in_force(*found, records.now_us))
+      continue;
+    preserve_at_ = io_.now() + after_refusal;
+    auto op = operation::acquire(x.work_id, x.holder_id, writer_ttl);
+    io_.execute({op}, [this, op](auto& outcomes) {
+      if (!is_refusal(outcomes.front().code))
+        preserve_at_ = long_ago;
+      if (outcomes.front().ok())
+        io_.execute({operation::release(
+                      internal::token_access::make(op.work_id, op.holder_id,
+                                                   outcomes.front().number, 0),
+                      exit_mode::finished)},
+                    [](auto&) {});
+    });
+  }
 }
 
 void membership::leave() {

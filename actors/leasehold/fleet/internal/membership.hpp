@@ -11,11 +11,19 @@
 
 namespace leasehold::fleet {
 
+/// Whether the store does not allow a member's record, as opposed to an outage
+/// or a lost race.
+inline bool is_refusal(ec code) noexcept {
+  return code == ec::store_failed || code == ec::invalid_argument
+         || code == ec::state_too_large;
+}
+
 /// The record of one member. It guards no work, so it needs no window and does
 /// not go through the LEASE: observers see only the leases of their units.
 class membership {
 public:
-  /// `tell` gets the outcome of each attempt to join, and an ok after leaving.
+  /// `tell` gets the outcome of each attempt to join, of each refused report
+  /// and of the first good one after it, and an ok after leaving.
   membership(port& io, duration ttl, random_source_ptr random,
              std::function<void(const backend::outcome&)> tell);
 
@@ -47,6 +55,10 @@ private:
 
   void tidy(const std::vector<token>& stale);
 
+  /// Releases a wish whose writer was cut off, so that the sweeps of older
+  /// versions and of users' stores do not take it for a lapsed lease.
+  void preserve(const backend::listing& records);
+
   port& io_;
   duration ttl_;
   random_source_ptr random_;
@@ -57,8 +69,10 @@ private:
   std::int64_t expires_us_ = 0;
   moment join_at_ = long_ago;
   moment tidy_at_ = long_ago;
+  moment preserve_at_ = long_ago;
   int in_flight_ = 0;
   bool leaving_ = false;
+  bool is_refused_ = false;
 };
 
 } // namespace leasehold::fleet

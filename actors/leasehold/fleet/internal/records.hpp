@@ -14,6 +14,9 @@ namespace leasehold::fleet {
 
 inline constexpr std::string_view wish_prefix = "leasehold:wish/";
 
+/// How long a writer that dies keeps others from the same wish.
+inline constexpr duration writer_ttl = std::chrono::seconds{5};
+
 /// As identifier_problem, and refuses reserved names.
 std::string_view work_id_problem(std::string_view id) noexcept;
 

@@ -11,21 +11,15 @@ namespace leasehold::fleet {
 
 using namespace std::chrono_literals;
 
-namespace {
-
-// How long a writer that dies keeps others from the same wish.
-constexpr duration writer_ttl = 5s;
-
 template <class Answer>
-Answer or_throw(Answer got) {
-  if (got.code != ec::none)
-    throw blocking::failure{got.code, got.also,
-                            got.detail.empty() ? std::string{explain(got.code)}
-                                               : got.detail};
-  return got;
+Answer session::or_throw(Answer got) const {
+  if (got.code == ec::none)
+    return got;
+  auto text = got.detail.empty() ? std::string{explain(got.code)} : got.detail;
+  if (!warning_.empty())
+    text.append("; ").append(warning_);
+  throw blocking::failure{got.code, got.also, std::move(text)};
 }
-
-} // namespace
 
 backend::listing session::list(const backend::list_query& query) {
   auto got = or_throw(store_.list(query));
@@ -49,18 +43,22 @@ void session::each_held(const std::string& prefix,
   }
 }
 
-void session::write(wish& x, duration period) {
-  auto tok = lock(x);
-  auto locked_us = tok.expires_us() - writer_ttl.count();
-  if (x.since_us == 0)
-    x.since_us = locked_us;
-  x.until_us = period == 0s ? 0 : locked_us + period.count();
-  unlock(tok, encode(x));
+void session::write(wish& x, duration period, const std::string& warning) {
+  // A pool that has seen the lock lapse may still delete what has its token.
+  for (int tries = 0; tries < 3; ++tries) {
+    auto tok = lock(x);
+    auto locked_us = tok.expires_us() - writer_ttl.count();
+    if (x.since_us == 0)
+      x.since_us = locked_us;
+    x.until_us = period == 0s ? 0 : locked_us + period.count();
+    if (unlock(tok, encode(x), warning))
+      return;
+  }
 }
 
 void session::withdraw(const wish& x) {
   auto tok = lock(x);
-  unlock(tok, std::nullopt);
+  unlock(tok, std::nullopt, warning_);
   // Not every role may delete, and an empty record is no wish.
   apply(backend::operation::forget(tok));
 }
@@ -86,12 +84,17 @@ token session::lock(const wish& x) {
                                       got.expires_us);
 }
 
-void session::unlock(const token& tok, std::optional<std::string> state) {
-  // Sweeps delete what is retired, and never what is finished.
+bool session::unlock(const token& tok, std::optional<std::string> state,
+                     const std::string& warning) {
+  // Of the wishes, sweeps delete only those that are retired.
   auto mode = state ? exit_mode::finished : exit_mode::retired;
-  or_throw(
-    apply(backend::operation::checkpoint(tok, writer_ttl, std::move(state))));
+  auto got
+    = apply(backend::operation::checkpoint(tok, writer_ttl, std::move(state)));
+  if (got.ok() || is_outage(got.code))
+    warning_ = warning;
+  or_throw(got);
   or_throw(apply(backend::operation::release(tok, mode)));
+  return got.now_us <= tok.expires_us();
 }
 
 void reject(std::string detail) {

@@ -28,9 +28,15 @@ public:
   void each_held(const std::string& prefix,
                  const std::function<void(const backend::row&)>& visit);
 
+  /// From now on, each failure of the store also says this.
+  void warn_on_failure(std::string text) {
+    warning_ = std::move(text);
+  }
+
   /// Makes `x` last for `period` from now, or for ever if that is zero. Sets
-  /// its times; `since_us` only once.
-  void write(wish& x, duration period);
+  /// its times; `since_us` only once. Failures say `warning` from the moment
+  /// at which `x` may be stored.
+  void write(wish& x, duration period, const std::string& warning);
 
   void withdraw(const wish& x);
 
@@ -38,16 +44,22 @@ public:
   void rest(std::size_t rows = 0);
 
 private:
+  template <class Answer>
+  Answer or_throw(Answer got) const;
+
   backend::outcome apply(const backend::operation& op);
 
   /// Acquires the record of a wish, waiting for other writers.
   token lock(const wish& x);
 
-  void unlock(const token& tok, std::optional<std::string> state);
+  /// Returns false if the lock had lapsed before the state was stored.
+  bool unlock(const token& tok, std::optional<std::string> state,
+              const std::string& warning);
 
   backend::store& store_;
   waiter wait_;
   std::int64_t now_us_ = 0;
+  std::string warning_;
 };
 
 /// Throws invalid_argument.
