@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Whether a store that a released version has filled is whole.
 
-verify.py PROGRAM: looks at the store LEASEHOLD_STORE with that leasehold, and
-goes on with each record: its state and its exit are there, and the next token
-is higher.
+verify.py PROGRAM COMMIT: looks at the store LEASEHOLD_STORE with that
+leasehold, and goes on with each record: its state and its exit are there, and
+the next token is higher.
 """
 
 import json
@@ -22,6 +22,10 @@ RECORDS = {
     "crashed": ("expired", b"step 7"),
 }
 
+#: Later versions also left a history, a period and a pause.
+WITHOUT_FLEET = ("c1ef09b", "5a1b991")
+FLEET = {"fleet/nightly", "fleet/paused"}
+
 ENDINGS = {"finished": "succeeded", "abandoned": "failed",
            "retired": "retired", "expired": "crashed"}
 
@@ -31,8 +35,24 @@ echo "$LEASEHOLD_PRIOR_EXIT $LEASEHOLD_TOKEN"
 """
 
 
+def verify_fleet(program, call):
+    runs = json.loads(call("history", "fleet/nightly", "-o", "json"))["runs"]
+    assert [(x["ending"], x["holder_id"], x["exit_code"]) for x in runs] == [
+        ("succeeded", "node-b", 0), ("failed", "node-a", 4)], runs
+    assert runs[0]["progress"] == {"done": 40, "total": 50}
+    assert not call("run", "-q", "fleet/nightly", "--at-most-every", "36500d",
+                    "--", "echo", "ran")
+    got = subprocess.run([program, "run", "fleet/paused", "--", "true"],
+                         capture_output=True)
+    assert got.returncode == 80 and "größe <b>".encode() in got.stderr, got
+    call("resume", "-q", "fleet/paused")
+    assert call("run", "-q", "fleet/paused", "--",
+                program, "checkpoint", "get") == b"kept\n"
+
+
 def main():
-    program = sys.argv[1]
+    program, commit = sys.argv[1:]
+    names = set(RECORDS) | (set() if commit in WITHOUT_FLEET else FLEET)
 
     def call(*arguments):
         return subprocess.run([program, *arguments], check=True,
@@ -41,14 +61,16 @@ def main():
     # It is usable before the upgrade, too.
     call("schema", "check", "-q")
     listed = json.loads(call("list", "-o", "json"))["leases"]
-    assert len(listed) == len(RECORDS)
+    assert len(listed) == len(names)
     call("schema", "apply", "-q")
     said = subprocess.run([program, "schema", "check"], check=True,
                           capture_output=True).stderr
     assert b"format version" not in said, said
     listed = {x["work_id"]: x["token"]
               for x in json.loads(call("list", "-o", "json"))["leases"]}
-    assert set(listed) == set(RECORDS), sorted(listed)
+    assert set(listed) == names, sorted(listed)
+    if FLEET <= names:
+        verify_fleet(program, call)
     for work, (wanted_exit, wanted_state) in RECORDS.items():
         answer = call("run", "-q", work, "--", "sh", "-c", GO_ON)
         head, state = answer.split(b"\n", 1)
@@ -56,11 +78,16 @@ def main():
         assert exit_mode == wanted_exit, (work, exit_mode)
         assert state == wanted_state, (work, len(state), state[:80])
         assert int(token) > listed[work], (work, token, listed[work])
-        # The run that it found is the first in the history.
+        # The run that it found is in the history, and an earlier one if the
+        # version that stored it kept any.
         runs = json.loads(call("history", work, "-o", "json"))["runs"]
+        if work == "done" and FLEET <= names:
+            assert runs.pop()["ending"] == "succeeded"
+        # In one store, the holder of "crashed" lived to note the signal.
+        ending = "failed" if runs[-1]["signal"] else ENDINGS[wanted_exit]
         assert [(x["token"], x["ending"]) for x in runs] == [
-            (int(token), "succeeded"), (listed[work], ENDINGS[wanted_exit])]
-    print(f"{len(RECORDS)} records are whole")
+            (int(token), "succeeded"), (listed[work], ending)], runs
+    print(f"{len(names)} records are whole")
 
 
 if __name__ == "__main__":

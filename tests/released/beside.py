@@ -1,0 +1,125 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""A released program and a new one as one fleet: beside.py OLD NEW STORE
+
+LEASEHOLD_TEST_OLD_PROGRAM takes the place of OLD. STORE is as for
+tests/apps/program/run.py; nodes are tested on sqlite.
+"""
+
+import json
+import os
+import re
+import sys
+import unittest
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "apps/program"))
+
+import fleets  # noqa: E402
+import worlds  # noqa: E402
+
+#: By the ID of the holder that runs it.
+PROGRAMS = {}
+WORK = [f"a-{x}" for x in range(4)]
+BOTH_WAYS = ("old", "new"), ("new", "old")
+
+
+class Beside(fleets.FleetTest):
+    def create_table(self):
+        self.urls = dict.fromkeys(PROGRAMS, self.owner_url())
+        self.ask("old", "schema", "apply")
+        self.call("schema", "apply", "-s", self.owner_url())
+        self.urls = dict.fromkeys(PROGRAMS, self.world.url)
+
+    def ask(self, who, *words, code=0):
+        got = self.world.run(
+            *words, env={"LEASEHOLD_STORE": self.urls[who]},
+            prefix=["sh", "-c", 'shift; exec "$0" "$@"', PROGRAMS[who]])
+        self.assertEqual(got.code, code, got.out + got.err + self.told())
+        return got.out
+
+    def told(self):
+        return "".join(self.world.read(x).decode() for x in PROGRAMS)
+
+    def node(self, who, **network):
+        path = self.world.write(f"{who}.yaml", json.dumps({
+            "version": 1, "store": {"url": self.world.url, "timeout": "20s"},
+            "network": {"listen": "127.0.0.1:0", **network}}))
+        self.start(f"{who}-node", "node", "-c", path, program=PROGRAMS[who])
+        return "leasehold://" + worlds.wait_for(lambda: re.search(
+            r"node_listening.*?(127.0.0.1:\d+)\D",
+            self.world.read(f"{who}-node").decode()), 6, "the node")[1]
+
+    def share_units(self, urls):
+        self.members = []
+        for who, url in urls.items():
+            path = self.config(work=WORK, url=url, pool={"share": "move"})
+            self.members.append(
+                self.start(who, "pool", "-c", path, program=PROGRAMS[who]))
+        self.await_running(old=2, new=2)
+
+    def share_wishes(self):
+        for one, other in BOTH_WAYS:
+            self.ask(one, "pause", "a-", "--stop")
+            self.await_running()
+            self.ask(other, "run", "a-9", "--", "true", code=80)
+            self.ask(other, "resume", "a-")
+            self.await_running(old=2, new=2)
+        for one, other in BOTH_WAYS:
+            self.ask(one, "resume", "--holder", one)
+            self.ask(one, "handover", "--from", other)
+            self.await_running(**{one: 4})
+
+    def share_progress(self):
+        for one, other in BOTH_WAYS:
+            self.ask(one, "run", f"a-{one}", "--", "sh", "-c",
+                     'echo 40 | "$0" checkpoint put --progress 40/50',
+                     PROGRAMS[one])
+            got = self.ask(other, "history", f"a-{one}", "-o", "json")
+            self.assertEqual(json.loads(got)["runs"][0]["progress"],
+                             {"done": 40, "total": 50})
+        for member in self.members:
+            member.terminate()
+            self.assert_ends(member, 0)
+        # Each run went on from the checkpoint of the one before.
+        for work in WORK:
+            counts = [int(x.split()[3]) for x in self.world.lines("starts")
+                      if x.split()[0] == work]
+            self.assertEqual(counts, list(range(len(counts))))
+
+    def test_on_one_store(self):
+        self.share_units(self.urls)
+        self.share_wishes()
+        self.share_progress()
+
+    def test_each_through_the_node_of_the_other(self):
+        self.urls = {one: self.node(other) for one, other in BOTH_WAYS}
+        self.share_units(self.urls)
+        self.share_wishes()
+        self.share_progress()
+
+    def test_old_pools_behind_and_beside_a_new_node_with_prefixes(self):
+        url = self.node("new", **{"work-prefixes": ["a-"]})
+        path = self.config(work=WORK, url=url, pool={"share": "move"})
+        self.start("behind", "pool", "-c", path, program=PROGRAMS["old"])
+        path = self.config(work=WORK, pool={"share": "move"})
+        self.start("old", "pool", "-c", path, program=PROGRAMS["old"])
+        self.await_running(behind=2, old=2)
+        self.ask("new", "handover", "--from", "behind")
+        self.await_running(old=4)
+
+
+def main():
+    old, new, worlds.STORE = sys.argv[1:]
+    old = os.environ.get("LEASEHOLD_TEST_OLD_PROGRAM") or old
+    if not os.path.exists(old):
+        print(f"there is no {old}; build_program makes it from the history")
+        sys.exit(77)
+    worlds.PROGRAM = os.path.abspath(new)
+    PROGRAMS.update(old=os.path.abspath(old), new=worlds.PROGRAM)
+    only = [] if worlds.STORE == "sqlite" else ["-k", "one_store"]
+    unittest.main(argv=[sys.argv[0], "-v", *only])
+
+
+if __name__ == "__main__":
+    main()
