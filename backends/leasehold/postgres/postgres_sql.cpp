@@ -374,11 +374,13 @@ select (select count(*) from c), (select count(*) from d),
 
 // The sequence, and whether it is behind $1 or a row. Of a large table this
 // reads 4 MiB at random; a row that it misses is noticed when it is claimed.
+// The error about a foreign table must name work_id.
 constexpr std::string_view sequence_sql = R"(
 select quote_literal(s.oid::regclass::text), (greatest($1::bigint, (
-    select max(o.fencing_token) from @table o tablesample system (
-      100.0 * 4194304 / greatest(4194304, pg_relation_size('@table')))
-    where o.fencing_token < @wrong
+    select max(x.fencing_token) from (
+      select o.work_id, o.fencing_token from @table o tablesample system (
+        100.0 * 4194304 / greatest(4194304, pg_relation_size('@table')))
+    ) x where x.fencing_token < @wrong
   )) > coalesce(pg_sequence_last_value(s.oid), 0))::int::bigint
 @from_sequence and has_sequence_privilege(q.seqrelid, 'usage')
 )";
