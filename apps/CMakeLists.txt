@@ -1,6 +1,6 @@
 # Child processes of the program; knows no actors and no stores.
 leasehold_sources(sources leasehold/process)
-list(FILTER sources EXCLUDE REGEX "guard_main")
+list(FILTER sources EXCLUDE REGEX "guard_main|service_end")
 add_library(leasehold_process STATIC ${sources})
 leasehold_unity(leasehold_process)
 target_include_directories(leasehold_process PUBLIC
@@ -14,7 +14,8 @@ target_link_libraries(leasehold_process
 add_executable(lease-guard
   leasehold/process/guard/descendants.cpp
   leasehold/process/guard/guard_loop.cpp
-  leasehold/process/guard/guard_main.cpp)
+  leasehold/process/guard/guard_main.cpp
+  leasehold/process/guard/service_end.cpp)
 target_include_directories(lease-guard PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
 target_compile_features(lease-guard PRIVATE cxx_std_20)
 target_compile_options(lease-guard PRIVATE

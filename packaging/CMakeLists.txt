@@ -44,8 +44,10 @@ leasehold_install_with_program("${data}/leasehold/grafana"
 # They name the program, whose place is known only when it is installed.
 install(CODE "
   set(LEASEHOLD_BINDIR [[${CMAKE_INSTALL_BINDIR}]])
+  set(LEASEHOLD_LIBEXECDIR [[${CMAKE_INSTALL_LIBEXECDIR}]])
   get_filename_component(prefix \"\${CMAKE_INSTALL_PREFIX}/\" ABSOLUTE)
   cmake_path(ABSOLUTE_PATH LEASEHOLD_BINDIR BASE_DIRECTORY \"\${prefix}\")
+  cmake_path(ABSOLUTE_PATH LEASEHOLD_LIBEXECDIR BASE_DIRECTORY \"\${prefix}\")
   file(READ [[${CMAKE_CURRENT_SOURCE_DIR}/systemd/leasehold.service.in]] text)
   set(folder \"\${prefix}/lib/systemd/system\")
   set(names leasehold %i)

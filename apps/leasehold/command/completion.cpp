@@ -160,6 +160,14 @@ void add_work_ids(candidates& to, const reading& at, const std::string& typed) {
   query.prefix = typed;
   query.limit = most_work_ids;
   auto got = ask_store(at, query);
+  // The shell would complete to what these share, though later ones do not.
+  if (got.rows.size() == most_work_ids) {
+    auto& first = got.rows.front().work_id;
+    auto shared = std::ranges::mismatch(first, got.rows.back().work_id).in1;
+    query.after = std::string{first.begin(), shared} + "\xF4\x8F\xBF\xBF";
+    for (auto& x : ask_store(at, query).rows)
+      got.rows.push_back(std::move(x));
+  }
   hide_reserved(got.rows, typed);
   for (auto& x : got.rows)
     if (auto name = as_name(x.work_id); name == x.work_id)

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <cerrno>
 #include <csignal>
@@ -27,9 +28,6 @@ constexpr auto min_check_interval = 10ms;
 
 // How long leftover processes get before the next, stronger signal.
 constexpr auto escalation_delay = 1s;
-
-// How many leftover processes are named in the log; there may be thousands.
-constexpr std::size_t max_names = 16;
 
 // Polling interval for the orphans of a guard that was killed.
 constexpr auto stray_pause = 5ms;
@@ -86,6 +84,7 @@ void child::start() {
   }
   auto& window = spec_.window;
   if (window && (!window->held() || window->until_end() <= spec_.kill_before)) {
+    cut_off();
     fail_to_start(ECANCELED, "not started: the lease window has closed");
     return;
   }
@@ -123,6 +122,10 @@ void child::start() {
   }
   status_watch_ = context_.loop.add(status_.get(), EPOLLIN,
                                     [this](auto) { on_status(false); });
+  if (spec_.capture_limit != 0 && !prepared_.pipes.empty()) {
+    capture(std::move(prepared_.pipes.front()));
+    prepared_.pipes.erase(prepared_.pipes.begin());
+  }
   for (auto& pipe : prepared_.pipes)
     pumps_.push_back(std::make_unique<output_pump>(
       context_.loop, context_.sink, std::move(pipe),
@@ -153,6 +156,37 @@ void child::tell(guard_message::kind what, int number,
 void child::note_reason(std::string_view reason) {
   if (stop_reason_.empty())
     stop_reason_ = spec_.window && !spec_.window->held() ? "lost" : reason;
+}
+
+void child::cut_off() {
+  note_reason("lost");
+  if (phase_ < phase::leaving)
+    result_.is_cut_off = true;
+}
+
+void child::capture(descriptor pipe) {
+  captured_ = std::move(pipe);
+  set_nonblocking(captured_);
+  result_.output = std::make_shared<std::string>();
+  capture_watch_ = context_.loop.add(captured_.get(), EPOLLIN,
+                                     [this](auto) { read_captured(); });
+}
+
+// Returns whether there may be more at once.
+bool child::read_captured() {
+  std::array<char, 65536> block;
+  auto n = ::read(captured_.get(), block.data(), block.size());
+  if (n < 0 && (errno == EAGAIN || errno == EINTR))
+    return false;
+  if (n > 0) {
+    result_.output->append(block.data(), static_cast<std::size_t>(n));
+    if (result_.output->size() <= spec_.capture_limit)
+      return true;
+    kill();
+  }
+  capture_watch_.reset();
+  captured_.reset();
+  return false;
 }
 
 void child::stop(std::string_view reason) {
@@ -212,12 +246,13 @@ void child::check() {
   if (auto& window = spec_.window) {
     auto left = window->until_end();
     if (left <= spec_.kill_before) {
-      note_reason("lost");
+      cut_off();
       kill();
       return;
     }
     if (!is_stopping_ && (left <= spec_.stop_before || !window->held())) {
-      stop("lost"); // which comes back here
+      cut_off();
+      stop(); // which comes back here
       return;
     }
     auto kill_at = now + left - spec_.kill_before;
@@ -420,6 +455,7 @@ void child::set_result(const guard_message& message) {
     result_.killed = false;
   } else if (message.number == SIGKILL && message.time != 0) {
     // The guard does it when we cannot.
+    result_.is_cut_off |= !result_.killed;
     result_.killed = true;
   }
 }
@@ -441,6 +477,8 @@ void child::on_guard_gone() {
     result_.code = SIGKILL;
     result_.is_uncertain = true;
   }
+  // Nobody has run it, or seen its end.
+  result_.is_uncertain |= !spec_.stop_command.empty();
   phase_ = phase::killing;
   timer_.reset();
   if (context_.options.on_guard_lost)
@@ -461,6 +499,10 @@ void child::finish() {
   phase_ = phase::gone;
   leftover_timer_.reset();
   server_.reset();
+  while (captured_ && read_captured()) {
+    // nop
+  }
+  capture_watch_.reset();
   for (auto& pump : pumps_) {
     pump->drain();
     if (!pump->done())

@@ -113,6 +113,9 @@ private:
             window_time at = window_time{0}) noexcept;
   /// The first reason stays.
   void note_reason(std::string_view reason);
+  void cut_off();
+  void capture(descriptor pipe);
+  bool read_captured();
   void serve(socket_file socket);
   void answer(child_request request, child_events::answer_function reply);
   void on_status(bool ended);
@@ -149,6 +152,7 @@ private:
   bool has_guard_ = false;
   descriptor line_;
   descriptor status_;
+  descriptor captured_;
   std::optional<window_time> grace_end_;
   window_time guard_deadline_{0};
   /// What was killed after the command had ended by itself.
@@ -157,6 +161,7 @@ private:
   std::shared_ptr<checkpoint_server> server_;
   event_loop::watch line_watch_;
   event_loop::watch status_watch_;
+  event_loop::watch capture_watch_;
   event_loop::timer timer_;
   /// For what comes after the command.
   event_loop::timer leftover_timer_;

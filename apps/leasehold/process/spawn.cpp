@@ -108,6 +108,7 @@ struct launch_words {
   /// The second word is made when it is known.
   char** guard_argv;
   guard_task task;
+  int tripwire[2] = {-1, -1};
 };
 
 [[noreturn]] void run_child(const launch_words& x, pid_t parent) {
@@ -124,6 +125,8 @@ struct launch_words {
     ::setsid();
   else
     ::setpgid(0, 0);
+  // Before there is anything to kill, and with the rights of the guard.
+  aim_tripwire(x.tripwire, ::getpid());
   // All signals are blocked, so the terminal does not stop us for it.
   if (plan.terminal >= 0)
     ::tcsetpgrp(plan.terminal, ::getpid());
@@ -164,6 +167,8 @@ struct launch_words {
   adopt_orphans();
   // Others know us by it, and from the beginning.
   ::prctl(PR_SET_NAME, guard_name);
+  if (::pipe(x.tripwire) != 0)
+    give_up(x.status, start_step::prepare);
   auto self = ::getpid();
   auto command = fork_into(x.task.cgroup);
   if (command == 0)
@@ -182,7 +187,10 @@ struct launch_words {
       x.task.stop_command = nullptr;
   }
   ::dup2(x.line, STDIN_FILENO);
-  close_from(STDERR_FILENO + 1);
+  // A pipe's numbers ascend, so the first copy cannot close the second end.
+  for (auto i : {0, 1})
+    ::dup2(x.tripwire[i], tripwire_ends[i]);
+  close_from(tripwire_ends[1] + 1);
   std::array<char, 16> number{};
   std::to_chars(number.data(), number.data() + number.size() - 1, command);
   x.guard_argv[1] = number.data();

@@ -12,7 +12,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <array>
 #include <atomic>
 #include <csignal>
 #include <map>
@@ -110,11 +109,10 @@ private:
   }
 
   bool kill_strays(pid_t command) const {
-    std::array<pid_t, 256> all{};
-    auto count = list_children(::getpid(), all.data(), all.size());
-    auto left = false;
-    for (std::size_t i = 0; i < count; ++i) {
-      auto pid = all[i];
+    pid_list all;
+    all.add_children(::getpid());
+    auto left = !all.is_complete();
+    for (auto pid : all) {
       // Others, too, lose their parents to process 1 of a container.
       auto is_ours = ::getpid() != 1 || ::getpgid(pid) == command
                      || ::getsid(pid) == command;

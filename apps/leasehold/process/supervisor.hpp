@@ -54,6 +54,9 @@ struct child_spec {
   output_mode output = output_mode::prefix;
   /// For `file`; created with permissions 0640 if it is not there.
   std::string output_file;
+  /// Not 0: its standard output goes to `child_exit::output` instead, and it is
+  /// killed as soon as that is longer than this. Only with `prefix`.
+  std::size_t capture_limit = 0;
   /// Names the child in prefixes, for example "shards/shard-5".
   std::string label;
   /// Our controlling terminal, if the child is to take its foreground; the
@@ -98,11 +101,15 @@ struct child_exit {
   bool stop_requested = false;
   /// SIGKILL was sent while the child was alive.
   bool killed = false;
+  /// It was stopped, killed or not started because of its window.
+  bool is_cut_off = false;
   /// Nobody has seen the end of all that it was to end, so the lease has to
   /// lapse.
   bool is_uncertain = false;
   /// For people. Names no values of variables and no state.
   std::string detail;
+  /// See `capture_limit`; longer than that if it is not complete. May be null.
+  std::shared_ptr<std::string> output;
 };
 
 /// What a shell would report: the code, 128 + signal, 127 for a program that

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/process/checkpoint/child_files.hpp"
 
+#include "leasehold/identifier.hpp"
 #include "leasehold/process/file_id.hpp"
 
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 
@@ -20,10 +22,12 @@ using std::chrono::steady_clock;
 // Cleaners count in days.
 constexpr auto touch_pause = 1h;
 
-std::string content_of(const descriptor& file) {
+/// Nothing if it is longer than `limit`.
+std::optional<std::string> content_of(const descriptor& file,
+                                      std::size_t limit) {
   std::string result;
   std::array<char, 65536> block{};
-  for (;;) {
+  while (result.size() <= limit) {
     auto n = ::pread(file.get(), block.data(), block.size(),
                      static_cast<off_t>(result.size()));
     if (n < 0 && errno == EINTR)
@@ -32,6 +36,7 @@ std::string content_of(const descriptor& file) {
       return result;
     result.append(block.data(), static_cast<std::size_t>(n));
   }
+  return std::nullopt;
 }
 
 } // namespace
@@ -58,6 +63,7 @@ socket_file child_files::make_socket() const {
 }
 
 bool child_files::make_state(std::string_view bytes) {
+  state_limit_ = std::max(bytes.size(), default_max_state_bytes);
   if (auto code = write_private_file(state_path_, bytes); code != 0) {
     errno = code;
     return false;
@@ -76,8 +82,13 @@ socket_file child_files::renew(bool has_socket) {
   // done for this child.
   if (!folder_.restore() || folder_.path() != home_)
     return {};
-  if (!has_state())
-    make_state(content_of(state_));
+  if (!has_state()) {
+    // The child may have written to it, and no checkpoint is that long.
+    if (auto bytes = content_of(state_, state_limit_))
+      make_state(*bytes);
+    else
+      state_.reset();
+  }
   return has_socket ? socket_file{} : make_socket();
 }
 

@@ -57,6 +57,7 @@ private:
   std::string state_path_;
   /// Has the bytes also when the name is gone.
   descriptor state_;
+  std::size_t state_limit_ = 0;
   std::chrono::steady_clock::time_point next_touch_;
 };
 

@@ -3,8 +3,11 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+
+#include <cstring>
 
 namespace leasehold::process {
 
@@ -55,85 +58,48 @@ int open_to_read(const char* path, int flags = 0) noexcept {
   return ::open(path, O_RDONLY | O_CLOEXEC | flags);
 }
 
-/// Calls `visit` with each name in the folder that is a number, until it
-/// returns false. Returns whether the folder could be read.
+/// Calls `visit` with each name in the folder that is a number.
 template <class Visit>
-bool for_each_number(const char* folder, Visit visit) noexcept {
+void for_each_number(const char* folder, Visit visit) noexcept {
   auto fd = open_to_read(folder, O_DIRECTORY);
   if (fd < 0)
-    return false;
+    return;
   alignas(dirent64) char buffer[2048];
-  auto goes_on = true;
-  while (goes_on) {
-    auto n = ::syscall(SYS_getdents64, fd, buffer, sizeof(buffer));
-    if (n <= 0)
-      break;
-    for (long at = 0; goes_on && at < n;) {
+  for (long n; (n = ::syscall(SYS_getdents64, fd, buffer, sizeof(buffer))) > 0;)
+    for (long at = 0; at < n;) {
       auto* entry = reinterpret_cast<dirent64*>(buffer + at);
       at += entry->d_reclen;
       const char* name = entry->d_name;
       if (is_digit(*name))
-        goes_on = visit(take_number(name), fd);
+        visit(take_number(name), fd);
     }
-  }
   ::close(fd);
-  return true;
 }
 
-struct pid_list {
-  pid_t* into;
-  std::size_t room;
-  std::size_t size = 0;
+} // namespace
 
-  bool add(pid_t pid) noexcept {
-    if (size < room)
-      into[size++] = pid;
-    return size < room;
-  }
-};
-
-/// Children of one thread; false where the kernel does not tell.
-bool add_children(pid_t parent, pid_t thread, pid_list& all) noexcept {
+bool read_proc(pid_t pid, const char* name, char* into,
+               std::size_t room) noexcept {
   short_path path;
-  path.add("/proc/").add(parent).add("/task/").add(thread).add("/children");
-  auto fd = open_to_read(path.get());
-  if (fd < 0)
-    return false;
-  char text[1024];
-  auto pid = 0;
-  for (long n; (n = ::read(fd, text, sizeof(text))) > 0;)
-    for (long i = 0; i < n; ++i)
-      if (is_digit(text[i]))
-        pid = 10 * pid + (text[i] - '0');
-      else if (pid != 0) {
-        all.add(pid);
-        pid = 0;
-      }
+  auto fd = open_to_read(path.add("/proc/").add(pid).add("/").add(name).get());
+  auto n = fd < 0 ? 0 : ::read(fd, into, room - 1);
   ::close(fd);
-  return true;
+  auto size = n < 0 ? 0 : static_cast<std::size_t>(n);
+  into[size] = '\0';
+  return size + 1 < room;
 }
 
-/// The fourth field of /proc/PID/stat; the second may contain anything.
+// The fourth field of /proc/PID/stat; the second may contain anything.
 pid_t read_parent(pid_t pid) noexcept {
-  short_path path;
-  auto fd = open_to_read(path.add("/proc/").add(pid).add("/stat").get());
   char text[256];
-  auto n = fd < 0 ? 0 : ::read(fd, text, sizeof(text) - 1);
-  ::close(fd);
-  if (n <= 0)
-    return 0;
-  text[n] = '\0';
-  const char* at = text + n;
-  while (at > text && *at != ')')
-    --at;
+  read_proc(pid, "stat", text, sizeof(text));
   // `) S PARENT`
-  if (text + n - at < 4)
+  const char* at = std::strrchr(text, ')');
+  if (at == nullptr || std::strlen(at) < 4)
     return 0;
   at += 4;
   return take_number(at);
 }
-
-} // namespace
 
 bool has_proc() noexcept {
   char text[16];
@@ -143,35 +109,80 @@ bool has_proc() noexcept {
   return take_number(at) == ::getpid();
 }
 
-std::size_t list_children(pid_t parent, pid_t* into,
-                          std::size_t room) noexcept {
+pid_list::~pid_list() {
+  unmap();
+}
+
+void pid_list::unmap() noexcept {
+  if (data_ != first_)
+    ::munmap(data_, room_ * sizeof(pid_t));
+}
+
+void pid_list::add(pid_t pid) noexcept {
+  if (size_ == room_) {
+    auto* more
+      = ::mmap(nullptr, 4 * room_ * sizeof(pid_t), PROT_READ | PROT_WRITE,
+               MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (more == MAP_FAILED) {
+      is_complete_ = false;
+      return;
+    }
+    std::memcpy(more, data_, size_ * sizeof(pid_t));
+    unmap();
+    data_ = static_cast<pid_t*>(more);
+    room_ *= 4;
+  }
+  data_[size_++] = pid;
+}
+
+bool pid_list::add_listed(const char* path) noexcept {
+  auto fd = open_to_read(path);
+  if (fd < 0)
+    return false;
+  char text[1024];
+  auto pid = 0;
+  for (long n; (n = ::read(fd, text, sizeof(text))) > 0;)
+    for (long i = 0; i < n; ++i)
+      if (is_digit(text[i]))
+        pid = 10 * pid + (text[i] - '0');
+      else if (pid != 0) {
+        add(pid);
+        pid = 0;
+      }
+  ::close(fd);
+  return true;
+}
+
+void pid_list::add_children(pid_t parent) noexcept {
   // Of another PID namespace the numbers would mean others.
   if (!has_proc())
-    return 0;
-  pid_list all{into, room};
+    return;
   short_path tasks;
   auto told = false;
   for_each_number(tasks.add("/proc/").add(parent).add("/task").get(),
                   [&](pid_t thread, int) {
-                    told = add_children(parent, thread, all);
-                    return told;
+                    auto path = tasks;
+                    path.add("/").add(thread).add("/children");
+                    told = add_listed(path.get()) || told;
                   });
   // Kernels without CONFIG_PROC_CHILDREN.
   if (!told && ::access("/proc/thread-self/children", F_OK) != 0)
     for_each_number("/proc", [&](pid_t pid, int) {
-      return read_parent(pid) != parent || all.add(pid);
+      if (read_parent(pid) == parent)
+        add(pid);
     });
-  return all.size;
+}
+
+void pid_list::add_all() noexcept {
+  if (has_proc())
+    for_each_number("/proc", [this](pid_t pid, int) { add(pid); });
 }
 
 void read_name(pid_t pid, char (&into)[16]) noexcept {
-  short_path path;
-  auto fd = open_to_read(path.add("/proc/").add(pid).add("/comm").get());
-  auto n = fd < 0 ? 0 : ::read(fd, into, sizeof(into) - 1);
-  ::close(fd);
-  n = n < 0 ? 0 : n;
+  read_proc(pid, "comm", into, sizeof(into));
   // The longest names leave no room for the line end.
-  into[n > 0 && into[n - 1] == '\n' ? n - 1 : n] = '\0';
+  if (auto n = std::strlen(into); n > 0 && into[n - 1] == '\n')
+    into[n - 1] = '\0';
 }
 
 void close_from(int first) noexcept {
@@ -181,7 +192,6 @@ void close_from(int first) noexcept {
   for_each_number("/proc/self/fd", [first](int fd, int own) {
     if (fd >= first && fd != own)
       ::close(fd);
-    return true;
   });
 }
 

@@ -12,10 +12,59 @@ namespace leasehold::process {
 /// Whether there is a /proc that tells of the processes that we see.
 bool has_proc() noexcept;
 
-/// Writes the children of a process to `into`, at most `room` of them, and
-/// returns how many there are there. Zombies count. Of a process whose threads
-/// come and go some may be missing: look again.
-std::size_t list_children(pid_t parent, pid_t* into, std::size_t room) noexcept;
+/// Any number of processes. Grows by mapping pages, not on the heap.
+class pid_list {
+public:
+  pid_list() noexcept = default;
+  pid_list(const pid_list&) = delete;
+  pid_list& operator=(const pid_list&) = delete;
+  ~pid_list();
+
+  void add(pid_t pid) noexcept;
+
+  /// Zombies count. Of a process whose threads come and go some may be missing:
+  /// look again.
+  void add_children(pid_t parent) noexcept;
+
+  void add_all() noexcept;
+
+  /// The numbers in a file; false if it cannot be opened.
+  bool add_listed(const char* path) noexcept;
+
+  /// False if some were left out for lack of memory.
+  bool is_complete() const noexcept {
+    return is_complete_;
+  }
+
+  std::size_t size() const noexcept {
+    return size_;
+  }
+
+  pid_t* begin() const noexcept {
+    return data_;
+  }
+
+  pid_t* end() const noexcept {
+    return data_ + size_;
+  }
+
+private:
+  void unmap() noexcept;
+
+  static constexpr std::size_t first_room = 256;
+  pid_t first_[first_room];
+  pid_t* data_ = first_;
+  std::size_t room_ = first_room;
+  std::size_t size_ = 0;
+  bool is_complete_ = true;
+};
+
+/// 0 if it is gone.
+pid_t read_parent(pid_t pid) noexcept;
+
+/// Reads /proc/PID/NAME as text; empty if it is gone. False if it is cut.
+bool read_proc(pid_t pid, const char* name, char* into,
+               std::size_t room) noexcept;
 
 /// What the process calls itself, at most 15 bytes, in `into`; empty if it is
 /// gone.

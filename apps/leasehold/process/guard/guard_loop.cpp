@@ -33,7 +33,7 @@ constexpr auto longest_pause = 1000 * millisecond;
 // Who has not ended by then, and may not be killed, is out of reach.
 constexpr auto patience = 50 * millisecond;
 
-constexpr auto longest_stop = 30'000 * millisecond;
+constexpr auto longest_stop = 1000 * millisecond * longest_stop_seconds;
 
 // As system_window_clock() tells it, without the C++ library.
 std::int64_t now() noexcept {
@@ -192,9 +192,14 @@ private:
   }
 
   void ask_all(int number) const noexcept {
+    // First, because those whose parent obeys would move while we look.
+    pid_list others;
+    find_outside_of_group(others);
     signal_group(SIGCONT);
     signal_group(number);
-    ask_below(::getpid(), number, 0);
+    for (auto whom : others)
+      if (whom != 0)
+        ask(whom, number);
   }
 
   /// Whether one word reaches all members of the group: its leader is there.
@@ -202,24 +207,23 @@ private:
     return group == task_.command ? !has_ended_ : ::getpgid(group) == group;
   }
 
-  // Whoever is in the command's group knows already. Of any other group one
-  // word reaches all members.
-  void ask_below(pid_t parent, int number, int depth) const noexcept {
-    constexpr auto deepest = 16;
-    pid_t children[1024];
-    auto count = depth < deepest ? list_children(parent, children, 1024) : 0;
-    for (std::size_t i = 0; i < count; ++i) {
-      auto pid = children[i];
+  /// For each descendant, whom to signal for it: its group, itself, or 0. From
+  /// the top down, so that nobody goes on to its next step first.
+  void find_outside_of_group(pid_list& all) const noexcept {
+    all.add_children(::getpid());
+    for (std::size_t i = 0; i < all.size(); ++i) {
+      auto pid = all.begin()[i];
+      pid_t whom = 0;
       // Who has a guard has a leasehold as well, which passes it on.
-      if (is_detached(pid) || pid == stopper_ || has_name(pid, guard_name))
-        continue;
-      // From the top down, so that nobody goes on to its next step first.
-      auto group = ::getpgid(pid);
-      if (group == pid && pid != task_.command)
-        ask(-pid, number);
-      else if (!is_told(group))
-        ask(pid, number);
-      ask_below(pid, number, depth + 1);
+      if (!is_detached(pid) && pid != stopper_ && !is_guard(pid)) {
+        auto group = ::getpgid(pid);
+        if (group == pid && pid != task_.command)
+          whom = -pid;
+        else if (!is_told(group))
+          whom = pid;
+        all.add_children(pid);
+      }
+      all.begin()[i] = whom;
     }
   }
 
@@ -241,11 +245,17 @@ private:
 
   /// Tells the owner whom a command that has ended by itself has left behind.
   void name_rest() const noexcept {
-    pid_t children[64];
-    auto count = is_resting_ ? list_children(::getpid(), children, 64) : 0;
-    for (std::size_t i = 0; i < count; ++i)
-      if (!is_detached(children[i]))
-        tell_of(guard_message::left_over, children[i]);
+    if (!is_resting_)
+      return;
+    pid_list children;
+    children.add_children(::getpid());
+    // More could fill the line, and our last words would be lost.
+    std::size_t named = 0;
+    for (auto pid : children)
+      if (named < max_names && !is_detached(pid)) {
+        tell_of(guard_message::left_over, pid);
+        ++named;
+      }
   }
 
   // Each layer that dies leaves its children to us, so the next round finds
@@ -255,16 +265,15 @@ private:
       write_file(task_.cgroup, "cgroup.kill", "1");
     name_rest();
     signal_group(SIGKILL);
-    pid_t children[256];
-    auto count = list_children(::getpid(), children, 256);
+    pid_list children;
+    children.add_children(::getpid());
     // Then only the command's own group can be reached.
-    if (count == 0 && beyond_ == 0 && killing_since_ + patience < now()
-        && !has_proc()) {
+    if (children.size() == 0 && beyond_ == 0
+        && killing_since_ + patience < now() && !has_proc()) {
       beyond_ = -1;
       tell(unknown_rest());
     }
-    for (std::size_t i = 0; i < count; ++i) {
-      auto pid = children[i];
+    for (auto pid : children) {
       if (pid == stopper_ || is_detached(pid))
         continue;
       // The cgroup may need a moment for it.
@@ -309,30 +318,33 @@ private:
       // The last two are how docker and ssh say that they have lost their work.
       is_done_ = is_resting_ && info.si_code == CLD_EXITED
                  && info.si_status != 125 && info.si_status != 255;
-      message.pid = find_other();
+      pid_list children;
+      children.add_children(::getpid());
+      message.pid = find_other(children);
       message.time = is_killing_ ? 1 : 0;
     }
     tell(message);
   }
 
-  /// A process that the command has left behind; 0 if there is none.
-  static pid_t find_other() noexcept {
-    pid_t children[64];
-    auto count = list_children(::getpid(), children, 64);
-    for (std::size_t i = 0; i < count; ++i)
-      if (!is_detached(children[i]))
-        return children[i];
+  /// A process that the command has left behind; 0 if there is none, -1 if that
+  /// is not known.
+  static pid_t find_other(const pid_list& children) noexcept {
+    for (auto pid : children)
+      if (!is_detached(pid))
+        return pid;
     // Without /proc only the kernel's own "no children" will do.
-    return count == 0 && !has_proc() ? -1 : 0;
+    return !children.is_complete() || !has_proc() ? -1 : 0;
   }
 
   /// While processes come and go some may be missing in a list, so that alone
   /// is no proof.
   static bool has_only_detached() noexcept {
-    pid_t one = 0;
-    for (auto i = 0; i < 2; ++i)
-      if (list_children(::getpid(), &one, 1) == 0 || find_other() != 0)
+    for (auto i = 0; i < 2; ++i) {
+      pid_list children;
+      children.add_children(::getpid());
+      if (children.size() == 0 || find_other(children) != 0)
         return false;
+    }
     return true;
   }
 
@@ -349,6 +361,8 @@ private:
     }
     if (!is_alone())
       return;
+    // What is still in the group is about to detach.
+    aim_tripwire(tripwire_ends, 0);
     if (task_.stop_command != nullptr && !is_done_) {
       start_stopper();
       task_.stop_command = nullptr;
@@ -385,6 +399,7 @@ private:
     for (auto fd : {STDOUT_FILENO, STDERR_FILENO})
       if (may_lack_reader(fd))
         ::dup2(nothing, fd);
+    close_from(STDERR_FILENO + 1);
     if (task_.user != nullptr && !become(*task_.user))
       ::_exit(126);
     sigset_t none;
@@ -465,6 +480,19 @@ private:
 
 bool is_detached(pid_t pid) noexcept {
   return has_name(pid, detached_name);
+}
+
+bool is_guard(pid_t pid) noexcept {
+  return has_name(pid, guard_name);
+}
+
+void aim_tripwire(const int (&ends)[2], pid_t group) noexcept {
+  for (auto fd : ends) {
+    ::fcntl(fd, F_SETSIG, SIGKILL);
+    ::fcntl(fd, F_SETOWN, -group);
+    if (group != 0)
+      ::fcntl(fd, F_SETFL, O_ASYNC);
+  }
 }
 
 bool become(const numeric_identity& who) noexcept {

@@ -3,6 +3,7 @@
 
 #include <sys/types.h>
 
+#include <cstddef>
 #include <cstdint>
 
 /// What the guard of a command does, and what it says. Needs no C++ library, so
@@ -68,6 +69,21 @@ inline constexpr char detached_name[] = "lease-detached";
 bool is_detached(pid_t pid) noexcept;
 
 inline constexpr char guard_name[] = "lease-guard";
+
+bool is_guard(pid_t pid) noexcept;
+
+/// How many leftover processes are named; there may be thousands.
+inline constexpr std::size_t max_names = 16;
+
+inline constexpr int longest_stop_seconds = 30;
+
+/// Where a guard keeps both ends of its tripwire, a pipe that nobody else has
+/// and nobody uses. When the guard dies the kernel closes one end and signals
+/// the owner of the other.
+inline constexpr int tripwire_ends[] = {3, 4};
+
+/// Makes that signal a SIGKILL for a process group; 0: for nobody.
+void aim_tripwire(const int (&ends)[2], pid_t group) noexcept;
 
 struct guard_task {
   /// A socket that the owner's end of ends when the owner does.

@@ -6,8 +6,14 @@
 // with the line on descriptor 0. A program of its own only because there may be
 // thousands: it takes a small part of what a fork of leasehold would keep.
 // CGROUP and USER (numbers: user:group:more groups) are "-" if there are none.
+//
+// lease-guard --end-service
+//
+// See service_end.hpp.
 #include "leasehold/process/guard/guard_loop.hpp"
+#include "leasehold/process/guard/service_end.hpp"
 
+#include <climits>
 #include <cstdlib>
 #include <cstring>
 
@@ -15,7 +21,7 @@ using namespace leasehold::process;
 
 namespace {
 
-constexpr std::size_t most_groups = 1024;
+constexpr std::size_t most_groups = NGROUPS_MAX;
 
 const char* unless_dash(const char* text) {
   return std::strcmp(text, "-") == 0 ? nullptr : text;
@@ -57,6 +63,8 @@ numeric_identity read_identity(const char* text, gid_t (&groups)[most_groups]) {
 } // namespace
 
 int main(int argc, char** argv, char** environment) {
+  if (argc == 2 && std::strcmp(argv[1], "--end-service") == 0)
+    return end_service();
   constexpr auto fixed = 7;
   if (argc < fixed)
     return 64;
