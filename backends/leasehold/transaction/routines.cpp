@@ -115,6 +115,18 @@ begin
   where changes() = 0;
 end)";
 
+/// Notes when the state was stored, which no other column shows. `leasehold
+/// run` compares that with the time of a --state-out file.
+std::string stamp_of(dialect kind) {
+  return kind == dialect::postgres
+           ? "run_note_token = $2, run_note = concat('stored=',\n"
+             "      (extract(epoch from clock_timestamp()) * 1e6)::bigint)"
+         : kind == dialect::mysql
+           ? "l.run_note_token = token, l.run_note = concat('stored=', now_us)"
+           : "run_note_token = fencing_token,\n"
+             "    run_note = 'stored=' || <now>";
+}
+
 } // namespace
 
 std::optional<dialect> dialect_named(std::string_view name) {
@@ -152,7 +164,8 @@ std::vector<std::string> routine_statements(dialect kind,
     result.push_back(substitute(
       sql,
       {{"<parameter>", state},
-       {"<store>", store.empty() ? "" : ",\n    " + store},
+       {"<store>",
+        store.empty() ? "" : ",\n    " + store + ",\n    " + stamp_of(kind)},
        {"<routine>", name.quoted(quote_of(kind))},
        {"<name>", name.base},
        {"<table>", table.quoted(quote_of(kind))},
