@@ -200,6 +200,15 @@ class Transactions(unittest.TestCase):
             echo older >out; store d""")
         self.assertEqual((got, self.state()), ("bc", "d"))
 
+    def test_the_later_of_file_and_transaction_wins(self):
+        for script, state in (
+                ("store a; sleep 2; printf b >out", "b"),
+                ("printf c >out; store b", "b"),
+                ("store d; printf e >out; store b", "b")):
+            leasehold("run", "-q", "job", "--state-out=out", "--", "sh", "-c",
+                      self.store + script)
+            self.assertEqual(self.state(), state, script)
+
     def test_the_runner_puts_no_file_over_a_late_commit(self):
         # The second lasts longer than the runner waits for the store.
         for seconds in 0.5, 6:

@@ -18,10 +18,15 @@ constexpr auto calm = 1s;
 
 } // namespace
 
-std::string explain_loss(const loss_report& report) {
+std::string explain_loss(const loss_report& report, duration ttl) {
   if (report.cause == ec::fenced)
     return "someone else holds it now, it was revoked (leasehold break), or "
            "its record was deleted; see leasehold show";
+  // It was renewed after all, and its worker has given it up.
+  if (report.also == ec::none && report.attempts.empty()
+      && report.silent_for < ttl - ttl / 4)
+    return "the store confirmed a renewal only after the command had to be "
+           "stopped; a longer ttl tolerates such delays";
   auto time = approximate(report.silent_for);
   // Attempts that fail, or are not answered, are counted.
   if (report.attempts.empty())

@@ -54,7 +54,7 @@ private:
 };
 
 /// Why a lease was lost, and what to do about it.
-std::string explain_loss(const loss_report& report);
+std::string explain_loss(const loss_report& report, duration ttl);
 
 /// Makes a supervisor log the problems that need an operator.
 void tell_of_trouble(process::supervisor_options& options, logger& log);

@@ -3,6 +3,7 @@
 
 #include "leasehold/caf.hpp"
 #include "leasehold/metrics/process_stats.hpp"
+#include "leasehold/run_end.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
@@ -450,9 +451,12 @@ public:
       node ? to_seconds(steady_clock::now() - node.mapped()) : 0);
   }
 
-  void on_slot_backoff(std::string_view, const token& tok, ec, std::string_view,
-                       duration) override {
-    note_end(tok);
+  void on_slot_backoff(std::string_view, const token& tok, ec cause,
+                       std::string_view detail, duration) override {
+    if (!tok.empty() && internal::is_loss(cause))
+      on_slot_lost(tok, cause, detail);
+    else
+      note_end(tok);
   }
 
   void on_slot_released(const token& tok, exit_mode) override {

@@ -59,6 +59,10 @@ void service_manager::stopping() const {
   send("STOPPING=1");
 }
 
+void service_manager::needs(duration time) const {
+  send("EXTEND_TIMEOUT_USEC=" + std::to_string(time.count()));
+}
+
 void service_manager::alive() const {
   send("WATCHDOG=1");
 }

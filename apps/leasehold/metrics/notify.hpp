@@ -35,6 +35,9 @@ public:
 
   void stopping() const;
 
+  /// Asks not to be killed for so long, whatever the timeout of the unit is.
+  void needs(duration time) const;
+
   void alive() const;
 
   /// One line for people.

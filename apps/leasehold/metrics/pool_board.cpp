@@ -125,7 +125,7 @@ void pool_board::on_slot_backoff(std::string_view work_id, const token& tok,
     enter(*unit, unit_phase::backoff);
   unit->problem = detail.empty() ? to_string(cause) : std::string{detail};
   // Without a token it was the store's failure.
-  if (!tok.empty())
+  if (!tok.empty() && !internal::is_loss(cause))
     ++unit->failures_in_a_row;
   unit->again_at = steady_clock::now() + pause;
 }

@@ -5,7 +5,6 @@
 #include "leasehold/log/log_observer.hpp"
 #include "leasehold/metrics/monitor.hpp"
 #include "leasehold/pool/held_leases.hpp"
-#include "leasehold/process/runtime_folder.hpp"
 #include "leasehold/process/supervisor.hpp"
 
 #include <cstddef>
@@ -17,7 +16,6 @@ namespace leasehold::app {
 struct pool_context {
   const backend::store_source& source;
   process::supervisor& children;
-  const process::runtime_folder& folder;
   /// The highest limit of any pool at startup.
   std::size_t max_state_bytes;
   held_leases& held;

@@ -111,7 +111,7 @@ public:
                 {"unconfirmed_for", approximate(report.silent_for)},
                 {"attempts", std::to_string(report.attempts.size())},
                 {"last_error", std::string{report.last_error}},
-                {"detail", explain_loss(report)}});
+                {"detail", explain_loss(report, ttl_)}});
   }
 
 private:

@@ -11,6 +11,7 @@
 #include <mutex>
 #include <set>
 #include <string>
+#include <utility>
 
 namespace leasehold::app {
 
@@ -20,18 +21,18 @@ class lost_runs {
 public:
   void note(const token& tok) {
     std::lock_guard guard{mtx_};
-    leases_.emplace(tok.number(), tok.work_id());
+    runs_.emplace(tok.work_id(), tok.number());
   }
 
   /// Whether it was noted.
   bool take(const token& tok) {
     std::lock_guard guard{mtx_};
-    return leases_.erase({tok.number(), tok.work_id()}) > 0;
+    return runs_.erase({tok.work_id(), tok.number()}) > 0;
   }
 
 private:
   std::mutex mtx_;
-  std::set<std::pair<std::int64_t, std::string>> leases_;
+  std::set<std::pair<std::string, std::int64_t>> runs_;
 };
 
 lease_observer_ptr make_lease_log(const pool_context& context, std::string pool,

@@ -30,7 +30,6 @@ void listed_work::follow(caf::actor_system& sys, const config::pool& x) {
   options.has_work = has_work;
   options.run = x.run;
   options.children = &context_.children;
-  options.folder = &context_.folder;
   options.log = &context_.log;
   options.tell = [this, pool = x.name](std::vector<std::string> work_ids) {
     {

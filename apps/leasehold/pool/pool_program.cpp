@@ -12,6 +12,7 @@
 #include "leasehold/process/signals.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/text/quantity.hpp"
+#include "leasehold/worker/child_worker.hpp"
 #include "leasehold/worker/holder.hpp"
 
 #include <fmt/format.h>
@@ -77,6 +78,16 @@ process::supervisor_options supervision(const config::file& settings,
   return options;
 }
 
+/// The longest that a clean stop can take.
+duration longest_stop(const config::file& settings) {
+  constexpr auto slack = 10s;
+  duration result{0};
+  for (const auto* group : {&settings.pools, &settings.elections})
+    for (const auto& x : *group)
+      result = std::max(result, time_to_stop(x.stop.grace, true) + x.cleanup);
+  return result + slack;
+}
+
 /// Names the leases that successors have to wait for. Returns whether there
 /// are any.
 bool report_unreleased(const held_leases& held, steady_clock::time_point since,
@@ -108,8 +119,8 @@ public:
                                             : settings.node_holder,
                source.display(), log, outages_),
       pools_(settings,
-             {source, children_, folder_, options_.max_state_bytes, held_,
-              outages_, monitor_, log, in_loop(&pool_program::on_ended),
+             {source, children_, options_.max_state_bytes, held_, outages_,
+              monitor_, log, in_loop(&pool_program::on_ended),
               in_loop(&pool_program::on_listed)}) {
     // nop
   }
@@ -195,6 +206,7 @@ private:
     log_.write(log_level::info, stops_ == 1 ? "stopping" : "stopping_now",
                {{"signal", signal}});
     monitor_.stopping();
+    monitor_.manager().needs(longest_stop_);
     pools_.stop(stops_ > 1);
     if (is_node())
       on_ended();
@@ -207,6 +219,7 @@ private:
     auto fresh = origin_.read();
     log_problems(fresh, origin_.name, log_);
     if (fresh.ok()) {
+      longest_stop_ = std::max(longest_stop_, longest_stop(fresh.value));
       auto done = pools_.apply(fresh.value);
       log_.write(log_level::info, "reload",
                  {{"file", origin_.name},
@@ -221,6 +234,7 @@ private:
   const settings_source& origin_;
   const backend::store_source& source_;
   logger& log_;
+  duration longest_stop_ = longest_stop(settings_);
   int stops_ = 0;
   steady_clock::time_point first_stop_;
   bool ended_ = false;

@@ -11,6 +11,7 @@
 #include "leasehold/pool/reload.hpp"
 #include "leasehold/pool/workers.hpp"
 #include "leasehold/vacuum.hpp"
+#include "leasehold/worker/child_worker.hpp"
 
 #include <unistd.h>
 
@@ -41,7 +42,8 @@ lease_options options_of(const config::file& settings, const config::pool& pool,
 }
 
 slot_timing timing_of(const config::pool& pool) {
-  return {pool.idle, pool.rerun, pool.backoff, pool.cleanup, pool.stop.grace};
+  return {pool.idle, pool.rerun, pool.backoff, pool.cleanup,
+          time_to_stop(pool.stop.grace, !pool.stop.command.empty())};
 }
 
 std::vector<std::string> missing_in(const std::vector<std::string>& some,
@@ -252,7 +254,7 @@ void running_pools::add_election(const config::pool& x) {
   options.work = election_workers(context_, live);
   options.idle = x.idle;
   options.cleanup = x.cleanup;
-  options.grace = x.stop.grace;
+  options.grace = timing_of(x).grace;
   options.observer = std::make_shared<leader_observers>(
     board, make_leader_log(context_, x.name));
   auto leader = checked(spawn_leader(*sys_, options), x.name);

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/pool/work_lister.hpp"
 
-#include "leasehold/config/load.hpp"
+#include "leasehold/config/load_part.hpp"
 #include "leasehold/log/log.hpp"
 #include "leasehold/worker/child_environment.hpp"
 #include "leasehold/worker/child_worker.hpp"
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <memory>
@@ -69,15 +68,10 @@ private:
   void start() {
     running_ = true;
     again_ = false;
-    // A cleaner may have removed the folder of a pool that has no work.
-    own_.folder->restore();
-    path_ = own_.folder->file(fmt::format("work-{}", id()));
-    // The shell keeps the permissions of a file that is there.
-    ::unlink(path_.c_str());
-    process::write_private_file(path_, {});
     process::child_spec spec;
-    // Errors of the command stay apart from what it lists.
-    spec.argv = {"/bin/sh", "-c", "exec \"$@\" >\"$0\"", path_};
+    spec.capture_limit = config::max_unit_list_bytes();
+    // The shell also runs a script without #!.
+    spec.argv = {"/bin/sh", "-c", "exec \"$@\"", "work.command"};
     spec.argv.insert(spec.argv.end(), own_.source.command.begin(),
                      own_.source.command.end());
     spec.label = own_.pool + " work.command";
@@ -100,8 +94,14 @@ private:
       return;
     }
     config::unit_list got;
-    if (how.how == process::child_exit::kind::exited && how.code == 0)
-      got = config::read_units(path_);
+    if (auto limit = config::max_unit_list_bytes();
+        how.output && how.output->size() > limit)
+      got.problem = fmt::format("work.command printed more than {} MiB and was "
+                                "stopped; it must print one work ID a line",
+                                limit >> 20);
+    else if (how.output && how.how == process::child_exit::kind::exited
+             && how.code == 0)
+      got = config::parse_units(*how.output);
     else
       got.problem = result_of(how, {}).detail;
     auto pause = own_.source.every;
@@ -161,7 +161,6 @@ private:
   bool has_work_ = false;
   /// Since when it prints nothing.
   std::optional<caf::actor_clock::time_point> blank_since_;
-  std::string path_;
   process::child_id child_{};
   bool running_ = false;
   bool leaving_ = false;

@@ -3,7 +3,6 @@
 
 #include "leasehold/caf.hpp"
 #include "leasehold/config/options.hpp"
-#include "leasehold/process/runtime_folder.hpp"
 #include "leasehold/process/supervisor.hpp"
 
 #include <functional>
@@ -14,7 +13,7 @@ namespace leasehold::app {
 
 class logger;
 
-/// What a work lister is built from. Folder, supervisor and logger outlive it.
+/// What a work lister is built from. Supervisor and logger outlive it.
 struct listing_options {
   std::string pool;
   config::work_source source;
@@ -23,7 +22,6 @@ struct listing_options {
   /// Whose variables the command gets, too.
   config::command run;
   process::supervisor* children = nullptr;
-  const process::runtime_folder* folder = nullptr;
   logger* log = nullptr;
   /// Called in the actor's thread with each good list.
   std::function<void(std::vector<std::string> work_ids)> tell;

@@ -38,6 +38,7 @@ child_plan leased_command::plan() {
   result.on_rest = [this](auto& how) { reclaim_terminal(how); };
   result.on_exit = [this](auto& how) { on_exit(how); };
   result.result = [this](auto& how) { return collect_result(how); };
+  result.state_time = [this] { return state_out_->written(); };
   result.keep_retired = !settings_.retired_codes.empty();
   result.leaves_lease = settings_.is_lock;
   return result;

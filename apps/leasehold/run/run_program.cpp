@@ -122,7 +122,8 @@ private:
     auto store = own(source_.single_writer() ? spawn_backend(sys, open())
                                              : spawn_backends(sys, open, 1));
     auto lease = own(value_or_throw(spawn_lease(sys, store, lease_setup())));
-    auto runner = own(value_or_throw(spawn_runner(sys, runner_setup(lease))));
+    auto runner
+      = own(value_or_throw(spawn_runner(sys, runner_setup(lease, store))));
     driver_events events;
     events.on_child = [this](term_report& x) { command_.complete(x, killed_); };
     events.on_term = [this](term_report& x) { return on_term(x); };
@@ -152,16 +153,19 @@ private:
     return options;
   }
 
-  runner_options runner_setup(const lease_actor& lease) {
+  runner_options runner_setup(const lease_actor& lease,
+                              const backend_actor& store) {
     auto plan = command_.plan();
     plan.has_tokens = has_fencing_tokens(source_);
+    plan.store = store;
     plan.on_stopped = [this](int number) {
       loop_.post([this, number] { terminal_.follow_child(number); });
     };
     runner_options options;
     options.lease = lease;
     options.work = run_child(std::move(plan), children_);
-    options.grace = settings_.grace;
+    options.grace
+      = time_to_stop(settings_.grace, !settings_.stop_command.empty());
     return options;
   }
 
@@ -192,7 +196,7 @@ private:
   }
 
   void on_lost(const token& tok, const loss_report& loss) override {
-    command_.on_lease_lost(explain_loss(loss));
+    command_.on_lease_lost(explain_loss(loss, settings_.ttl));
     if (!settings_.on_lost.empty())
       loop_.post([this, number = tok.number()] { start_hook(number); });
   }

@@ -51,7 +51,7 @@ state_out_file::state_out_file(std::string path) : path_(std::move(path)) {
   stat(path_.c_str(), &before_);
 }
 
-int state_out_file::read(std::optional<std::string>& state) const {
+int state_out_file::read(std::optional<std::string>& state) {
   process::descriptor fd{
     open(path_.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK)};
   if (!fd)
@@ -59,6 +59,8 @@ int state_out_file::read(std::optional<std::string>& state) const {
   struct stat info = {};
   if (fstat(fd.get(), &info) == 0 && is_same_version(info, before_))
     return 0;
+  written_ = std::chrono::system_clock::from_time_t(info.st_mtim.tv_sec)
+             + std::chrono::microseconds{info.st_mtim.tv_nsec / 1000};
   std::string bytes;
   if (process::read_state(fd.get(), default_max_state_bytes, bytes)
       == process::read_result::failed)

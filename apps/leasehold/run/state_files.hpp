@@ -3,6 +3,7 @@
 
 #include <sys/stat.h>
 
+#include <chrono>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -22,11 +23,17 @@ public:
 
   /// Sets `state` unless the file is missing, empty or unchanged. Returns an
   /// errno value, or 0.
-  int read(std::optional<std::string>& state) const;
+  int read(std::optional<std::string>& state);
+
+  /// Of what `read` has found.
+  std::chrono::system_clock::time_point written() const {
+    return written_;
+  }
 
 private:
   std::string path_;
   struct stat before_ = {};
+  std::chrono::system_clock::time_point written_;
 };
 
 } // namespace leasehold::app

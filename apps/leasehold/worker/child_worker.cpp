@@ -2,10 +2,12 @@
 #include "leasehold/worker/child_worker.hpp"
 
 #include "leasehold/internal/text.hpp"
+#include "leasehold/process/guard/guard_loop.hpp"
 #include "leasehold/slot.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/worker/child_environment.hpp"
 #include "leasehold/worker/state_tracker.hpp"
+#include "leasehold/worker/transaction_time.hpp"
 
 #include <algorithm>
 #include <csignal>
@@ -20,6 +22,7 @@ namespace leasehold::app {
 namespace {
 
 using std::chrono::steady_clock;
+using std::chrono::system_clock;
 using namespace std::chrono_literals;
 
 // A LEASE answers within its store timeout; this only bounds one that died.
@@ -27,6 +30,9 @@ constexpr auto answer_limit = 2min;
 
 // How long a final state waits for a store that is down.
 constexpr auto final_check_limit = 4s;
+
+// Between looks whether the store is back, after a command was cut off.
+constexpr auto renewal_poll = 100ms;
 
 // Progress is for people, and costs a statement.
 constexpr auto progress_interval = 1s;
@@ -159,20 +165,18 @@ protected:
         if (is_concluding_)
           return;
         if (ended_)
-          report();
+          await_verdict();
         else if (msg.reason == caf::exit_reason::user_shutdown)
           children_.stop(child_, stop_reason());
         else
           children_.kill(child_);
       },
       [this](child_ended& x) { on_end(x.how); },
-      // The loss is told by the HOLD; here only a renewal that came at the very
-      // last moment is of interest.
       [this](const internal::wake&) {
         if (is_concluding_)
           check_final_state();
-        else if (job_.window->held())
-          report();
+        else if (!is_giving_up_)
+          await_verdict();
       },
       [this](child_asks& x) { answer(std::move(x)); },
       [this](const checkpoint_due&) { settle_waiting(); },
@@ -203,6 +207,7 @@ private:
     };
     auto spec = plan_->spec(job_);
     add_lease(spec, job_, plan_->has_tokens);
+    stop_before_ = spec.stop_before;
     child_ = children_.start(std::move(spec), std::move(events));
     if (plan_->on_start)
       plan_->on_start(child_);
@@ -248,15 +253,17 @@ private:
       note_.exit_code = how.code;
     if (how.how == process::child_exit::kind::signalled)
       note_.signal = how.code;
-    if ((how.stop_requested || how.killed) && !asked_ && !stuck_
-        && result_.reason == release_reason::none
-        && result_.code != ec::retire) {
+    // Whatever its exit code says, it has neither failed nor finished.
+    is_cut_off_ = how.is_cut_off && !stuck_ && result_.code != ec::retire;
+    if (is_cut_off_) {
       note_.ending = run_ending::lost;
       note_.detail = "it was stopped, as no renewal was confirmed in time";
+      is_uncertain_ = how.is_uncertain;
+      if (!is_uncertain_)
+        result_.code = ec::lease_window_exhausted;
+      result_.detail = note_.detail;
+      end_when_cut_ = job_.window->end();
     }
-    // Stopped for its window: exit code 0 does not mean that it is done.
-    if (how.stop_requested && !asked_ && result_.code == ec::none)
-      result_.reason = release_reason::stop;
     auto may_be_quarantined
       = plan_->quarantines && result_.code == ec::work_failed && !new_state_;
     is_concluding_
@@ -277,7 +284,34 @@ private:
       .request(job_.lease, answer_limit)
       .then(
         [this](const confirmation&) {
-          look_at_state([this](auto& err) { on_final_check(err); });
+          look_at_state([this](auto& err) {
+            if (err || !plan_->store)
+              on_final_check(err);
+            else
+              look_at_transaction();
+          });
+        },
+        [this](const caf::error& err) { on_final_check(err); });
+  }
+
+  /// Bytes do not show a transaction that has stored what was there before, nor
+  /// whether the file is newer.
+  void look_at_transaction() {
+    list_request request;
+    request.query.work_id = job_.tok.work_id();
+    request.query.with_details = request.query.with_history = true;
+    post(this, std::move(request))
+      .request(plan_->store, answer_limit)
+      .then(
+        [this](const backend::listing& got) {
+          if (is_outage(got.code))
+            return on_final_check(leasehold::fail(got.code, got.detail));
+          auto now = system_clock::now();
+          auto written = plan_->state_time();
+          // A time in the future is that of a file server's clock.
+          if (auto age = transaction_age(got, job_.tok.number()))
+            is_file_older_ = written > now || written <= now - *age;
+          conclude();
         },
         [this](const caf::error& err) { on_final_check(err); });
   }
@@ -300,27 +334,70 @@ private:
   void conclude() {
     is_concluding_ = false;
     store_waiting();
-    // The file may be older than the data that were committed.
-    if (result_.state && tracker_.by_transaction()) {
+    if (result_.state && is_file_older_.value_or(tracker_.by_transaction())) {
       result_.state.reset();
       complain("--state-out was not stored, because the command stored its "
                "state in a transaction");
     }
-    // Ended by nobody but the end of its window: then the lease is as good as
-    // lost, and the run ends when that is said.
-    if (!asked_ && !lease_ended_ && result_.code == ec::cancelled)
-      post(this, internal::wake{})
-        .delay(std::chrono::ceil<duration>(job_.window->until_end()))
-        .send(caf::actor{this});
-    else
+    await_verdict();
+  }
+
+  /// A run that was cut off is lost. Its HOLD says so when the window closes,
+  /// unless the store comes back before that.
+  void await_verdict() {
+    auto& window = *job_.window;
+    if (!is_cut_off_ || lease_ended_ || is_giving_up_)
       report();
+    else if (window.held()
+             && (window.end() > end_when_cut_
+                 || window.until_end() > stop_before_))
+      give_up_lease();
+    else if (asked_)
+      report();
+    else
+      post(this, internal::wake{}).delay(renewal_poll).send(caf::actor{this});
+  }
+
+  void give_up_lease() {
+    is_giving_up_ = true;
+    if (!result_.state)
+      return release_as_lost();
+    post(this, checkpoint_request{job_.tok, std::exchange(result_.state, {})})
+      .request(job_.lease, answer_limit)
+      .then([this](const confirmation&) { release_as_lost(); },
+            [this](const caf::error&) { release_as_lost(); });
+  }
+
+  /// Marking the window makes the LEASE report a loss like any other. The slot
+  /// would leave such a lease to lapse, with nothing running for a whole ttl.
+  void release_as_lost() {
+    store_note();
+    job_.window->lose(ec::lease_window_exhausted);
+    if (is_uncertain_) {
+      post_anon(job_.lease, stop_request{job_.tok});
+      return;
+    }
+    is_releasing_ = true;
+    auto go_on = [this] {
+      is_releasing_ = false;
+      report();
+    };
+    post(this, release_request{job_.tok, exit_mode::abandoned,
+                               release_reason::none, note_})
+      .request(job_.lease, answer_limit)
+      .then([go_on](const confirmation&) { go_on(); },
+            [go_on](const caf::error&) { go_on(); });
   }
 
   void report() {
-    if (plan_->on_lost && job_.window->why_lost() != ec::none)
+    if (is_giving_up_ && (is_releasing_ || !lease_ended_))
+      return;
+    auto is_held = job_.window->held();
+    if (plan_->on_lost && !is_held)
       plan_->on_lost(job_);
     // What this machine cannot start another one may run.
-    if (!asked_ && !lease_ended_ && was_started_ && plan_->keeps_idle)
+    if (!asked_ && !lease_ended_ && is_held && was_started_
+        && plan_->keeps_idle)
       if (auto why = plan_->keeps_idle(job_, result_, new_state_);
           !why.empty()) {
         note_.ending = run_ending::quarantined;
@@ -330,7 +407,7 @@ private:
         yield_place(job_);
         return;
       }
-    if (plan_->leaves_lease && job_.window->held()) {
+    if (plan_->leaves_lease && is_held) {
       result_.code = ec::work_threw;
       // Its end is not for the slot to record.
       result_.detail.clear();
@@ -385,6 +462,9 @@ private:
   // Now, or when its turn comes: a newer state takes the place of one that
   // waits, and both are answered.
   void put(child_asks asked) {
+    // Clients that hang up could otherwise leave any number of states here.
+    if (!waiting_.empty())
+      waiting_.back().request.state.reset();
     waiting_.push_back(std::move(asked));
     ++puts_;
     auto wait = last_put_ + plan_->min_interval - steady_clock::now();
@@ -498,6 +578,15 @@ private:
   bool is_concluding_ = false;
   bool was_started_ = true;
   bool stuck_ = false;
+  /// The command was stopped because its window was closing.
+  bool is_cut_off_ = false;
+  bool is_uncertain_ = false;
+  bool is_giving_up_ = false;
+  bool is_releasing_ = false;
+  duration stop_before_{0};
+  window_time end_when_cut_{0};
+  /// Than the last transaction; absent if the store does not tell.
+  std::optional<bool> is_file_older_;
   /// A state was stored that is not the one that the run began with.
   bool new_state_ = false;
   /// Checkpoints that come too soon after the last.
@@ -560,6 +649,11 @@ void set_limits(process::child_spec& spec, duration ttl, duration grace) {
   auto reserve = std::min<duration>(ttl / 5, 10s);
   spec.stop_before += reserve;
   spec.kill_before += reserve;
+}
+
+duration time_to_stop(duration grace, bool has_stop_command) {
+  constexpr std::chrono::seconds longest{process::longest_stop_seconds};
+  return has_stop_command ? grace + longest : grace;
 }
 
 worker_factory run_child(child_plan plan, process::supervisor& children) {

@@ -5,6 +5,7 @@
 #include "leasehold/process/supervisor.hpp"
 #include "leasehold/work.hpp"
 
+#include <chrono>
 #include <functional>
 #include <string>
 
@@ -63,6 +64,10 @@ struct child_plan : child_listener {
   std::function<process::child_spec(const assignment&)> spec;
   /// What the end of the child means for its run.
   std::function<work_result(const process::child_exit&)> result;
+  /// When the state in that result was written, and the store that knows when
+  /// a transaction stored one. Both may be null.
+  std::function<std::chrono::system_clock::time_point()> state_time;
+  backend_actor store;
   /// The child is about to start, or has even ended already; may be null.
   std::function<void(process::child_id)> on_start;
   /// The running child is asked to stop, with this exit reason; may be null.
@@ -93,6 +98,9 @@ worker_factory run_child(child_plan plan, process::supervisor& children);
 /// When a child of a lease with that ttl is stopped and killed, should renewals
 /// fail.
 void set_limits(process::child_spec& spec, duration ttl, duration grace);
+
+/// How long a worker may need to end once it is asked to.
+duration time_to_stop(duration grace, bool has_stop_command);
 
 /// Starts one child process per run, as `settings.run` says. The worker hands
 /// the wish to stop, and the loss of the lease, to the supervisor; it ends when

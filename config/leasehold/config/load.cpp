@@ -104,14 +104,24 @@ load_result load_text(std::string_view text, const std::string& folder,
   return parse(text, folder, env, {});
 }
 
+std::size_t max_unit_list_bytes() {
+  return internal::max_work_file_bytes;
+}
+
 unit_list read_units(const std::string& path) {
   unit_list result;
+  std::string text;
   try {
-    std::string text;
-    result.problem
-      = internal::read_text(path, internal::max_work_file_bytes, text);
-    if (!result.problem.empty())
-      return result;
+    result.problem = internal::read_text(path, max_unit_list_bytes(), text);
+  } catch (const std::exception& x) {
+    result.problem = x.what();
+  }
+  return result.problem.empty() ? parse_units(text) : result;
+}
+
+unit_list parse_units(const std::string& text) {
+  unit_list result;
+  try {
     result.is_blank = internal::trimmed(text).empty();
     auto found = internal::units_in(text);
     if (!found) {

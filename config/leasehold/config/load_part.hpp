@@ -23,4 +23,10 @@ load_result load_part(const std::string& path, const environment& env,
 load_result load_store(const std::string& path, const environment& env,
                        bool has_url);
 
+/// As `read_units`, for a list that is in no file.
+unit_list parse_units(const std::string& text);
+
+/// The longest list that `read_units` accepts.
+std::size_t max_unit_list_bytes();
+
 } // namespace leasehold::config

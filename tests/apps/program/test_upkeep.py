@@ -51,6 +51,13 @@ class ListedWork(worlds.ProgramTest):
         self.assertEqual(pool.stop(), 0)
         self.assertEqual(self.working(), [])
 
+    def test_an_endless_list_is_cut_off(self):
+        # It would go on for a minute, whatever becomes of its output.
+        path = self.world.config(command=["true"], pool={"work": {"command": [
+            "sh", "-c", "head -c 70000000 /dev/zero; sleep 999"]}})
+        told = self.world.pool(path).await_event("work_list_failed")
+        self.assertIn("printed more than 64 MiB", told["detail"])
+
     def test_a_list_without_a_word_counts_when_it_is_so_twice(self):
         self.world.write("units", "a\n")
         pool = self.world.pool(self.configure(), holder="h")
