@@ -346,13 +346,12 @@ private:
   /// unless the store comes back before that.
   void await_verdict() {
     auto& window = *job_.window;
-    if (!is_cut_off_ || lease_ended_ || is_giving_up_)
-      report();
-    else if (window.held()
-             && (window.end() > end_when_cut_
-                 || window.until_end() > stop_before_))
+    auto is_open = is_cut_off_ && !lease_ended_ && !is_giving_up_;
+    auto is_renewed
+      = window.end() > end_when_cut_ || window.until_end() > stop_before_;
+    if (is_open && is_renewed && window.held())
       give_up_lease();
-    else if (asked_)
+    else if (!is_open || asked_)
       report();
     else
       post(this, internal::wake{}).delay(renewal_poll).send(caf::actor{this});
