@@ -312,7 +312,8 @@ struct listing {
 };
 
 /// Selects rows for `store::sweep`: not held, last updated more than
-/// `retention` ago, and retired, or, with `include_expired`, lapsed.
+/// `retention` ago, and retired, or, with `include_expired`, lapsed. Spares
+/// lapsed rows under `leasehold:wish/`, which may be in force.
 struct sweep_query {
   duration retention{0};
   bool include_expired = false;
