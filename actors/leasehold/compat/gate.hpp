@@ -185,10 +185,9 @@ private:
 
 /// Whether `gated<Impl>` can be built from `Ts`.
 template <class Impl, class... Ts>
-concept gateable
-  = std::is_base_of_v<caf::scheduled_actor, Impl> && !std::is_final_v<
-      Impl> && std::is_constructible_v<Impl, caf::actor_config&, Ts...> && requires(Impl & x) {
-  x.initialize();
-};
+inline constexpr bool gateable
+  = std::is_base_of_v<
+      caf::scheduled_actor,
+      Impl> && !std::is_final_v<Impl> && std::is_constructible_v<Impl, caf::actor_config&, Ts...>;
 
 } // namespace leasehold::detail
