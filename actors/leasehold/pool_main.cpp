@@ -4,6 +4,7 @@
 #include "leasehold/identifier.hpp"
 #include "leasehold/internal/stop_signals.hpp"
 
+#include <atomic>
 #include <cstdio>
 #include <functional>
 #include <memory>
@@ -38,6 +39,16 @@ public:
                     std::string_view detail) override {
     tell(work_id, "is given up", cause, detail);
   }
+
+  void on_slot_stuck(const token& tok, duration since) override {
+    complain(printable(tok.work_id()) + " did not stop within "
+             + format_duration(since)
+             + ", so its lease is left to lapse; make its work look at its "
+               "stop token");
+    has_stuck_work = true;
+  }
+
+  std::atomic<bool> has_stuck_work{false};
 
 private:
   static void tell(std::string_view work_id, const char* what, ec cause,
@@ -93,7 +104,8 @@ int pool_main(caf::actor_system& sys, const caf::expected<lease_actor>& lease,
   options.lease = *lease;
   options.work_ids = std::move(work_ids);
   options.work = std::move(work);
-  options.observer = std::make_shared<complaining_observer>();
+  auto seen = std::make_shared<complaining_observer>();
+  options.observer = seen;
   std::optional<caf::actor_clock::time_point> first;
   auto is_cut_short = false;
   auto on_signal = [&](const pool_actor& pool) {
@@ -111,7 +123,8 @@ int pool_main(caf::actor_system& sys, const caf::expected<lease_actor>& lease,
   caf::anon_send_exit(*lease, caf::exit_reason::user_shutdown);
   if (!got)
     complain(render(got.error()));
-  return got && got->dead == 0 && !is_cut_short ? 0 : 1;
+  return got && got->dead == 0 && !is_cut_short && !seen->has_stuck_work ? 0
+                                                                         : 1;
 }
 
 } // namespace leasehold

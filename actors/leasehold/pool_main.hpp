@@ -30,7 +30,8 @@ caf::expected<pool_result> run_to_end(caf::actor_system& sys,
 /// them. A second signal, at least a second later, skips the grace period, and
 /// a third ends the process.
 ///
-/// Returns 1 after an error, a dead unit or a second signal; otherwise 0.
+/// Returns 1 after an error, a dead unit, work that did not stop, or a second
+/// signal; otherwise 0.
 [[nodiscard]] int pool_main(caf::actor_system& sys,
                             const caf::expected<lease_actor>& lease,
                             std::vector<std::string> work_ids,

@@ -278,6 +278,25 @@ BOOST_AUTO_TEST_CASE(a_function_that_outlasts_its_window_is_an_event) {
   BOOST_TEST((last.code == ec::lease_window_exhausted));
 }
 
+// contract 346
+BOOST_AUTO_TEST_CASE(work_is_named_also_after_its_lease_was_given_up_or_ended) {
+  auto enough = std::make_shared<std::latch>(1);
+  auto count = 0;
+  for (auto ends_lease : {false, true}) {
+    start({"deaf"},
+          worker_from([=](caf::event_based_actor*, const assignment& job) {
+            if (ends_lease)
+              caf::anon_send_exit(job.lease, caf::exit_reason::user_shutdown);
+            else
+              post_anon(job.lease, stop_request{job.tok});
+            enough->wait();
+          }));
+    ++count;
+    BOOST_TEST(eventually([&] { return seen->deaf_overruns == count; }));
+  }
+  enough->count_down();
+}
+
 // contract 345
 BOOST_AUTO_TEST_CASE(a_final_class_gets_its_down_message_ahead_of_its_mailbox) {
   auto steps = std::make_shared<std::atomic<int>>(0);

@@ -9,30 +9,46 @@
 
 namespace leasehold::internal {
 
-/// The part of a RENEWAL that names work which outlasts its lost window.
+/// The part of a RENEWAL that names work which outlasts its window.
 class overruns {
 public:
   using time_point = caf::actor_clock::time_point;
 
-  /// After a loss: plans another look if a handler is running. Returns
-  /// whether it did; `look` then sets the timer.
-  bool watch(const keep& lost, time_point now);
+  /// For a lease that is no longer renewed: watches it if a handler is running.
+  template <class Self, class Handle>
+  void watch(Self* self, const Handle& to, const keep& ended) {
+    if (add(ended, self->clock().now()))
+      alarms_.arm(self, to);
+  }
 
   /// Part of what `self` does on `wake`.
   template <class Self, class Handle>
   void look(Self* self, const Handle& to, const lease_options& options) {
-    while (auto id = alarms_.pop_due(self->clock().now()))
-      report(watched_.extract(*id).mapped(), options);
+    auto now = self->clock().now();
+    while (auto id = alarms_.pop_due(now))
+      check(*id, now, options);
     alarms_.arm(self, to);
+  }
+
+  bool empty() const noexcept {
+    return watched_.empty();
   }
 
   void clear();
 
 private:
-  static void report(const keep& lost, const lease_options& options);
+  struct entry {
+    keep held;
+    /// When its handler must have returned.
+    time_point limit;
+  };
+
+  bool add(const keep& ended, time_point now);
+
+  void check(caf::actor_id id, time_point now, const lease_options& options);
 
   /// By the ID of the HOLD.
-  std::unordered_map<caf::actor_id, keep> watched_;
+  std::unordered_map<caf::actor_id, entry> watched_;
   alarms<caf::actor_id> alarms_;
 };
 

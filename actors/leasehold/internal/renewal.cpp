@@ -35,7 +35,8 @@ const char* renewal::name() const {
 }
 
 renewal::behavior_type renewal::make_behavior() {
-  return {
+  return exit_aware(
+    this, [this](caf::exit_msg& msg) { wind_down(std::move(msg.reason)); },
     [this](keep& what) {
       start(what);
       if (!busy_lease_)
@@ -51,8 +52,20 @@ renewal::behavior_type renewal::make_behavior() {
         forget(id, what);
     },
     [this](const drop_hold& x) { forget(x.hold, x.what); },
-    [this](const wake&) { look(); },
-  };
+    [this](const wake&) { look(); });
+}
+
+void renewal::wind_down(caf::error reason) {
+  if (!reason)
+    return;
+  for (auto& [id, x] : std::exchange(entries_, {}))
+    overruns_.watch(this, renewal_impl{this}, x.held);
+  alarms_.clear();
+  busy_lease_ = nullptr;
+  if (overruns_.empty())
+    quit(std::move(reason));
+  else
+    ending_self_ = ctrl();
 }
 
 void renewal::on_exit() {
@@ -62,6 +75,7 @@ void renewal::on_exit() {
   entries_.clear();
   alarms_.clear();
   overruns_.clear();
+  ending_self_ = nullptr;
 }
 
 void renewal::start(keep& what) {
@@ -172,6 +186,8 @@ void renewal::look() {
   alarms_.arm(this, renewal_impl{this});
   overruns_.look(this, renewal_impl{this}, options_);
   store_.look(this, renewal_impl{this});
+  if (ending_self_ && overruns_.empty())
+    quit();
 }
 
 void renewal::send_due() {
@@ -254,6 +270,7 @@ void renewal::forget(lease_id id, const drop& what) {
   if (pos == entries_.end())
     return; // Found out here, too, or stopped before.
   if (what.cause == ec::none) {
+    overruns_.watch(this, renewal_impl{this}, pos->second.held);
     entries_.erase(pos);
     alarms_.clear(id);
     if (entries_.empty())
@@ -323,8 +340,7 @@ void renewal::end(lease_id id, ec cause, ec also) {
     report.attempts = x.bad->attempts;
   }
   send_exit(x.held.hold, fail(cause, std::string{report.last_error}, also));
-  if (overruns_.watch(x.held, now))
-    post(this, wake{}).send(renewal_impl{this});
+  overruns_.watch(this, renewal_impl{this}, x.held);
   if (x.held.managed)
     options_.observer->on_lost(x.held.tok, report);
   if (entries_.empty())

@@ -69,6 +69,10 @@ private:
     std::unique_ptr<trouble> bad;
   };
 
+  /// Ends, but only after the handlers that are running: their windows still
+  /// close.
+  void wind_down(caf::error reason);
+
   void start(keep& what);
 
   /// The interval before the first renewal. Of a window that is partly over it
@@ -132,6 +136,8 @@ private:
   /// 0 is the next look at both clocks.
   alarms<lease_id> alarms_;
   overruns overruns_;
+  /// Keeps this actor alive while it winds down.
+  caf::strong_actor_ptr ending_self_;
   /// At the last look.
   time_point seen_;
   window_time seen_window_{0};

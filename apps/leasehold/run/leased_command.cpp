@@ -183,6 +183,8 @@ void leased_command::complete(term_report& report, bool killed_by_user) {
   auto& seen = term_.report;
   if (!seen.child) {
     report.io_failed = std::exchange(seen.io_failed, false);
+    report.lost
+      = report.code == ec::fenced || report.code == ec::lease_window_exhausted;
     return;
   }
   // The RUNNER reports a wish only for a lease that it has released itself.

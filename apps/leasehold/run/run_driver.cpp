@@ -230,7 +230,7 @@ void run_driver::forget(const token& tok, term_report report) {
 
 // The LEASE reports a loss by itself, but this process may end before it has.
 void run_driver::end_term(term_report& report) {
-  if (!report.lost || report.recorded != exit_mode::none)
+  if (!report.lost || !report.child || report.recorded != exit_mode::none)
     return explain_term(report);
   auto tok = internal::token_access::make(settings_.work_id, settings_.holder,
                                           report.number, 0);
@@ -284,8 +284,8 @@ bool run_driver::should_repeat(const term_report& report) const {
   if (!settings_.is_election || stopping_ || report.stopped)
     return false;
   if (!report.child)
-    // Not elected yet: only an outage is worth waiting out.
-    return report.number == 0 && is_outage(report.code);
+    // It has not led yet: only a loss or an outage is worth waiting out.
+    return report.lost || (report.number == 0 && is_outage(report.code));
   return !settings_.once && report.recorded != exit_mode::retired
          && (report.lost || process::may_start_later(*report.child));
 }

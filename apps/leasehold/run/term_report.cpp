@@ -110,6 +110,10 @@ void print_outcome(const term_report& x, const run_settings& settings,
   auto work = printable(settings.work_id);
   if (cause == "lost" && x.child) {
     complain(loss_message(x, *x.child, work));
+  } else if (cause == "lost") {
+    complain(
+      fmt::format("the lease on {} is lost: {}; the command was not started",
+                  work, x.detail));
   } else if (cause == "not_started" && x.child) {
     complain(x.child->detail);
   } else if (cause == "state_file") {
