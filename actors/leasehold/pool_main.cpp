@@ -6,7 +6,6 @@
 
 #include <atomic>
 #include <cstdio>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -58,11 +57,29 @@ private:
   }
 };
 
-/// Runs a pool until it has ended. `listen` is called with the running pool,
-/// and what it returns lives until then.
+/// Makes the stop token of each run fire with `stop`, without a turn of its
+/// slot: workers that wait for their tokens may occupy the whole scheduler.
+worker_factory stopped_by(std::stop_token stop, worker_factory work) {
+  return [stop = std::move(stop),
+          work = std::move(work)](caf::actor_system& sys, assignment job) {
+    auto pass_on = [control = job.control] {
+      control->request_stop(release_reason::stop);
+    };
+    job.hold->attach_functor(
+      [until_then = std::make_shared<std::stop_callback<decltype(pass_on)>>(
+         stop, pass_on)] {});
+    return work(sys, std::move(job));
+  };
+}
+
+/// Runs a pool until it has ended. `listen` is called with a function that
+/// stops it, and what it returns lives until then.
 template <class Listen>
 caf::expected<pool_result> run_pool_here(caf::actor_system& sys,
                                          pool_options options, Listen listen) {
+  std::stop_source stopping;
+  if (options.work)
+    options.work = stopped_by(stopping.get_token(), std::move(options.work));
   auto pool = spawn_pool(sys, std::move(options));
   if (!pool)
     return pool.error();
@@ -71,7 +88,10 @@ caf::expected<pool_result> run_pool_here(caf::actor_system& sys,
   // No timeout: work may take days.
   auto answer = post(self, run_pool{}).request(*pool, caf::infinite);
   // Must follow the request, or there would be nothing to stop.
-  auto listener = listen(*pool);
+  auto listener = listen([&](stop_mode how) {
+    post_anon(*pool, stop_pool{how});
+    stopping.request_stop();
+  });
   // NOLINTNEXTLINE(performance-move-const-arg): CAF 1.x needs an rvalue.
   std::move(answer).receive([&](const pool_result& got) { result = got; },
                             [&](const caf::error& why) { result = why; });
@@ -89,8 +109,8 @@ caf::expected<pool_result> run_to_end(caf::actor_system& sys,
 caf::expected<pool_result> run_to_end(caf::actor_system& sys,
                                       pool_options options,
                                       const std::stop_token& stop) {
-  return run_pool_here(sys, std::move(options), [&](const pool_actor& pool) {
-    return std::stop_callback{stop, [pool] { post_anon(pool, stop_pool{}); }};
+  return run_pool_here(sys, std::move(options), [&](auto stop_it) {
+    return std::stop_callback{stop, [stop_it] { stop_it(stop_mode::stop); }};
   });
 }
 
@@ -108,18 +128,16 @@ int pool_main(caf::actor_system& sys, const caf::expected<lease_actor>& lease,
   options.observer = seen;
   std::optional<caf::actor_clock::time_point> first;
   auto is_cut_short = false;
-  auto on_signal = [&](const pool_actor& pool) {
-    auto now = sys.clock().now();
-    // A terminal and a wrapper script may pass on the same signal.
-    is_cut_short = first && now - *first >= std::chrono::seconds{1};
-    first = first.value_or(now);
-    post_anon(pool, stop_pool{is_cut_short ? stop_mode::now : stop_mode::stop});
-    return !is_cut_short;
-  };
-  auto got
-    = run_pool_here(sys, std::move(options), [&](const pool_actor& pool) {
-        return internal::stop_signals{std::bind_front(on_signal, pool)};
-      });
+  auto got = run_pool_here(sys, std::move(options), [&](auto stop_it) {
+    return internal::stop_signals{[&, stop_it] {
+      auto now = sys.clock().now();
+      // A terminal and a wrapper script may pass on the same signal.
+      is_cut_short = first && now - *first >= std::chrono::seconds{1};
+      first = first.value_or(now);
+      stop_it(is_cut_short ? stop_mode::now : stop_mode::stop);
+      return !is_cut_short;
+    }};
+  });
   caf::anon_send_exit(*lease, caf::exit_reason::user_shutdown);
   if (!got)
     complain(render(got.error()));

@@ -43,6 +43,40 @@ private:
   on_message fn_;
 };
 
+struct label {
+  std::string text;
+};
+
+/// Overrides a function of CAF's that the gate needs too.
+class traced : public caf::event_based_actor {
+public:
+  traced(caf::actor_config& cfg, const assignment&, int* turns)
+    : caf::event_based_actor(cfg), turns_(turns) {
+    // nop
+  }
+
+  resume_result resume(detail::executor* unit, std::size_t most) override {
+    ++*turns_;
+    return caf::event_based_actor::resume(unit, most);
+  }
+
+protected:
+  caf::behavior make_behavior() override {
+    return {[](std::int32_t) {}};
+  }
+
+private:
+  int* turns_;
+};
+
+#ifndef __clang__
+struct labelled : caf::event_based_actor, virtual label {
+  labelled(caf::actor_config& cfg, const assignment&);
+};
+
+static_assert(!detail::gateable<labelled, assignment>);
+#endif
+
 struct fixture : test::pool_world {
   caf::actor worker;
   std::shared_ptr<test::witness> end;
@@ -201,6 +235,12 @@ BOOST_AUTO_TEST_CASE(a_worker_that_finishes_too_late_ends_with_the_loss) {
   }));
   flood();
   check_ended();
+}
+
+BOOST_AUTO_TEST_CASE(a_class_keeps_its_own_resume) {
+  start(worker_of<traced>(&handled));
+  flood();
+  BOOST_TEST(handled > 0);
 }
 
 // contract 132

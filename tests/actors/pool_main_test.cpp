@@ -4,6 +4,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include <algorithm>
+#include <atomic>
 #include <csignal>
 #include <thread>
 
@@ -50,6 +52,23 @@ BOOST_AUTO_TEST_CASE(a_signal_stops_the_pool_in_good_order) {
   BOOST_TEST(pool_main(sys, lease, {"w"}, work) == 0);
   check_saved_and_released();
   BOOST_TEST((std::signal(SIGTERM, SIG_DFL) == SIG_DFL));
+}
+
+// contract 350
+BOOST_AUTO_TEST_CASE(a_signal_reaches_workers_that_occupy_the_whole_scheduler) {
+  auto threads = std::max(std::thread::hardware_concurrency(), 4u);
+  std::vector<std::string> units;
+  while (units.size() < threads)
+    units.push_back(std::to_string(units.size()));
+  std::atomic<unsigned> begun{0};
+  std::atomic<unsigned> not_told{0};
+  auto work = worker_from([&](caf::event_based_actor*, const assignment& job) {
+    if (++begun == threads)
+      std::raise(SIGTERM);
+    not_told += job.control->wait_for(30s) ? 1 : 0;
+  });
+  BOOST_TEST(pool_main(sys, lease, units, work) == 0);
+  BOOST_TEST(not_told == 0u);
 }
 
 // contract 350

@@ -201,12 +201,12 @@ void quit_with(caf::scheduled_actor* self, caf::abstract_actor* whom) {
 
 std::shared_ptr<gate> gate::make(caf::strong_actor_ptr hold,
                                  lease_window_ptr window,
-                                 std::atomic<bool>* busy) {
+                                 std::atomic<int>* busy) {
   auto result = std::make_shared<gate>();
   result->hold_ = std::move(hold);
   result->window_ = std::move(window);
-  if (busy != nullptr)
-    result->busy_ = busy;
+  result->busy_ = busy;
+  result->set_busy(true);
   // What is attached first is told last.
   result->hold_->get()->attach_functor(
     [weak = std::weak_ptr{result}](const caf::error& reason) {
@@ -216,7 +216,12 @@ std::shared_ptr<gate> gate::make(caf::strong_actor_ptr hold,
   return result;
 }
 
+gate::~gate() {
+  leave();
+}
+
 void gate::install(caf::scheduled_actor* worker) {
+  leave();
 #if !LEASEHOLD_CAF_017
   gated_mailbox::of(worker).set_gate(this);
 #endif

@@ -31,11 +31,13 @@ public:
   };
 
   /// Call it before the worker is constructed, so that the gate hears of the
-  /// end of `hold` after all monitors of the worker. `busy` is true while a
-  /// handler runs; it belongs to `hold`, or is null.
+  /// end of `hold` after all monitors of the worker. `busy` counts the
+  /// constructor or handler while it runs; it belongs to `hold`, or is null.
   static std::shared_ptr<gate> make(caf::strong_actor_ptr hold,
                                     lease_window_ptr window,
-                                    std::atomic<bool>* busy);
+                                    std::atomic<int>* busy);
+
+  ~gate();
 
   /// For the constructor of the worker.
   void install(caf::scheduled_actor* worker);
@@ -50,7 +52,7 @@ public:
   /// Whether code of the worker may begin; if so, it runs until `leave`.
   bool enter() noexcept {
     auto open = is_open();
-    busy_->store(open, std::memory_order_relaxed);
+    set_busy(open);
     return open;
   }
 
@@ -59,7 +61,7 @@ public:
   }
 
   void leave() noexcept {
-    busy_->store(false, std::memory_order_relaxed);
+    set_busy(false);
   }
 
   const caf::strong_actor_ptr& hold() const noexcept {
@@ -67,14 +69,19 @@ public:
   }
 
 private:
+  void set_busy(bool value) noexcept {
+    if (std::exchange(is_busy_, value) != value && busy_ != nullptr)
+      busy_->fetch_add(value ? 1 : -1, std::memory_order_relaxed);
+  }
+
   verdict judge(caf::mailbox_element& x);
 
   void on_hold_down(const caf::error& reason);
 
   caf::strong_actor_ptr hold_;
   lease_window_ptr window_;
-  std::atomic<bool> own_busy_{false};
-  std::atomic<bool>* busy_ = &own_busy_;
+  std::atomic<int>* busy_ = nullptr;
+  bool is_busy_ = false;
   std::atomic<bool> hold_failed_{false};
 
   std::mutex mtx_;
@@ -109,7 +116,11 @@ public:
                                        std::size_t most) override {
     if (is_new_.load(std::memory_order_acquire) && !start(unit))
       return caf::resumable::done;
-    return base::resume(unit, most);
+    // A class may override CAF's function, or hide it by one of its own.
+    if constexpr (requires { this->Impl::resume(unit, most); })
+      return Impl::resume(unit, most);
+    else
+      return base::resume(unit, most);
   }
 
 #if LEASEHOLD_CAF_017
@@ -126,7 +137,6 @@ public:
         return end_now(this, gate_->why_closed());
     }
     auto result = caf::invoke_message_result::dropped;
-    // A class may override CAF's function, or hide it by one of its own.
     if constexpr (requires { result = this->Impl::consume(x); })
       result = Impl::consume(x);
     else
@@ -183,11 +193,30 @@ private:
   std::atomic<bool> is_new_{false};
 };
 
+// clang-format off
+/// Whether `T` has a virtual base with data, whose constructor a derived class
+/// would have to call in its place. Only g++ can tell.
+#if defined(__GNUC__) && !defined(__clang__)
+template <class T, class Base>
+inline constexpr bool is_plain_base
+  = sizeof(Base) <= sizeof(void*) || requires(Base* x) { (T*)x; };
+
+template <class T, class... Bases>
+inline constexpr bool are_plain_bases = (is_plain_base<T, Bases> && ...);
+
+template <class T>
+inline constexpr bool has_virtual_data = !are_plain_bases<T, __bases(T)...>;
+#else
+template <class T>
+inline constexpr bool has_virtual_data = false;
+#endif
+
 /// Whether `gated<Impl>` can be built from `Ts`.
 template <class Impl, class... Ts>
 inline constexpr bool gateable
-  = std::is_base_of_v<
-      caf::scheduled_actor,
-      Impl> && !std::is_final_v<Impl> && std::is_constructible_v<Impl, caf::actor_config&, Ts...>;
+  = std::is_base_of_v<caf::scheduled_actor, Impl>
+    && !std::is_final_v<Impl> && !has_virtual_data<Impl>
+    && std::is_constructible_v<Impl, caf::actor_config&, Ts...>;
+// clang-format on
 
 } // namespace leasehold::detail

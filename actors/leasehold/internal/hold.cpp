@@ -19,7 +19,7 @@ bool hold::is_watched() {
     [this] { return attachables_head_ && attachables_head_->next; });
 }
 
-std::atomic<bool>* hold::busy_flag(const hold_actor& whom) {
+std::atomic<int>* hold::busy_count(const hold_actor& whom) {
   auto* ours = dynamic_cast<hold*>(caf::actor_cast<caf::abstract_actor*>(whom));
   return ours != nullptr ? &ours->busy_ : nullptr;
 }

@@ -19,16 +19,16 @@ public:
   /// does not reveal whether such a monitor is still alive.
   bool is_watched();
 
-  /// True while the worker of this lease runs a handler, if it has a gate. Null
-  /// if `whom` is not one of ours.
-  static std::atomic<bool>* busy_flag(const hold_actor& whom);
+  /// How many handlers behind a gate are running under this lease. Null if
+  /// `whom` is not one of ours.
+  static std::atomic<int>* busy_count(const hold_actor& whom);
 
 protected:
   token answer() const override;
 
 private:
   token tok_;
-  std::atomic<bool> busy_{false};
+  std::atomic<int> busy_{0};
 };
 
 } // namespace leasehold::internal

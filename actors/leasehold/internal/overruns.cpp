@@ -12,8 +12,8 @@ namespace leasehold::internal {
 namespace {
 
 bool is_busy(const keep& x) {
-  auto* busy = hold::busy_flag(x.hold);
-  return busy != nullptr && busy->load(std::memory_order_relaxed);
+  auto* busy = hold::busy_count(x.hold);
+  return busy != nullptr && busy->load(std::memory_order_relaxed) > 0;
 }
 
 void report_overrun(const keep& lost, const lease_options& options) {
