@@ -2,6 +2,7 @@
 #include "leasehold/lease_window.hpp"
 
 #include <algorithm>
+#include <ctime>
 
 namespace leasehold {
 
@@ -9,6 +10,23 @@ ec lease_window::why_lost() const noexcept {
   if (auto why = lost_.load(std::memory_order_acquire); why != ec::none)
     return why;
   return clock_->now() < end() ? ec::none : ec::lease_window_exhausted;
+}
+
+bool lease_window::held_cheaply(std::int64_t& safe_tick) const noexcept {
+  // Ten times the longest tick.
+  constexpr std::chrono::milliseconds reserve{100};
+  static const auto* const machine = &system_window_clock();
+  if (clock_ != machine)
+    return held();
+  // Only compared for equality. Of the coarse clocks, it alone sees a suspend.
+  timespec coarse{};
+  clock_gettime(CLOCK_REALTIME_COARSE, &coarse);
+  auto tick = std::int64_t{coarse.tv_sec} * 1'000'000'000 + coarse.tv_nsec;
+  if (tick == safe_tick && tick != 0)
+    return lost_.load(std::memory_order_acquire) == ec::none;
+  auto rest = left();
+  safe_tick = rest > reserve ? tick : 0;
+  return rest > rest.zero();
 }
 
 std::chrono::nanoseconds lease_window::left() const noexcept {

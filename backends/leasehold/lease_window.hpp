@@ -5,6 +5,7 @@
 #include "leasehold/error.hpp"
 
 #include <atomic>
+#include <cstdint>
 #include <memory>
 
 namespace leasehold {
@@ -33,6 +34,11 @@ public:
   bool held() const noexcept {
     return why_lost() == ec::none;
   }
+
+  /// The same for a caller that looks millions of times a second, and keeps
+  /// `safe_tick`, at first 0, between its calls. While much of the window is
+  /// left, it reads the exact clock once for each tick of the kernel.
+  bool held_cheaply(std::int64_t& safe_tick) const noexcept;
 
   /// `none` while held; otherwise why not. A window that nobody marked but
   /// whose end has passed reads as lease_window_exhausted.

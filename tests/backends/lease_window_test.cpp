@@ -65,4 +65,22 @@ BOOST_AUTO_TEST_CASE(the_end_stays_readable_after_a_loss) {
   BOOST_TEST((aut.until_end() == 10s));
 }
 
+BOOST_AUTO_TEST_CASE(the_cheap_look_is_never_late) {
+  using namespace std::chrono_literals;
+  auto& machine = system_window_clock();
+  lease_window closing{machine, machine.now() + 150ms};
+  std::int64_t tick = 0;
+  auto late = 0;
+  for (auto is_held = true; is_held;) {
+    auto was_held = closing.held();
+    is_held = closing.held_cheaply(tick);
+    late += is_held && !was_held ? 1 : 0;
+  }
+  BOOST_TEST(late == 0);
+  lease_window fenced{machine, machine.now() + 1h};
+  BOOST_TEST(fenced.held_cheaply(tick));
+  fenced.lose(ec::fenced);
+  BOOST_TEST(!fenced.held_cheaply(tick));
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -201,12 +201,12 @@ void quit_with(caf::scheduled_actor* self, caf::abstract_actor* whom) {
 
 std::shared_ptr<gate> gate::make(caf::strong_actor_ptr hold,
                                  lease_window_ptr window,
-                                 std::atomic<int>* busy) {
+                                 std::shared_ptr<std::atomic<bool>> busy) {
   auto result = std::make_shared<gate>();
   result->hold_ = std::move(hold);
   result->window_ = std::move(window);
-  result->busy_ = busy;
-  result->set_busy(true);
+  result->busy_ = std::move(busy);
+  result->busy_->store(true, std::memory_order_relaxed);
   // What is attached first is told last.
   result->hold_->get()->attach_functor(
     [weak = std::weak_ptr{result}](const caf::error& reason) {
@@ -230,7 +230,7 @@ void gate::install(caf::scheduled_actor* worker) {
 }
 
 caf::error gate::why_closed() {
-  if (is_open())
+  if (!hold_failed_.load(std::memory_order_acquire) && window_->held())
     return {};
   std::lock_guard guard{mtx_};
   return reason_ ? reason_ : fail(window_->why_lost());

@@ -31,28 +31,25 @@ public:
   };
 
   /// Call it before the worker is constructed, so that the gate hears of the
-  /// end of `hold` after all monitors of the worker. `busy` counts the
-  /// constructor or handler while it runs; it belongs to `hold`, or is null.
+  /// end of `hold` after all monitors of the worker. `busy` is true while the
+  /// constructor or a handler runs.
   static std::shared_ptr<gate> make(caf::strong_actor_ptr hold,
                                     lease_window_ptr window,
-                                    std::atomic<int>* busy);
+                                    std::shared_ptr<std::atomic<bool>> busy);
 
   ~gate();
 
   /// For the constructor of the worker.
   void install(caf::scheduled_actor* worker);
 
-  bool is_open() const noexcept {
-    return !hold_failed_.load(std::memory_order_acquire) && window_->held();
-  }
-
   /// No error while it is open.
   caf::error why_closed();
 
   /// Whether code of the worker may begin; if so, it runs until `leave`.
   bool enter() noexcept {
-    auto open = is_open();
-    set_busy(open);
+    auto open = !hold_failed_.load(std::memory_order_acquire)
+                && window_->held_cheaply(safe_tick_);
+    busy_->store(open, std::memory_order_relaxed);
     return open;
   }
 
@@ -61,7 +58,7 @@ public:
   }
 
   void leave() noexcept {
-    set_busy(false);
+    busy_->store(false, std::memory_order_relaxed);
   }
 
   const caf::strong_actor_ptr& hold() const noexcept {
@@ -69,19 +66,14 @@ public:
   }
 
 private:
-  void set_busy(bool value) noexcept {
-    if (std::exchange(is_busy_, value) != value && busy_ != nullptr)
-      busy_->fetch_add(value ? 1 : -1, std::memory_order_relaxed);
-  }
-
   verdict judge(caf::mailbox_element& x);
 
   void on_hold_down(const caf::error& reason);
 
   caf::strong_actor_ptr hold_;
   lease_window_ptr window_;
-  std::atomic<int>* busy_ = nullptr;
-  bool is_busy_ = false;
+  std::int64_t safe_tick_ = 0;
+  std::shared_ptr<std::atomic<bool>> busy_;
   std::atomic<bool> hold_failed_{false};
 
   std::mutex mtx_;

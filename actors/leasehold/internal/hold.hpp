@@ -4,6 +4,8 @@
 #include "leasehold/messages.hpp"
 
 #include <atomic>
+#include <forward_list>
+#include <memory>
 
 namespace leasehold::internal {
 
@@ -19,16 +21,19 @@ public:
   /// does not reveal whether such a monitor is still alive.
   bool is_watched();
 
-  /// How many handlers behind a gate are running under this lease. Null if
-  /// `whom` is not one of ours.
-  static std::atomic<int>* busy_count(const hold_actor& whom);
+  /// For a worker under this lease, to set while it runs a handler.
+  static std::shared_ptr<std::atomic<bool>>
+  new_busy_flag(const hold_actor& whom);
+
+  /// Whether any of those flags is set.
+  static bool is_busy(const hold_actor& whom);
 
 protected:
   token answer() const override;
 
 private:
   token tok_;
-  std::atomic<int> busy_{0};
+  std::forward_list<std::shared_ptr<std::atomic<bool>>> busy_flags_;
 };
 
 } // namespace leasehold::internal

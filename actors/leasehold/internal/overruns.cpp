@@ -11,11 +11,6 @@ namespace leasehold::internal {
 
 namespace {
 
-bool is_busy(const keep& x) {
-  auto* busy = hold::busy_count(x.hold);
-  return busy != nullptr && busy->load(std::memory_order_relaxed) > 0;
-}
-
 void report_overrun(const keep& lost, const lease_options& options) {
   auto cause = lost.window->held() ? ec::lease_window_exhausted
                                    : lost.window->why_lost();
@@ -42,7 +37,7 @@ void overruns::clear() {
 }
 
 bool overruns::add(const keep& ended, time_point now) {
-  if (!is_busy(ended))
+  if (!hold::is_busy(ended.hold))
     return false;
   // A stop token may fire only as the window ends. Work that obeys it gets a
   // part of the margin to return, which is over before the lease is.
@@ -59,7 +54,7 @@ void overruns::check(caf::actor_id id, time_point now,
                      const lease_options& options) {
   auto node = watched_.extract(id);
   auto& x = node.mapped();
-  if (!is_busy(x.held))
+  if (!hold::is_busy(x.held.hold))
     return;
   if (now >= x.limit) {
     report_overrun(x.held, options);
