@@ -144,7 +144,7 @@ public:
     if constexpr (requires { this->Impl::cleanup(std::move(reason), host); })
       return Impl::cleanup(std::move(reason), host);
     else
-      return base::cleanup(std::move(reason), host);
+      return base::cleanup(std::move(reason), host); // NOLINT(*-virtual-call)
   }
 #else
   // The gate is in the mailbox. These actions bypass it.
