@@ -17,6 +17,12 @@ endforeach()
 # The limits that benchmarks compare with.
 add_subdirectory(bench/limit)
 
+# Only so that clang-tidy knows its flags.
+if(NOT LEASEHOLD_BUILD_BENCH)
+  add_library(gate_cost OBJECT EXCLUDE_FROM_ALL bench/gate_cost.cpp)
+  target_link_libraries(gate_cost PRIVATE leasehold::actors)
+endif()
+
 # A sanitizer would have to reach the builds of users, too.
 if(TARGET leasehold AND LEASEHOLD_INSTALL AND NOT LEASEHOLD_SANITIZE)
   add_subdirectory(consumer)
