@@ -23,6 +23,10 @@ leasehold_add_test(sql
     threads_test.cpp
   LINK leasehold::sql SOCI::sqlite3
   LABELS sql realtime)
+if(LEASEHOLD_SANITIZE MATCHES thread)
+  # The sanitizer has an operator new of its own.
+  set_source_files_properties(allocation_test.cpp PROPERTIES HEADER_FILE_ONLY ON)
+endif()
 
 leasehold_add_test(sql_postgres
   SOURCES postgres_test.cpp

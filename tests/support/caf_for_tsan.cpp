@@ -39,6 +39,17 @@ bool observe(void* x) {
   return true;
 }
 
+/// Stands for all mailboxes, for the messages that an ending actor drops.
+char any_mailbox;
+
+bool publish_mail(void* x) {
+  return publish(x) && publish(&any_mailbox);
+}
+
+bool observe_mail(void*) {
+  return observe(&any_mailbox);
+}
+
 bool observe_receiver(void* visitor) {
   return observe(
     static_cast<caf::blocking_actor::mailbox_visitor*>(visitor)->self);
@@ -76,10 +87,11 @@ bool is_last_counted(void* x) {
 // clang-format off
 LEASEHOLD_WRAP(launch, "_ZN3caf15scheduled_actor6launchEPNS_14execution_unitEbb", publish, nothing)
 LEASEHOLD_WRAP(activate, "_ZN3caf15scheduled_actor8activateEPNS_14execution_unitE", observe, publish)
-LEASEHOLD_WRAP(enqueue, "_ZN3caf15scheduled_actor7enqueueESt10unique_ptrINS_15mailbox_elementENS_6detail8disposerEEPNS_14execution_unitE", publish, nothing)
+LEASEHOLD_WRAP(enqueue, "_ZN3caf15scheduled_actor7enqueueESt10unique_ptrINS_15mailbox_elementENS_6detail8disposerEEPNS_14execution_unitE", publish_mail, nothing)
 LEASEHOLD_WRAP(handle, "_ZN3caf15scheduled_actor10reactivateERNS_15mailbox_elementE", observe, publish)
 LEASEHOLD_WRAP(clean_up, "_ZN3caf15scheduled_actor7cleanupEONS_5errorEPNS_14execution_unitE", observe, nothing)
-LEASEHOLD_WRAP(enqueue_blocking, "_ZN3caf14blocking_actor7enqueueESt10unique_ptrINS_15mailbox_elementENS_6detail8disposerEEPNS_14execution_unitE", publish, nothing)
+LEASEHOLD_WRAP(bounce, "_ZNK3caf6detail20sync_request_bouncerclERKNS_15mailbox_elementE", observe_mail, nothing)
+LEASEHOLD_WRAP(enqueue_blocking, "_ZN3caf14blocking_actor7enqueueESt10unique_ptrINS_15mailbox_elementENS_6detail8disposerEEPNS_14execution_unitE", publish_mail, nothing)
 LEASEHOLD_WRAP(handle_blocking, "_ZN3caf14blocking_actor15mailbox_visitorclERNS_15mailbox_elementE", observe_receiver, nothing)
 LEASEHOLD_WRAP(set_timer, "_ZN3caf6detail23thread_safe_actor_clock4pushEPNS0_18simple_actor_clock5eventE", publish, nothing)
 LEASEHOLD_WRAP(fire_timer, "_ZN3caf6detail18simple_actor_clock4shipERNS1_13delayed_eventE", observe, nothing)
