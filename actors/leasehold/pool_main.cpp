@@ -85,13 +85,15 @@ caf::expected<pool_result> run_pool_here(caf::actor_system& sys,
     return pool.error();
   caf::expected<pool_result> result{pool_result{}};
   caf::scoped_actor self{sys};
+  auto listener = listen([&](stop_mode how) {
+    stopping.request_stop();
+    post_anon(*pool, stop_pool{how});
+  });
   // No timeout: work may take days.
   auto answer = post(self, run_pool{}).request(*pool, caf::infinite);
-  // Must follow the request, or there would be nothing to stop.
-  auto listener = listen([&](stop_mode how) {
-    post_anon(*pool, stop_pool{how});
-    stopping.request_stop();
-  });
+  // An earlier stop found nothing running.
+  if (stopping.stop_requested())
+    post_anon(*pool, stop_pool{});
   // NOLINTNEXTLINE(performance-move-const-arg): CAF 1.x needs an rvalue.
   std::move(answer).receive([&](const pool_result& got) { result = got; },
                             [&](const caf::error& why) { result = why; });
