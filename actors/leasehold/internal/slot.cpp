@@ -199,6 +199,8 @@ void slot::on_exit() {
   single_.reset();
   pool_ = nullptr;
   judge_ = nullptr;
+  // A timer may keep this object for a whole grace, but not its LEASE.
+  options_.reset();
 }
 
 void slot::stop(stop_mode how) {
