@@ -150,8 +150,8 @@ private:
     /// Calls of this round that are not answered yet.
     std::size_t missing = 0;
     bool releases = false;
-    /// It has made a round, which may have had to connect and prepare.
-    bool warm = false;
+    /// It makes at least one round that counts, however short the span.
+    bool has_begun = false;
   };
 
   bool is_over() const {
@@ -196,18 +196,20 @@ private:
   void begin() {
     watch_.start();
     missing_ = callers_.size();
-    for (auto& c : callers_)
+    for (auto& c : callers_) {
+      c.has_begun = false;
       next(c);
+    }
   }
 
   void next(caller& c) {
     // What was acquired is released first.
-    if ((counts_ ? is_over() : c.warm) && !c.releases) {
+    if (c.has_begun && (!counts_ || is_over()) && !c.releases) {
       if (--missing_ == 0)
         finish_rounds();
       return;
     }
-    c.warm = true;
+    c.has_begun = true;
     auto count = std::min(options_.batch, c.units.size());
     c.missing = count;
     auto began = steady_clock::now();
@@ -229,7 +231,7 @@ private:
       c.first = (c.first + count) % c.units.size();
   }
 
-  /// The first round of all callers does not count.
+  /// The first round of all callers does not count: it may have had to connect.
   void finish_rounds() {
     if (!std::exchange(counts_, true) && report_.code == ec::none && !stop_) {
       begin();
