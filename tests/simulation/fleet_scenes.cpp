@@ -138,10 +138,14 @@ private:
       auto& before = ends[x.work];
       if (!before.empty())
         gaps.push_back(x.began - before.back());
-      expect(before.size() <= 3, "moves", x.work,
-             "moved more than three times");
+      expect(before.size() <= 4, "moves", x.work, "moved more than four times");
       before.push_back(x.ended);
     }
+    // Each restart leaves behind the one unit that does not divide evenly. If
+    // that is the same unit twice, the third restart moves it there and back.
+    auto moved_four_times = [](auto& x) { return x.second.size() > 4; };
+    expect(std::ranges::count_if(ends, moved_four_times) <= 1, "moves", {},
+           "several units moved more than three times");
     std::ranges::sort(gaps);
     expect(gaps.size() <= 90, "moves", {}, "more than 90 moves");
     expect(gaps.back() < 500 * millisecond, "covered", {},
