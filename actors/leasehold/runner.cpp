@@ -39,7 +39,7 @@ public:
       return;
     holder_id_ = facts->holder_id;
     if (io_.emplace(this, *facts).store())
-      lookout_.emplace(*io_, fleet::wish_prefix, wish_poll,
+      lookout_.emplace(*io_, wish_prefix, wish_poll,
                        [this](const fleet::lookout::news& x) {
                          if (x.former != nullptr
                              || (x.is_poll && !lookout_->seen().wishes.empty()))

@@ -19,6 +19,9 @@ inline constexpr std::string_view reserved_prefix = "leasehold:";
 /// The leases that pools hold as members of a fleet.
 inline constexpr std::string_view member_prefix = "leasehold:member/";
 
+/// Pauses, handovers and drains. They stay in force when their writer dies.
+inline constexpr std::string_view wish_prefix = "leasehold:wish/";
+
 /// Says what is wrong with a work ID or holder ID, or returns an empty view if
 /// it is good: valid UTF-8 without NUL, 1 to 512 bytes. IDs are compared byte
 /// by byte on every store: no case folding, no normalisation, no trimming.

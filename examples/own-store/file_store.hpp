@@ -142,7 +142,7 @@ public:
     table all{folder_};
     sweep_result result;
     result.deleted = std::erase_if(all.records, [&](auto& x) {
-      return is_swept(x.second, query, clock_());
+      return is_swept(x.first, x.second, query, clock_());
     });
     all.commit();
     return result;

@@ -48,8 +48,9 @@ public:
 
   backend::sweep_result sweep(const backend::sweep_query& query) override {
     backend::sweep_result result;
-    result.deleted = std::erase_if(
-      rows_, [&](auto& x) { return is_swept(x.second, query, clock_()); });
+    result.deleted = std::erase_if(rows_, [&](auto& x) {
+      return is_swept(x.first, x.second, query, clock_());
+    });
     return result;
   }
 

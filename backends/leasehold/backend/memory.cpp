@@ -71,10 +71,7 @@ sweep_result memory_store::sweep(const sweep_query& query) {
   auto now = data_->clock();
   sweep_result result;
   result.deleted = std::erase_if(data_->rows, [&](const auto& entry) {
-    // A wish stays in force when its writer dies.
-    return is_swept(entry.second, query, now)
-           && (entry.second.released()
-               || !entry.first.starts_with("leasehold:wish/"));
+    return is_swept(entry.first, entry.second, query, now);
   });
   return result;
 }

@@ -239,6 +239,12 @@ outcome apply_operation(record& rec, std::int64_t& last_number,
   }
 }
 
+bool is_swept(std::string_view work_id, const record& rec,
+              const sweep_query& query, std::int64_t now) {
+  return is_swept(rec, query, now)
+         && (rec.released() || !work_id.starts_with(wish_prefix));
+}
+
 bool is_swept(const record& rec, const sweep_query& query, std::int64_t now) {
   if (now - rec.updated_us <= query.retention.count())
     return false;

@@ -378,7 +378,7 @@ sweep_result redis_store::sweep(const sweep_query& query) {
     words.add(query.retention.count());
     words.add(query.include_expired ? "1" : "0");
     words.add(page);
-    words.add(keys_.prefix + "leasehold:wish/");
+    words.add(keys_.prefix + std::string{wish_prefix});
     auto got = run(sweep_script, table, words);
     if (!got.ok()) {
       auto why = explain(got, true);

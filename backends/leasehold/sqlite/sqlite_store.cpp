@@ -524,7 +524,7 @@ sweep_result sqlite_store::sweep(const sweep_query& query) {
       long long oldest = before - query.retention.count();
       long long expired = query.include_expired ? 1 : 0;
       auto limit = page;
-      std::string wishes = "leasehold:wish/*";
+      auto wishes = std::string{wish_prefix} + '*';
       std::string work_id;
       auto& table = options_.table;
       statement stmt

@@ -5,14 +5,13 @@
 #pragma once
 
 #include "leasehold/fleet/view.hpp"
+#include "leasehold/identifier.hpp"
 
 #include <optional>
 #include <string>
 #include <vector>
 
 namespace leasehold::fleet {
-
-inline constexpr std::string_view wish_prefix = "leasehold:wish/";
 
 /// How long a writer that dies keeps others from the same wish.
 inline constexpr duration writer_ttl = std::chrono::seconds{5};
