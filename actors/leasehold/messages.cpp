@@ -26,47 +26,6 @@ bool from_integer(std::uint8_t raw, stop_mode& x) {
 
 } // namespace leasehold
 
-namespace leasehold::fleet {
-
-namespace {
-
-template <auto last, class Enum>
-bool up_to(std::uint8_t raw, Enum& x) {
-  if (raw > static_cast<std::uint8_t>(last))
-    return false;
-  x = static_cast<Enum>(raw);
-  return true;
-}
-
-template <class Enum>
-bool by_name(std::string_view name, Enum& x) {
-  Enum candidate{};
-  for (std::uint8_t raw = 0; from_integer(raw, candidate); ++raw)
-    if (to_string(candidate) == name)
-      return from_integer(raw, x);
-  return false;
-}
-
-} // namespace
-
-bool from_integer(std::uint8_t raw, wish_kind& x) {
-  return up_to<wish_kind::drain>(raw, x);
-}
-
-bool from_string(std::string_view name, wish_kind& x) {
-  return by_name(name, x);
-}
-
-bool from_integer(std::uint8_t raw, handover_result& x) {
-  return up_to<handover_result::lapsed>(raw, x);
-}
-
-bool from_string(std::string_view name, handover_result& x) {
-  return by_name(name, x);
-}
-
-} // namespace leasehold::fleet
-
 namespace leasehold::internal {
 
 namespace {

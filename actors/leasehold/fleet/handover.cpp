@@ -188,14 +188,23 @@ private:
   std::map<std::string, handed_unit> results_;
 };
 
+constexpr internal::enum_names<8> handover_results{
+  "handover_result",
+  {"moved", "not_held", "in_place", "ended", "no_successor", "ignored",
+   "silent", "lapsed"}};
+
 } // namespace
 
 std::string to_string(handover_result x) {
-  return internal::enum_names<8>{"handover_result",
-                                 {"moved", "not_held", "in_place", "ended",
-                                  "no_successor", "ignored", "silent",
-                                  "lapsed"}}
-    .to_string(x);
+  return handover_results.to_string(x);
+}
+
+bool from_string(std::string_view name, handover_result& x) {
+  return handover_results.from_string(name, x);
+}
+
+bool from_integer(std::uint8_t raw, handover_result& x) {
+  return handover_results.from_integer(raw, x);
 }
 
 blocking::result<handover_report> hand_over(backend::store& store,

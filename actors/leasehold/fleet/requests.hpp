@@ -108,6 +108,10 @@ enum class handover_result : std::uint8_t {
 
 std::string to_string(handover_result x);
 
+bool from_string(std::string_view name, handover_result& x);
+
+bool from_integer(std::uint8_t raw, handover_result& x);
+
 struct handed_unit {
   std::string work_id{};
   handover_result result = handover_result::not_held;

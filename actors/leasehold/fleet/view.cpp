@@ -10,9 +10,23 @@
 
 namespace leasehold::fleet {
 
+namespace {
+
+constexpr internal::enum_names<3> wish_kinds{"wish_kind",
+                                             {"pause", "handover", "drain"}};
+
+} // namespace
+
 std::string to_string(wish_kind x) {
-  return internal::enum_names<3>{"wish_kind", {"pause", "handover", "drain"}}
-    .to_string(x);
+  return wish_kinds.to_string(x);
+}
+
+bool from_string(std::string_view name, wish_kind& x) {
+  return wish_kinds.from_string(name, x);
+}
+
+bool from_integer(std::uint8_t raw, wish_kind& x) {
+  return wish_kinds.from_integer(raw, x);
 }
 
 std::string describe(const wish& x) {

@@ -72,6 +72,10 @@ enum class wish_kind : std::uint8_t {
 
 std::string to_string(wish_kind x);
 
+bool from_string(std::string_view name, wish_kind& x);
+
+bool from_integer(std::uint8_t raw, wish_kind& x);
+
 /// A grant that is to be handed over.
 struct transfer {
   std::string from{};

@@ -235,14 +235,6 @@ LEASEHOLD_INSPECT(sweep_event, field("retention", x.retention),
 
 namespace fleet {
 
-bool from_string(std::string_view name, wish_kind& x);
-
-bool from_integer(std::uint8_t raw, wish_kind& x);
-
-bool from_string(std::string_view name, handover_result& x);
-
-bool from_integer(std::uint8_t raw, handover_result& x);
-
 LEASEHOLD_INSPECT(member, field("id", x.id), field("number", x.number),
                   field("pool", x.pool), field("holder_id", x.holder_id),
                   field("contact", x.contact), field("version", x.version),
