@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/internal/slot.hpp"
 
-#include "leasehold/compat/placement.hpp"
+#include "leasehold/internal/closer.hpp"
 #include "leasehold/internal/invariant.hpp"
 #include "leasehold/retry.hpp"
 
@@ -29,11 +29,6 @@ constexpr int kill_step = 2;
 
 constexpr const char* stopped_early = "it was stopped before it began";
 
-ec cleanup_code(const caf::error& err) {
-  return err == caf::sec::request_timeout ? ec::deadline_exceeded
-                                          : code_of(err);
-}
-
 // A LEASE that has ended will not come back.
 bool has_ended(const caf::error& err) {
   return err == caf::sec::request_receiver_down;
@@ -50,60 +45,6 @@ work_result result_of(const caf::error& reason) {
   return {ec::work_failed, "the worker ended: " + caf::to_string(reason),
           std::nullopt};
 }
-
-using closer_actor = typed_actor<caf::result<run_report>(wake)>;
-
-/// Stores the final state and then releases, once. Nothing renews the lease
-/// between the two, so the release must not wait for a turn of the SLOT. An
-/// error is that of the checkpoint; the report is about the release.
-class closer : public closer_actor::base {
-public:
-  closer(caf::actor_config& cfg, lease_actor lease, checkpoint_request state,
-         release_request release)
-    : closer_actor::base(cfg), lease_(std::move(lease)),
-      state_(std::move(state)), release_(std::move(release)) {
-    // nop
-  }
-
-protected:
-  behavior_type make_behavior() override {
-    return {[this](const wake&) -> caf::result<run_report> {
-      promise_ = make_response_promise<run_report>();
-      auto result = promise_;
-      post(this, std::move(state_))
-        .request(lease_, caf::infinite)
-        .then([this](const confirmation&) { release(); },
-              [this](caf::error& err) { answer(std::move(err)); });
-      return result;
-    }};
-  }
-
-private:
-  void release() {
-    post(this, std::move(release_))
-      .request(lease_, caf::infinite)
-      .then([this](const confirmation&) { answer(run_report{}); },
-            [this](const caf::error& err) {
-              answer(failed_run(cleanup_code(err), render(err)));
-            });
-  }
-
-  template <class T>
-  void answer(T what) {
-    promise_.deliver(std::move(what));
-    quit();
-  }
-
-  void on_exit() override {
-    // The promise holds a reference to this actor.
-    promise_ = {};
-  }
-
-  lease_actor lease_;
-  checkpoint_request state_;
-  release_request release_;
-  caf::typed_response_promise<run_report> promise_;
-};
 
 } // namespace
 
@@ -505,8 +446,8 @@ bool slot::tries_again(ec got) {
 }
 
 void slot::store_final_state() {
-  auto both = spawn_placed<closer>(
-    system(), senders_thread, options_->lease,
+  auto both = spawn_closer(
+    system(), options_->lease,
     checkpoint_request{run_->held.tok, run_->result->state}, to_release());
   post(this, wake{})
     .request(both, run_->cleanup_end - clock().now())

@@ -18,8 +18,7 @@ namespace {
 constexpr std::size_t max_member_bytes = std::size_t{32} * 1024;
 
 bool needs_only_wishes(const backend::list_query& x) {
-  return (x.work_id.empty() ? x.prefix : x.work_id)
-    .starts_with(fleet::wish_prefix);
+  return (x.work_id.empty() ? x.prefix : x.work_id).starts_with(wish_prefix);
 }
 
 bool selects(const backend::list_query& x, const std::string& work_id) {
@@ -69,8 +68,7 @@ void fleet_screen::conceal(backend::outcome& got) {
 }
 
 void fleet_screen::conceal(std::string& work_id) {
-  work_id
-    = work_id.starts_with(member_prefix) ? member_prefix : fleet::wish_prefix;
+  work_id = work_id.starts_with(member_prefix) ? member_prefix : wish_prefix;
 }
 
 std::optional<backend::list_query>
@@ -83,7 +81,7 @@ fleet_screen::source_for(const backend::list_query& wanted) {
     return std::nullopt;
   auto result = fleet::view_query();
   if (needs_only_wishes(wanted))
-    result.prefix = fleet::wish_prefix;
+    result.prefix = wish_prefix;
   result.with_details = wanted.with_details;
   result.with_history = wanted.with_history;
   return result;
