@@ -12,3 +12,6 @@ foreach(name architecture contract layering links log_events readme_code rooms)
   leasehold_add_lint(${name})
 endforeach()
 leasehold_add_lint(new_files "${PROJECT_BINARY_DIR}")
+# It takes the processor time that tests in real time leave.
+set_tests_properties(lint.new_files PROPERTIES
+  LABELS "lint;background" COST 1000 TIMEOUT 3600)

@@ -62,6 +62,7 @@ def main():
         print(f"commit {BASE} is not in this checkout, so nobody knows which "
               "files are new; git fetch --unshallow brings it")
         return 77
+    os.nice(19)
     files = new_files(root)
     cpp = [root / x for x in files if x.endswith((".cpp", ".hpp"))]
     units, unbuilt = tidy.units(build, cpp)

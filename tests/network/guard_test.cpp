@@ -443,7 +443,7 @@ BOOST_AUTO_TEST_CASE(a_group_learns_only_the_wishes_that_concern_it) {
   auto server = serve(group);
   auto store = open(server->address());
   auto query = fleet::view_query();
-  for (auto prefix : {reserved_prefix, fleet::wish_prefix}) {
+  for (auto prefix : {reserved_prefix, wish_prefix}) {
     query.prefix = prefix;
     auto got = store->list(query);
     std::set<std::string> seen;
