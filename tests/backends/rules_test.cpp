@@ -72,4 +72,13 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST((refusals > 500 && last_number > 100));
 }
 
+BOOST_AUTO_TEST_CASE(a_sweep_spares_a_wish_whose_writer_died) {
+  sweep_query query{1us, true};
+  record rec;
+  BOOST_TEST(is_swept("job", rec, query, 10));
+  BOOST_TEST(!is_swept("leasehold:wish/pause/", rec, query, 10));
+  rec.exit = exit_mode::retired;
+  BOOST_TEST(is_swept("leasehold:wish/pause/", rec, query, 10));
+}
+
 BOOST_AUTO_TEST_SUITE_END()

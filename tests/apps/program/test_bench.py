@@ -54,6 +54,12 @@ class Bench(worlds.ProgramTest):
             self.assertGreaterEqual(x["calls"], 5000)
         self.assertEqual(self.rows(), [])
 
+    def test_each_caller_is_measured_however_short_the_time(self):
+        got = self.world.run("bench", "renew", "--for", "10ms", "--callers",
+                             "5000", "-o", "json", "--timeout", "1m")
+        self.assertEqual((got.code, got.err), (0, ""))
+        self.assertGreaterEqual(got.json()["operations"][0]["calls"], 5000)
+
     def test_a_table_for_people(self):
         got = self.world.run("bench", "renew", "release", "--for", "50ms")
         self.assertEqual((got.code, got.err), (0, ""))
