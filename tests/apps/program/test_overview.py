@@ -2,15 +2,13 @@
 """`top`, `list` on a terminal, and what looking costs the store."""
 
 import concurrent.futures
-import contextlib
 import re
-import socket
 import subprocess
-import threading
 import urllib.request
 
 import troubles
 import worlds
+from proxies import Proxy
 from worlds import now, wait_for
 
 
@@ -146,39 +144,6 @@ class OnATerminal(troubles.TroubledFleet):
             self.assertEqual(terminal.modes(), before, end)
 
 
-class CountingProxy:
-    """Between a program and the test's server. Notes when requests pass."""
-
-    def __init__(self, url):
-        host, port = re.search(r"([\w.]+):(\d+)(?=[/?]|$)", url).groups()
-        self.server = host, int(port)
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.url = url.replace(
-            f"{host}:{port}", "127.0.0.1:%d" % self.listener.getsockname()[1])
-        self.requests = []
-        threading.Thread(target=self.accept, daemon=True).start()
-
-    def accept(self):
-        with contextlib.suppress(OSError):
-            while True:
-                client = self.listener.accept()[0]
-                server = socket.create_connection(self.server)
-                for args in ((client, server, self.requests),
-                             (server, client, [])):
-                    threading.Thread(target=self.copy, args=args,
-                                     daemon=True).start()
-
-    def copy(self, source, sink, times):
-        with contextlib.suppress(OSError), sink:
-            while data := source.recv(1 << 20):
-                times.append(now())
-                sink.sendall(data)
-
-    def close(self):
-        self.listener.shutdown(socket.SHUT_RDWR)
-        self.listener.close()
-
-
 class CostOfLooking(troubles.TroubledFleet):
     stores = ("postgres", "mysql", "redis")
 
@@ -187,7 +152,7 @@ class CostOfLooking(troubles.TroubledFleet):
         pool = self.pool("a", ["true"], rerun="1h", pool={
             "work": {"range": "u{1..300}"}, "max-held": 4})
         pool.await_event("released", limit=30, count=300)
-        for_page, for_top = (CountingProxy(self.world.url) for _ in range(2))
+        for_page, for_top = (Proxy(self.world.url) for _ in range(2))
         self.addCleanup(for_page.close)
         self.addCleanup(for_top.close)
         address = self.serve(for_page.url)
