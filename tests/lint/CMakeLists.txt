@@ -11,6 +11,16 @@ endfunction()
 foreach(name architecture contract layering links log_events readme_code rooms)
   leasehold_add_lint(${name})
 endforeach()
+
+# A plugin needs the headers of the very clang-tidy that loads it.
+find_program(CLANG_TIDY clang-tidy)
+file(REAL_PATH "${CLANG_TIDY}" tidy)
+cmake_path(SET llvm NORMALIZE "${tidy}/../../include")
+if(EXISTS "${llvm}/clang-tidy" AND EXISTS "${llvm}/llvm" AND NOT LEASEHOLD_SANITIZE)
+  add_library(skip_libraries MODULE skip_libraries.cpp)
+  target_include_directories(skip_libraries SYSTEM PRIVATE "${llvm}")
+  target_compile_features(skip_libraries PRIVATE cxx_std_17)
+endif()
 leasehold_add_lint(new_files "${PROJECT_BINARY_DIR}")
 # It takes the processor time that tests in real time leave.
 set_tests_properties(lint.new_files PROPERTIES

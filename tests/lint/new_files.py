@@ -62,6 +62,10 @@ def main():
         print(f"commit {BASE} is not in this checkout, so nobody knows which "
               "files are new; git fetch --unshallow brings it")
         return 77
+    if not (build / tidy.PLUGIN).exists():
+        print(f"{build / tidy.PLUGIN} is not built; install libclang-14-dev "
+              "and llvm-14-dev, and build again without sanitizers")
+        return 1
     os.nice(19)
     files = new_files(root)
     cpp = [root / x for x in files if x.endswith((".cpp", ".hpp"))]
@@ -76,6 +80,8 @@ def main():
         jobs += [pool.submit(run, x) for x in script_linters(root, files)]
     problems = [x.result() for x in jobs if x.result()]
     problems += [f"{x} is not part of the build" for x in unbuilt]
+    if not tidy.finds_mistakes(root, build):
+        problems.append("clang-tidy overlooks a planted mistake")
     for problem in problems:
         print(problem)
     print(f"{len(files)} new files, {len(problems)} failed checks")

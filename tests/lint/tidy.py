@@ -18,6 +18,15 @@ TESTS = Path(__file__).resolve().parents[1]
 #: Steps per function. The default spends minutes per unit inside std::string.
 ANALYZER_BUDGET = ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000"]
 
+#: In the build folder; see skip_libraries.cpp.
+PLUGIN = "tests/lint/libskip_libraries.so"
+
+MISTAKE = """#include <string>
+namespace own {
+auto twice(std::string x) { auto y = std::move(x); return x + y; }
+}
+"""
+
 
 def compiled(build):
     """Yields the sources and the flags of each translation unit."""
@@ -60,11 +69,11 @@ def check(root, build, unit, flags, files):
     source.write_text(text)
     expanded = subprocess.run(["clang++", *flags, "-E", "-C", source],
                               capture_output=True).stdout
-    seen = "|".join(re.escape(str(x.relative_to(root))) for x in files
-                    if bytes(x) in expanded)
+    seen = "|".join(re.escape(str(x)) for x in files if bytes(x) in expanded)
     config = root / ".clang-tidy"
     command = ["clang-tidy", "--quiet", "--warnings-as-errors=*",
-               f"--config-file={config}", f"--header-filter=/({seen})$",
+               f"--load={build / PLUGIN}", "--checks=leasehold-*",
+               f"--config-file={config}", f"--header-filter=^({seen})$",
                str(source), "--", *flags, *ANALYZER_BUDGET]
     key = hashlib.sha256(expanded + config.read_bytes()
                          + repr(command).encode()).hexdigest()
@@ -76,3 +85,11 @@ def check(root, build, unit, flags, files):
         return f"clang-tidy {source}\n{got.stdout}{got.stderr}"
     passed.write_text(key)
     return ""
+
+
+def finds_mistakes(root, build):
+    """Whether the plugin leaves the project's own code to the checks."""
+    source = build / "mistake.cpp"
+    source.write_text(MISTAKE)
+    found = check(root, build, [source], ["-std=c++20"], [source])
+    return "bugprone-use-after-move" in found
