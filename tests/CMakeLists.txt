@@ -49,9 +49,10 @@ if(TARGET leasehold AND NOT LEASEHOLD_SANITIZE)
 
   # The last released program beside this one. Nodes need the same CAF.
   set(old "${CMAKE_CURRENT_BINARY_DIR}/released/bc6e999")
+  find_program(LEASEHOLD_QUICK_COMPILER NAMES clang++ c++)
   add_test(NAME released.bc6e999.build
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/released/build_program" bc6e999 "${old}"
-            "-DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER}"
+            "-DCMAKE_CXX_COMPILER=${LEASEHOLD_QUICK_COMPILER}"
             "-DCMAKE_PREFIX_PATH=${CMAKE_PREFIX_PATH}" "-DCAF_ROOT=${CAF_ROOT}"
             "-DCAF_DIR=${CAF_DIR}")
   set_tests_properties(released.bc6e999.build PROPERTIES
