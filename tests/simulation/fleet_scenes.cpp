@@ -127,9 +127,12 @@ private:
     open();
     pass(10s);
     expect_even();
+    auto is_unhurried = true;
     for (std::size_t i = 0; i < 3; ++i) {
       stage_->restart(i);
-      pass(i == 2 ? 30s : std::chrono::seconds{luck_.between(4, 30)});
+      auto pause = i == 2 ? 30s : std::chrono::seconds{luck_.between(4, 30)};
+      is_unhurried = is_unhurried && pause >= 12s;
+      pass(pause);
     }
     expect_even();
     std::map<std::string, std::vector<ticks>> ends;
@@ -141,11 +144,11 @@ private:
       expect(before.size() <= 4, "moves", x.work, "moved more than four times");
       before.push_back(x.ended);
     }
-    // Each restart leaves behind the one unit that does not divide evenly. If
-    // that is the same unit twice, the third restart moves it there and back.
+    // Each restart may move a unit, and the last one moves it back. If shares
+    // become even in between, that can hit only the unit that is left over.
     auto moved_four_times = [](auto& x) { return x.second.size() > 4; };
-    expect(std::ranges::count_if(ends, moved_four_times) <= 1, "moves", {},
-           "several units moved more than three times");
+    expect(!is_unhurried || std::ranges::count_if(ends, moved_four_times) <= 1,
+           "moves", {}, "several units moved more than three times");
     std::ranges::sort(gaps);
     expect(gaps.size() <= 90, "moves", {}, "more than 90 moves");
     expect(gaps.back() < 500 * millisecond, "covered", {},

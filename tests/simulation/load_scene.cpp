@@ -33,8 +33,10 @@ void check_all_are_kept(run_report& got) {
     if (x.kind == mark_kind::lost)
       got.violations.push_back(
         {"kept", x.work, x.at, x.by + " lost it, though it was only busy"});
+  // A release may overtake a renewal, which is then refused without harm.
   for (auto& x : got.story.calls)
-    if (x.code == ec::lease_expired && x.work.starts_with('p'))
+    if (x.code == ec::lease_expired && x.op != backend::op_kind::renew
+        && x.work.starts_with('p'))
       got.violations.push_back(
         {"kept", x.work, x.end, x.by + " let it lapse before its release"});
 }
