@@ -1,17 +1,8 @@
-# Schedules need no CAF, so that the configuration can check them.
-leasehold_add_component(schedule
-  ABOUT "Cron expressions"
-  HEADERS leasehold/fleet/schedule.hpp
-  SOURCES leasehold/fleet/schedule.cpp
-  PUBLIC leasehold::backends
-  PRIVATE date::date-tz)
-
 leasehold_sources(sources leasehold)
-list(FILTER sources EXCLUDE REGEX "/network/|/schedule.cpp$")
+list(FILTER sources EXCLUDE REGEX "/network/")
 leasehold_add_component(actors
   ABOUT "Actors, blocking calls and locks"
   HEADERS
-    leasehold/alarms.hpp
     leasehold/backend_actor.hpp
     leasehold/blocking.hpp
     leasehold/blocking/result.hpp
@@ -34,18 +25,6 @@ leasehold_add_component(actors
     leasehold/fleet/requests.hpp
     leasehold/fleet/view.hpp
     leasehold/fleet_actor.hpp
-    leasehold/hold.hpp
-    leasehold/internal/alarms.hpp
-    leasehold/internal/flow_limit.hpp
-    leasehold/internal/hold.hpp
-    leasehold/internal/inspectors.hpp
-    leasehold/internal/messages.hpp
-    leasehold/internal/overruns.hpp
-    leasehold/internal/renewal.hpp
-    leasehold/internal/router.hpp
-    leasehold/internal/run_end.hpp
-    leasehold/internal/store_requests.hpp
-    leasehold/internal/type_ids.hpp
     leasehold/leader.hpp
     leasehold/lease_actor.hpp
     leasehold/lease_options.hpp
@@ -59,16 +38,41 @@ leasehold_add_component(actors
     leasehold/open_lease.hpp
     leasehold/pool.hpp
     leasehold/pool_main.hpp
-    leasehold/renewal.hpp
     leasehold/retry.hpp
-    leasehold/router.hpp
-    leasehold/run_end.hpp
     leasehold/runner.hpp
     leasehold/slot.hpp
-    leasehold/store_requests.hpp
     leasehold/vacuum.hpp
     leasehold/work.hpp
     leasehold/worker.hpp
+  PRIVATE_HEADERS
+    leasehold/backend/flow_limit.hpp
+    leasehold/backend/router.hpp
+    leasehold/backend/store_requests.hpp
+    leasehold/protocol/alarms.hpp
+    leasehold/protocol/inspectors.hpp
+    leasehold/protocol/private_messages.hpp
+    leasehold/protocol/run_end.hpp
+    leasehold/protocol/type_ids.hpp
+    leasehold/renewal/hold.hpp
+    leasehold/renewal/overruns.hpp
+    leasehold/renewal/renewal.hpp
+  OLD_PATHS
+    alarms=protocol/alarms
+    hold=renewal/hold
+    renewal=renewal/renewal
+    router=backend/router
+    run_end=protocol/run_end
+    store_requests=backend/store_requests
+    internal/alarms=protocol/alarms
+    internal/flow_limit=backend/flow_limit
+    internal/hold=renewal/hold
+    internal/inspectors=protocol/inspectors
+    internal/messages=protocol/private_messages
+    internal/renewal=renewal/renewal
+    internal/router=backend/router
+    internal/run_end=protocol/run_end
+    internal/store_requests=backend/store_requests
+    internal/type_ids=protocol/type_ids
   SOURCES ${sources}
   PUBLIC leasehold::backends leasehold::schedule CAF::core)
 target_compile_definitions(leasehold_actors PRIVATE
@@ -76,7 +80,7 @@ target_compile_definitions(leasehold_actors PRIVATE
 
 # All folders instantiate the same CAF templates, so they share one unity unit.
 set_source_files_properties(${sources} PROPERTIES UNITY_GROUP actors_all)
-set_source_files_properties(leasehold/internal/type_ids.cpp PROPERTIES
+set_source_files_properties(leasehold/protocol/type_ids.cpp PROPERTIES
   SKIP_UNITY_BUILD_INCLUSION ON)
 
 include(leasehold/network/network.cmake)

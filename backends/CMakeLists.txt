@@ -1,11 +1,6 @@
-# The core needs no database client. Each store has a folder, and all the rest is
-# what the stores share.
-leasehold_sources(core_sources leasehold)
-set(shared_sources ${core_sources})
-set(core "^leasehold/([a-z_]+|backend/(memory|record_bytes|rules|store)|internal/(run_lines|text))[.]cpp$")
-list(FILTER core_sources INCLUDE REGEX "${core}")
-list(FILTER shared_sources EXCLUDE REGEX "${core}|/(mysql|postgres|redis|sqlite)/")
-
+# The core needs no database client.
+file(GLOB core_sources CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}"
+  leasehold/*.cpp leasehold/backend/*.cpp leasehold/support/*.cpp)
 leasehold_add_component(backends
   ABOUT "The types and rules of leases, and the memory store"
   HEADERS
@@ -18,7 +13,6 @@ leasehold_add_component(backends
     leasehold/error.hpp
     leasehold/exit_mode.hpp
     leasehold/identifier.hpp
-    leasehold/internal/enum_names.hpp
     leasehold/lease_window.hpp
     leasehold/nearest.hpp
     leasehold/observer.hpp
@@ -26,13 +20,25 @@ leasehold_add_component(backends
     leasehold/run_history.hpp
     leasehold/run_note.hpp
     leasehold/token.hpp
+  PRIVATE_HEADERS leasehold/support/enum_names.hpp
+  OLD_PATHS internal/enum_names=support/enum_names
   SOURCES ${core_sources})
+
+leasehold_add_component(schedule
+  ABOUT "Cron expressions"
+  HEADERS leasehold/schedule.hpp
+  OLD_PATHS fleet/schedule=schedule
+  SOURCES leasehold/schedule/schedule.cpp
+  PUBLIC leasehold::backends
+  PRIVATE date::date-tz)
 
 leasehold_add_component(json
   ABOUT "Checkpoints as JSON"
   HEADERS leasehold/codec/json.hpp
   PUBLIC leasehold::backends nlohmann_json::nlohmann_json)
 
+leasehold_sources(shared_sources leasehold/locks leasehold/session leasehold/sql
+  leasehold/transaction leasehold/url)
 leasehold_add_component(stores
   ABOUT "Store URLs, and checkpoints in SQL transactions"
   HEADERS
@@ -51,7 +57,7 @@ function(leasehold_add_store name folder)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${file}")
     set(dialect ${folder})
     file(READ "${file}" schema)
-    configure_file(leasehold/internal/schema_text.cpp.in ${folder}_text.cpp @ONLY)
+    configure_file(leasehold/sql/schema_text.cpp.in ${folder}_text.cpp @ONLY)
     list(APPEND sources "${CMAKE_CURRENT_BINARY_DIR}/${folder}_text.cpp")
   endif()
   leasehold_add_component(${name} STORE

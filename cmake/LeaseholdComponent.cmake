@@ -1,9 +1,10 @@
-# leasehold_sources(VARIABLE FOLDER)
+# leasehold_sources(VARIABLE FOLDER...)
 #
-# All sources below FOLDER, so that a new file needs no entry in a list.
-function(leasehold_sources variable folder)
+# All sources below the folders, so that a new file needs no entry in a list.
+function(leasehold_sources variable)
+  list(TRANSFORM ARGN APPEND "/*.cpp")
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS
-    RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" "${folder}/*.cpp")
+    RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" ${ARGN})
   set(${variable} ${sources} PARENT_SCOPE)
 endfunction()
 
@@ -28,7 +29,9 @@ endfunction()
 #   leasehold_add_component(actors
 #     ABOUT   "Actors, blocking calls and locks"
 #     HEADERS leasehold/messages.hpp ...     # relative to BASE, or this folder
-#     SOURCES leasehold/renewal.cpp ...
+#     PRIVATE_HEADERS ...                    # installed, but no interface
+#     OLD_PATHS hold=renewal/hold ...        # released include path = its file
+#     SOURCES leasehold/renewal/hold.cpp ...
 #     PUBLIC  leasehold::backends CAF::core
 #     PRIVATE ...)
 #
@@ -40,8 +43,8 @@ endfunction()
 # If leasehold_without_NAME is set, or a dependency is missing, the component is
 # left out: whatever links it fails to build, with the reason.
 function(leasehold_add_component name)
-  cmake_parse_arguments(arg "STORE" "ABOUT;BASE" "HEADERS;SOURCES;PUBLIC;PRIVATE"
-    ${ARGN})
+  cmake_parse_arguments(arg "STORE" "ABOUT;BASE"
+    "HEADERS;PRIVATE_HEADERS;OLD_PATHS;SOURCES;PUBLIC;PRIVATE" ${ARGN})
   set(target leasehold_${name})
   set_property(GLOBAL APPEND PROPERTY leasehold_components ${name})
   leasehold_why_not(why ${name} ${arg_PUBLIC} ${arg_PRIVATE})
@@ -65,8 +68,16 @@ function(leasehold_add_component name)
   endif()
   if(arg_HEADERS)
     list(TRANSFORM arg_HEADERS PREPEND "${arg_BASE}/")
-    target_sources(${target} ${scope} FILE_SET HEADERS
-      BASE_DIRS "${arg_BASE}" FILES ${arg_HEADERS})
+    list(TRANSFORM arg_PRIVATE_HEADERS PREPEND "${arg_BASE}/")
+    set(bases "${arg_BASE}")
+    set(forwarders)
+    if(arg_OLD_PATHS)
+      list(APPEND bases "${PROJECT_BINARY_DIR}/old_paths")
+      leasehold_forward(forwarders ${arg_OLD_PATHS})
+    endif()
+    target_sources(${target} ${scope} FILE_SET HEADERS BASE_DIRS ${bases}
+      FILES ${arg_HEADERS} ${arg_PRIVATE_HEADERS} ${forwarders})
+    set_target_properties(${target} PROPERTIES leasehold_headers "${arg_HEADERS}")
   endif()
   target_compile_features(${target} ${scope} cxx_std_20)
   target_link_libraries(${target} ${scope} ${arg_PUBLIC})
@@ -87,6 +98,19 @@ function(leasehold_add_component name)
   if(NOT PROJECT_IS_TOP_LEVEL)
     set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
   endif()
+endfunction()
+
+# Writes a header for each OLD=NEW that includes leasehold/NEW.hpp.
+function(leasehold_forward result)
+  set(files)
+  foreach(pair IN LISTS ARGN)
+    string(REGEX MATCH "(.*)=(.*)" pair "${pair}")
+    set(file "${PROJECT_BINARY_DIR}/old_paths/leasehold/${CMAKE_MATCH_1}.hpp")
+    file(CONFIGURE OUTPUT "${file}" CONTENT
+      "#pragma once\n\n#include \"leasehold/${CMAKE_MATCH_2}.hpp\"\n")
+    list(APPEND files "${file}")
+  endforeach()
+  set(${result} ${files} PARENT_SCOPE)
 endfunction()
 
 # The flag that makes a linker keep a store. It is one word, and works wherever

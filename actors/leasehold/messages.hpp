@@ -578,5 +578,5 @@ using lock_actor = typed_actor<
 } // namespace leasehold
 
 // What CAF needs to know about the types above.
-#include "leasehold/internal/inspectors.hpp"
-#include "leasehold/internal/type_ids.hpp"
+#include "leasehold/protocol/inspectors.hpp"
+#include "leasehold/protocol/type_ids.hpp"

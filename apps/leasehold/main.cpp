@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/cli/completion.hpp"
+#include "leasehold/cli/help.hpp"
+#include "leasehold/cli/words.hpp"
 #include "leasehold/command/check.hpp"
 #include "leasehold/command/command.hpp"
-#include "leasehold/command/completion.hpp"
-#include "leasehold/command/help.hpp"
-#include "leasehold/command/words.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/network/options.hpp"
 #include "leasehold/process/shortage.hpp"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/exit_mode.hpp"
 
-#include "leasehold/internal/enum_names.hpp"
+#include "leasehold/support/enum_names.hpp"
 
 namespace leasehold {
 

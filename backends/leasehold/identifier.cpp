@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/identifier.hpp"
 
-#include "leasehold/internal/text.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <cstdint>
 #include <cstring>

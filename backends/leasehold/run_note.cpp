@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/run_note.hpp"
 
-#include "leasehold/internal/enum_names.hpp"
-#include "leasehold/internal/text.hpp"
+#include "leasehold/support/enum_names.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <algorithm>
 #include <charconv>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/backend/router.hpp"
+#include "leasehold/backend/store_requests.hpp"
 #include "leasehold/backend_actor.hpp"
-#include "leasehold/internal/router.hpp"
-#include "leasehold/internal/store_requests.hpp"
 
 #include "support/lease_world.hpp"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // More calls at once than a store can answer within its time limit.
-#include "leasehold/internal/flow_limit.hpp"
+#include "leasehold/backend/flow_limit.hpp"
 
 #include "support/lease_world.hpp"
 

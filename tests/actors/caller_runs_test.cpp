@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/backend/backend_serializer.hpp"
 #include "leasehold/backend/memory.hpp"
-#include "leasehold/internal/backend_serializer.hpp"
 
 #include "support/world.hpp"
 

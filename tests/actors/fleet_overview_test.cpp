@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/fleet/internal/roster.hpp"
 #include "leasehold/fleet/overview.hpp"
+#include "leasehold/fleet/roster.hpp"
 
 #include "support/fleet_world.hpp"
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/memory.hpp"
-#include "leasehold/fleet/internal/records.hpp"
-#include "leasehold/fleet/internal/row_finder.hpp"
-#include "leasehold/fleet/internal/shares.hpp"
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/row_finder.hpp"
+#include "leasehold/pool/shares.hpp"
 #include "leasehold/random.hpp"
 
 #include <boost/test/unit_test.hpp>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/fleet/internal/records.hpp"
+#include "leasehold/fleet/records.hpp"
 
 #include "support/fleet_world.hpp"
 

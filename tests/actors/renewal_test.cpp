@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/internal/renewal.hpp"
+#include "leasehold/renewal/renewal.hpp"
 #include "leasehold/work.hpp"
 
 #include "support/lease_world.hpp"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/internal/run_end.hpp"
+#include "leasehold/protocol/run_end.hpp"
 
 #include <boost/test/unit_test.hpp>
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Units that have the same fencing token, as after a restore.
-#include "leasehold/internal/invariant.hpp"
-#include "leasehold/internal/renewal.hpp"
+#include "leasehold/protocol/invariant.hpp"
+#include "leasehold/renewal/renewal.hpp"
 
 #include "simulation/weak_store.hpp"
 #include "support/lease_world.hpp"

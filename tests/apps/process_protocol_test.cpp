@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/internal/text.hpp"
 #include "leasehold/process/base64.hpp"
 #include "leasehold/process/checkpoint/checkpoint_protocol.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <boost/test/unit_test.hpp>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/open.hpp"
-#include "leasehold/internal/url.hpp"
+#include "leasehold/url/url.hpp"
 
 #include "support/temporary_folder.hpp"
 

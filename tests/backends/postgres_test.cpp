@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What can go wrong with a server.
-#include "leasehold/internal/digests.hpp"
+#include "leasehold/backend/digests.hpp"
 
 #include "support/locked_row.hpp"
 #include "support/postgres.hpp"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/internal/text.hpp"
 #include "leasehold/run_history.hpp"
 #include "leasehold/run_note.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <boost/test/unit_test.hpp>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/internal/text.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <boost/test/unit_test.hpp>
 

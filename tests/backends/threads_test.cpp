@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/internal/session_opener.hpp"
-#include "leasehold/internal/store_threads.hpp"
+#include "leasehold/session/session_opener.hpp"
+#include "leasehold/session/store_threads.hpp"
 
 #include <boost/test/unit_test.hpp>
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What the program is called with, and what may come over a network of actors.
+#include "leasehold/cli/words.hpp"
 #include "leasehold/codec/binary.hpp"
 #include "leasehold/command/command.hpp"
-#include "leasehold/command/words.hpp"
 #include "leasehold/messages.hpp"
 
 #include "fuzz/driver.hpp"

@@ -8,13 +8,13 @@
 #include "leasehold/backend_actor.hpp"
 #include "leasehold/compat/network/inbox.hpp"
 #include "leasehold/fleet/control.hpp"
-#include "leasehold/fleet/internal/records.hpp"
-#include "leasehold/fleet/internal/roster.hpp"
-#include "leasehold/fleet/internal/shares.hpp"
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/roster.hpp"
 #include "leasehold/network/client.hpp"
 #include "leasehold/network/connect.hpp"
 #include "leasehold/network/node.hpp"
 #include "leasehold/network/rules.hpp"
+#include "leasehold/pool/shares.hpp"
 
 #include "support/printing.hpp"
 

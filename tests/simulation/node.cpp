@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "simulation/node.hpp"
 
+#include "leasehold/backend/backend_serializer.hpp"
 #include "leasehold/compat/placement.hpp"
-#include "leasehold/internal/backend_serializer.hpp"
 #include "leasehold/leader.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/lock_actor.hpp"

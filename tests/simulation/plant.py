@@ -13,112 +13,112 @@ import sys
 # again. BUG is true while the bug is switched on.
 BUGS = {
     "window_from_the_grant": (
-        "actors/leasehold/lease_actor.cpp",
+        "actors/leasehold/lease/lease_actor.cpp",
         "auto until = sent.window + lasts",
         "auto until = (BUG ? options_.clock->now() : sent.window) + lasts"),
     "renewal_survives_release": (
-        "actors/leasehold/lease_actor.cpp",
+        "actors/leasehold/lease/lease_actor.cpp",
         "post(this, drop_hold{x.hold_id, {}})",
         "if (!BUG) post(this, drop_hold{x.hold_id, {}})"),
     "waiter_is_forgotten": (
-        "actors/leasehold/internal/acquirer.cpp",
+        "actors/leasehold/lease/acquirer.cpp",
         "// Free from the first millisecond after the expiry on.",
         "if (BUG) return now + std::chrono::hours{1000};"),
     "window_from_the_renewal": (
-        "actors/leasehold/internal/renewal.cpp",
+        "actors/leasehold/renewal/renewal.cpp",
         "auto until = sent +",
         "auto until = (BUG ? options_.clock->now() : sent) +"),
     "loss_is_not_told": (
-        "actors/leasehold/internal/renewal.cpp",
+        "actors/leasehold/renewal/renewal.cpp",
         "send_exit(x.held.hold,",
         "if (!BUG) send_exit(x.held.hold,"),
     "loss_is_told_twice": (
-        "actors/leasehold/internal/renewal.cpp",
+        "actors/leasehold/renewal/renewal.cpp",
         "options_.observer->on_lost(x.held.tok, report);",
         "for (int i = BUG ? 0 : 1; i < 2; ++i)"
         " options_.observer->on_lost(x.held.tok, report);"),
     "stalled_request_blocks": (
-        "actors/leasehold/internal/renewal.cpp",
+        "actors/leasehold/renewal/renewal.cpp",
         "alarms_.set(id, x.in_flight ? next",
         "alarms_.set(id, x.in_flight ? (BUG ? time_point::max() : next)"),
     "retired_runs_again": (
-        "actors/leasehold/pool.cpp",
+        "actors/leasehold/pool/pool.cpp",
         "return x.phase == slot_phase::retired ||",
         "return (x.phase == slot_phase::retired && !BUG) ||"),
     "unit_does_not_return": (
-        "actors/leasehold/pool.cpp",
+        "actors/leasehold/pool/pool.cpp",
         "members_[pos->second].returns = true;",
         "members_[pos->second].returns = !BUG;"),
     "pause_never_ends": (
-        "actors/leasehold/pool.cpp",
+        "actors/leasehold/pool/pool.cpp",
         "alarms_.set(x.index,",
         "if (!BUG) alarms_.set(x.index,"),
     "stop_waits_for_a_lease": (
-        "actors/leasehold/internal/slot.cpp",
+        "actors/leasehold/slot/slot.cpp",
         "if (phase_ == slot_phase::acquiring) {",
         "if (phase_ == slot_phase::acquiring && !BUG) {"),
     "leader_hears_both": (
-        "actors/leasehold/leader.cpp",
+        "actors/leasehold/runner/leader.cpp",
         "options_.observer->on_lost(got.tok, got.lost, got.detail);",
         "{ options_.observer->on_lost(got.tok, got.lost, got.detail);"
         " if (BUG) options_.observer->on_relinquished("
         "got.tok, exit_mode::finished); }"),
     "loss_waits_in_the_mailbox": (
-        "actors/leasehold/worker.cpp",
+        "actors/leasehold/worker/worker.cpp",
         "if (!job.hold ||",
         "if (BUG || !job.hold ||"),
     "renewal_needs_the_scheduler": (
-        "actors/leasehold/lease_actor.cpp",
+        "actors/leasehold/lease/lease_actor.cpp",
         "return options.own_threads ?",
         "return options.own_threads && !BUG ?"),
     "stop_token_needs_the_slot": (
-        "actors/leasehold/internal/slot.cpp",
+        "actors/leasehold/slot/slot.cpp",
         "    if (why)\n      control->request_stop();",
         "    if (why && !BUG)\n      control->request_stop();"),
     "token_is_the_name": (
-        "actors/leasehold/internal/renewal.cpp",
+        "actors/leasehold/renewal/renewal.cpp",
         "auto id = what.hold.id();",
         "auto id = BUG ? lease_id(what.tok.number()) : what.hold.id();",
-        "actors/leasehold/lease_actor.cpp",
+        "actors/leasehold/lease/lease_actor.cpp",
         "x.hold_id = x.hold.id();",
         "x.hold_id = BUG ? caf::actor_id(tok.number()) : x.hold.id();"),
     "weights_are_ignored": (
-        "actors/leasehold/fleet/internal/agent.cpp",
+        "actors/leasehold/pool/agent.cpp",
         "self_.weight = ",
         "self_.weight = BUG ? 1u : "),
     "orphans_stay": (
-        "actors/leasehold/fleet/internal/survey.cpp",
+        "actors/leasehold/pool/free_unit_scan.cpp",
         "permits_.enqueue(x, true);",
         "permits_.enqueue(x, !BUG);"),
     "surplus_is_kept": (
-        "actors/leasehold/fleet/internal/shares.cpp",
+        "actors/leasehold/pool/shares.cpp",
         "if (self.held <= own.share)",
         "if (BUG || self.held <= own.share)"),
     "units_move_for_ever": (
-        "actors/leasehold/fleet/internal/agent.cpp",
+        "actors/leasehold/pool/agent.cpp",
         "void agent::give_surplus() {",
         "void agent::give_surplus() {"
         " if (BUG && io_.now() / 1s % 20 == 0)"
         " { plan_.surplus = 1;"
         " for (auto& x : permits_.units) x.given_in = 0; }"),
     "wishes_are_not_checked": (
-        "actors/leasehold/fleet/internal/lookout.cpp",
+        "actors/leasehold/fleet/view_poller.cpp",
         "checks_.push_back(std::move(then));",
         "if (BUG) then(); else checks_.push_back(std::move(then));"),
     "successor_has_no_room": (
-        "actors/leasehold/fleet/internal/wishes.cpp",
+        "actors/leasehold/fleet/wishes.cpp",
         "return !x.to.empty()",
         "if (BUG) { return false; } return !x.to.empty()"),
     "due_rule_is_not_sent": (
-        "actors/leasehold/internal/acquirer.cpp",
+        "actors/leasehold/lease/acquirer.cpp",
         "op.due = x.request.due;",
         "op.due = BUG ? backend::due_rule{} : x.request.due;"),
     "stop_counts_as_success": (
-        "actors/leasehold/lease_actor.cpp",
+        "actors/leasehold/lease/lease_actor.cpp",
         "op.reason = request.reason;",
         "if (!BUG) op.reason = request.reason;"),
     "due_time_is_overslept": (
-        "actors/leasehold/fleet/internal/agent.cpp",
+        "actors/leasehold/pool/agent.cpp",
         "x.done_us = x.tried_us;",
         "x.done_us = BUG ? timetable_->next_us() : x.tried_us;"),
 }

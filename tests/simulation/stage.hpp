@@ -2,7 +2,7 @@
 #pragma once
 
 #include "leasehold/backend/memory.hpp"
-#include "leasehold/internal/invariant.hpp"
+#include "leasehold/protocol/invariant.hpp"
 
 #include "simulation/node.hpp"
 #include "simulation/simulation.hpp"

@@ -3,9 +3,9 @@
 // A world with a memory store in it, whose faults the test decides.
 #pragma once
 
+#include "leasehold/backend/backend_serializer.hpp"
 #include "leasehold/backend/memory.hpp"
 #include "leasehold/backend_actor.hpp"
-#include "leasehold/internal/backend_serializer.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/messages.hpp"
 

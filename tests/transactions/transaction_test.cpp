@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A store beside other users of its table: transactions, and older programs.
-#include "leasehold/internal/details.hpp"
+#include "leasehold/sql/details.hpp"
 #include "leasehold/transaction.hpp"
 #include "leasehold/transaction/routines.hpp"
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The calls of a client that read and direct the fleet.
+#include "leasehold/backend/actor_port.hpp"
 #include "leasehold/blocking.hpp"
 #include "leasehold/blocking/host.hpp"
 #include "leasehold/fleet/control.hpp"
-#include "leasehold/fleet/internal/actor_port.hpp"
-#include "leasehold/fleet/internal/actor_store.hpp"
 #include "leasehold/fleet_actor.hpp"
+#include "leasehold/fleet_actor/actor_store.hpp"
 
 #include <utility>
 

@@ -3,7 +3,7 @@
 // client::acquire and the lease that it returns.
 #include "leasehold/blocking.hpp"
 #include "leasehold/blocking/host.hpp"
-#include "leasehold/internal/run_end.hpp"
+#include "leasehold/protocol/run_end.hpp"
 
 #include <algorithm>
 #include <atomic>

@@ -3,9 +3,9 @@
 
 #include "leasehold/backend/memory.hpp"
 #include "leasehold/blocking/host.hpp"
-#include "leasehold/internal/run_end.hpp"
-#include "leasehold/internal/text.hpp"
 #include "leasehold/lock_actor.hpp"
+#include "leasehold/protocol/run_end.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <algorithm>
 #include <array>

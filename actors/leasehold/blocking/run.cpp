@@ -4,9 +4,9 @@
 #include "leasehold/blocking.hpp"
 #include "leasehold/blocking/host.hpp"
 #include "leasehold/fleet/control.hpp"
-#include "leasehold/internal/run_end.hpp"
-#include "leasehold/internal/runner.hpp"
 #include "leasehold/pool.hpp"
+#include "leasehold/protocol/run_end.hpp"
+#include "leasehold/runner/runner.hpp"
 #include "leasehold/work.hpp"
 
 #include <algorithm>

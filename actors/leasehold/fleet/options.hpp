@@ -3,8 +3,8 @@
 // How a pool works with the pools of other processes.
 #pragma once
 
-#include "leasehold/fleet/schedule.hpp"
 #include "leasehold/fleet/view.hpp"
+#include "leasehold/schedule.hpp"
 
 #include <chrono>
 #include <cstdint>

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/overview.hpp"
 
-#include "leasehold/fleet/internal/records.hpp"
-#include "leasehold/fleet/internal/roster.hpp"
-#include "leasehold/internal/enum_names.hpp"
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/roster.hpp"
+#include "leasehold/support/enum_names.hpp"
 
 #include <algorithm>
 #include <set>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/network/client.hpp"
 
-#include "leasehold/internal/server_io.hpp"
+#include "leasehold/session/server_io.hpp"
 
 #include <poll.h>
 

@@ -4,11 +4,11 @@
 #include "leasehold/network/connect.hpp"
 
 #include "leasehold/backend_actor.hpp"
-#include "leasehold/internal/drivers.hpp"
-#include "leasehold/internal/text.hpp"
-#include "leasehold/internal/url_reader.hpp"
 #include "leasehold/network/remote_store.hpp"
 #include "leasehold/network/rules.hpp"
+#include "leasehold/support/text.hpp"
+#include "leasehold/url/drivers.hpp"
+#include "leasehold/url/url_reader.hpp"
 
 #include <sstream>
 #include <utility>

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/network/fleet_screen.hpp"
 
-#include "leasehold/fleet/internal/digest.hpp"
-#include "leasehold/fleet/internal/records.hpp"
-#include "leasehold/fleet/internal/roster.hpp"
-#include "leasehold/internal/text.hpp"
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/roster.hpp"
+#include "leasehold/support/digest.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <algorithm>
 #include <map>

@@ -2,8 +2,8 @@
 #include "leasehold/network/guard.hpp"
 
 #include "leasehold/compat/network/inbox.hpp"
-#include "leasehold/internal/store_call.hpp"
 #include "leasehold/network/socket.hpp"
+#include "leasehold/session/store_call.hpp"
 
 #include <sys/eventfd.h>
 

@@ -4,9 +4,9 @@
 #include "leasehold/network/node.hpp"
 
 #include "leasehold/compat/network/inbox.hpp"
-#include "leasehold/internal/store_threads.hpp"
 #include "leasehold/network/connection.hpp"
 #include "leasehold/network/guard.hpp"
+#include "leasehold/session/store_threads.hpp"
 
 #include <sys/epoll.h>
 #include <sys/eventfd.h>

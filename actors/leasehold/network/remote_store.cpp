@@ -4,10 +4,10 @@
 #include "leasehold/network/remote_store.hpp"
 
 #include "leasehold/compat/network/inbox.hpp"
-#include "leasehold/internal/server_io.hpp"
-#include "leasehold/internal/store_threads.hpp"
 #include "leasehold/messages.hpp"
 #include "leasehold/network/rules.hpp"
+#include "leasehold/session/server_io.hpp"
+#include "leasehold/session/store_threads.hpp"
 
 #include <algorithm>
 #include <iterator>

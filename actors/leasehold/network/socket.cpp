@@ -2,8 +2,8 @@
 #include "leasehold/network/socket.hpp"
 
 #include "leasehold/identifier.hpp"
-#include "leasehold/internal/server_io.hpp"
-#include "leasehold/internal/store_threads.hpp"
+#include "leasehold/session/server_io.hpp"
+#include "leasehold/session/store_threads.hpp"
 
 #include <netdb.h>
 #include <netinet/in.h>

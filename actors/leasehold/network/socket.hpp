@@ -3,8 +3,8 @@
 // Addresses and non-blocking TCP sockets. Errors are std::runtime_error.
 #pragma once
 
-#include "leasehold/internal/descriptor.hpp"
-#include "leasehold/internal/store_call.hpp"
+#include "leasehold/session/store_call.hpp"
+#include "leasehold/support/descriptor.hpp"
 
 #include <sys/socket.h>
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
-#include "leasehold/command/config_text.hpp"
 #include "leasehold/config/effective.hpp"
 #include "leasehold/config/internal/strings.hpp"
+#include "leasehold/config_text/config_text.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/globals.hpp"
 #include "leasehold/identifier.hpp"

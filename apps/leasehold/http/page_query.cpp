@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/page_query.hpp"
 
-#include "leasehold/internal/url.hpp"
+#include "leasehold/url/url.hpp"
 
 #include <algorithm>
 #include <charconv>

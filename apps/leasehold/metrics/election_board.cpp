@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/metrics/election_board.hpp"
 
-#include "leasehold/run_end.hpp"
+#include "leasehold/protocol/run_end.hpp"
 
 #include <utility>
 

@@ -3,7 +3,7 @@
 
 #include "leasehold/caf.hpp"
 #include "leasehold/metrics/process_stats.hpp"
-#include "leasehold/run_end.hpp"
+#include "leasehold/protocol/run_end.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"

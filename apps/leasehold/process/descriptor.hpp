@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/internal/descriptor.hpp"
+#include "leasehold/support/descriptor.hpp"
 
 #include <optional>
 #include <string_view>

@@ -2,7 +2,7 @@
 #include "leasehold/run/run_driver.hpp"
 
 #include "leasehold/exit_code.hpp"
-#include "leasehold/run_end.hpp"
+#include "leasehold/protocol/run_end.hpp"
 #include "leasehold/runner.hpp"
 #include "leasehold/text/records.hpp"
 

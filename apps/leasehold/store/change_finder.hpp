@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/internal/digests.hpp"
+#include "leasehold/backend/digests.hpp"
 #include "leasehold/store/packed_rows.hpp"
 
 #include <functional>

@@ -2,7 +2,7 @@
 #include "leasehold/text/escape.hpp"
 
 #include "leasehold/identifier.hpp"
-#include "leasehold/internal/text.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <nlohmann/json.hpp>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/text/table.hpp"
 
-#include "leasehold/internal/text.hpp"
+#include "leasehold/support/text.hpp"
 #include "leasehold/text/output.hpp"
 
 #include <fmt/format.h>

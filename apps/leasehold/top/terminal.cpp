@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/top/terminal.hpp"
 
-#include "leasehold/internal/text.hpp"
 #include "leasehold/process/signals.hpp"
+#include "leasehold/support/text.hpp"
 #include "leasehold/text/output.hpp"
 
 #include <fmt/format.h>

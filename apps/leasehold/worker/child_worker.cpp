@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/worker/child_worker.hpp"
 
-#include "leasehold/internal/text.hpp"
 #include "leasehold/process/guard/guard_loop.hpp"
 #include "leasehold/slot.hpp"
+#include "leasehold/support/text.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/worker/child_environment.hpp"
 #include "leasehold/worker/state_tracker.hpp"

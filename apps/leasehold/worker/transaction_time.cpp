@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/worker/transaction_time.hpp"
 
-#include "leasehold/internal/run_lines.hpp"
+#include "leasehold/backend/run_lines.hpp"
 
 #include <charconv>
 #include <string_view>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/rules.hpp"
 
-#include "leasehold/internal/due.hpp"
-#include "leasehold/internal/run_lines.hpp"
+#include "leasehold/backend/due.hpp"
+#include "leasehold/backend/run_lines.hpp"
 
 #include <algorithm>
 #include <utility>

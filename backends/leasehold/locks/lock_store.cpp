@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/locks/lock_store.hpp"
 
-#include "leasehold/internal/chunks.hpp"
-#include "leasehold/internal/due.hpp"
-#include "leasehold/internal/text.hpp"
+#include "leasehold/backend/chunks.hpp"
+#include "leasehold/backend/due.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <algorithm>
 #include <charconv>

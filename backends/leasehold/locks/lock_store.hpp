@@ -6,9 +6,9 @@
 #pragma once
 
 #include "leasehold/backend/store.hpp"
-#include "leasehold/internal/drivers.hpp"
-#include "leasehold/internal/schema.hpp"
 #include "leasehold/random.hpp"
+#include "leasehold/sql/schema.hpp"
+#include "leasehold/url/drivers.hpp"
 
 #include <cstdint>
 #include <functional>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/internal/server_io.hpp"
-#include "leasehold/internal/session_opener.hpp"
+#include "leasehold/session/server_io.hpp"
+#include "leasehold/session/session_opener.hpp"
 
 #include <cstddef>
 #include <cstdint>

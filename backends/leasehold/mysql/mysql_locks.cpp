@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/internal/text.hpp"
 #include "leasehold/mysql/mysql_store.hpp"
+#include "leasehold/support/text.hpp"
 
 namespace leasehold::internal {
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/internal/schema_report.hpp"
 #include "leasehold/mysql/mysql_store.hpp"
+#include "leasehold/sql/schema_report.hpp"
 #include "leasehold/transaction/routines.hpp"
 
 #include <array>

@@ -2,9 +2,9 @@
 //
 // Reads mysql:// URLs.
 #include "leasehold/identifier.hpp"
-#include "leasehold/internal/url_reader.hpp"
 #include "leasehold/mysql/mysql_store.hpp"
 #include "leasehold/transaction/routines.hpp"
+#include "leasehold/url/url_reader.hpp"
 
 #include <soci/mysql/soci-mysql.h>
 #include <soci/soci.h>

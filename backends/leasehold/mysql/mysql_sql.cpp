@@ -4,7 +4,7 @@
 // `expand_details` and `expand_history` explain the marks other than <names>.
 #include "leasehold/mysql/mysql_sql.hpp"
 
-#include "leasehold/internal/history_sql.hpp"
+#include "leasehold/sql/history_sql.hpp"
 
 #include <algorithm>
 #include <string_view>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/internal/details.hpp"
 #include "leasehold/mysql/mysql_store.hpp"
+#include "leasehold/sql/details.hpp"
 
 #include <array>
 #include <cstddef>

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/mysql/mysql_store.hpp"
 
-#include "leasehold/internal/batch_store.hpp"
-#include "leasehold/internal/text.hpp"
 #include "leasehold/mysql/mysql_sql.hpp"
+#include "leasehold/sql/batch_store.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <algorithm>
 #include <optional>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Where a program's own SOCI session is connected, and as whom.
-#include "leasehold/internal/url.hpp"
 #include "leasehold/postgres/postgres_store.hpp"
+#include "leasehold/url/url.hpp"
 
 #include <soci/postgresql/soci-postgresql.h>
 #include <soci/soci.h>

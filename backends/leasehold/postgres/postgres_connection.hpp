@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/internal/schema.hpp"
-#include "leasehold/internal/server_io.hpp"
-#include "leasehold/internal/session_opener.hpp"
 #include "leasehold/postgres/binary.hpp"
+#include "leasehold/session/server_io.hpp"
+#include "leasehold/session/session_opener.hpp"
+#include "leasehold/sql/schema.hpp"
 
 #include <libpq-fe.h>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/internal/store_threads.hpp"
-#include "leasehold/internal/text.hpp"
 #include "leasehold/postgres/postgres_store.hpp"
+#include "leasehold/session/store_threads.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <cstdint>
 #include <string_view>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/internal/schema_report.hpp"
 #include "leasehold/postgres/postgres_sql.hpp"
+#include "leasehold/sql/schema_report.hpp"
 #include "leasehold/transaction/routines.hpp"
 
 #include <algorithm>

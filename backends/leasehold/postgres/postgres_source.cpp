@@ -2,8 +2,8 @@
 //
 // Reads postgresql:// URLs.
 #include "leasehold/identifier.hpp"
-#include "leasehold/internal/url_reader.hpp"
 #include "leasehold/postgres/postgres_store.hpp"
+#include "leasehold/url/url_reader.hpp"
 
 #include <algorithm>
 #include <array>

@@ -5,8 +5,8 @@
 // `expand_details` and `expand_history` do the same for the other marks.
 #include "leasehold/postgres/postgres_sql.hpp"
 
-#include "leasehold/internal/digests.hpp"
-#include "leasehold/internal/history_sql.hpp"
+#include "leasehold/backend/digests.hpp"
+#include "leasehold/sql/history_sql.hpp"
 
 #include <sstream>
 

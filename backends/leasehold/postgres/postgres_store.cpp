@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/postgres/postgres_store.hpp"
 
-#include "leasehold/internal/batch_store.hpp"
-#include "leasehold/internal/digests.hpp"
-#include "leasehold/internal/history_sql.hpp"
-#include "leasehold/internal/run_lines.hpp"
+#include "leasehold/backend/digests.hpp"
+#include "leasehold/backend/run_lines.hpp"
 #include "leasehold/postgres/binary.hpp"
 #include "leasehold/postgres/postgres_sql.hpp"
+#include "leasehold/sql/batch_store.hpp"
+#include "leasehold/sql/history_sql.hpp"
 
 #include <algorithm>
 #include <array>

@@ -3,11 +3,11 @@
 // What the files of this directory offer each other. README.md has the rules.
 #pragma once
 
-#include "leasehold/internal/drivers.hpp"
-#include "leasehold/internal/highest_number.hpp"
-#include "leasehold/internal/schema.hpp"
 #include "leasehold/locks/lock_store.hpp"
 #include "leasehold/postgres/postgres_connection.hpp"
+#include "leasehold/session/highest_number.hpp"
+#include "leasehold/sql/schema.hpp"
+#include "leasehold/url/drivers.hpp"
 
 #include <memory>
 #include <string>

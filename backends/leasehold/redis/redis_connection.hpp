@@ -2,8 +2,8 @@
 #pragma once
 
 #include "leasehold/backend/open.hpp"
-#include "leasehold/internal/server_io.hpp"
-#include "leasehold/internal/session_opener.hpp"
+#include "leasehold/session/server_io.hpp"
+#include "leasehold/session/session_opener.hpp"
 
 #include <hiredis/hiredis.h>
 

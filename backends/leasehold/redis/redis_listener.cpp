@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/internal/store_threads.hpp"
 #include "leasehold/redis/redis_store.hpp"
+#include "leasehold/session/store_threads.hpp"
 
 #include <utility>
 

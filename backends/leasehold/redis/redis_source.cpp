@@ -2,8 +2,8 @@
 //
 // Reads redis:// URLs.
 #include "leasehold/identifier.hpp"
-#include "leasehold/internal/url_reader.hpp"
 #include "leasehold/redis/redis_store.hpp"
+#include "leasehold/url/url_reader.hpp"
 
 #include <utility>
 

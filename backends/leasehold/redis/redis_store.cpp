@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/redis/redis_store.hpp"
 
+#include "leasehold/backend/chunks.hpp"
 #include "leasehold/identifier.hpp"
-#include "leasehold/internal/chunks.hpp"
-#include "leasehold/internal/details.hpp"
+#include "leasehold/sql/details.hpp"
 
 #include <algorithm>
 #include <limits>

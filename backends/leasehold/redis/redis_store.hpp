@@ -3,10 +3,10 @@
 // What the files of this directory offer each other. README.md has the rules.
 #pragma once
 
-#include "leasehold/internal/drivers.hpp"
-#include "leasehold/internal/schema.hpp"
 #include "leasehold/locks/lock_store.hpp"
 #include "leasehold/redis/redis_connection.hpp"
+#include "leasehold/sql/schema.hpp"
+#include "leasehold/url/drivers.hpp"
 
 #include <algorithm>
 #include <cstddef>

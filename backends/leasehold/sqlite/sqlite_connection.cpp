@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/sqlite/sqlite_connection.hpp"
 
-#include "leasehold/internal/run_lines.hpp"
+#include "leasehold/backend/run_lines.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>

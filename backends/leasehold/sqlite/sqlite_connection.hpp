@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/internal/details.hpp"
+#include "leasehold/sql/details.hpp"
 #include "leasehold/sqlite/sqlite_store.hpp"
 
 #include <soci/soci.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/internal/schema_report.hpp"
+#include "leasehold/sql/schema_report.hpp"
 #include "leasehold/sqlite/sqlite_clock.hpp"
 #include "leasehold/sqlite/sqlite_connection.hpp"
 #include "leasehold/transaction/routines.hpp"

@@ -3,10 +3,10 @@
 // Reads sqlite: URLs. A typo in a path would create a second file, and with it
 // a second holder of every lease, so likely typos are refused.
 #include "leasehold/identifier.hpp"
-#include "leasehold/internal/text.hpp"
-#include "leasehold/internal/url_reader.hpp"
 #include "leasehold/sqlite/sqlite_store.hpp"
+#include "leasehold/support/text.hpp"
 #include "leasehold/transaction/routines.hpp"
+#include "leasehold/url/url_reader.hpp"
 
 #include <soci/soci.h>
 #include <soci/sqlite3/soci-sqlite3.h>

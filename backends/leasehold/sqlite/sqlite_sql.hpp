@@ -3,8 +3,8 @@
 // The prepared statements of the lease store, and their bound variables.
 #pragma once
 
-#include "leasehold/internal/details.hpp"
-#include "leasehold/internal/history_sql.hpp"
+#include "leasehold/sql/details.hpp"
+#include "leasehold/sql/history_sql.hpp"
 #include "leasehold/sqlite/sqlite_store.hpp"
 
 #include <soci/soci.h>

@@ -4,9 +4,9 @@
 #pragma once
 
 #include "leasehold/clock.hpp"
-#include "leasehold/internal/drivers.hpp"
-#include "leasehold/internal/schema.hpp"
 #include "leasehold/locks/lock_store.hpp"
+#include "leasehold/sql/schema.hpp"
+#include "leasehold/url/drivers.hpp"
 
 #include <functional>
 #include <string>

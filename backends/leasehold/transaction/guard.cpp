@@ -7,7 +7,7 @@
 // The row itself is stored with token 0. Otherwise an UPDATE that omits the
 // token, as those of ORMs do if it seems unchanged, would pass with that of the
 // row's last writer. [[This]] is left out of a guard that keeps the token.
-#include "leasehold/internal/details.hpp"
+#include "leasehold/sql/details.hpp"
 #include "leasehold/transaction.hpp"
 #include "leasehold/transaction/routines.hpp"
 

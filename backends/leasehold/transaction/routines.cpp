@@ -4,9 +4,9 @@
 // checkpoint is stored, and a duplicate of its last one is not.
 #include "leasehold/transaction/routines.hpp"
 
-#include "leasehold/internal/drivers.hpp"
-#include "leasehold/internal/text.hpp"
+#include "leasehold/support/text.hpp"
 #include "leasehold/transaction.hpp"
+#include "leasehold/url/drivers.hpp"
 
 #include <cstdint>
 #include <utility>

@@ -3,7 +3,7 @@
 // SQL that runs in the transactions of users (ADR 38).
 #pragma once
 
-#include "leasehold/internal/schema.hpp"
+#include "leasehold/sql/schema.hpp"
 
 #include <optional>
 #include <string>

@@ -2,7 +2,7 @@
 #include "leasehold/transaction.hpp"
 
 #include "leasehold/identifier.hpp"
-#include "leasehold/internal/text.hpp"
+#include "leasehold/support/text.hpp"
 #include "leasehold/transaction/routines.hpp"
 
 #include <soci/soci.h>

@@ -4,7 +4,7 @@
 #include "leasehold/config/internal/document.hpp"
 #include "leasehold/config/internal/fields.hpp"
 #include "leasehold/config/internal/strings.hpp"
-#include "leasehold/internal/text.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <algorithm>
 #include <cstring>

@@ -2,7 +2,7 @@
 #include "leasehold/config/options.hpp"
 
 #include "leasehold/identifier.hpp"
-#include "leasehold/internal/text.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <algorithm>
 #include <array>

@@ -2,8 +2,8 @@
 #include "leasehold/compat/network/basp.hpp"
 
 #include "leasehold/compat/network/inbox.hpp"
-#include "leasehold/internal/store_threads.hpp"
 #include "leasehold/messages.hpp"
+#include "leasehold/session/store_threads.hpp"
 
 #include <caf/io/basp/instance.hpp>
 #include <caf/io/basp_broker.hpp>

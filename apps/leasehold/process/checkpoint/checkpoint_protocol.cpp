@@ -2,8 +2,8 @@
 #include "leasehold/process/checkpoint/checkpoint_protocol.hpp"
 
 #include "leasehold/backend/store.hpp"
-#include "leasehold/internal/text.hpp"
 #include "leasehold/process/base64.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>

@@ -2,8 +2,8 @@
 //
 // Shares, schedule and contact.
 #include "leasehold/config/internal/check.hpp"
-#include "leasehold/fleet/schedule.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/schedule.hpp"
 
 namespace leasehold::config::internal {
 

@@ -3,8 +3,8 @@
 #include "leasehold/config/internal/check.hpp"
 #include "leasehold/config/internal/plain_text.hpp"
 #include "leasehold/identifier.hpp"
-#include "leasehold/internal/text.hpp"
-#include "leasehold/internal/url.hpp"
+#include "leasehold/support/text.hpp"
+#include "leasehold/url/url.hpp"
 
 #include <filesystem>
 #include <utility>

@@ -4,7 +4,7 @@
 #include "leasehold/config/internal/keys.hpp"
 #include "leasehold/config/internal/plain_text.hpp"
 #include "leasehold/config/internal/strings.hpp"
-#include "leasehold/internal/text.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <yaml-cpp/yaml.h>
 

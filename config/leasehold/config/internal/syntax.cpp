@@ -2,7 +2,7 @@
 #include "leasehold/config/internal/syntax.hpp"
 
 #include "leasehold/config/internal/lines.hpp"
-#include "leasehold/internal/text.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <yaml-cpp/depthguard.h>
 #include <yaml-cpp/eventhandler.h>

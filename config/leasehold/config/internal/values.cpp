@@ -7,7 +7,7 @@
 #include "leasehold/config/internal/plain_text.hpp"
 #include "leasehold/config/internal/syntax.hpp"
 #include "leasehold/identifier.hpp"
-#include "leasehold/internal/text.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/backend/store_requests.hpp"
+#include "leasehold/fleet/port.hpp"
+
+#include <string>
+#include <unordered_map>
+#include <utility>
+
+namespace leasehold::fleet {
+
+/// What a LEASE tells the pools and runners that use it. Constant, so that any
+/// thread may read it.
+struct lease_facts {
+  /// Weak, since the LEASE lets go of its store when it ends.
+  caf::actor_addr store_address;
+  duration store_timeout;
+  duration ttl;
+  std::string holder_id;
+  std::string contact;
+};
+
+/// Null for a user's own implementation of the interface.
+const lease_facts* facts_of(const lease_actor& lease);
+
+/// The port of an actor whose interface `Handle` accepts `wake`.
+template <class Handle>
+class actor_port final : public port {
+public:
+  actor_port(typename Handle::base* self, backend_actor store, duration limit)
+    : self_(self), limit_(limit), requests_(std::move(store), limit) {
+    // nop
+  }
+
+  actor_port(typename Handle::base* self, const lease_facts& facts)
+    : actor_port(self, caf::actor_cast<backend_actor>(facts.store_address),
+                 facts.store_timeout) {
+    // nop
+  }
+
+  const backend_actor& store() const {
+    return requests_.store();
+  }
+
+  moment now() override {
+    return std::chrono::floor<moment>(self_->clock().now().time_since_epoch());
+  }
+
+  void wake_at(moment when) override {
+    if (when < tick_at_) {
+      tick_at_ = when;
+      set_alarm(tick, when);
+    }
+  }
+
+  void list(backend::list_query query, on_listing then) override {
+    auto id = ++last_id_;
+    lists_.emplace(id, std::move(then));
+    // The store answers by itself when its time is up.
+    set_alarm(id, now() + limit_ + std::chrono::seconds{1});
+    post(self_, list_request{std::move(query),
+                             internal::limit_for(self_, store(), limit_)})
+      .request(store(), caf::infinite)
+      .then([this, id](backend::listing& got) { answer(id, got); },
+            [this, id](const caf::error& err) { give_up(id, render(err)); });
+  }
+
+  void execute(std::vector<backend::operation> ops, on_outcomes then) override {
+    requests_.send(self_, Handle{self_}, std::move(ops),
+                   [fn = std::move(then)](store_reply& x) { fn(x.outcomes); });
+  }
+
+  /// Part of what the actor does on `wake`. Returns whether a tick is due.
+  bool on_wake() {
+    auto is_due = false;
+    requests_.look(self_, Handle{self_});
+    while (auto id = alarms_.pop_due(self_->clock().now())) {
+      if (*id == tick) {
+        is_due = true;
+        tick_at_ = not_planned;
+      } else {
+        give_up(*id,
+                "the store did not answer within " + format_duration(limit_));
+      }
+    }
+    alarms_.arm(self_, Handle{self_});
+    return is_due;
+  }
+
+private:
+  static constexpr std::uint64_t tick = 0;
+
+  void set_alarm(std::uint64_t id, moment when) {
+    alarms_.set(id, caf::actor_clock::time_point{when});
+    alarms_.arm(self_, Handle{self_});
+  }
+
+  void answer(std::uint64_t id, backend::listing& got) {
+    alarms_.clear(id);
+    if (auto node = lists_.extract(id))
+      node.mapped()(got);
+  }
+
+  void give_up(std::uint64_t id, std::string detail) {
+    backend::listing none;
+    none.code = ec::unavailable;
+    none.detail = std::move(detail);
+    answer(id, none);
+  }
+
+  typename Handle::base* self_;
+  duration limit_;
+  internal::store_requests requests_;
+  std::unordered_map<std::uint64_t, on_listing> lists_;
+  std::uint64_t last_id_ = tick;
+  moment tick_at_ = not_planned;
+  internal::alarms<std::uint64_t> alarms_;
+};
+
+} // namespace leasehold::fleet

@@ -1,0 +1,249 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/fleet/records.hpp"
+
+#include "leasehold/fleet/options.hpp"
+#include "leasehold/support/digest.hpp"
+#include "leasehold/support/text.hpp"
+
+#include <algorithm>
+#include <charconv>
+
+namespace leasehold::fleet {
+
+namespace {
+
+using internal::replace_all;
+
+constexpr std::string_view group_mark = "\ngroup ";
+
+template <class F>
+void each_key(member& x, F&& f) {
+  f("token", x.number);
+  f("pool", x.pool);
+  f("contact", x.contact);
+  f("version", x.version);
+  f("weight", x.weight);
+  f("max-held", x.max_held);
+  f("units", x.units);
+  f("held", x.held);
+  f("room", x.room);
+  f("digest", x.digest);
+  f("started", x.started_us);
+  f("rerun", x.rerun);
+  f("due", x.due_us);
+  f("next", x.next_us);
+  f("roster", x.roster);
+}
+
+template <class F>
+void each_key(wish& x, F&& f) {
+  f("subject", x.subject);
+  f("by", x.by);
+  f("reason", x.reason);
+  f("since", x.since_us);
+  f("until", x.until_us);
+  f("stop", x.stop);
+}
+
+template <class F>
+void each_key(transfer& x, F&& f) {
+  f("from", x.from);
+  f("token", x.number);
+  f("to", x.to);
+}
+
+struct line_writer {
+  std::string text;
+
+  void operator()(std::string_view key, const std::string& value) {
+    text.append(key).append(" ");
+    text.append(replace_all(replace_all(value, "%", "%25"), "\n", "%0A"));
+    text += '\n';
+  }
+
+  void operator()(std::string_view key, duration value) {
+    (*this)(key, format_duration(value));
+  }
+
+  template <class Number>
+  void operator()(std::string_view key, const Number& value) {
+    (*this)(key, std::to_string(value));
+  }
+};
+
+/// Assigns the value of the current line to the field that has its key.
+struct line_reader {
+  std::string_view rest;
+  std::string_view key{};
+  std::string_view value{};
+
+  bool next() {
+    auto end = rest.find('\n');
+    if (end == rest.npos)
+      return false;
+    auto line = rest.substr(0, end);
+    rest.remove_prefix(end + 1);
+    key = line.substr(0, line.find(' '));
+    value = line.substr(std::min(key.size() + 1, line.size()));
+    return true;
+  }
+
+  std::string text() const {
+    return replace_all(replace_all(value, "%0A", "\n"), "%25", "%");
+  }
+
+  void operator()(std::string_view name, std::string& to) const {
+    if (name == key && internal::is_utf8(value))
+      to = text();
+  }
+
+  void operator()(std::string_view name, bool& to) const {
+    if (name == key)
+      to = value == "1";
+  }
+
+  void operator()(std::string_view name, duration& to) const {
+    if (name == key)
+      to = parse_duration(value).value_or(to);
+  }
+
+  /// No number is negative.
+  template <class Number>
+  void operator()(std::string_view name, Number& to) const {
+    if (name == key && !value.starts_with('-'))
+      std::from_chars(value.data(), value.data() + value.size(), to);
+  }
+};
+
+} // namespace
+
+std::string_view work_id_problem(std::string_view id) noexcept {
+  if (id.starts_with(reserved_prefix))
+    return "begins with \"leasehold:\", which is reserved; choose another name";
+  return identifier_problem(id);
+}
+
+std::string record_id(const wish& x) {
+  // The subject itself might not fit.
+  return std::string{wish_prefix} + to_string(x.kind) + '/'
+         + internal::hex_digits(digest_of(x.subject));
+}
+
+std::string encode(member x) {
+  line_writer out;
+  each_key(x, out);
+  return out.text;
+}
+
+std::string encode(wish x) {
+  line_writer out;
+  each_key(x, out);
+  for (auto& [work_id, what] : x.units) {
+    out("unit", work_id);
+    each_key(what, out);
+  }
+  return out.text;
+}
+
+std::optional<member> decode_member(const backend::row& record) {
+  if (!record.state || !record.work_id.starts_with(member_prefix))
+    return std::nullopt;
+  member x;
+  for (line_reader in{*record.state}; in.next();)
+    each_key(x, in);
+  // A record that is reused shows the state of its predecessor at first.
+  if (x.number != record.number)
+    return std::nullopt;
+  x.id = record.work_id;
+  x.holder_id = record.holder_id;
+  x.weight = std::clamp(x.weight, 1u, max_weight);
+  // Only times that can be reckoned with.
+  for (auto* time_us : {&x.due_us, &x.next_us})
+    *time_us = std::min(*time_us, 80 * max_duration.count());
+  x.joined_us = record.acquired_us;
+  x.updated_us = record.updated_us;
+  return x;
+}
+
+std::optional<wish> decode_wish(const backend::row& record) {
+  if (!record.state || !record.work_id.starts_with(wish_prefix))
+    return std::nullopt;
+  wish x;
+  transfer* current = nullptr;
+  for (line_reader in{*record.state}; in.next();) {
+    if (in.key == "unit")
+      current = &x.units[in.text()];
+    else if (current != nullptr)
+      each_key(*current, in);
+    else
+      each_key(x, in);
+  }
+  for (auto kind : {wish_kind::pause, wish_kind::handover, wish_kind::drain}) {
+    x.kind = kind;
+    if (record_id(x) == record.work_id)
+      return x;
+  }
+  return std::nullopt;
+}
+
+std::string group_lines(const member& x, const std::string& group,
+                        bool has_direct_peers) {
+  line_writer out{std::string{group_mark} + group + '\n'};
+  // One of those peers then keeps its roster, by which nodes recognize them.
+  if (has_direct_peers)
+    out("roster", std::string{});
+  else
+    out("pool", x.pool + '@' + group);
+  return out.text;
+}
+
+std::string cut_group_lines(backend::row& record) {
+  if (!record.state || !record.work_id.starts_with(member_prefix))
+    return {};
+  auto start = record.state->rfind(group_mark);
+  if (start == std::string::npos)
+    return {};
+  auto lines = record.state->substr(start + group_mark.size());
+  record.state->resize(start);
+  return lines.substr(0, lines.find('\n'));
+}
+
+bool is_held(const backend::row& record, std::int64_t now_us) {
+  return record.exit == exit_mode::none && record.expires_us >= now_us;
+}
+
+bool is_in_force(const wish& x, std::int64_t now_us) {
+  return x.until_us == 0 || now_us < x.until_us;
+}
+
+std::vector<token> leftovers(const backend::listing& records) {
+  std::vector<token> result;
+  for (auto& x : records.rows) {
+    if (is_held(x, records.now_us))
+      continue;
+    auto found = decode_wish(x);
+    if (x.work_id.starts_with(member_prefix)
+        || (x.work_id.starts_with(wish_prefix) && !x.state_bytes)
+        || (found && !is_in_force(*found, records.now_us)))
+      result.push_back(
+        internal::token_access::make(x.work_id, x.holder_id, x.number, 0));
+  }
+  return result;
+}
+
+backend::list_query holder_query(std::string_view work_id) {
+  backend::list_query query;
+  query.work_id = work_id;
+  query.with_details = true;
+  return query;
+}
+
+holder_info to_holder(std::string_view work_id, const backend::listing& got) {
+  if (got.rows.empty() || !is_held(got.rows.front(), got.now_us))
+    return {std::string{work_id}};
+  auto& x = got.rows.front();
+  return {x.work_id, x.holder_id, x.details.contact, x.number,
+          duration{x.expires_us - got.now_us}};
+}
+
+} // namespace leasehold::fleet

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/fleet/port.hpp"
+#include "leasehold/fleet/view.hpp"
+#include "leasehold/protocol/private_messages.hpp"
+
+#include <functional>
+#include <vector>
+
+namespace leasehold::fleet {
+
+/// Keeps a view up to date, with one list in flight at a time.
+class view_poller {
+public:
+  struct news {
+    const backend::listing& records;
+    /// Otherwise only wishes were read.
+    bool is_poll;
+    /// The wishes before, if they have changed; else null.
+    const std::vector<wish>* former;
+  };
+
+  /// Polls list `prefix`. `tell` hears of each read, even one that failed.
+  view_poller(port& io, std::string_view prefix, duration poll,
+              std::function<void(const news&)> tell);
+
+  const view& seen() const {
+    return seen_;
+  }
+
+  /// An estimate of the store's time. @pre A read has succeeded.
+  std::int64_t store_now() const;
+
+  /// Polls from one interval on, until `stop`.
+  void start();
+
+  void stop();
+
+  /// Polls as soon as possible.
+  void refresh();
+
+  /// Calls `then` after a read of the wishes that begins after this call.
+  void check(std::function<void()> then);
+
+  /// Whether the work of a grant may start, by the last read. It may not if
+  /// that met an outage; a store that cannot list wishes has none.
+  internal::slot_order verdict(std::string_view work_id,
+                               std::string_view holder_id,
+                               std::int64_t number) const;
+
+  void tick();
+
+private:
+  void take(const backend::listing& got, bool is_poll);
+
+  port& io_;
+  std::string_view prefix_;
+  duration poll_;
+  std::function<void(const news&)> tell_;
+  view seen_;
+  moment seen_at_{0};
+  ec last_code_ = ec::none;
+  std::string last_detail_;
+  moment poll_at_ = not_planned;
+  bool reading_ = false;
+  std::vector<std::function<void()>> checks_;
+};
+
+} // namespace leasehold::fleet

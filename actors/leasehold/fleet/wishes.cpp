@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/fleet/wishes.hpp"
+
+#include <algorithm>
+
+namespace leasehold::fleet {
+
+namespace {
+
+bool has_drained_pool(const view& all, std::string_view holder_id) {
+  return std::ranges::any_of(all.members, [&](const member& who) {
+    return who.holder_id == holder_id && is_drained(all, who);
+  });
+}
+
+} // namespace
+
+bool is_drained(const view& all, const member& who) {
+  return std::ranges::any_of(all.wishes, [&](const wish& x) {
+    return x.kind == wish_kind::drain && x.subject == who.holder_id
+           && who.started_us <= x.since_us;
+  });
+}
+
+const wish* obstacle(const view& all, std::string_view work_id,
+                     std::string_view holder_id) {
+  if (auto* paused = pause_of(all, work_id))
+    return paused;
+  auto* found = handover_of(all, work_id);
+  if (found == nullptr)
+    return nullptr;
+  auto& x = found->units.find(work_id)->second;
+  auto is_allowed = x.to.empty() ? x.from != holder_id : x.to == holder_id;
+  return is_allowed ? nullptr : found;
+}
+
+const wish* interruption(const view& all, std::string_view work_id,
+                         std::int64_t number, std::int64_t known_us) {
+  if (auto* paused = pause_of(all, work_id); paused != nullptr && paused->stop)
+    return paused;
+  auto* found = handover_of(all, work_id);
+  if (found == nullptr || found->since_us > known_us)
+    return nullptr;
+  return found->units.find(work_id)->second.number == number ? found : nullptr;
+}
+
+bool is_evacuated(const view& all, std::string_view work_id) {
+  auto* found = handover_of(all, work_id);
+  return found != nullptr
+         && has_drained_pool(all, found->units.find(work_id)->second.from);
+}
+
+bool is_invited(const view& all, std::string_view work_id,
+                std::string_view holder_id) {
+  auto* found = handover_of(all, work_id);
+  if (found == nullptr || obstacle(all, work_id, holder_id) != nullptr)
+    return false;
+  auto& x = found->units.find(work_id)->second;
+  // The shares of the others grow by that of a drained holder.
+  return !x.to.empty()
+         || !(has_drained_pool(all, x.from)
+              || has_drained_pool(all, holder_id));
+}
+
+internal::slot_order to_order(const wish* cause, std::string_view work_id,
+                              std::int64_t number) {
+  if (cause == nullptr)
+    return {number};
+  return {number, cause->kind == wish_kind::pause ? ec::paused : ec::handover,
+          printable(work_id) + " is " + describe(*cause)};
+}
+
+} // namespace leasehold::fleet

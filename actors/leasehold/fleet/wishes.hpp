@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the wishes in force mean for one holder. Decisions only.
+#pragma once
+
+#include "leasehold/fleet/view.hpp"
+#include "leasehold/protocol/private_messages.hpp"
+
+namespace leasehold::fleet {
+
+bool is_drained(const view& all, const member& who);
+
+/// The wish that keeps a holder from starting a unit, or null.
+const wish* obstacle(const view& all, std::string_view work_id,
+                     std::string_view holder_id);
+
+/// The wish that stops the run of a grant, or null. A handover counts only if
+/// it was written by `known_us`, so that the successors have read it too.
+const wish* interruption(const view& all, std::string_view work_id,
+                         std::int64_t number, std::int64_t known_us);
+
+/// Whether a handover takes a unit from a drained holder.
+bool is_evacuated(const view& all, std::string_view work_id);
+
+/// Whether a handover asks a holder to take a unit even beyond its share.
+bool is_invited(const view& all, std::string_view work_id,
+                std::string_view holder_id);
+
+/// Tells a SLOT to obey `cause` or, if that is null, to start.
+internal::slot_order to_order(const wish* cause, std::string_view work_id,
+                              std::int64_t number);
+
+} // namespace leasehold::fleet

@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/fleet/control.hpp"
+
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/row_finder.hpp"
+#include "leasehold/fleet_actor/session.hpp"
+
+#include <condition_variable>
+#include <map>
+#include <mutex>
+#include <utility>
+
+namespace leasehold::fleet {
+
+namespace {
+
+using grants = std::map<std::string, transfer>;
+
+void drop_ended(session& steps, grants& running, const wish& pause) {
+  std::vector<std::string> ids;
+  ids.reserve(running.size());
+  for (auto& x : running)
+    ids.push_back(x.first);
+  for (row_finder finder{std::move(ids)}; !finder.done();)
+    finder.take(
+      steps.list(finder.query()), [&](auto& id, const backend::row* x) {
+        if (x == nullptr || !is_held(*x, steps.now_us())
+            || (pause.until_us != 0 && x->acquired_us >= pause.until_us))
+          running.erase(id);
+        else
+          running[id] = {x->holder_id, x->number};
+      });
+}
+
+} // namespace
+
+waiter wait_unless(std::stop_token stop) {
+  return [wanted = std::move(stop)](duration time) {
+    std::mutex mtx;
+    std::unique_lock lock{mtx};
+    std::condition_variable_any{}.wait_for(lock, wanted, time,
+                                           [] { return false; });
+    return !wanted.stop_requested();
+  };
+}
+
+blocking::result<view> read_view(backend::store& store) {
+  return attempt([&] {
+    return to_view(session{store, {}}.list(view_query()));
+  });
+}
+
+blocking::result<holder_info> read_holder(backend::store& store,
+                                          std::string_view work_id) {
+  return attempt([&] {
+    check_work_id(work_id);
+    return to_holder(work_id, session{store, {}}.list(holder_query(work_id)));
+  });
+}
+
+blocking::result<std::vector<run_record>>
+read_history(backend::store& store, std::string_view work_id) {
+  return attempt([&] {
+    check_work_id(work_id);
+    auto query = holder_query(work_id);
+    query.with_history = true;
+    auto got = session{store, {}}.list(query);
+    return got.rows.empty() ? std::vector<run_record>{}
+                            : runs_of(got.rows.front(), got.now_us);
+  });
+}
+
+blocking::result<pause_report>
+pause(backend::store& store, const pause_request& request, const waiter& wait) {
+  return attempt([&] {
+    check_text("prefix", request.prefix);
+    check_text("name", request.by);
+    check_text("reason", request.reason);
+    check_period("period", request.period);
+    check_period("timeout", request.timeout);
+    session steps{store, wait};
+    pause_report report{
+      {wish_kind::pause, request.prefix, request.by, request.reason}};
+    report.written.stop = request.stop;
+    // Write, then list; holders acquire, then read. So one sees the other.
+    steps.write(report.written, request.period,
+                "the pause may be in force all the same: repeat it to be "
+                "sure, or resume the work");
+    grants running;
+    steps.each_held(request.prefix, [&](const backend::row& x) {
+      running[x.work_id] = {x.holder_id, x.number};
+    });
+    auto at_first = running.size();
+    auto end = steps.now_us() + request.timeout.count();
+    while (request.stop && !running.empty() && steps.now_us() < end) {
+      steps.rest(running.size());
+      drop_ended(steps, running, report.written);
+    }
+    report.stopped = static_cast<std::uint32_t>(at_first - running.size());
+    auto all = to_view(steps.list(view_query()));
+    for (auto& [id, x] : running)
+      report.running.push_back({id, x.from, is_member(all, x.from)});
+    return report;
+  });
+}
+
+blocking::result<resume_report> resume(backend::store& store,
+                                       const resume_request& request,
+                                       const waiter& wait) {
+  return attempt([&] {
+    check_text("prefix", request.prefix);
+    check_text("holder ID", request.holder_id);
+    auto is_pause = request.holder_id.empty();
+    if (!is_pause && !request.prefix.empty())
+      reject("a prefix and a holder were given; resume one at a time");
+    auto& subject = is_pause ? request.prefix : request.holder_id;
+    session steps{store, wait};
+    resume_report report;
+    for (auto& x : to_view(steps.list(view_query())).wishes) {
+      if (x.kind != (is_pause ? wish_kind::pause : wish_kind::drain))
+        continue;
+      if (x.subject == subject) {
+        steps.warn_on_failure(
+          "the " + to_string(x.kind)
+          + " may be in force still: resume again to be sure");
+        steps.withdraw(x);
+        report.withdrawn.push_back(x);
+      } else if (is_pause
+                 && (x.subject.starts_with(subject)
+                     || subject.starts_with(x.subject))) {
+        report.remaining.push_back(x);
+      }
+    }
+    return report;
+  });
+}
+
+} // namespace leasehold::fleet

@@ -1,0 +1,266 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/fleet_actor.hpp"
+
+#include "leasehold/backend/actor_port.hpp"
+#include "leasehold/fleet/control.hpp"
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet_actor/actor_store.hpp"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <stop_token>
+#include <utility>
+
+namespace leasehold {
+
+namespace fleet {
+
+using namespace std::chrono_literals;
+
+using errand_actor
+  = typed_actor<caf::result<pause_report>(pause_request),
+                caf::result<resume_report>(resume_request),
+                caf::result<handover_report>(handover_request)>;
+
+/// Makes one blocking call for a FLEET, on a thread of its own.
+class errand : public errand_actor::base {
+public:
+  errand(caf::actor_config& cfg, backend_actor store, duration timeout,
+         std::stop_token stop)
+    : errand_actor::base(cfg), store_(std::move(store)), timeout_(timeout),
+      wait_(wait_unless(std::move(stop))) {
+    // nop
+  }
+
+  const char* name() const override {
+    return "leasehold.errand";
+  }
+
+protected:
+  behavior_type make_behavior() override {
+    return {
+      [this](const pause_request& x) {
+        return reply(fleet::pause(*open(), x, wait_));
+      },
+      [this](const resume_request& x) {
+        return reply(fleet::resume(*open(), x, wait_));
+      },
+      [this](const handover_request& x) {
+        return reply(hand_over(*open(), x, wait_));
+      },
+    };
+  }
+
+private:
+  backend::store_ptr open() {
+    return as_store(system(), std::move(store_), timeout_);
+  }
+
+  template <class T>
+  caf::result<T> reply(blocking::result<T> got) {
+    quit();
+    if (!got.ok())
+      return fail(got.why().code, got.why().detail, got.why().also);
+    return std::move(*got);
+  }
+
+  backend_actor store_;
+  duration timeout_;
+  waiter wait_;
+};
+
+using desk_impl = fleet_actor::extend_with<
+  typed_actor<caf::result<void>(internal::wake), caf::result<void>(freed)>>;
+
+/// See fleet_actor.
+class desk : public desk_impl::base {
+public:
+  desk(caf::actor_config& cfg, backend_actor store, duration timeout)
+    : desk_impl::base(cfg), timeout_(timeout),
+      io_(std::in_place, this, std::move(store), timeout) {
+    // nop
+  }
+
+  const char* name() const override {
+    return "leasehold.fleet";
+  }
+
+protected:
+  behavior_type make_behavior() override {
+    return {
+      [this](const get_view&) { return read<view>(view_query(), to_view); },
+      [this](const find_holder& x) -> caf::result<holder_info> {
+        if (auto err = check_id(x.work_id))
+          return err;
+        return read<holder_info>(
+          holder_query(x.work_id),
+          [id = x.work_id](auto& got) { return to_holder(id, got); });
+      },
+      [this](const watch_holder& x) -> caf::result<void> {
+        if (auto err = check_id(x.work_id))
+          return err;
+        add(x);
+        return caf::unit;
+      },
+      [this](pause_request& x) -> caf::result<pause_report> {
+        return post(this, std::move(x)).delegate(new_errand());
+      },
+      [this](resume_request& x) -> caf::result<resume_report> {
+        return post(this, std::move(x)).delegate(new_errand());
+      },
+      [this](handover_request& x) -> caf::result<handover_report> {
+        return post(this, std::move(x)).delegate(new_errand());
+      },
+      [this](const internal::wake&) {
+        io_->on_wake();
+        while (auto id = alarms_.pop_due(clock().now()))
+          look(*id);
+        alarms_.arm(this, desk_impl{this});
+      },
+      [this](const freed& x) {
+        for (auto& id : x.work_ids)
+          look(id);
+      },
+    };
+  }
+
+  void on_exit() override {
+    stop_.request_stop();
+    for (auto& x : std::exchange(calls_, {}))
+      x.second();
+    io_.reset();
+  }
+
+private:
+  /// All who watch one work ID.
+  struct watch {
+    std::vector<caf::actor_addr> receivers;
+    duration poll = max_duration;
+    std::optional<holder_info> told;
+    moment changed_at{0};
+    moment valid_until = not_planned;
+    bool reading = false;
+  };
+
+  static caf::error check_id(const std::string& id) {
+    if (auto problem = work_id_problem(id); !problem.empty())
+      return fail(ec::invalid_argument,
+                  "work ID " + printable(id) + " " + std::string{problem});
+    return {};
+  }
+
+  errand_actor new_errand() {
+    return system().spawn<errand, caf::detached>(io_->store(), timeout_,
+                                                 stop_.get_token());
+  }
+
+  template <class T, class F>
+  caf::result<T> read(backend::list_query query, F convert) {
+    auto promise = make_response_promise<T>();
+    calls_[++last_call_] = [promise]() mutable {
+      promise.deliver(fail(ec::cancelled, "the fleet actor ended"));
+    };
+    io_->list(std::move(query), [this, promise, convert, call = last_call_](
+                                  backend::listing& got) mutable {
+      calls_.erase(call);
+      if (got.code == ec::none)
+        promise.deliver(convert(got));
+      else
+        promise.deliver(fail(got.code, got.detail, got.also));
+    });
+    return promise;
+  }
+
+  void add(const watch_holder& request) {
+    if (!request.whom)
+      return;
+    if (!std::exchange(subscribed_, true))
+      post(this, watch_freed{freed_sink{desk_impl{this}}}).send(io_->store());
+    auto& x = watches_[request.work_id];
+    x.receivers.push_back(request.whom.address());
+    x.poll = std::min<duration>(x.poll, request.poll > 0s ? request.poll : 1s);
+    if (x.told) {
+      if (x.told->held())
+        x.told->left = std::max<duration>(x.valid_until - io_->now(), 0s);
+      post_anon(request.whom, *x.told);
+    }
+    look(request.work_id);
+  }
+
+  void look(const std::string& id) {
+    auto pos = watches_.find(id);
+    if (pos == watches_.end())
+      return;
+    auto& x = pos->second;
+    auto now = io_->now();
+    if (now >= x.valid_until)
+      tell(x, {id}, now);
+    std::erase_if(x.receivers, [](auto& addr) {
+      return !caf::actor_cast<caf::actor>(addr);
+    });
+    if (x.receivers.empty() && !x.reading) {
+      watches_.erase(pos);
+      return;
+    }
+    plan(id, x);
+    if (std::exchange(x.reading, true))
+      return;
+    io_->list(holder_query(id), [this, id, &x, now](backend::listing& got) {
+      x.reading = false;
+      if (got.code == ec::none)
+        tell(x, to_holder(id, got), now);
+      plan(id, x);
+    });
+  }
+
+  /// Looks more often before an expiry, so that a renewal is seen in time, and
+  /// after a release, since no notice announces the successor.
+  void plan(const std::string& id, const watch& x) {
+    auto now = io_->now();
+    auto pause = !x.told          ? x.poll
+                 : x.told->held() ? (x.valid_until - now) / 2
+                                  : now - x.changed_at;
+    alarms_.set(id, clock().now()
+                      + std::min(std::max<duration>(pause, 10ms), x.poll));
+    alarms_.arm(this, desk_impl{this});
+  }
+
+  void tell(watch& x, const holder_info& info, moment asked_at) {
+    x.valid_until = info.held() ? asked_at + info.left : not_planned;
+    if (x.told && x.told->number == info.number
+        && x.told->holder_id == info.holder_id)
+      return;
+    x.told = info;
+    x.changed_at = asked_at;
+    for (auto& addr : x.receivers)
+      if (auto whom = caf::actor_cast<caf::actor>(addr))
+        post_anon(whom, info);
+  }
+
+  duration timeout_;
+  std::optional<actor_port<desk_impl>> io_;
+  std::stop_source stop_;
+  /// What cancels each call that is not answered yet.
+  std::map<std::uint64_t, std::function<void()>> calls_;
+  std::uint64_t last_call_ = 0;
+  std::map<std::string, watch> watches_;
+  internal::alarms<std::string> alarms_;
+  bool subscribed_ = false;
+};
+
+} // namespace fleet
+
+spawned<fleet_actor> spawn_fleet(caf::actor_system& sys, backend_actor store,
+                                 duration store_timeout) {
+  if (!store)
+    return fail(ec::nil_backend, {}, ec::config_invalid);
+  if (store_timeout <= duration::zero())
+    return fail(ec::config_invalid, "a store_timeout of "
+                                      + format_duration(store_timeout)
+                                      + " is invalid; it must be positive");
+  return fleet_actor{sys.spawn<fleet::desk>(
+    std::move(store), std::min(store_timeout, max_duration))};
+}
+
+} // namespace leasehold

@@ -1,0 +1,231 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The caller of a handover directs it: it rewrites a short-lived wish as units
+// move. So holders keep no state for it, and it ends when its caller dies.
+#include "leasehold/fleet/control.hpp"
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/row_finder.hpp"
+#include "leasehold/fleet_actor/session.hpp"
+#include "leasehold/support/enum_names.hpp"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+namespace leasehold::fleet {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr duration wish_life = 10s;
+
+// How long a released unit waits for the named successor, and then for any.
+constexpr duration head_start = 5s;
+
+class handover {
+public:
+  handover(session steps, const handover_request& request)
+    : steps_(std::move(steps)), request_(request), wish_{wish_kind::handover,
+                                                         {},
+                                                         request.by,
+                                                         request.reason} {
+    // nop
+  }
+
+  handover_report run() {
+    select();
+    if (!wish_.units.empty()) {
+      auto done = attempt([this] { return direct(); });
+      // If this fails, the wish lapses.
+      (void)attempt([this] {
+        steps_.withdraw(wish_);
+        return true;
+      });
+      if (!done.ok())
+        throw blocking::failure{done.why()};
+    }
+    handover_report report;
+    for (auto& x : results_)
+      report.units.push_back(std::move(x.second));
+    return report;
+  }
+
+private:
+  void find(std::vector<std::string> ids, const row_finder::on_row& found) {
+    for (row_finder finder{std::move(ids)}; !finder.done();) {
+      auto query = finder.query();
+      query.with_details = true;
+      finder.take(steps_.list(query), found);
+    }
+  }
+
+  void add(const std::string& id, const backend::row* x) {
+    if (x == nullptr || !is_held(*x, steps_.now_us()))
+      results_[id] = {id, handover_result::not_held};
+    else if (x->holder_id == request_.to)
+      results_[id]
+        = {id, handover_result::in_place, x->holder_id, x->holder_id};
+    else
+      wish_.units[id] = {x->holder_id, x->number, request_.to};
+  }
+
+  void select() {
+    auto& from = request_.from;
+    auto all = to_view(steps_.list(view_query()));
+    find(request_.work_ids, [this](auto& id, auto* x) { add(id, x); });
+    for (auto& [id, grant] : wish_.units)
+      if (auto* paused = pause_of(all, id))
+        reject(printable(id) + " is " + describe(*paused)
+               + ", so nobody could continue it; resume it first");
+    auto drains = is_member(all, from);
+    auto among_members = drains
+                         || (!wish_.units.empty()
+                             && std::ranges::all_of(wish_.units, [&](auto& x) {
+                                  return is_member(all, x.second.from);
+                                }));
+    if (among_members && !request_.to.empty() && !is_member(all, request_.to))
+      reject(
+        "holder " + printable(request_.to)
+        + " runs no pool on this store; check its name, or name no successor");
+    if (from.empty())
+      return;
+    // Before the list, so that it starts nothing that the list misses.
+    if (wish drain{wish_kind::drain, from, request_.by, request_.reason};
+        drains) {
+      drain_warning_
+        = "the drain of " + printable(from)
+          + " may be in force: repeat the handover, or resume that holder";
+      steps_.write(drain, request_.drain, drain_warning_);
+    }
+    steps_.each_held("", [&](const backend::row& x) {
+      if (x.holder_id == from)
+        add(x.work_id, &x);
+    });
+    if (!drains && wish_.units.empty())
+      reject(
+        "holder " + printable(from)
+        + " holds no lease and runs no pool on this store; check its name");
+  }
+
+  bool direct() {
+    wish_.subject = std::to_string(wish_.units.begin()->second.number) + '-'
+                    + std::to_string(steps_.now_us());
+    auto warning
+      = "the handover may be in force for up to " + format_duration(wish_life)
+        + ", and work that was asked to stop still does; "
+        + (drain_warning_.empty() ? "check who holds it" : drain_warning_);
+    steps_.write(wish_, wish_life, warning);
+    while (!wish_.units.empty()) {
+      duration age{wish_life.count() - (wish_.until_us - steps_.now_us())};
+      if (age >= (changed_ ? 250ms : wish_life / 4)) {
+        steps_.write(wish_, wish_life, warning);
+        changed_ = false;
+      }
+      steps_.rest(wish_.units.size());
+      std::vector<std::string> ids;
+      ids.reserve(wish_.units.size());
+      for (auto& x : wish_.units)
+        ids.push_back(x.first);
+      find(std::move(ids), [this](auto& id, auto* x) { follow(id, x); });
+    }
+    return true;
+  }
+
+  void follow(const std::string& id, const backend::row* x) {
+    auto& open = wish_.units.at(id);
+    auto now_us = steps_.now_us();
+    auto conclude = [&](handover_result result, bool has_successor = false) {
+      auto& out = results_[id] = {id, result, open.from};
+      if (has_successor) {
+        out.to = x->holder_id;
+        out.took = duration{
+          std::max<std::int64_t>(x->acquired_us - wish_.since_us, 0)};
+      }
+      wish_.units.erase(id);
+      changed_ = true;
+    };
+    if (x == nullptr)
+      return conclude(handover_result::ended);
+    auto held = is_held(*x, now_us);
+    if (x->holder_id != open.from
+        && x->details.reason != release_reason::unused) {
+      // A holder that was not asked for may be about to give it back.
+      if (open.to.empty() || open.to == x->holder_id || !held
+          || duration{now_us - x->acquired_us} >= 1s)
+        conclude(x->previous_exit == exit_mode::expired
+                   ? handover_result::lapsed
+                   : handover_result::moved,
+                 true);
+    } else if (held) {
+      // Its next run may have begun before the wish was written.
+      changed_ = std::exchange(open.number, x->number) != x->number || changed_;
+      if (now_us - wish_.since_us >= request_.timeout.count())
+        conclude(x->updated_us > wish_.since_us ? handover_result::ignored
+                                                : handover_result::silent);
+    } else if (x->exit == exit_mode::none) {
+      conclude(handover_result::lapsed);
+    } else if (x->exit == exit_mode::retired
+               || x->details.success_ended_us >= x->acquired_us) {
+      conclude(handover_result::ended);
+    } else {
+      duration free_for{now_us
+                        - free_since_.try_emplace(id, now_us).first->second};
+      if (free_for >= (request_.to.empty() ? head_start : 2 * head_start))
+        conclude(handover_result::no_successor);
+      else if (free_for >= head_start && !std::exchange(open.to, {}).empty())
+        changed_ = true;
+    }
+  }
+
+  session steps_;
+  const handover_request& request_;
+  /// Names the units that have no result yet.
+  wish wish_;
+  bool changed_ = false;
+  std::string drain_warning_;
+  std::map<std::string, std::int64_t> free_since_;
+  std::map<std::string, handed_unit> results_;
+};
+
+constexpr internal::enum_names<8> handover_results{
+  "handover_result",
+  {"moved", "not_held", "in_place", "ended", "no_successor", "ignored",
+   "silent", "lapsed"}};
+
+} // namespace
+
+std::string to_string(handover_result x) {
+  return handover_results.to_string(x);
+}
+
+bool from_string(std::string_view name, handover_result& x) {
+  return handover_results.from_string(name, x);
+}
+
+bool from_integer(std::uint8_t raw, handover_result& x) {
+  return handover_results.from_integer(raw, x);
+}
+
+blocking::result<handover_report> hand_over(backend::store& store,
+                                            const handover_request& request,
+                                            const waiter& wait) {
+  return attempt([&] {
+    if (request.work_ids.empty() == request.from.empty())
+      reject("name either the work IDs to hand over or their holder");
+    for (auto& id : request.work_ids)
+      check_work_id(id);
+    check_text("holder ID", request.from);
+    check_text("holder ID", request.to);
+    check_text("name", request.by);
+    check_text("reason", request.reason);
+    check_period("timeout", request.timeout);
+    check_period("period", request.drain);
+    if (!request.to.empty() && request.to == request.from)
+      reject("holder " + printable(request.to)
+             + " cannot hand over to itself; name another successor");
+    return handover{{store, wait}, request}.run();
+  });
+}
+
+} // namespace leasehold::fleet

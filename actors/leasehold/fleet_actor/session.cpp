@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/fleet_actor/session.hpp"
+
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/row_finder.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace leasehold::fleet {
+
+using namespace std::chrono_literals;
+
+template <class Answer>
+Answer session::or_throw(Answer got) const {
+  if (got.code == ec::none)
+    return got;
+  auto text = got.detail.empty() ? std::string{explain(got.code)} : got.detail;
+  if (!warning_.empty())
+    text.append("; ").append(warning_);
+  throw blocking::failure{got.code, got.also, std::move(text)};
+}
+
+backend::listing session::list(const backend::list_query& query) {
+  auto got = or_throw(store_.list(query));
+  now_us_ = got.now_us;
+  return got;
+}
+
+void session::each_held(const std::string& prefix,
+                        const std::function<void(const backend::row&)>& visit) {
+  backend::list_query query;
+  query.prefix = prefix;
+  query.limit = page_rows;
+  for (;;) {
+    auto page = list(query);
+    for (auto& x : page.rows)
+      if (is_held(x, page.now_us) && !x.work_id.starts_with(reserved_prefix))
+        visit(x);
+    if (page.rows.size() < page_rows)
+      return;
+    query.after = page.rows.back().work_id;
+  }
+}
+
+void session::write(wish& x, duration period, const std::string& warning) {
+  // A pool that has seen the lock lapse may still delete what has its token.
+  for (int tries = 0; tries < 3; ++tries) {
+    auto tok = lock(x);
+    auto locked_us = tok.expires_us() - writer_ttl.count();
+    if (x.since_us == 0)
+      x.since_us = locked_us;
+    x.until_us = period == 0s ? 0 : locked_us + period.count();
+    if (unlock(tok, encode(x), warning))
+      return;
+  }
+}
+
+void session::withdraw(const wish& x) {
+  auto tok = lock(x);
+  unlock(tok, std::nullopt, warning_);
+  // Not every role may delete, and an empty record is no wish.
+  apply(backend::operation::forget(tok));
+}
+
+void session::rest(std::size_t rows) {
+  if (!wait_(50ms + 100us * static_cast<std::int64_t>(rows)))
+    throw blocking::failure{ec::cancelled, ec::none, "the wait was cancelled"};
+}
+
+backend::outcome session::apply(const backend::operation& op) {
+  return store_.execute({&op, 1}).front();
+}
+
+token session::lock(const wish& x) {
+  auto op = backend::operation::acquire(
+    record_id(x), x.by.empty() ? "operator" : x.by, writer_ttl);
+  auto got = apply(op);
+  for (auto end = got.now_us + 2 * writer_ttl.count();
+       got.code == ec::lease_held && got.now_us < end; got = apply(op))
+    rest();
+  or_throw(got);
+  return internal::token_access::make(op.work_id, op.holder_id, got.number,
+                                      got.expires_us);
+}
+
+bool session::unlock(const token& tok, std::optional<std::string> state,
+                     const std::string& warning) {
+  // Of the wishes, sweeps delete only those that are retired.
+  auto mode = state ? exit_mode::finished : exit_mode::retired;
+  auto got
+    = apply(backend::operation::checkpoint(tok, writer_ttl, std::move(state)));
+  if (got.ok() || is_outage(got.code))
+    warning_ = warning;
+  or_throw(got);
+  or_throw(apply(backend::operation::release(tok, mode)));
+  return got.now_us <= tok.expires_us();
+}
+
+void reject(std::string detail) {
+  throw blocking::failure{ec::invalid_argument, ec::none, std::move(detail)};
+}
+
+void check_text(const char* what, const std::string& text) {
+  if (auto problem = identifier_problem(text);
+      !text.empty() && !problem.empty())
+    reject(std::string{what} + " " + printable(text) + " "
+           + std::string{problem});
+}
+
+void check_period(const char* what, duration x) {
+  if (x < 0s || x > max_duration)
+    reject(std::string{what} + " " + format_duration(x)
+           + " is out of range; use 0 to 100 years");
+}
+
+void check_work_id(std::string_view id) {
+  if (auto problem = work_id_problem(id); !problem.empty())
+    reject("work ID " + printable(id) + " " + std::string{problem});
+}
+
+bool is_member(const view& all, std::string_view holder_id) {
+  return std::ranges::any_of(all.members,
+                             [&](auto& x) { return x.holder_id == holder_id; });
+}
+
+} // namespace leasehold::fleet

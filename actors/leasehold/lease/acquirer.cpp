@@ -1,0 +1,403 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/lease/acquirer.hpp"
+
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/protocol/run_end.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+#include <vector>
+
+namespace leasehold::internal {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr duration default_poll = 2s;
+
+// Polls at an expiry are rounded up to this, so that they share a statement.
+constexpr caf::actor_clock::duration_type expiry_granularity = 4ms;
+
+// How long a process may pass a lease on within itself while others wait.
+constexpr caf::actor_clock::duration_type local_turn = 10ms;
+
+std::string describe_holder(const std::string& work_id,
+                            const backend::outcome& got) {
+  auto left = duration{got.expires_us - got.now_us};
+  return printable(work_id) + " is held by " + printable(got.holder_id)
+         + " (token " + std::to_string(got.number) + ") for another "
+         + approximate(std::max(left, duration::zero()))
+         + ", or longer if it is renewed";
+}
+
+std::string describe_due(const std::string& work_id,
+                         const backend::due_rule& rule,
+                         const backend::outcome& got) {
+  auto text = printable(work_id) + " is not due";
+  if (got.expires_us == 0)
+    return text;
+  duration left{got.expires_us - got.now_us};
+  text += " for another " + approximate(left);
+  if (rule == backend::due_rule{.since_begin = rule.since_begin}
+      && left <= rule.since_begin)
+    text += ": its last successful run began "
+            + approximate(rule.since_begin - left) + " ago";
+  return text;
+}
+
+caf::error cancelled_error(const std::string& work_id) {
+  return fail(ec::cancelled,
+              "the acquisition of " + printable(work_id) + " was cancelled");
+}
+
+} // namespace
+
+acquirer::acquirer(lease_impl::base* self, outbox& out,
+                   const lease_options& options, installer install)
+  : self_(self), outbox_(out), options_(options), install_(std::move(install)),
+    terms_(std::make_shared<lease_terms>(default_terms(options))) {
+  // nop
+}
+
+caf::result<grant> acquirer::start(acquire_request& request) {
+  if (auto problem = fleet::work_id_problem(request.work_id); !problem.empty())
+    return fail(ec::invalid_argument, "work ID " + printable(request.work_id)
+                                        + " " + std::string{problem});
+  acquisition x;
+  x.terms = terms_;
+  if (request.ttl > duration::zero()) {
+    auto own = own_terms(request.ttl, request.renew);
+    if (!own)
+      return std::move(own.error());
+    x.terms = std::make_shared<lease_terms>(*own);
+  }
+  auto id = ++last_id_;
+  x.request = std::move(request);
+  if (x.request.poll <= duration::zero())
+    x.request.poll = default_poll;
+  x.request.poll = std::min(x.request.poll, max_duration);
+  if (x.request.timeout > duration::zero())
+    x.deadline
+      = self_->clock().now() + std::min(x.request.timeout, max_duration);
+  x.promise = self_->make_response_promise<grant>();
+  auto promise = x.promise;
+  if (x.request.ticket != 0)
+    tickets_.emplace(x.request.ticket, id);
+  if (x.request.wait) {
+    subscribe();
+    queues_[x.request.work_id].ids.insert(id);
+  }
+  auto& call = acquisitions_.emplace(id, std::move(x)).first->second;
+  if (is_first(id, call))
+    attempt(id);
+  else
+    arm(id, call);
+  alarms_.arm(self_, lease_impl{self_});
+  return promise;
+}
+
+void acquirer::cancel(const cancel_acquire& request) {
+  std::vector<std::uint64_t> ids;
+  auto [first, last] = tickets_.equal_range(request.ticket);
+  for (; first != last; ++first)
+    ids.push_back(first->second);
+  for (auto id : ids) {
+    auto& x = acquisitions_.at(id);
+    if (request.after_attempt && x.in_flight)
+      x.cancelled = true;
+    else
+      refuse(id, cancelled_error(x.request.work_id));
+  }
+}
+
+void acquirer::attempt(std::uint64_t id) {
+  auto& x = acquisitions_.at(id);
+  x.in_flight = true;
+  arm(id, x);
+  if (auto node = unreleased_.extract(x.request.work_id)) {
+    auto& old = node.mapped();
+    old.op.repeat = true;
+    give_back(std::move(old.op), old.until);
+  }
+  std::int64_t request = 0;
+  if (auto node = unanswered_.extract(x.request.work_id))
+    request = node.mapped().request;
+  else
+    request = static_cast<std::int64_t>(options_.random->next() >> 1) | 1;
+  auto op = backend::operation::acquire(x.request.work_id, options_.holder_id,
+                                        x.terms->ttl, request);
+  op.contact = options_.contact;
+  x.due_ignored = ec::none;
+  if (x.request.due_is_optional) {
+    if (is_remote(self_, outbox_.store()))
+      x.due_ignored = ec::invalid_argument;
+    else if (no_rules_ != ec::none && self_->clock().now() < no_rules_until_)
+      x.due_ignored = no_rules_;
+  }
+  if (x.due_ignored == ec::none)
+    op.due = x.request.due;
+  outbox_.submit(std::move(op), [this, id, request, work_id = x.request.work_id,
+                                 ttl = x.terms->ttl](backend::outcome& got,
+                                                     const send_time& sent) {
+    // A grant whose reply was lost lapses within one ttl.
+    on_attempt(id, work_id, {request, self_->clock().now() + ttl}, got, sent);
+  });
+}
+
+void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
+                          unanswered attempted, backend::outcome& got,
+                          const send_time& sent) {
+  if (retries_without_rule(id, got))
+    return;
+  token tok;
+  if (got.ok())
+    tok = token_access::make(work_id, options_.holder_id, got.number,
+                             got.expires_us);
+  auto pos = acquisitions_.find(id);
+  if (got.code == ec::not_due && pos != acquisitions_.end())
+    got.detail = describe_due(work_id, pos->second.request.due, got);
+  options_.observer->on_acquire(work_id, tok, got.previous,
+                                outbox_.info_of(got, sent));
+  // Even an attempt that never reached the store may be the retry of one that
+  // did, so keep its request ID until the store answers.
+  if (is_outage(got.code))
+    unanswered_[work_id] = attempted;
+  if (pos == acquisitions_.end()) {
+    // Timed out or cancelled meanwhile.
+    if (got.ok())
+      give_back(undo(tok, got.previous.exit), attempted.until);
+    return;
+  }
+  auto& x = pos->second;
+  x.in_flight = false;
+  auto local_handoff = std::exchange(x.local_handoff, false);
+  if (got.ok()) {
+    if (auto queue = queues_.find(work_id);
+        queue != queues_.end() && !local_handoff)
+      queue->second.turn_began = self_->clock().now();
+    auto won = install_(tok, x.terms, x.request.managed, got, sent);
+    auto call = take(id);
+    if (won) {
+      won->due_ignored = call.due_ignored;
+      call.promise.deliver(std::move(*won));
+    } else {
+      give_back(undo(tok, got.previous.exit), attempted.until);
+      call.promise.deliver(
+        fail(ec::lease_window_exhausted,
+             "the grant of " + printable(work_id)
+               + " arrived after its window had closed; use a longer ttl"));
+    }
+  } else if (got.code == ec::lease_held && x.cancelled) {
+    refuse(id, cancelled_error(work_id));
+  } else if (got.code == ec::lease_held && x.freed_meanwhile) {
+    x.freed_meanwhile = false;
+    attempt(id);
+  } else if (got.code == ec::lease_held && x.request.wait) {
+    x.next_poll
+      = next_poll_time(x.request, duration{got.expires_us - got.now_us});
+    arm(id, x);
+    alarms_.arm(self_, lease_impl{self_});
+  } else if (got.code == ec::lease_held) {
+    refuse(id, fail(ec::lease_held, describe_holder(work_id, got)));
+  } else {
+    // It is free, so the next waiter need not wait for its poll.
+    if (got.code == ec::not_due)
+      x.freed_meanwhile = true;
+    refuse(id, to_error(got));
+  }
+}
+
+bool acquirer::retries_without_rule(std::uint64_t id,
+                                    const backend::outcome& got) {
+  if (got.also != ec::schema_outdated && got.code != ec::invalid_argument)
+    return false;
+  auto pos = acquisitions_.find(id);
+  if (pos == acquisitions_.end() || !pos->second.request.due_is_optional
+      || pos->second.due_ignored != ec::none)
+    return false;
+  no_rules_ = got.also == ec::schema_outdated ? got.also : got.code;
+  // The table may be upgraded at any time.
+  no_rules_until_ = self_->clock().now() + 1min;
+  attempt(id);
+  return true;
+}
+
+void acquirer::give_back(backend::operation op, time_point until) {
+  auto copy = op;
+  outbox_.submit(
+    std::move(copy), [this, op = std::move(op), until](backend::outcome& got,
+                                                       const send_time& sent) {
+      auto tok = token_access::make(op.work_id, op.holder_id, op.number, 0);
+      options_.observer->on_release(tok, op.exit, outbox_.info_of(got, sent));
+      if (is_released(got.code))
+        on_free(op.work_id);
+      else
+        unreleased_[op.work_id] = {op, until};
+    });
+}
+
+void acquirer::refuse(std::uint64_t id, caf::error why) {
+  auto call = take(id);
+  call.promise.deliver(std::move(why));
+  // Pass the notification on to the next waiter.
+  if (call.freed_meanwhile)
+    on_free(call.request.work_id);
+}
+
+acquirer::acquisition acquirer::take(std::uint64_t id) {
+  auto result = std::move(acquisitions_.extract(id).mapped());
+  alarms_.clear(id);
+  auto [first, last] = tickets_.equal_range(result.request.ticket);
+  for (; first != last; ++first) {
+    if (first->second == id) {
+      tickets_.erase(first);
+      break;
+    }
+  }
+  auto queue = queues_.find(result.request.work_id);
+  if (!result.request.wait || queue == queues_.end())
+    return result;
+  auto& ids = queue->second.ids;
+  auto was_first = *ids.begin() == id;
+  ids.erase(id);
+  if (ids.empty()) {
+    queues_.erase(queue);
+  } else if (was_first) {
+    auto next = *ids.begin();
+    auto& x = acquisitions_.at(next);
+    // Inherit the poll time, so that waiters that give up early cannot postpone
+    // the poll forever.
+    x.next_poll = self_->clock().now() + x.request.poll;
+    if (result.next_poll != time_point{})
+      x.next_poll = std::min(x.next_poll, result.next_poll);
+    arm(next, x);
+    alarms_.arm(self_, lease_impl{self_});
+  }
+  return result;
+}
+
+void acquirer::on_free(const std::string& work_id) {
+  auto queue = queues_.find(work_id);
+  if (queue == queues_.end())
+    return;
+  auto first = *queue->second.ids.begin();
+  auto& x = acquisitions_.at(first);
+  if (x.in_flight)
+    x.freed_meanwhile = true;
+  else
+    attempt(first);
+}
+
+void acquirer::on_notification(const freed& what) {
+  // A POOL sends hints too, which other processes do not get.
+  if (auto from = self_->current_sender(); !from || from == outbox_.store())
+    store_notifies_ = true;
+  for (auto& work_id : what.work_ids)
+    on_free(work_id);
+  if (what.work_ids.empty())
+    for (auto& [work_id, queue] : queues_)
+      on_free(work_id);
+}
+
+void acquirer::hand_off(const std::string& work_id) {
+  auto pos = queues_.find(work_id);
+  if (pos == queues_.end())
+    return;
+  auto first = *pos->second.ids.begin();
+  auto& x = acquisitions_.at(first);
+  if (!store_notifies_ || x.in_flight
+      || self_->clock().now() >= pos->second.turn_began + local_turn)
+    return;
+  x.local_handoff = true;
+  attempt(first);
+}
+
+void acquirer::subscribe() {
+  if (std::exchange(subscribed_, true))
+    return;
+  post(self_, watch_freed{freed_sink{lease_impl{self_}}}).send(outbox_.store());
+}
+
+bool acquirer::is_first(std::uint64_t id, const acquisition& x) {
+  return !x.request.wait || *queues_.at(x.request.work_id).ids.begin() == id;
+}
+
+acquirer::time_point acquirer::next_poll_time(const acquire_request& request,
+                                              duration left) {
+  auto now = self_->clock().now();
+  // Free from the first millisecond after the expiry on.
+  auto expiry
+    = now + std::clamp(left, duration::zero(), max_duration) + duration{1ms};
+  auto poll = now + request.poll;
+  if (request.spread <= duration::zero())
+    return std::min(expiry, poll);
+  if (expiry < poll) {
+    // Leases that were renewed together expire almost together.
+    auto past = expiry.time_since_epoch() % expiry_granularity;
+    return expiry + (expiry_granularity - past);
+  }
+  // Join the latest shared poll in range, so that groups stay together and
+  // gradually merge.
+  auto spread = std::min(request.spread, max_duration);
+  shared_polls_.erase(shared_polls_.begin(), shared_polls_.lower_bound(now));
+  auto pos = shared_polls_.lower_bound(poll + spread);
+  if (pos != shared_polls_.begin() && *std::prev(pos) >= poll)
+    return *std::prev(pos);
+  auto when
+    = poll
+      + duration{static_cast<duration::rep>(
+        options_.random->fraction() * static_cast<double>(spread.count()))};
+  shared_polls_.insert(when);
+  return when;
+}
+
+void acquirer::arm(std::uint64_t id, const acquisition& x) {
+  auto polls = !x.in_flight && x.next_poll != time_point{} && is_first(id, x);
+  if (polls && x.deadline)
+    alarms_.set(id, std::min(x.next_poll, *x.deadline));
+  else if (polls)
+    alarms_.set(id, x.next_poll);
+  else if (x.deadline)
+    alarms_.set(id, *x.deadline);
+  else
+    alarms_.clear(id);
+}
+
+void acquirer::on_wake() {
+  auto now = self_->clock().now();
+  while (auto id = alarms_.pop_due(now)) {
+    auto& x = acquisitions_.at(*id);
+    if (x.deadline && *x.deadline <= now) {
+      auto text = printable(x.request.work_id) + " was not free within "
+                  + approximate(x.request.timeout);
+      refuse(*id, fail(ec::deadline_exceeded, std::move(text)));
+    } else if (!x.in_flight && is_first(*id, x)) {
+      attempt(*id);
+    }
+  }
+  alarms_.arm(self_, lease_impl{self_});
+}
+
+void acquirer::close() {
+  for (auto& [id, call] : acquisitions_)
+    call.promise.deliver(fail(ec::cancelled, "the lease actor ended"));
+  acquisitions_.clear();
+  queues_.clear();
+  tickets_.clear();
+  alarms_.clear();
+}
+
+std::size_t acquirer::unresolved() const {
+  return unreleased_.size() + unanswered_.size();
+}
+
+void acquirer::prune() {
+  auto now = self_->clock().now();
+  auto is_over = [now](const auto& x) { return x.second.until < now; };
+  std::erase_if(unreleased_, is_over);
+  std::erase_if(unanswered_, is_over);
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/lease/outbox.hpp"
+#include "leasehold/protocol/alarms.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <unordered_map>
+
+namespace leasehold::internal {
+
+/// The part of a LEASE that takes each acquire_request to its answer.
+///
+/// Callers that wait for the same work ID form a queue, of which only the first
+/// asks the store: at its poll interval, when the lease expires, and when it is
+/// reported free. A grant that arrives after its caller gave up is given back.
+class acquirer {
+public:
+  /// Turns a successful outcome into a held lease. Returns nothing if its
+  /// window has already closed.
+  using installer = std::function<std::optional<grant>(
+    const token&, const lease_terms_ptr&, bool managed, backend::outcome&,
+    const send_time&)>;
+
+  /// `out` and `options` must outlive it.
+  acquirer(lease_impl::base* self, outbox& out, const lease_options& options,
+           installer install);
+
+  caf::result<grant> start(acquire_request& request);
+
+  void cancel(const cancel_acquire& request);
+
+  /// The lease may be free: its first waiter tries at once.
+  void on_free(const std::string& work_id);
+
+  void on_notification(const freed& what);
+
+  /// This process is releasing the lease: lets the first waiter acquire it in
+  /// the same store request, unless it is another process's turn.
+  void hand_off(const std::string& work_id);
+
+  void on_wake();
+
+  /// Fails all calls with `cancelled`.
+  void close();
+
+  /// The number of operations that are remembered for a retry.
+  std::size_t unresolved() const;
+
+  /// Forgets those whose lease has lapsed in any case.
+  void prune();
+
+private:
+  using time_point = caf::actor_clock::time_point;
+
+  /// A call to acquire that is not answered yet.
+  struct acquisition {
+    acquire_request request;
+    lease_terms_ptr terms;
+    caf::typed_response_promise<grant> promise;
+    std::optional<time_point> deadline;
+    time_point next_poll;
+    bool in_flight = false;
+    /// The lease was reported free during the attempt, whose result may be
+    /// stale.
+    bool freed_meanwhile = false;
+    /// Cancelled, unless the attempt in flight succeeds.
+    bool cancelled = false;
+    /// The attempt shares a request with the release, so no other process
+    /// competes.
+    bool local_handoff = false;
+    /// Why its attempt has no due rule.
+    ec due_ignored = ec::none;
+  };
+
+  /// The waiters for one work ID. IDs increase, so they are in arrival order.
+  struct wait_queue {
+    std::set<std::uint64_t> ids;
+    /// When this process last won the lease in competition with others.
+    time_point turn_began = time_point::min();
+  };
+
+  /// The operation that undoes a grant, and when that grant lapses anyway.
+  struct unreleased {
+    backend::operation op;
+    time_point until;
+  };
+
+  /// The request ID of an attempt, and when its possible grant lapses.
+  struct unanswered {
+    std::int64_t request = 0;
+    time_point until;
+  };
+
+  void attempt(std::uint64_t id);
+
+  void on_attempt(std::uint64_t id, const std::string& work_id,
+                  unanswered attempted, backend::outcome& got,
+                  const send_time& sent);
+
+  /// Repeats an attempt whose optional due rule the store cannot apply.
+  bool retries_without_rule(std::uint64_t id, const backend::outcome& got);
+
+  /// Gives back a grant that nobody waits for.
+  void give_back(backend::operation op, time_point until);
+
+  void refuse(std::uint64_t id, caf::error why);
+
+  /// Removes an acquisition; the next waiter in its queue, if any, takes over.
+  acquisition take(std::uint64_t id);
+
+  /// Subscribes to the store's release notifications, once.
+  void subscribe();
+
+  bool is_first(std::uint64_t id, const acquisition& x);
+
+  /// When to poll a lease that is held for another `left`.
+  time_point next_poll_time(const acquire_request& request, duration left);
+
+  void arm(std::uint64_t id, const acquisition& x);
+
+  lease_impl::base* self_;
+  outbox& outbox_;
+  const lease_options& options_;
+  installer install_;
+  lease_terms_ptr terms_;
+  bool subscribed_ = false;
+  /// The store sends notifications, so other processes see a release at once.
+  bool store_notifies_ = false;
+  std::unordered_map<std::uint64_t, acquisition> acquisitions_;
+  std::unordered_map<std::string, wait_queue> queues_;
+  /// Acquisitions that may be cancelled, by ticket.
+  std::unordered_multimap<std::uint64_t, std::uint64_t> tickets_;
+  /// Scheduled poll times, which waiters with a `spread` may join.
+  std::set<time_point> shared_polls_;
+  /// Unwanted grants whose release failed, by work ID. That release may still
+  /// take effect, so they cannot be reused: the next attempt repeats it first.
+  std::unordered_map<std::string, unreleased> unreleased_;
+  /// Attempts with an unknown outcome. The next attempt for the work ID reuses
+  /// the request ID, which recovers a grant whose reply was lost.
+  std::unordered_map<std::string, unanswered> unanswered_;
+  /// Why optional due rules are left out, and when to try them again.
+  ec no_rules_ = ec::none;
+  time_point no_rules_until_;
+  std::uint64_t last_id_ = 0;
+  alarms<std::uint64_t> alarms_;
+};
+
+} // namespace leasehold::internal

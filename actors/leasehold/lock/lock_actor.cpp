@@ -1,0 +1,340 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/lock_actor.hpp"
+
+#include "leasehold/backend/store_requests.hpp"
+#include "leasehold/identifier.hpp"
+#include "leasehold/protocol/alarms.hpp"
+#include "leasehold/protocol/run_end.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+namespace leasehold {
+
+namespace {
+
+using std::chrono::duration_cast;
+using namespace std::chrono_literals;
+
+caf::error invalid(std::string detail) {
+  return fail(ec::config_invalid, std::move(detail));
+}
+
+} // namespace
+
+caf::error check(std::string_view name, const lock_settings& settings) {
+  if (auto problem = identifier_problem(name); !problem.empty())
+    return invalid("lock name " + printable(name) + " " + std::string{problem});
+  if (settings.expiration < 10ms || settings.expiration > max_duration)
+    return invalid("an expiration of " + format_duration(settings.expiration)
+                   + " is out of range; use 10ms to 100 years");
+  if (settings.renew < duration::zero()
+      || settings.renew >= settings.expiration)
+    return invalid(
+      "a renewal interval of " + format_duration(settings.renew)
+      + " is invalid; it must be positive and below the expiration of "
+      + format_duration(settings.expiration) + ", or zero for a third of it");
+  if (settings.acquire_timeout < duration::zero())
+    return invalid("the acquire timeout is negative; use zero for no timeout");
+  if (settings.release_timeout <= duration::zero())
+    return invalid("a release timeout of "
+                   + format_duration(settings.release_timeout)
+                   + " is invalid; it must be positive");
+  if (settings.poll <= duration::zero())
+    return invalid("a poll interval of " + format_duration(settings.poll)
+                   + " is invalid; it must be positive");
+  return {};
+}
+
+namespace internal {
+
+using lock_impl = lock_actor::extend_with<typed_actor<
+  // To itself: a release takes too long.
+  caf::result<void>(wake)>>;
+
+/// See lock_actor. Each acquisition is a separate lease with its own owner, so
+/// late operations of one cannot affect the next.
+class lock : public lock_impl::base {
+public:
+  lock(caf::actor_config& cfg, lease_actor lease, std::string name,
+       lock_settings settings)
+    : lock_impl::base(cfg), lease_(std::move(lease)), name_(std::move(name)),
+      settings_(std::move(settings)) {
+    // nop
+  }
+
+  const char* name() const override {
+    return "leasehold.lock";
+  }
+
+protected:
+  behavior_type make_behavior() override {
+    return {
+      [this](const lock_request& x) { return take(x); },
+      [this](const unlock_request&) { return give_up(ec::released); },
+      [this](const cancel_lock& x) {
+        if (phase_ == phase::locking && cancelled_with_ == ec::none
+            && (x.ticket == 0 || x.ticket == ticket_))
+          cancel(ec::cancelled);
+      },
+      [this](const close_lock& x) -> caf::result<unlocked> {
+        closed_ = true;
+        ending_ = ending_ || x.end;
+        if (x.keep && phase_ == phase::held)
+          return unlocked{};
+        auto result = give_up(ec::closed);
+        end_if_wanted();
+        return result;
+      },
+      [this](const wake&) { on_wake(); },
+    };
+  }
+
+  void on_exit() override {
+    if (phase_ == phase::locking)
+      post_anon(lease_, cancel_acquire{ticket_, false});
+    else if (phase_ == phase::held)
+      post_anon(lease_, stop_request{owned_});
+    lease_ = nullptr;
+    // A promise without an answer would keep this actor in memory, too.
+    auto ended = fail(ec::cancelled, "the lock actor ended");
+    if (phase_ == phase::locking)
+      locking_.deliver(ended);
+    for (auto& promise : std::exchange(releasing_, {}))
+      promise.deliver(ended);
+    // The promise holds a reference to this actor.
+    locking_ = {};
+  }
+
+private:
+  enum class phase : std::uint8_t {
+    /// Not held; perhaps a record is left of a release that failed.
+    idle,
+    locking,
+    held,
+    releasing,
+  };
+
+  caf::result<lock_grant> take(const lock_request& request) {
+    if (is_remote(this, current_sender()))
+      return local_only_error(name_);
+    if (closed_)
+      return fail(ec::closed, "the manager of lock " + printable(name_)
+                                + " is closed; use another one");
+    if (phase_ == phase::locking || phase_ == phase::releasing)
+      return fail(
+        ec::busy,
+        "another call is "
+          + std::string{phase_ == phase::locking ? "locking " : "releasing "}
+          + printable(name_) + " through this object");
+    if (phase_ == phase::held && !view_->lost())
+      return view_->given_up()
+               ? fail(ec::busy, "another call is about to release "
+                                  + printable(name_) + " through this object")
+               : fail(ec::already_locked,
+                      "this object already holds " + printable(name_));
+    phase_ = phase::locking;
+    cancelled_with_ = ec::none;
+    owned_ = token{};
+    ticket_
+      = request.ticket != 0 ? request.ticket : settings_.random->next() | 1;
+    acquire_request call;
+    call.work_id = name_;
+    call.ticket = ticket_;
+    call.ttl = settings_.expiration;
+    call.renew = settings_.renew;
+    call.poll = settings_.poll;
+    call.timeout = request.wait.value_or(settings_.acquire_timeout);
+    call.wait
+      = request.wait ? *request.wait > duration::zero() : !settings_.no_wait;
+    locking_ = make_response_promise<lock_grant>();
+    auto promise = locking_;
+    // No timeout: a LEASE answers each call.
+    post(this, std::move(call))
+      .request(lease_, caf::infinite)
+      .then([this](grant& won) { on_grant(won); },
+            [this](const caf::error& why) { on_refusal(why); });
+    return promise;
+  }
+
+  void on_grant(grant& won) {
+    owned_ = won.tok;
+    // A unit of work may have the same name, and a lock must preserve its
+    // record. An expired record without state is taken to be a lock's.
+    auto& found = won.found;
+    auto is_work = found.exit != exit_mode::none
+                   && (found.exit != exit_mode::expired || found.state);
+    exit_ = is_work ? unused_exit(found.exit) : exit_mode::none;
+    view_ = std::make_shared<lock_view>(won.window, ++times_taken_);
+    if (cancelled_with_ != ec::none) {
+      // It came while the call was being given up.
+      view_->give_up();
+      locking_.deliver(
+        fail(cancelled_with_, std::string{explain(cancelled_with_)}));
+      release();
+      return;
+    }
+    phase_ = phase::held;
+    locking_.deliver(lock_grant{won.hold, view_});
+  }
+
+  void on_refusal(const caf::error& why) {
+    phase_ = phase::idle;
+    if (cancelled_with_ != ec::none && code_of(why) == ec::cancelled)
+      locking_.deliver(
+        fail(cancelled_with_, "stopped waiting for " + printable(name_) + ": "
+                                + std::string{explain(cancelled_with_)}));
+    else if (code_of(why) == ec::lease_held)
+      locking_.deliver(fail(ec::locked, detail_of(why), ec::lease_held));
+    else
+      locking_.deliver(why);
+    on_released({});
+  }
+
+  /// Ends a lock_request that waits with `why`, and what is held.
+  caf::result<unlocked> give_up(ec why) {
+    switch (phase_) {
+      case phase::locking:
+        cancel(why);
+        break;
+      case phase::held:
+        if (view_->lost()) {
+          // Lost before: there is nothing to release.
+          phase_ = phase::idle;
+          owned_ = token{};
+          return unlocked{};
+        }
+        view_->give_up();
+        release();
+        break;
+      case phase::idle:
+        if (owned_.empty())
+          return unlocked{};
+        release();
+        break;
+      case phase::releasing:
+        break;
+    }
+    auto promise = make_response_promise<unlocked>();
+    releasing_.push_back(promise);
+    return promise;
+  }
+
+  void cancel(ec why) {
+    cancelled_with_ = why;
+    post(this, cancel_acquire{ticket_, false}).send(lease_);
+  }
+
+  /// Deletes the record of `owned_`, or leaves it as it was found.
+  void release() {
+    phase_ = phase::releasing;
+    auto id = ++release_;
+    deadlines_.set(id, clock().now() + settings_.release_timeout);
+    deadlines_.arm(this, lock_impl{this});
+    auto answered = [this, id](const caf::error& err) {
+      deadlines_.clear(id);
+      if (phase_ == phase::releasing && id == release_)
+        on_released(err);
+    };
+    auto ask = [&](auto request) {
+      post(this, std::move(request))
+        .request(lease_, caf::infinite)
+        .then([answered](const confirmation&) { answered({}); }, answered);
+    };
+    if (exit_ == exit_mode::none)
+      ask(forget_request{owned_});
+    else
+      ask(release_request{owned_, exit_, release_reason::unused});
+  }
+
+  void on_released(const caf::error& err) {
+    phase_ = phase::idle;
+    // Whatever else the store says, nothing of ours is held any more.
+    caf::error problem;
+    if (err && !is_released(code_of(err))) {
+      auto text = detail_of(err);
+      problem
+        = fail(code_of(err),
+               "the record of lock " + printable(name_)
+                 + " may stay until it expires; call release again to retry"
+                 + (text.empty() ? std::string{} : ": " + text),
+               also_of(err));
+    } else {
+      owned_ = token{};
+    }
+    for (auto& promise : std::exchange(releasing_, {})) {
+      if (problem)
+        promise.deliver(problem);
+      else
+        promise.deliver(unlocked{});
+    }
+    end_if_wanted();
+  }
+
+  void end_if_wanted() {
+    if (ending_ && phase_ == phase::idle)
+      quit();
+  }
+
+  void on_wake() {
+    while (auto id = deadlines_.pop_due(clock().now()))
+      if (phase_ == phase::releasing && *id == release_)
+        on_released(fail(ec::deadline_exceeded,
+                         "no answer within "
+                           + format_duration(settings_.release_timeout)));
+    deadlines_.arm(this, lock_impl{this});
+  }
+
+  lease_actor lease_;
+  std::string name_;
+  lock_settings settings_;
+  phase phase_ = phase::idle;
+  bool closed_ = false;
+  /// Quit as soon as nothing is held.
+  bool ending_ = false;
+
+  /// Of the lock_request that is being answered.
+  std::uint64_t ticket_ = 0;
+  caf::typed_response_promise<lock_grant> locking_;
+
+  /// The error for that request, once it has been cancelled.
+  ec cancelled_with_ = ec::none;
+
+  /// What is, or was, held; empty once its record is surely gone or not ours.
+  token owned_;
+  /// The exit mode for its release; none deletes the record.
+  exit_mode exit_ = exit_mode::none;
+  lock_view_ptr view_;
+  std::uint64_t times_taken_ = 0;
+
+  /// The release in flight, and how long it may take; see store_requests for
+  /// why CAF does not count that.
+  std::uint64_t release_ = 0;
+  alarms<std::uint64_t> deadlines_;
+
+  /// The callers that wait for the release.
+  std::vector<caf::typed_response_promise<unlocked>> releasing_;
+};
+
+} // namespace internal
+
+spawned<lock_actor> spawn_lock(caf::actor_system& sys, lease_actor lease,
+                               std::string name, lock_settings settings) {
+  if (!lease)
+    return fail(ec::nil_backend, "a lock needs a lease actor",
+                ec::config_invalid);
+  if (auto err = check(name, settings))
+    return err;
+  if (settings.renew <= duration::zero())
+    settings.renew = settings.expiration / 3;
+  settings.acquire_timeout = std::min(settings.acquire_timeout, max_duration);
+  settings.release_timeout = std::min(settings.release_timeout, max_duration);
+  if (!settings.random)
+    settings.random = system_random();
+  return lock_actor{sys.spawn<internal::lock>(std::move(lease), std::move(name),
+                                              std::move(settings))};
+}
+
+} // namespace leasehold

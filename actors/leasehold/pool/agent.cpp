@@ -1,0 +1,488 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/pool/agent.hpp"
+
+#include "leasehold/fleet/roster.hpp"
+#include "leasehold/fleet/wishes.hpp"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+namespace leasehold::fleet {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+// In polls: how long the first member waits for others, how long the members
+// must stay the same before work moves, how long a free unit is left to others,
+// and how long a member's record outlives it.
+constexpr int gather_polls = 3;
+constexpr int settle_polls = 5;
+constexpr int patience_polls = 10;
+constexpr int greedy_patience_polls = 2;
+constexpr int least_record_polls = 3;
+constexpr int most_record_polls = 10;
+
+// A greedy pool waits only briefly for others, and starts some units meanwhile.
+constexpr duration greedy_gather = 250ms;
+constexpr std::uint32_t greedy_first_units = 8;
+
+// For this long a unit that failed here takes up room, so that no work is
+// interrupted for the sake of a broken machine.
+constexpr duration failure_memory = 5min;
+
+// How often successors try units that are being handed over.
+constexpr duration handover_poll = 50ms;
+
+// The longest that an ending pool waits for the removal of its record.
+constexpr duration leave_limit = 1s;
+
+agent::settings with_defaults(agent::settings how) {
+  auto& x = how.wanted;
+  x.poll = x.poll <= 0s ? 1s : std::min<duration>(x.poll, 24h);
+  if (x.weight != 0 && x.share == share_mode::greedy)
+    x.share = share_mode::even;
+  if (!x.observer)
+    x.observer = std::make_shared<observer>();
+  return how;
+}
+
+} // namespace
+
+agent::agent(port& io, pool_side& pool, dispatcher& permits, settings how)
+  : io_(io), pool_(pool), permits_(permits),
+    how_(with_defaults(std::move(how))),
+    view_poller_(io, reserved_prefix, how_.wanted.poll,
+                 [this](const view_poller::news& x) { on_news(x); }),
+    membership_(io,
+                std::clamp(how_.ttl, least_record_polls * how_.wanted.poll,
+                           most_record_polls * how_.wanted.poll),
+                how_.random,
+                [this](const backend::outcome& x) { on_membership(x); }),
+    scan_(io, pool, permits,
+          {how_.holder_id, how_.idle,
+           how_.wanted.poll
+             * (is_greedy() ? greedy_patience_polls : patience_polls),
+           how_.random}) {
+  self_.pool = how_.wanted.name;
+  self_.holder_id = how_.holder_id;
+  self_.contact = how_.contact;
+  self_.version = LEASEHOLD_VERSION;
+  self_.weight = std::max(how_.wanted.weight, 1u);
+  self_.max_held = how_.max_held;
+}
+
+// -- the life of the pool -----------------------------------------------------
+
+void agent::start() {
+  running_ = true;
+  gathering_ = false;
+  gather_until_ = leave_until_ = not_planned;
+  polled_us_.reset();
+  plan_ = {};
+  permits_.limit = 0;
+  if (how_.wanted.schedule)
+    timetable_.emplace(*how_.wanted.schedule, how_.wanted.missed);
+  view_poller_.refresh();
+}
+
+void agent::leave() {
+  if (leave_until_ != not_planned)
+    return;
+  leave_until_ = io_.now() + leave_limit;
+  membership_.leave();
+}
+
+bool agent::finish() {
+  leave();
+  running_ = false;
+  view_poller_.stop();
+  if (!membership_.is_busy() || io_.now() >= leave_until_)
+    return true;
+  io_.wake_at(leave_until_);
+  return false;
+}
+
+void agent::tick() {
+  if (running_) {
+    if (io_.now() >= gather_until_) {
+      gather_until_ = not_planned;
+      view_poller_.refresh();
+    }
+    if (io_.now() >= handovers_at_)
+      follow_handovers();
+    io_.wake_at(std::min(gather_until_, handovers_at_));
+    follow_schedule();
+    view_poller_.tick();
+    if (polled_us_ && !gathering_)
+      scan_.tick();
+  }
+  pool_.proceed();
+}
+
+void agent::on_freed(const std::vector<std::string>& work_ids) {
+  store_notifies_ = true;
+  if (!running_)
+    return;
+  auto has_news = work_ids.empty();
+  if (work_ids.empty())
+    scan_.hurry();
+  for (auto& id : work_ids) {
+    if (id.starts_with(reserved_prefix))
+      has_news = true;
+    else if (auto* x = pool_.find_unit(id))
+      may_be_free(*x);
+  }
+  if (has_news)
+    view_poller_.refresh();
+  pool_.proceed();
+}
+
+// -- its slots ----------------------------------------------------------------
+
+void agent::admit(unit& x) {
+  auto& all = view_poller_.seen();
+  if ((timetable_ && x.done_us >= timetable_->at_us())
+      || obstacle(all, *x.id, how_.holder_id) != nullptr) {
+    x.queued_on_time = false;
+    permits_.move(x, stage::barred);
+    return;
+  }
+  if (!x.is_waiting())
+    x.wanted_since = io_.now();
+  permits_.enqueue(x, is_invited(all, *x.id, how_.holder_id));
+}
+
+backend::due_rule agent::rule_for(unit& x) {
+  if (!timetable_)
+    return {.since_end = how_.rerun};
+  x.tried_us = timetable_->at_us();
+  return timetable_->rule(x.added <= due_since_,
+                          std::exchange(x.queued_on_time, false));
+}
+
+void agent::review(unit& x) {
+  auto& all = view_poller_.seen();
+  auto is_barred
+    = [&] { return obstacle(all, *x.id, how_.holder_id) != nullptr; };
+  if (x.at == stage::barred || x.at == stage::ready
+      || (x.at == stage::parked && (!permits_.limit || is_barred()))) {
+    admit(x);
+  } else if (x.at == stage::trying) {
+    if (x.waits && (permits_.limit || is_barred()))
+      pool_.order(x, {0, ec::lease_held});
+  } else if (x.at == stage::running && !all.wishes.empty()) {
+    auto notice = handover_poll + (store_notifies_ ? 0s : how_.wanted.poll);
+    if (auto* cause = interruption(all, *x.id, x.number,
+                                   view_poller_.store_now() - notice.count()))
+      interrupt(x, to_order(cause, *x.id, x.number));
+  }
+}
+
+void agent::on_grant(const internal::slot_asks& what) {
+  auto& granted = permits_.units[what.index];
+  permits_.move(granted, stage::checking, true);
+  granted.number = what.number;
+  granted.interrupted = false;
+  granted.failed_at = long_ago;
+  if (what.due_ignored == ec::schema_outdated)
+    warn("rerun applies to each process, not to each unit", what.due_ignored,
+         std::string{explain(what.due_ignored)});
+  view_poller_.check([this, what] {
+    auto& x = permits_.units[what.index];
+    if (x.at != stage::checking || x.number != what.number)
+      return;
+    x.pinned = is_invited(view_poller_.seen(), *x.id, how_.holder_id)
+               && !is_evacuated(view_poller_.seen(), *x.id);
+    if (plan_.drained && !x.urgent)
+      pool_.order(x, {x.number, ec::handover});
+    else
+      pool_.order(x, view_poller_.verdict(*x.id, how_.holder_id, x.number));
+  });
+}
+
+bool agent::on_sleep(const internal::slot_sleeps& what) {
+  auto& x = permits_.units[what.index];
+  x.elsewhere = what.cause == ec::lease_held;
+  if (what.cause == ec::work_failed)
+    x.failed_at = io_.now();
+  if (what.cause == ec::not_due)
+    x.done_us = x.tried_us;
+  auto parks = x.elsewhere && permits_.limit;
+  if (!parks && what.pause > 0s)
+    return true;
+  admit(x);
+  if (parks && !x.hinted && x.at == stage::ready)
+    permits_.move(x, stage::parked);
+  return false;
+}
+
+void agent::may_be_free(unit& x) {
+  x.freed_at = io_.now();
+  x.hinted = true;
+  if (x.at == stage::parked)
+    admit(x);
+}
+
+void agent::interrupt(unit& x, internal::slot_order why) {
+  if (std::exchange(x.interrupted, true))
+    return;
+  how_.wanted.observer->on_interrupt(
+    *x.id,
+    why.code == ec::paused ? release_reason::pause : release_reason::handover,
+    why.detail);
+  pool_.order(x, std::move(why));
+}
+
+// -- what the store says ------------------------------------------------------
+
+void agent::on_news(const view_poller::news& what) {
+  if (!running_)
+    return;
+  if (what.records.code != ec::none) {
+    on_failure(what.records);
+    return;
+  }
+  if (what.former != nullptr) {
+    announce(*what.former);
+    for (auto& x : permits_.units)
+      review(x);
+    handovers_at_ = long_ago;
+  }
+  auto is_member = leave_until_ == not_planned;
+  if (is_member && what.is_poll) {
+    gather();
+    replan();
+    give_surplus();
+    describe_work();
+    membership_.update(self_, what.records);
+  } else if (is_member && polled_us_ && what.former != nullptr) {
+    replan();
+  }
+  if (what.is_poll || what.former != nullptr)
+    how_.wanted.observer->on_view(view_poller_.seen());
+  tick();
+}
+
+void agent::on_failure(const backend::listing& got) {
+  if (!is_outage(got.code)) {
+    if (got.also != ec::schema_missing || timetable_)
+      warn("members and wishes cannot be read", got.code, got.detail);
+    set_limit(std::nullopt);
+  } else if (!polled_us_) {
+    // Let the slots try, so that they report the outage.
+    set_limit(is_greedy() ? std::nullopt : std::optional{1u});
+  } else {
+    // The others could not take anything either.
+    scan_.be_patient_from(io_.now());
+  }
+  pool_.proceed();
+}
+
+void agent::on_membership(const backend::outcome& got) {
+  refused_ = is_refusal(got.code);
+  // A table of plain locks has no members, which is no news to most pools.
+  if (refused_ && (got.code != ec::invalid_argument || !is_greedy()))
+    warn("the pool cannot become a member and takes all units that it gets",
+         got.code, got.detail);
+  if (refused_ && !plan_.drained)
+    set_limit(std::nullopt);
+  pool_.proceed();
+}
+
+void agent::warn(const std::string& part, ec code, const std::string& detail) {
+  if (warned_.insert(part).second)
+    how_.wanted.observer->on_warning(code, part + ": " + detail);
+}
+
+void agent::announce(const std::vector<wish>& former) {
+  auto tell = [this](auto& these, auto& unless_in, bool in_force) {
+    std::set<std::tuple<wish_kind, std::string_view, std::int64_t>> known;
+    for (auto& x : unless_in)
+      known.emplace(x.kind, x.subject, x.since_us);
+    for (auto& x : these)
+      if (!known.contains({x.kind, x.subject, x.since_us}))
+        how_.wanted.observer->on_wish(x, in_force);
+  };
+  tell(former, view_poller_.seen().wishes, false);
+  tell(view_poller_.seen().wishes, former, true);
+}
+
+// -- shares -------------------------------------------------------------------
+
+void agent::gather() {
+  auto& all = view_poller_.seen();
+  auto before = std::exchange(polled_us_, all.now_us);
+  auto wait = is_greedy() ? greedy_gather : gather_polls * how_.wanted.poll;
+  if (gathering_) {
+    gathering_ = gather_until_ != not_planned;
+    return;
+  }
+  if (!before) {
+    self_.started_us = all.now_us;
+    self_.digest = 0;
+    for (auto& x : permits_.units)
+      self_.digest += x.digest;
+    auto oldest = std::ranges::find_if(
+      all.members, [this](auto& x) { return are_peers(x, self_); });
+    if (oldest != all.members.end())
+      wait -= std::clamp<duration>(duration{all.now_us - oldest->joined_us}, 0s,
+                                   wait);
+    if (is_greedy() && wait > 0s && permits_.limit == 0u)
+      permits_.limit = greedy_first_units;
+  } else if (is_greedy() || all.now_us - *before <= wait.count()) {
+    return;
+  }
+  scan_.be_patient_from(io_.now() + wait);
+  gathering_ = wait > 0s
+               && !(is_greedy() && permits_.units.size() <= greedy_first_units);
+  if (gathering_)
+    gather_until_ = io_.now() + wait;
+}
+
+void agent::replan() {
+  auto now = io_.now();
+  std::uint32_t waiting = 0;
+  std::uint32_t failing = 0;
+  self_.id = membership_.record().work_id();
+  self_.number = membership_.record().number();
+  self_.digest = self_.units = self_.held = 0;
+  for (auto& x : permits_.units) {
+    self_.digest += x.digest;
+    if (x.at == stage::absent || x.leaving)
+      continue;
+    ++self_.units;
+    self_.held += x.at >= stage::checking && !x.interrupted ? 1u : 0u;
+    waiting += x.is_waiting() ? 1u : 0u;
+    failing += now - x.failed_at < failure_memory ? 1u : 0u;
+  }
+  auto before = std::exchange(
+    plan_, plan_share(view_poller_.seen(), self_, how_.wanted.share, gave_us_));
+  if (plan_.epoch != before.epoch || gathering_)
+    epoch_began_ = now;
+  if (plan_.members != before.members || plan_.share != before.share)
+    how_.wanted.observer->on_share(plan_.members, plan_.share);
+  if (refused_ && !plan_.drained)
+    set_limit(std::nullopt);
+  else if (!gathering_ || plan_.drained)
+    set_limit(plan_.limit);
+  auto most = plan_.limit.value_or(
+    how_.max_held != 0 ? std::min(how_.max_held, self_.units) : self_.units);
+  self_.room = most - std::min(most, self_.held + failing);
+  scan_.plan(waiting, plan_.held_by_others, plan_.members, self_.held < most);
+  for (auto& x : permits_.units)
+    if (x.is_waiting() && (x.elsewhere || waiting <= plan_.held_by_others)
+        && !std::exchange(x.told_elsewhere, true))
+      how_.wanted.observer->on_elsewhere(*x.id);
+}
+
+void agent::describe_work() {
+  auto& all = view_poller_.seen();
+  if (!timetable_) {
+    self_.rerun = how_.rerun;
+  } else if (all.now_us >= self_.next_us) {
+    self_.due_us = how_.wanted.schedule->latest(all.now_us);
+    self_.next_us = how_.wanted.schedule->next(all.now_us);
+  }
+  auto oldest = std::ranges::find_if(all.members, [this](auto& x) {
+    return x.pool == self_.pool && x.digest == self_.digest
+           && (x.id == self_.id || !x.roster.empty());
+  });
+  if (oldest != all.members.end() && oldest->id != self_.id) {
+    self_.roster.clear();
+    roster_of_.reset();
+  } else if (std::exchange(roster_of_, self_.digest) != self_.digest) {
+    std::vector<std::string_view> work_ids;
+    for (auto& x : permits_.units)
+      if (x.digest != 0)
+        work_ids.emplace_back(*x.id);
+    self_.roster = encode_roster(work_ids);
+  }
+}
+
+void agent::set_limit(std::optional<std::uint32_t> limit) {
+  auto before = std::exchange(permits_.limit, limit);
+  if (limit && limit > before)
+    scan_.hurry();
+  if (limit.has_value() != before.has_value()) {
+    for (auto& x : permits_.units)
+      review(x);
+  } else if (before == 0u && limit > before) {
+    // The survey tells which of those that were never tried are worth it.
+    for (auto& x : permits_.units)
+      if (x.at == stage::ready && !x.urgent && x.freed_at == long_ago)
+        permits_.move(x, stage::parked);
+  }
+}
+
+void agent::give_surplus() {
+  if (plan_.surplus == 0 || refused_
+      || io_.now() - epoch_began_ < settle_polls * how_.wanted.poll)
+    return;
+  std::vector<unit*> movable;
+  for (auto& x : permits_.units)
+    if (x.at == stage::running && x.permit && !x.leaving && !x.interrupted
+        && !x.pinned && x.given_in != plan_.epoch
+        && pause_of(view_poller_.seen(), *x.id) == nullptr)
+      movable.push_back(&x);
+  // The youngest runs have the least to lose, and after a restart they are the
+  // ones that came from the restarted member.
+  std::ranges::sort(movable, std::greater{}, &unit::number);
+  movable.resize(std::min<std::size_t>(movable.size(), plan_.surplus));
+  for (auto* x : movable) {
+    x->given_in = plan_.epoch;
+    gave_us_ = view_poller_.seen().now_us;
+    interrupt(
+      *x, {x->number, ec::handover,
+           printable(*x->id) + " is being handed over to even out the shares"});
+  }
+}
+
+// -- time ---------------------------------------------------------------------
+
+void agent::follow_handovers() {
+  std::vector<std::string> awaited;
+  std::int64_t count = 0;
+  for (auto& each : view_poller_.seen().wishes) {
+    for (auto& [id, what] : each.units) {
+      auto* x = pool_.find_unit(id);
+      if (x == nullptr)
+        continue;
+      ++count;
+      // Being named ends the backoff after a failure, once.
+      if (what.to == how_.holder_id && x->number < what.number
+          && std::exchange(x->failed_at, long_ago) != long_ago)
+        x->elsewhere = true;
+      if (x->at == stage::running)
+        review(*x);
+      else if (x->at == stage::trying && x->waits && !store_notifies_)
+        awaited.push_back(id);
+      else if (x->at == stage::parked
+               || (x->at == stage::resting && x->elsewhere))
+        admit(*x);
+    }
+  }
+  if (!awaited.empty())
+    pool_.hint(std::move(awaited));
+  handovers_at_
+    = count == 0 ? not_planned : io_.now() + handover_poll * (1 + count / 200);
+}
+
+void agent::follow_schedule() {
+  if (!timetable_ || !polled_us_)
+    return;
+  auto now_us = view_poller_.store_now();
+  if (timetable_->advance(now_us)) {
+    due_since_ = io_.now() - duration{now_us - timetable_->at_us()};
+    for (auto& x : permits_.units) {
+      x.queued_on_time = x.at == stage::barred && how_.max_held != 0
+                         && now_us <= timetable_->missed_us();
+      if (x.at == stage::barred)
+        admit(x);
+    }
+  }
+  io_.wake_at(io_.now() + duration{timetable_->next_us() - now_us});
+}
+
+} // namespace leasehold::fleet

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/fleet/view_poller.hpp"
+#include "leasehold/pool/free_unit_scan.hpp"
+#include "leasehold/pool/membership.hpp"
+#include "leasehold/pool/shares.hpp"
+#include "leasehold/pool/timetable.hpp"
+
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace leasehold::fleet {
+
+/// The part of a POOL that makes it a member: applies shares, wishes and the
+/// schedule to its units. It only decides when a slot tries and stops, so no
+/// mistake here can give a unit two holders.
+class agent {
+public:
+  struct settings {
+    options wanted;
+    std::string holder_id;
+    std::string contact;
+    std::uint32_t max_held;
+    duration ttl;
+    duration idle;
+    duration rerun;
+    random_source_ptr random;
+  };
+
+  agent(port& io, pool_side& pool, dispatcher& permits, settings how);
+
+  // -- the life of the pool ---------------------------------------------------
+
+  void start();
+
+  /// Ends the membership. Running work still obeys wishes.
+  void leave();
+
+  /// Leaves, and returns whether that is done or no longer worth waiting for.
+  bool finish();
+
+  bool has_finished() const {
+    return !running_;
+  }
+
+  /// See membership.
+  std::vector<backend::operation> farewell() {
+    return membership_.farewell();
+  }
+
+  void tick();
+
+  void on_freed(const std::vector<std::string>& work_ids);
+
+  // -- its slots --------------------------------------------------------------
+
+  /// Queues a unit for a permit, unless something bars it.
+  void admit(unit& x);
+
+  /// For an attempt that begins now.
+  backend::due_rule rule_for(unit& x);
+
+  /// Applies the wishes and the limit to a unit in any stage.
+  void review(unit& x);
+
+  void on_grant(const internal::slot_asks& what);
+
+  /// Returns whether the pool should wake the slot after its pause.
+  bool on_sleep(const internal::slot_sleeps& what);
+
+private:
+  void on_news(const view_poller::news& what);
+
+  void on_failure(const backend::listing& got);
+
+  void on_membership(const backend::outcome& got);
+
+  /// Waits for the other members, at the start and after an outage.
+  void gather();
+
+  /// Counts the units, and sets the limit.
+  void replan();
+
+  /// Puts into the record what those who watch the fleet need to know.
+  void describe_work();
+
+  void set_limit(std::optional<std::uint32_t> limit);
+
+  void give_surplus();
+
+  void announce(const std::vector<wish>& former);
+
+  void follow_handovers();
+
+  void follow_schedule();
+
+  void may_be_free(unit& x);
+
+  void interrupt(unit& x, internal::slot_order why);
+
+  void warn(const std::string& part, ec code, const std::string& detail);
+
+  bool is_greedy() const {
+    return how_.wanted.share == share_mode::greedy;
+  }
+
+  port& io_;
+  pool_side& pool_;
+  dispatcher& permits_;
+  settings how_;
+  view_poller view_poller_;
+  membership membership_;
+  free_unit_scan scan_;
+  std::optional<timetable> timetable_;
+  member self_;
+  share_plan plan_;
+  /// The digest of the units in `self_.roster`.
+  std::optional<std::uint64_t> roster_of_;
+  /// The store's time at the last poll; absent before the first.
+  std::optional<std::int64_t> polled_us_;
+  std::int64_t gave_us_ = 0;
+  /// When the latest due time came.
+  moment due_since_ = long_ago;
+  moment epoch_began_{0};
+  moment gather_until_ = not_planned;
+  moment handovers_at_ = not_planned;
+  moment leave_until_ = not_planned;
+  bool running_ = false;
+  bool gathering_ = false;
+  /// The store refuses its record, so the others do not count on it.
+  bool refused_ = false;
+  bool store_notifies_ = false;
+  std::set<std::string> warned_;
+};
+
+} // namespace leasehold::fleet

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/pool/free_unit_scan.hpp"
+
+#include "leasehold/fleet/records.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace leasehold::fleet {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+// Fruitless surveys slow down until all members together read one row in this
+// time, but at most to half the patience.
+constexpr duration per_row = 50us;
+
+// The counts of the others can hide a free unit, so look now and then anyway.
+constexpr duration routine = 60s;
+
+} // namespace
+
+free_unit_scan::free_unit_scan(port& io, pool_side& pool, dispatcher& permits,
+                               settings how)
+  : io_(io), pool_(pool), permits_(permits), how_(std::move(how)),
+    pause_(how_.idle) {
+  // nop
+}
+
+void free_unit_scan::plan(std::uint32_t waiting, std::uint64_t held_by_others,
+                          std::uint32_t members, bool has_room) {
+  auto now = io_.now();
+  auto slow = how_.patience / 2;
+  has_room_ = has_room;
+  rest_ = 20ms + per_row * waiting;
+  if (waiting <= held_by_others)
+    covered_at_ = now;
+  if (waiting == 0 || !permits_.limit)
+    return;
+  pause_ = std::max(how_.idle,
+                    std::min({pause_, slow, per_row * waiting * members}));
+  auto interval = now - covered_at_ >= slow ? slow : routine;
+  auto when = began_ + (has_room ? pause_ : std::max(interval, how_.idle));
+  next_at_ = std::min(next_at_, when);
+}
+
+void free_unit_scan::hurry() {
+  pause_ = how_.idle;
+  next_at_ = long_ago;
+}
+
+void free_unit_scan::tick() {
+  if (finder_ || !permits_.limit)
+    return;
+  if (auto when = std::max(next_at_, began_ + rest_); io_.now() < when) {
+    io_.wake_at(when);
+    return;
+  }
+  began_ = io_.now();
+  next_at_ = not_planned;
+  std::vector<std::string> ids;
+  for (auto& x : permits_.units)
+    if (x.is_waiting())
+      ids.push_back(*x.id);
+  finder_.emplace(std::move(ids));
+  read_page();
+}
+
+void free_unit_scan::read_page() {
+  if (finder_->done()) {
+    finish();
+    return;
+  }
+  io_.list(finder_->query(), [this](const backend::listing& page) {
+    if (is_outage(page.code) || !permits_.limit) {
+      finish();
+      return;
+    }
+    // If the store refuses the list, all units seem free and are tried in turn.
+    finder_->take(page, [&](const std::string& id, const backend::row* record) {
+      auto* x = pool_.find_unit(id);
+      if (x != nullptr && x->is_waiting() && x->freed_at < began_)
+        judge(*x, record, page.now_us);
+    });
+    read_page();
+  });
+}
+
+void free_unit_scan::judge(unit& x, const backend::row* record,
+                           std::int64_t now_us) {
+  auto now = io_.now();
+  auto free_since = std::max(x.wanted_since, calm_since_);
+  auto cannot_wait = false;
+  if (record != nullptr) {
+    auto expiry = now
+                  + std::clamp(duration{record->expires_us - now_us},
+                               -max_duration, max_duration);
+    if (is_held(*record, now_us)) {
+      permits_.move(x, stage::parked);
+      x.elsewhere = true;
+      x.queued_on_time = false;
+      if (has_room_)
+        next_at_ = std::min(next_at_, expiry + 1ms);
+      return;
+    }
+    free_since = std::max(free_since, expiry);
+    // A member on which a unit keeps failing must not keep it from the others.
+    auto keeps_failing = record->exit == exit_mode::abandoned
+                         && record->previous_exit == exit_mode::abandoned
+                         && record->previous_holder_id == record->holder_id
+                         && record->holder_id != how_.holder_id;
+    cannot_wait
+      = record->exit == exit_mode::retired
+        || (keeps_failing
+            && now - std::max(x.wanted_since, calm_since_) >= how_.patience);
+  }
+  if (cannot_wait || now - free_since >= how_.patience) {
+    permits_.enqueue(x, true);
+    return;
+  }
+  next_at_ = std::min(next_at_, free_since + how_.patience);
+  if (x.at == stage::parked)
+    found_.push_back(x.index);
+}
+
+void free_unit_scan::finish() {
+  finder_.reset();
+  pause_ = found_.empty() ? std::min(pause_ * 2, max_duration) : how_.idle;
+  // In random order, or all members would race for the same units.
+  for (; !found_.empty(); found_.pop_back()) {
+    std::swap(found_.back(), found_[how_.random->next() % found_.size()]);
+    if (auto& x = permits_.units[found_.back()]; x.at == stage::parked)
+      permits_.enqueue(x);
+  }
+  io_.wake_at(next_at_);
+  pool_.proceed();
+}
+
+} // namespace leasehold::fleet

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/fleet/row_finder.hpp"
+#include "leasehold/pool/pool_side.hpp"
+#include "leasehold/random.hpp"
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace leasehold::fleet {
+
+/// Finds free units for a pool with a limit. Such a pool cannot wait for all of
+/// its units, since it might get them all, so it reads their rows instead:
+/// often while it has room, and otherwise when a unit seems to have no holder.
+class free_unit_scan {
+public:
+  struct settings {
+    std::string holder_id;
+    duration idle;
+    /// A unit that nobody took for this long is anybody's.
+    duration patience;
+    random_source_ptr random;
+  };
+
+  free_unit_scan(port& io, pool_side& pool, dispatcher& permits, settings how);
+
+  /// Plans the next one, after each poll.
+  void plan(std::uint32_t waiting, std::uint64_t held_by_others,
+            std::uint32_t members, bool has_room);
+
+  /// Units may have become free, or room for them.
+  void hurry();
+
+  /// The others have had no chance to take units before `when`.
+  void be_patient_from(moment when) {
+    calm_since_ = when;
+  }
+
+  void tick();
+
+private:
+  void read_page();
+
+  void judge(unit& x, const backend::row* record, std::int64_t now_us);
+
+  void finish();
+
+  port& io_;
+  pool_side& pool_;
+  dispatcher& permits_;
+  settings how_;
+  std::optional<row_finder> finder_;
+  /// Indexes of parked units that were found free.
+  std::vector<std::uint32_t> found_;
+  duration pause_;
+  /// The least pause, which grows with the number of rows.
+  duration rest_{0};
+  bool has_room_ = false;
+  moment began_ = long_ago;
+  moment next_at_ = not_planned;
+  moment covered_at_ = long_ago;
+  moment calm_since_ = long_ago;
+};
+
+} // namespace leasehold::fleet

@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/pool/membership.hpp"
+
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/support/text.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace leasehold::fleet {
+
+using backend::operation;
+
+namespace {
+
+// How long to wait before repeating what the store does not allow.
+constexpr duration after_refusal = std::chrono::minutes{1};
+
+} // namespace
+
+membership::membership(port& io, duration ttl, random_source_ptr random,
+                       std::function<void(const backend::outcome&)> tell)
+  : io_(io), ttl_(ttl), random_(std::move(random)), tell_(std::move(tell)) {
+  // nop
+}
+
+void membership::update(const member& self, const backend::listing& records) {
+  self_ = self;
+  leaving_ = false;
+  if (is_busy())
+    return;
+  auto stale = leftovers(records);
+  duration left{expires_us_ - records.now_us};
+  if (record_.empty()) {
+    if (io_.now() < join_at_)
+      return;
+    std::erase_if(stale, [](const token& x) {
+      return !x.work_id().starts_with(member_prefix);
+    });
+    join(stale.empty() ? "" : stale[random_->next() % stale.size()].work_id());
+    return;
+  }
+  // A report revives a record that has lapsed. The others need time to do so.
+  if (self_ != reported_ || left <= ttl_ * 2 / 3)
+    report();
+  if (left > duration::zero())
+    tidy(stale);
+  preserve(records);
+}
+
+void membership::join(const std::string& leftover) {
+  auto is_new = leftover.empty();
+  auto id = is_new ? std::string{member_prefix}
+                       + internal::hex_digits(random_->next())
+                   : leftover;
+  ++in_flight_;
+  io_.execute({operation::acquire(id, self_.holder_id, ttl_)},
+              [this, id, is_new](auto& outcomes) {
+                --in_flight_;
+                const backend::outcome& got = outcomes.front();
+                if (got.ok())
+                  record_ = internal::token_access::make(id, self_.holder_id,
+                                                         got.number, 0);
+                if (leaving_) {
+                  leave();
+                } else if (got.ok()) {
+                  report();
+                } else if (!is_new) {
+                  join("");
+                  return;
+                } else if (!is_outage(got.code) && got.code != ec::lease_held) {
+                  join_at_ = io_.now() + after_refusal;
+                }
+                tell_(got);
+              });
+}
+
+void membership::report() {
+  self_.id = record_.work_id();
+  self_.number = record_.number();
+  ++in_flight_;
+  io_.execute(
+    {operation::checkpoint(record_, ttl_, encode(self_))},
+    [this, sent = self_](auto& outcomes) {
+      --in_flight_;
+      const backend::outcome& got = outcomes.front();
+      if (got.ok()) {
+        reported_ = sent;
+        expires_us_ = got.expires_us;
+      } else if (got.code == ec::fenced || got.code == ec::lease_expired) {
+        record_ = {};
+      }
+      auto was_refused = is_refused_;
+      is_refused_ = is_refusal(got.code) || (was_refused && !got.ok());
+      if (leaving_)
+        tell_({});
+      else if (is_refusal(got.code) || (was_refused && got.ok()))
+        tell_(got);
+    });
+}
+
+void membership::tidy(const std::vector<token>& stale) {
+  if (stale.empty() || io_.now() < tidy_at_)
+    return;
+  tidy_at_ = io_.now() + after_refusal;
+  std::vector<operation> ops;
+  ops.reserve(stale.size());
+  for (auto& x : stale)
+    ops.push_back(operation::forget(x));
+  io_.execute(std::move(ops), [this](auto& outcomes) {
+    if (std::ranges::count(outcomes, ec::store_failed, &backend::outcome::code)
+        == 0)
+      tidy_at_ = long_ago;
+  });
+}
+
+void membership::preserve(const backend::listing& records) {
+  if (io_.now() < preserve_at_)
+    return;
+  for (auto& x : records.rows) {
+    if (x.exit != exit_mode::none || is_held(x, records.now_us))
+      continue;
+    auto found = decode_wish(x);
+    if (!found || found->kind == wish_kind::handover
+        || !is_in_force(*found, records.now_us))
+      continue;
+    preserve_at_ = io_.now() + after_refusal;
+    auto op = operation::acquire(x.work_id, x.holder_id, writer_ttl);
+    io_.execute({op}, [this, op](auto& outcomes) {
+      if (!is_refusal(outcomes.front().code))
+        preserve_at_ = long_ago;
+      if (outcomes.front().ok())
+        io_.execute({operation::release(
+                      internal::token_access::make(op.work_id, op.holder_id,
+                                                   outcomes.front().number, 0),
+                      exit_mode::finished)},
+                    [](auto&) {});
+    });
+  }
+}
+
+void membership::leave() {
+  // In two requests, so that a refused deletion cannot undo the release.
+  auto ops = farewell();
+  if (ops.empty())
+    return;
+  ++in_flight_;
+  io_.execute({ops.front()}, [this, deletion = ops.back()](auto&) {
+    io_.execute({deletion}, [this](auto&) {
+      --in_flight_;
+      tell_({});
+    });
+  });
+}
+
+std::vector<operation> membership::farewell() {
+  leaving_ = true;
+  auto last = std::exchange(record_, {});
+  if (last.empty())
+    return {};
+  return {operation::release(last, exit_mode::retired),
+          operation::forget(last)};
+}
+
+} // namespace leasehold::fleet

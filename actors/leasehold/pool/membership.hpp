@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/fleet/port.hpp"
+#include "leasehold/fleet/view.hpp"
+#include "leasehold/random.hpp"
+
+#include <functional>
+#include <string>
+#include <vector>
+
+namespace leasehold::fleet {
+
+/// Whether the store does not allow a member's record, as opposed to an outage
+/// or a lost race.
+inline bool is_refusal(ec code) noexcept {
+  return code == ec::store_failed || code == ec::invalid_argument
+         || code == ec::state_too_large;
+}
+
+/// The record of one member. It guards no work, so it needs no window and does
+/// not go through the LEASE: observers see only the leases of their units.
+class membership {
+public:
+  /// `tell` gets the outcome of each attempt to join, of each refused report
+  /// and of the first good one after it, and an ok after leaving.
+  membership(port& io, duration ttl, random_source_ptr random,
+             std::function<void(const backend::outcome&)> tell);
+
+  /// Empty while it is no member.
+  const token& record() const {
+    return record_;
+  }
+
+  /// After each poll: joins, reports changes, keeps the record alive, and
+  /// deletes leftovers.
+  void update(const member& self, const backend::listing& records);
+
+  /// Ends the membership; the release notice tells the others.
+  void leave();
+
+  /// What `leave` sends, for an actor that cannot wait for the answer.
+  std::vector<backend::operation> farewell();
+
+  bool is_busy() const {
+    return in_flight_ > 0;
+  }
+
+private:
+  /// Takes over a leftover if there is one, so that records do not pile up
+  /// where nobody may delete them.
+  void join(const std::string& leftover);
+
+  void report();
+
+  void tidy(const std::vector<token>& stale);
+
+  /// Releases a wish whose writer was cut off, so that the sweeps of older
+  /// versions and of users' stores do not take it for a lapsed lease.
+  void preserve(const backend::listing& records);
+
+  port& io_;
+  duration ttl_;
+  random_source_ptr random_;
+  std::function<void(const backend::outcome&)> tell_;
+  member self_;
+  member reported_;
+  token record_;
+  std::int64_t expires_us_ = 0;
+  moment join_at_ = long_ago;
+  moment tidy_at_ = long_ago;
+  moment preserve_at_ = long_ago;
+  int in_flight_ = 0;
+  bool leaving_ = false;
+  bool is_refused_ = false;
+};
+
+} // namespace leasehold::fleet

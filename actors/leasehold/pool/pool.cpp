@@ -1,0 +1,477 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/pool.hpp"
+
+#include "leasehold/backend/actor_port.hpp"
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/identifier.hpp"
+#include "leasehold/pool/agent.hpp"
+#include "leasehold/protocol/alarms.hpp"
+#include "leasehold/slot/slot.hpp"
+
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <unordered_map>
+#include <unordered_set>
+#include <utility>
+
+namespace leasehold {
+
+namespace {
+
+caf::error bad(ec code, std::string detail = {}) {
+  return fail(code, std::move(detail), ec::config_invalid);
+}
+
+/// The first problem with a list of work IDs by itself.
+caf::error check(const std::vector<std::string>& work_ids) {
+  if (work_ids.empty())
+    return bad(ec::pool_empty_work_ids);
+  for (auto& work_id : work_ids) {
+    if (auto problem = fleet::work_id_problem(work_id); !problem.empty())
+      return bad(ec::pool_empty_work_id,
+                 "work ID " + printable(work_id) + " " + std::string{problem});
+  }
+  std::unordered_set<std::string_view> seen;
+  for (auto& work_id : work_ids) {
+    if (!seen.insert(work_id).second)
+      return bad(ec::pool_duplicate_work_id,
+                 "duplicate work ID " + printable(work_id));
+  }
+  return {};
+}
+
+caf::error check(const fleet::options& x, const lease_actor& lease) {
+  if (auto problem = identifier_problem(x.name);
+      !x.name.empty() && !problem.empty())
+    return bad(ec::pool_config_invalid,
+               "pool name " + printable(x.name) + " " + std::string{problem});
+  if (x.weight > fleet::max_weight)
+    return bad(ec::pool_config_invalid, "a weight of "
+                                          + std::to_string(x.weight)
+                                          + " is out of range; use 1 to "
+                                          + std::to_string(fleet::max_weight));
+  if ((x.schedule || x.weight != 0 || x.share != fleet::share_mode::greedy)
+      && (!x.enabled || fleet::facts_of(lease) == nullptr))
+    return bad(ec::pool_config_invalid,
+               "shares and schedules need a fleet; leave fleet.enabled on and "
+               "use an actor from spawn_lease");
+  return {};
+}
+
+} // namespace
+
+caf::error check(const pool_options& options) {
+  if (!options.lease)
+    return bad(ec::pool_lease_required);
+  if (auto err = check(options.work_ids))
+    return err;
+  if (!options.work)
+    return bad(ec::pool_work_fn_required);
+  return check(options.fleet, options.lease);
+}
+
+namespace internal {
+
+namespace {
+
+caf::error gone_error() {
+  return fail(ec::cancelled, "the lease actor of the pool ended");
+}
+
+} // namespace
+
+using pool_impl = pool_actor::extend_with<typed_actor<
+  // From SLOTs.
+  caf::result<void>(slot_wants), caf::result<void>(slot_is),
+  caf::result<void>(slot_sleeps), caf::result<void>(slot_asks),
+  // From BACKEND.
+  caf::result<void>(freed),
+  // To itself: a pause is over.
+  caf::result<void>(wake)>>;
+
+/// See pool_actor. Hands out permits (max_held), keeps the pauses of all slots
+/// behind one timer, and counts how slots end. If it ends before them, they
+/// are stopped as by stop_pool and end by themselves.
+class pool : public pool_impl::base, private fleet::pool_side {
+public:
+  pool(caf::actor_config& cfg, pool_options options)
+    : pool_impl::base(cfg), permits_(options.max_held), watches_(this) {
+    shared_ = share({std::move(options.lease), std::move(options.work),
+                     options.timing, std::move(options.observer),
+                     std::move(options.random), true, options.fleet.name,
+                     options.fleet.schedule});
+    auto* facts = fleet::facts_of(shared_->lease);
+    if (options.fleet.enabled && facts != nullptr
+        && io_.emplace(this, *facts).store())
+      agent_.emplace(
+        *io_, static_cast<fleet::pool_side&>(*this), permits_,
+        fleet::agent::settings{std::move(options.fleet), facts->holder_id,
+                               facts->contact, options.max_held, facts->ttl,
+                               shared_->timing.idle, shared_->timing.rerun,
+                               shared_->random});
+    members_.reserve(options.work_ids.size());
+    for (auto& work_id : options.work_ids)
+      put(work_id);
+  }
+
+  const char* name() const override {
+    return "leasehold.pool";
+  }
+
+protected:
+  behavior_type make_behavior() override {
+    watches_.add(this, shared_->lease, [this](const caf::error&) {
+      // Without it no slot will ever run again.
+      lease_is_gone_ = true;
+      if (running_)
+        stop(stop_mode::stop);
+    });
+    return {
+      [this](const run_pool&) -> caf::result<pool_result> {
+        if (running_)
+          return fail(ec::pool_running);
+        if (lease_is_gone_)
+          return gone_error();
+        auto promise = make_response_promise<pool_result>();
+        run(promise);
+        return promise;
+      },
+      [this](const stop_pool& request) {
+        if (running_)
+          stop(request.how);
+      },
+      [this](const get_active_slots&) -> caf::result<active_slots> {
+        active_slots result;
+        for (auto& x : members_)
+          if (x.phase == slot_phase::running)
+            result.work_ids.push_back(*x.work_id);
+        return result;
+      },
+      [this](const add_work& x) -> caf::result<added_work> {
+        if (auto err = add(x.work_ids))
+          return err;
+        return added_work{static_cast<std::uint32_t>(x.work_ids.size())};
+      },
+      [this](const remove_work& x) { return remove(x); },
+      [this](const slot_wants& x) { request_permit(permits_.units[x.index]); },
+      [this](const slot_is& x) {
+        members_[x.index].phase = x.phase;
+        permits_.follow(x);
+        if (agent_)
+          agent_->review(permits_.units[x.index]);
+        hand_out_permits();
+      },
+      [this](const slot_sleeps& x) {
+        if (stopping_ || !members_[x.index].leaving.empty())
+          return;
+        if (agent_ && !agent_->on_sleep(x)) {
+          hand_out_permits();
+          return;
+        }
+        alarms_.set(x.index, clock().now() + x.pause);
+        alarms_.arm(this, pool_impl{this});
+      },
+      [this](const slot_asks& x) { agent_->on_grant(x); },
+      [this](const freed& x) { agent_->on_freed(x.work_ids); },
+      [this](const wake&) {
+        if (agent_ && io_->on_wake())
+          agent_->tick();
+        while (auto index = alarms_.pop_due(clock().now()))
+          if (members_[*index].actor)
+            post(this, slot_wake{}).send(members_[*index].actor);
+        alarms_.arm(this, pool_impl{this});
+      },
+    };
+  }
+
+  void on_exit() override {
+    if (agent_)
+      if (auto ops = agent_->farewell(); !ops.empty())
+        post_anon(io_->store(), store_request{std::move(ops)});
+    agent_.reset();
+    io_.reset();
+    // Not an exit message: it would end a SLOT before its worker, or before the
+    // answer to its acquire, and nobody would give back what that brings.
+    for (auto& x : members_) {
+      if (x.actor)
+        post_anon(x.actor, slot_stop{});
+      for (auto& call : x.leaving)
+        if (call->promise.pending())
+          call->promise.deliver(fail(ec::cancelled, "the pool actor ended"));
+    }
+    members_.clear();
+    alarms_.clear();
+    if (running_)
+      promise_.deliver(fail(ec::cancelled, "the pool actor ended"));
+    // The promise holds a reference to this actor.
+    promise_ = {};
+    shared_.reset();
+  }
+
+private:
+  /// A call to remove_work that is not answered yet.
+  struct removal {
+    caf::typed_response_promise<removed_work> promise;
+    removed_work count;
+    std::size_t missing = 0;
+  };
+
+  /// A unit of work. Its index stays the same while it is in the pool.
+  struct member {
+    /// Points into index_of_. Null if this member is vacant.
+    const std::string* work_id = nullptr;
+    slot_impl actor;
+    slot_phase phase = slot_phase::idle;
+    /// Not empty while it is being removed.
+    std::vector<std::shared_ptr<removal>> leaving;
+    /// It was added again before its removal had ended.
+    bool returns = false;
+  };
+
+  void run(caf::typed_response_promise<pool_result> promise) {
+    running_ = true;
+    stopping_ = false;
+    alive_ = 0;
+    alarms_.clear();
+    promise_ = std::move(promise);
+    if (agent_) {
+      if (!std::exchange(subscribed_, true))
+        post(this, watch_freed{freed_sink{pool_impl{this}}}).send(io_->store());
+      agent_->start();
+    }
+    for (std::uint32_t i = 0; i < members_.size(); ++i) {
+      if (members_[i].work_id != nullptr) {
+        ++alive_;
+        start_slot(i);
+      }
+    }
+  }
+
+  void stop(stop_mode how) {
+    stopping_ = true;
+    // First, so that the others make room for its units.
+    if (agent_)
+      agent_->leave();
+    alarms_.clear();
+    for (auto& x : members_)
+      if (x.actor)
+        post(this, slot_stop{how}).send(x.actor);
+    finish_if_all_ended();
+  }
+
+  caf::error add(const std::vector<std::string>& work_ids) {
+    if (auto err = check(work_ids))
+      return err;
+    auto is_in = [this](const std::string& work_id) {
+      auto pos = index_of_.find(work_id);
+      if (pos == index_of_.end())
+        return false;
+      auto& x = members_[pos->second];
+      return x.leaving.empty() || x.returns;
+    };
+    for (auto& work_id : work_ids)
+      if (is_in(work_id))
+        return bad(ec::pool_duplicate_work_id,
+                   "work ID " + printable(work_id) + " is already in the pool");
+    for (auto& work_id : work_ids)
+      put(work_id);
+    return {};
+  }
+
+  void put(const std::string& work_id) {
+    if (auto pos = index_of_.find(work_id); pos != index_of_.end()) {
+      // It is on its way out.
+      members_[pos->second].returns = true;
+      return;
+    }
+    auto index = static_cast<std::uint32_t>(members_.size());
+    if (vacant_.empty()) {
+      members_.emplace_back();
+    } else {
+      index = vacant_.back();
+      vacant_.pop_back();
+    }
+    members_[index].work_id = &index_of_.emplace(work_id, index).first->first;
+    if (running_ && !stopping_) {
+      // All other units had ended, and the pool was about to.
+      if (agent_ && agent_->has_finished())
+        agent_->start();
+      ++alive_;
+      start_slot(index);
+    }
+  }
+
+  caf::result<removed_work> remove(const remove_work& request) {
+    for (auto& work_id : request.work_ids)
+      if (index_of_.count(work_id) == 0)
+        return fail(ec::invalid_argument,
+                    "work ID " + printable(work_id) + " is not in the pool");
+    auto call = std::make_shared<removal>();
+    for (auto& work_id : request.work_ids) {
+      auto pos = index_of_.find(work_id);
+      if (pos == index_of_.end())
+        continue; // A duplicate.
+      auto& x = members_[pos->second];
+      if (!x.leaving.empty() && x.leaving.back() == call)
+        continue;
+      ++call->count.count;
+      x.returns = false;
+      if (x.actor) {
+        ++call->missing;
+        x.leaving.push_back(call);
+        permits_.withdraw(pos->second);
+        post(this, slot_stop{request.how}).send(x.actor);
+      } else {
+        erase(pos->second);
+      }
+    }
+    if (call->missing == 0)
+      return call->count;
+    call->promise = make_response_promise<removed_work>();
+    return call->promise;
+  }
+
+  /// Makes room for another member.
+  void erase(std::uint32_t index) {
+    permits_.withdraw(index);
+    auto work_id = *members_[index].work_id;
+    members_[index] = member{};
+    index_of_.erase(work_id);
+    vacant_.push_back(index);
+  }
+
+  void start_slot(std::uint32_t index) {
+    auto& x = members_[index];
+    x.phase = slot_phase::idle;
+    x.actor = spawn<slot>(*x.work_id, index, slot_keeper{pool_impl{this}},
+                          agent_ ? slot_judge{pool_impl{this}} : slot_judge{},
+                          shared_);
+    watches_.add(this, x.actor,
+                 [this, index](const caf::error&) { on_slot_down(index); });
+    auto& unit = permits_.open(index, *x.work_id);
+    if (agent_)
+      unit.added = io_->now();
+    // Queue it here instead of waiting for slot_wants, so that units start in
+    // the order in which they were listed.
+    request_permit(unit);
+  }
+
+  void request_permit(fleet::unit& x) {
+    if (x.at != fleet::stage::resting)
+      return;
+    if (agent_)
+      agent_->admit(x);
+    else
+      permits_.enqueue(x);
+    hand_out_permits();
+  }
+
+  void hand_out_permits() {
+    while (auto* x = stopping_ ? nullptr : permits_.next())
+      post(this, slot_go{x->waits,
+                         agent_ ? agent_->rule_for(*x) : backend::due_rule{}})
+        .send(members_[x->index].actor);
+  }
+
+  fleet::unit* find_unit(const std::string& work_id) override {
+    auto pos = index_of_.find(work_id);
+    if (pos == index_of_.end() || !members_[pos->second].actor)
+      return nullptr;
+    return &permits_.units[pos->second];
+  }
+
+  void order(const fleet::unit& whom, slot_order what) override {
+    // If an observer throws in the slot, CAF 1.1 would end the sender too.
+    post_anon(members_[whom.index].actor, std::move(what));
+  }
+
+  void hint(std::vector<std::string> work_ids) override {
+    post(this, freed{std::move(work_ids)})
+      .send(caf::actor_cast<freed_sink>(shared_->lease));
+  }
+
+  void proceed() override {
+    hand_out_permits();
+    finish_if_all_ended();
+  }
+
+  void on_slot_down(std::uint32_t index) {
+    auto& x = members_[index];
+    x.actor = nullptr;
+    // A new slot must not inherit its pause or its place in the queue.
+    alarms_.clear(index);
+    permits_.move(permits_.units[index], fleet::stage::absent);
+    auto calls = std::exchange(x.leaving, {});
+    auto returns = std::exchange(x.returns, false);
+    for (auto& call : calls)
+      if (--call->missing == 0)
+        call->promise.deliver(call->count);
+    if (!calls.empty() && !returns) {
+      --alive_;
+      erase(index);
+    } else if (!stopping_
+               && (!has_ended(x)
+                   || (returns && x.phase == slot_phase::stopped))) {
+      // The unit was added again and has not retired or died since; or its slot
+      // crashed, for example in an observer, and the unit must not be orphaned.
+      start_slot(index);
+      return;
+    } else {
+      --alive_;
+    }
+    proceed();
+  }
+
+  static bool has_ended(const member& x) {
+    return x.phase == slot_phase::retired || x.phase == slot_phase::dead
+           || x.phase == slot_phase::stopped;
+  }
+
+  void finish_if_all_ended() {
+    if (!running_ || alive_ > 0 || (index_of_.empty() && !stopping_))
+      return;
+    if (agent_ && !agent_->finish())
+      return;
+    running_ = false;
+    pool_result result;
+    for (auto& x : members_) {
+      result.retired += x.phase == slot_phase::retired ? 1 : 0;
+      result.dead += x.phase == slot_phase::dead ? 1 : 0;
+    }
+    if (lease_is_gone_)
+      promise_.deliver(gone_error());
+    else if (result.dead > 0 && result.dead == index_of_.size())
+      promise_.deliver(fail(ec::pool_all_slots_dead));
+    else
+      promise_.deliver(result);
+  }
+
+  fleet::dispatcher permits_;
+  std::optional<fleet::actor_port<pool_impl>> io_;
+  /// Absent if the pool is no member of a fleet.
+  std::optional<fleet::agent> agent_;
+  bool subscribed_ = false;
+  std::shared_ptr<const slot_options> shared_;
+  watches watches_;
+  std::vector<member> members_;
+  std::unordered_map<std::string, std::uint32_t> index_of_;
+  /// Members without a work ID.
+  std::vector<std::uint32_t> vacant_;
+  std::uint32_t alive_ = 0;
+  bool running_ = false;
+  bool stopping_ = false;
+  bool lease_is_gone_ = false;
+  caf::typed_response_promise<pool_result> promise_;
+  alarms<std::uint32_t> alarms_;
+};
+
+} // namespace internal
+
+spawned<pool_actor> spawn_pool(caf::actor_system& sys, pool_options options) {
+  if (auto err = check(options))
+    return err;
+  return pool_actor{sys.spawn<internal::pool>(std::move(options))};
+}
+
+} // namespace leasehold

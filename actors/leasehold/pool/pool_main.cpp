@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/pool_main.hpp"
+
+#include "leasehold/identifier.hpp"
+#include "leasehold/pool/stop_signals.hpp"
+
+#include <atomic>
+#include <cstdio>
+#include <memory>
+#include <optional>
+#include <utility>
+
+namespace leasehold {
+
+namespace {
+
+void complain(const std::string& text) {
+  std::fprintf(stderr, "%s\n", text.c_str());
+}
+
+class complaining_observer : public pool_observer {
+public:
+  void on_slot_lost(const token& tok, ec cause,
+                    std::string_view detail) override {
+    tell(tok.work_id(), "was lost", cause, detail);
+  }
+
+  void on_slot_backoff(std::string_view work_id, const token&, ec cause,
+                       std::string_view detail, duration) override {
+    tell(work_id,
+         cause == ec::work_threw
+           ? "will be tried again once its lease has lapsed"
+           : "will be tried again",
+         cause, detail);
+  }
+
+  void on_slot_dead(std::string_view work_id, ec cause,
+                    std::string_view detail) override {
+    tell(work_id, "is given up", cause, detail);
+  }
+
+  void on_slot_stuck(const token& tok, duration since) override {
+    complain(printable(tok.work_id()) + " did not stop within "
+             + format_duration(since)
+             + ", so its lease is left to lapse; make its work look at its "
+               "stop token");
+    has_stuck_work = true;
+  }
+
+  std::atomic<bool> has_stuck_work{false};
+
+private:
+  static void tell(std::string_view work_id, const char* what, ec cause,
+                   std::string_view detail) {
+    complain(printable(work_id) + " " + what + ": "
+             + render(cause, ec::none, std::string{detail}));
+  }
+};
+
+/// Makes the stop token of each run fire with `stop`, without a turn of its
+/// slot: workers that wait for their tokens may occupy the whole scheduler.
+worker_factory stopped_by(std::stop_token stop, worker_factory work) {
+  return [stop = std::move(stop),
+          work = std::move(work)](caf::actor_system& sys, assignment job) {
+    auto pass_on = [control = job.control] {
+      control->request_stop(release_reason::stop);
+    };
+    job.hold->attach_functor(
+      [until_then = std::make_shared<std::stop_callback<decltype(pass_on)>>(
+         stop, pass_on)] {});
+    return work(sys, std::move(job));
+  };
+}
+
+/// Runs a pool until it has ended. `listen` is called with a function that
+/// stops it, and what it returns lives until then.
+template <class Listen>
+caf::expected<pool_result> run_pool_here(caf::actor_system& sys,
+                                         pool_options options, Listen listen) {
+  std::stop_source stopping;
+  if (options.work)
+    options.work = stopped_by(stopping.get_token(), std::move(options.work));
+  auto pool = spawn_pool(sys, std::move(options));
+  if (!pool)
+    return pool.error();
+  caf::expected<pool_result> result{pool_result{}};
+  caf::scoped_actor self{sys};
+  auto listener = listen([&](stop_mode how) {
+    stopping.request_stop();
+    post_anon(*pool, stop_pool{how});
+  });
+  // No timeout: work may take days.
+  auto answer = post(self, run_pool{}).request(*pool, caf::infinite);
+  // An earlier stop found nothing running.
+  if (stopping.stop_requested())
+    post_anon(*pool, stop_pool{});
+  // NOLINTNEXTLINE(performance-move-const-arg): CAF 1.x needs an rvalue.
+  std::move(answer).receive([&](const pool_result& got) { result = got; },
+                            [&](const caf::error& why) { result = why; });
+  caf::anon_send_exit(*pool, caf::exit_reason::user_shutdown);
+  return result;
+}
+
+} // namespace
+
+caf::expected<pool_result> run_to_end(caf::actor_system& sys,
+                                      pool_options options) {
+  return run_to_end(sys, std::move(options), std::stop_token{});
+}
+
+caf::expected<pool_result> run_to_end(caf::actor_system& sys,
+                                      pool_options options,
+                                      const std::stop_token& stop) {
+  return run_pool_here(sys, std::move(options), [&](auto stop_it) {
+    return std::stop_callback{stop, [stop_it] { stop_it(stop_mode::stop); }};
+  });
+}
+
+int pool_main(caf::actor_system& sys, const caf::expected<lease_actor>& lease,
+              std::vector<std::string> work_ids, worker_factory work) {
+  if (!lease) {
+    complain(render(lease.error()));
+    return 1;
+  }
+  pool_options options;
+  options.lease = *lease;
+  options.work_ids = std::move(work_ids);
+  options.work = std::move(work);
+  auto seen = std::make_shared<complaining_observer>();
+  options.observer = seen;
+  std::optional<caf::actor_clock::time_point> first;
+  auto is_cut_short = false;
+  auto got = run_pool_here(sys, std::move(options), [&](auto stop_it) {
+    return internal::stop_signals{[&, stop_it] {
+      auto now = sys.clock().now();
+      // A terminal and a wrapper script may pass on the same signal.
+      is_cut_short = first && now - *first >= std::chrono::seconds{1};
+      first = first.value_or(now);
+      stop_it(is_cut_short ? stop_mode::now : stop_mode::stop);
+      return !is_cut_short;
+    }};
+  });
+  caf::anon_send_exit(*lease, caf::exit_reason::user_shutdown);
+  if (!got)
+    complain(render(got.error()));
+  return got && got->dead == 0 && !is_cut_short && !seen->has_stuck_work ? 0
+                                                                         : 1;
+}
+
+} // namespace leasehold

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/pool/dispatcher.hpp"
+
+#include <string>
+#include <vector>
+
+namespace leasehold::fleet {
+
+/// What the parts of an agent need from their POOL.
+class pool_side {
+public:
+  virtual ~pool_side() = default;
+
+  /// Null unless the unit has a slot.
+  virtual unit* find_unit(const std::string& work_id) = 0;
+
+  virtual void order(const unit& whom, internal::slot_order what) = 0;
+
+  /// Makes the LEASE try these waiting acquires at once.
+  virtual void hint(std::vector<std::string> work_ids) = 0;
+
+  /// Hands out permits, and answers run_pool if all is over.
+  virtual void proceed() = 0;
+};
+
+} // namespace leasehold::fleet

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/pool/stop_signals.hpp"
+
+#include <linux/futex.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <cerrno>
+#include <climits>
+#include <csignal>
+#include <memory>
+#include <mutex>
+#include <utility>
+
+namespace leasehold::internal {
+
+namespace {
+
+std::atomic<unsigned> signals_caught{0};
+
+/// Changes whenever the waiting threads have to look. A futex, because a signal
+/// handler may not use atomic::notify_all.
+std::atomic<unsigned> signal_bell{0};
+
+void ring_signal_bell() {
+  auto saved = errno;
+  ++signal_bell;
+  syscall(SYS_futex, &signal_bell, FUTEX_WAKE_PRIVATE, INT_MAX);
+  errno = saved;
+}
+
+void count_signal(int) {
+  ++signals_caught;
+  ring_signal_bell();
+}
+
+void replace_handlers(void (*from)(int), void (*to)(int)) {
+  for (auto number : {SIGTERM, SIGINT, SIGQUIT}) {
+    struct sigaction action {};
+
+    if (sigaction(number, nullptr, &action) != 0 || action.sa_handler != from)
+      continue;
+    action.sa_handler = to;
+    action.sa_flags = SA_RESTART;
+    sigaction(number, &action, nullptr);
+  }
+}
+
+/// The handlers are in place while any of these lives.
+class signal_claim {
+public:
+  signal_claim() {
+    std::lock_guard guard{mtx_};
+    ++count_;
+    replace_handlers(SIG_DFL, count_signal);
+  }
+
+  signal_claim(const signal_claim&) = delete;
+  signal_claim& operator=(const signal_claim&) = delete;
+
+  ~signal_claim() {
+    std::lock_guard guard{mtx_};
+    if (--count_ == 0)
+      replace_handlers(count_signal, SIG_DFL);
+  }
+
+private:
+  static inline std::mutex mtx_;
+  static inline int count_ = 0;
+};
+
+} // namespace
+
+stop_signals::stop_signals(std::function<bool()> on_signal) {
+  auto wait
+    = [fn = std::move(on_signal)](const std::stop_token& stop, unsigned seen,
+                                  std::unique_ptr<signal_claim>) {
+        for (auto bell = signal_bell.load(); !stop.stop_requested();
+             bell = signal_bell.load()) {
+          auto caught = signals_caught.load();
+          if (std::exchange(seen, caught) != caught && !fn())
+            return;
+          syscall(SYS_futex, &signal_bell, FUTEX_WAIT_PRIVATE, bell, nullptr);
+        }
+      };
+  auto seen = signals_caught.load();
+  thread_ = std::jthread{wait, seen, std::make_unique<signal_claim>()};
+}
+
+stop_signals::~stop_signals() {
+  thread_.request_stop();
+  ring_signal_bell();
+}
+
+} // namespace leasehold::internal

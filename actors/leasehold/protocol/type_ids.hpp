@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The type IDs of all messages. They are part of the wire format: add new ones
+// at the end, and never remove one.
+#pragma once
+
+#include "leasehold/messages.hpp"
+#include "leasehold/protocol/private_messages.hpp"
+
+// These carry windows and never leave the process.
+LEASEHOLD_LOCAL_MESSAGE(leasehold::lock_grant)
+LEASEHOLD_LOCAL_MESSAGE(leasehold::grant)
+LEASEHOLD_LOCAL_MESSAGE(leasehold::keep)
+
+namespace leasehold::internal {
+
+// CAF 0.17 knows a type by its name as it is spelled below. Under their plain
+// names, version 0.1 accepts these messages and ignores their fields.
+namespace fleet2 = leasehold::fleet;
+
+} // namespace leasehold::internal
+
+#ifndef LEASEHOLD_FIRST_TYPE_ID
+/// Embedders whose own message types collide with ours define another value.
+#  define LEASEHOLD_FIRST_TYPE_ID (caf::first_custom_type_id + 500)
+#endif
+
+CAF_BEGIN_TYPE_ID_BLOCK(leasehold, LEASEHOLD_FIRST_TYPE_ID)
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::ec))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::exit_mode))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::token))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::prior))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::backend::op_kind))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::backend::operation))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::backend::outcome))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::backend::list_query))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::backend::row))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::backend::listing))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::backend::sweep_query))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::backend::sweep_result))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::store_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::store_reply))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::list_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::sweep_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::get_token))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::acquire_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::cancel_acquire))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::grant))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::keep_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::stop_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::read_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::checkpoint_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::renew_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::release_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::forget_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::confirmation))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::keep))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::drop))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::work_result))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::stop_mode))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::slot_stop))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::run_work))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::stop_runs))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::run_result))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::elect))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::resign))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::run_pool))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::pool_result))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::stop_pool))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::add_work))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::remove_work))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::added_work))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::removed_work))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::get_active_slots))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::active_slots))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::flush))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::wake))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::lost))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::slot_go))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::slot_wants))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::slot_phase))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::slot_is))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::slot_sleeps))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::slot_wake))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::slot_yields))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::run_once))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::run_report))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::sweep_now))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::swept))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::backend_actor))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::hold_actor))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::lease_actor))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::renewal_actor))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::slot_actor))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::runner_actor))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::leader_actor))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::pool_actor))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::vacuum_actor))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::lease_event_kind))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::lease_event))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::slot_event_kind))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::slot_event))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::leader_event_kind))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::leader_event))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::sweep_event))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::freed))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::freed_sink))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::watch_freed))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::lock_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::lock_grant))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::unlock_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::unlocked))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::cancel_lock))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::close_lock))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::lock_actor))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::slot_asks))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::slot_order))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::get_view))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::view))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::find_holder))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::watch_holder))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::pause_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::pause_report))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::resume_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::resume_report))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::handover_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::handover_report))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::holder_info))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet_actor))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::drop_hold))
+CAF_END_TYPE_ID_BLOCK(leasehold)
+
+extern template void
+leasehold::detail::register_messages<caf::id_block::leasehold>(
+  caf::actor_system_config*);

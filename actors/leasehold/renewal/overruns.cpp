@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/renewal/overruns.hpp"
+
+#include "leasehold/protocol/invariant.hpp"
+#include "leasehold/renewal/hold.hpp"
+
+#include <algorithm>
+#include <cstdlib>
+
+namespace leasehold::internal {
+
+namespace {
+
+void report_overrun(const keep& lost, const lease_options& options) {
+  auto cause = lost.window->held() ? ec::lease_window_exhausted
+                                   : lost.window->why_lost();
+  log_line("the work on " + printable(lost.tok.work_id()) + " (token "
+           + std::to_string(lost.tok.number())
+           + ") is still running, though its lease is lost (" + to_string(cause)
+           + "), so another holder may work beside it; "
+           + (options.abort_on_overrun
+                ? "aborting, as abort_on_overrun asks"
+                : "make it return when its stop token fires"));
+  options.observer->on_overrun(lost.tok, cause);
+  if (options.abort_on_overrun)
+    std::abort();
+}
+
+// A RENEWAL that is ending waits for a handler this much longer at most.
+constexpr duration overrun_poll = std::chrono::milliseconds{100};
+
+} // namespace
+
+void overruns::clear() {
+  watched_.clear();
+  alarms_.clear();
+}
+
+bool overruns::add(const keep& ended, time_point now) {
+  if (!hold::is_busy(ended.hold))
+    return false;
+  // A stop token may fire only as the window ends. Work that obeys it gets a
+  // part of the margin to return, which is over before the lease is.
+  auto leeway = std::min<duration>(ended.terms->margin / 2,
+                                   std::chrono::milliseconds{100});
+  auto limit
+    = now + std::max(ended.window->until_end(), window_time::zero()) + leeway;
+  watched_.insert_or_assign(ended.hold.id(), entry{ended, limit});
+  alarms_.set(ended.hold.id(), std::min(limit, now + overrun_poll));
+  return true;
+}
+
+void overruns::check(caf::actor_id id, time_point now,
+                     const lease_options& options) {
+  auto node = watched_.extract(id);
+  auto& x = node.mapped();
+  if (!hold::is_busy(x.held.hold))
+    return;
+  if (now >= x.limit) {
+    report_overrun(x.held, options);
+    return;
+  }
+  alarms_.set(id, std::min(x.limit, now + overrun_poll));
+  watched_.insert(std::move(node));
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/lease_options.hpp"
+#include "leasehold/messages.hpp"
+#include "leasehold/protocol/alarms.hpp"
+
+#include <unordered_map>
+
+namespace leasehold::internal {
+
+/// The part of a RENEWAL that names work which outlasts its window.
+class overruns {
+public:
+  using time_point = caf::actor_clock::time_point;
+
+  /// For a lease that is no longer renewed: watches it if a handler is running.
+  template <class Self, class Handle>
+  void watch(Self* self, const Handle& to, const keep& ended) {
+    if (add(ended, self->clock().now()))
+      alarms_.arm(self, to);
+  }
+
+  /// Part of what `self` does on `wake`.
+  template <class Self, class Handle>
+  void look(Self* self, const Handle& to, const lease_options& options) {
+    auto now = self->clock().now();
+    while (auto id = alarms_.pop_due(now))
+      check(*id, now, options);
+    alarms_.arm(self, to);
+  }
+
+  bool empty() const noexcept {
+    return watched_.empty();
+  }
+
+  void clear();
+
+private:
+  struct entry {
+    keep held;
+    /// When its handler must have returned.
+    time_point limit;
+  };
+
+  bool add(const keep& ended, time_point now);
+
+  void check(caf::actor_id id, time_point now, const lease_options& options);
+
+  /// By the ID of the HOLD.
+  std::unordered_map<caf::actor_id, entry> watched_;
+  alarms<caf::actor_id> alarms_;
+};
+
+} // namespace leasehold::internal

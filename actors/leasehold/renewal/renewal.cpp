@@ -1,0 +1,382 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/renewal/renewal.hpp"
+
+#include "leasehold/protocol/invariant.hpp"
+#include "leasehold/renewal/hold.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <typeinfo>
+#include <utility>
+
+namespace leasehold::internal {
+
+using std::chrono::duration_cast;
+
+namespace {
+
+/// The alarm of notice_suspend.
+constexpr caf::actor_id clocks = 0;
+
+} // namespace
+
+renewal::renewal(caf::actor_config& cfg, backend_actor store,
+                 caf::actor_addr lease, lease_options options)
+  : renewal_impl::base(cfg), store_(std::move(store), options.store_timeout),
+    lease_(std::move(lease)), options_(std::move(options)),
+    // Fine enough to lose little of a window, coarse enough that thousands of
+    // leases make tens of requests per interval.
+    quantum_(options_.renew / 64), flow_(options_.store_timeout) {
+  // nop
+}
+
+const char* renewal::name() const {
+  return "leasehold.renewal";
+}
+
+renewal::behavior_type renewal::make_behavior() {
+  return exit_aware(
+    this, [this](caf::exit_msg& msg) { wind_down(std::move(msg.reason)); },
+    [this](keep& what) {
+      start(what);
+      if (!busy_lease_)
+        busy_lease_ = caf::actor_cast<caf::strong_actor_ptr>(lease_);
+      alarms_.arm(this, renewal_impl{this});
+    },
+    [this](const drop& what) {
+      std::vector<lease_id> ids;
+      for (auto& [id, x] : entries_)
+        if (x.held.tok.number() == what.number)
+          ids.push_back(id);
+      for (auto id : ids)
+        forget(id, what);
+    },
+    [this](const drop_hold& x) { forget(x.hold, x.what); },
+    [this](const wake&) { look(); });
+}
+
+void renewal::wind_down(caf::error reason) {
+  if (!reason)
+    return;
+  for (auto& [id, x] : std::exchange(entries_, {}))
+    overruns_.watch(this, renewal_impl{this}, x.held);
+  alarms_.clear();
+  busy_lease_ = nullptr;
+  if (overruns_.empty())
+    quit(std::move(reason));
+  else
+    ending_self_ = ctrl();
+}
+
+void renewal::on_exit() {
+  store_.clear();
+  lease_ = nullptr;
+  busy_lease_ = nullptr;
+  entries_.clear();
+  alarms_.clear();
+  overruns_.clear();
+  ending_self_ = nullptr;
+}
+
+void renewal::start(keep& what) {
+  auto id = what.hold.id();
+  if (auto pos = entries_.find(id);
+      pos != entries_.end() && pos->second.held.window != what.window)
+    give_up(id, "no lease takes the place of another");
+  auto now = clock().now();
+  if (entries_.empty()) {
+    seen_ = now;
+    seen_window_ = options_.clock->now();
+    alarms_.set(clocks, now + pulse());
+  }
+  entry x;
+  x.held = std::move(what);
+  x.due = x.held.managed ? now + first_wait(x.held) : time_point::max();
+  auto& stored = entries_[id] = std::move(x);
+  arm(id, stored);
+}
+
+duration renewal::first_wait(const keep& what) const {
+  auto& terms = *what.terms;
+  auto whole = terms.window();
+  auto left = std::min(duration_cast<duration>(what.window->left()), whole);
+  auto part
+    = static_cast<double>(left.count()) / static_cast<double>(whole.count());
+  duration wait{static_cast<duration::rep>(
+    static_cast<double>(terms.renew.count()) * part)};
+  return std::max(wait, std::min(terms.renew, options_.retry.first));
+}
+
+void renewal::warn_if_low(entry& x) {
+  auto left = duration_cast<duration>(x.held.window->left());
+  if (!x.held.managed || left > x.held.terms->warn_below
+      || (x.bad && x.bad->warned))
+    return;
+  if (!x.bad)
+    x.bad = std::make_unique<trouble>();
+  x.bad->warned = true;
+  options_.observer->on_window_low(x.held.tok, left, x.attempt - 1,
+                                   x.bad->last_error);
+}
+
+duration renewal::pulse() const {
+  // After a suspend the end of a lease goes unnoticed for so long.
+  return std::clamp<duration>(quantum_ * 4, std::chrono::milliseconds{100},
+                              std::chrono::seconds{1});
+}
+
+void renewal::notice_suspend() {
+  auto now = clock().now();
+  auto window = options_.clock->now();
+  auto slept = duration_cast<time_point::duration>(window - seen_window_)
+               - (now - seen_);
+  seen_ = now;
+  seen_window_ = window;
+  // Less than that is two clocks that differ a little.
+  if (slept < pulse() / 4)
+    return;
+  for (auto& [id, x] : entries_) {
+    if (x.held.managed)
+      x.due -= slept;
+    arm(id, x);
+  }
+}
+
+void renewal::look() {
+  auto now = clock().now();
+  if (!entries_.empty() && now >= seen_ + pulse()) {
+    notice_suspend();
+    // Polled, since a window may outlive the actor system and so cannot own a
+    // handle to the LEASE.
+    if (is_abandoned())
+      busy_lease_ = nullptr;
+  }
+  auto soon = now + quantum_;
+  std::vector<lease_id> woken;
+  std::vector<lease_id> due;
+  auto must_send = false;
+  while (auto id = alarms_.pop_due(soon)) {
+    if (*id == clocks)
+      continue;
+    auto& x = entries_.at(*id);
+    if (auto why = x.held.window->why_lost(); why != ec::none) {
+      end(*id, why);
+      continue;
+    }
+    warn_if_low(x);
+    woken.push_back(*id);
+    if (!x.in_flight && x.due <= soon) {
+      due.push_back(*id);
+      must_send = must_send || x.due <= now;
+    }
+  }
+  // What is due soon goes along with what is due, but does not go early for
+  // the sake of a warning.
+  if (must_send) {
+    for (auto id : due)
+      entries_.at(id).in_flight = true;
+    due_.insert(due_.end(), due.begin(), due.end());
+    send_due();
+  }
+  for (auto id : woken)
+    arm(id, entries_.at(id));
+  if (!entries_.empty())
+    alarms_.set(clocks, seen_ + pulse());
+  check_alarms();
+  alarms_.arm(this, renewal_impl{this});
+  overruns_.look(this, renewal_impl{this}, options_);
+  store_.look(this, renewal_impl{this});
+  if (ending_self_ && overruns_.empty())
+    quit();
+}
+
+void renewal::send_due() {
+  std::vector<lease_id> ids;
+  std::vector<backend::operation> ops;
+  ops.reserve(std::min(due_.size(), flow_limit::most));
+  for (; !due_.empty() && flow_.admits(ops.size()); due_.pop_front()) {
+    auto pos = entries_.find(due_.front());
+    // It may have been released or lost while it waited.
+    if (pos == entries_.end()
+        || pos->second.held.window->why_lost() != ec::none)
+      continue;
+    auto& held = pos->second.held;
+    ids.push_back(pos->first);
+    ops.push_back(backend::operation::renew(held.tok, held.terms->ttl));
+  }
+  if (ops.empty())
+    return;
+  auto began = clock().now();
+  // Read last: windows count from before the request leaves.
+  auto sent = options_.clock->now();
+  store_.send(this, renewal_impl{this}, std::move(ops),
+              [this, ids, sent, began,
+               ticket = flow_.begin(ids.size())](const store_reply& reply) {
+                flow_.end(ticket, clock().now() - began);
+                send_due();
+                for (std::size_t i = 0; i < ids.size(); ++i)
+                  settle(ids[i], sent, began, reply.outcomes[i]);
+                alarms_.arm(this, renewal_impl{this});
+              });
+}
+
+void renewal::settle(lease_id id, window_time sent, time_point began,
+                     const backend::outcome& got) {
+  auto pos = entries_.find(id);
+  if (pos == entries_.end())
+    return; // Dropped meanwhile; the answer has no effect.
+  auto& x = pos->second;
+  x.in_flight = false;
+  auto now = clock().now();
+  result_info info{got.code, got.also, got.detail,
+                   duration_cast<duration>(now - began)};
+  auto left = duration_cast<duration>(x.held.window->left());
+  options_.observer->on_renew(x.held.tok, x.attempt, left, info);
+  if (got.ok()) {
+    auto until = sent + x.held.terms->window();
+    if (!x.held.window->extend(until)) {
+      end(id, x.held.window->why_lost());
+      return;
+    }
+    x.attempt = 1;
+    x.due = began + x.held.terms->renew;
+    if (auto bad = std::exchange(x.bad, nullptr); bad && bad->warned)
+      options_.observer->on_window_safe(
+        x.held.tok, duration_cast<duration>(x.held.window->left()));
+  } else if (got.code == ec::fenced) {
+    options_.observer->on_fenced(x.held.tok, "Renew");
+    note_failure(x, got.code, got.detail);
+    end(id, ec::fenced);
+    return;
+  } else if (got.code == ec::lease_expired) {
+    note_failure(x, got.code, got.detail);
+    end(id, ec::lease_window_exhausted, ec::lease_expired);
+    return;
+  } else {
+    note_failure(x, got.code, to_string(got.code) + ": " + got.detail);
+    auto wait
+      = retry_wait(options_.retry, x.attempt, options_.random->fraction());
+    // Never sleep through what is left of the window: a store that comes back
+    // just before its end must be met by an attempt.
+    wait = std::max(std::min(wait, left / 2), options_.retry.first);
+    x.due = now + wait;
+    ++x.attempt;
+  }
+  arm(id, x);
+}
+
+void renewal::forget(lease_id id, const drop& what) {
+  auto pos = entries_.find(id);
+  if (pos == entries_.end())
+    return; // Found out here, too, or stopped before.
+  if (what.cause == ec::none) {
+    overruns_.watch(this, renewal_impl{this}, pos->second.held);
+    entries_.erase(pos);
+    alarms_.clear(id);
+    if (entries_.empty())
+      busy_lease_ = nullptr;
+    return;
+  }
+  if (!pos->second.bad)
+    pos->second.bad = std::make_unique<trouble>();
+  pos->second.bad->last_error = what.detail;
+  end(id, what.cause, what.also);
+}
+
+void renewal::give_up(lease_id id, std::string_view invariant) {
+  auto& tok = entries_.at(id).held.tok;
+  forget(id, {tok.number(), ec::lease_window_exhausted, ec::none,
+              broken(invariant, tok.work_id())});
+}
+
+void renewal::check_alarms() {
+  // One more is for the clocks.
+  if (alarms_.size() > entries_.size())
+    return;
+  std::vector<lease_id> forgotten;
+  for (auto& [id, x] : entries_)
+    if (!alarms_.contains(id))
+      forgotten.push_back(id);
+  for (auto id : forgotten)
+    give_up(id, "an alarm watches each window");
+}
+
+void renewal::note_failure(entry& x, ec code, std::string detail) {
+  constexpr std::size_t most = 16;
+  if (!x.bad)
+    x.bad = std::make_unique<trouble>();
+  auto& bad = *x.bad;
+  if (bad.attempts.size() == most) {
+    bad.attempts.erase(bad.attempts.begin());
+    bad.answered.erase(bad.answered.begin());
+  }
+  bad.attempts.push_back({code, duration::zero()});
+  bad.answered.push_back(clock().now());
+  bad.last_error = std::move(detail);
+}
+
+void renewal::end(lease_id id, ec cause, ec also) {
+  auto node = entries_.extract(id);
+  alarms_.clear(id);
+  if (node.empty())
+    return;
+  auto& x = node.mapped();
+  x.held.window->lose(cause);
+  // Another party may have found out first; its cause stands.
+  cause = x.held.window->why_lost();
+  auto now = clock().now();
+  // The window knows of checkpoints, too, which confirm as renewals do.
+  auto confirmed = x.held.window->end() - window_time{x.held.terms->window()};
+  loss_report report{cause,
+                     also,
+                     {},
+                     duration_cast<duration>(options_.clock->now() - confirmed),
+                     {}};
+  if (x.bad) {
+    for (std::size_t i = 0; i < x.bad->attempts.size(); ++i)
+      x.bad->attempts[i].ago
+        = duration_cast<duration>(now - x.bad->answered[i]);
+    report.last_error = x.bad->last_error;
+    report.attempts = x.bad->attempts;
+  }
+  send_exit(x.held.hold, fail(cause, std::string{report.last_error}, also));
+  overruns_.watch(this, renewal_impl{this}, x.held);
+  if (x.held.managed)
+    options_.observer->on_lost(x.held.tok, report);
+  if (entries_.empty())
+    busy_lease_ = nullptr;
+}
+
+bool renewal::is_abandoned() const {
+  // Work may rely on on_lost alone. The base class is the silent default.
+  auto& observer = *options_.observer;
+  if (typeid(observer) != typeid(lease_observer))
+    return false;
+  // Our own references: one here, one in the LEASE.
+  constexpr int ours = 2;
+  auto in_use = [](const auto& item) {
+    const keep& x = item.second.held;
+    auto* actor = caf::actor_cast<caf::abstract_actor*>(x.hold);
+    // Handles before monitors: a user may monitor, then drop the handle.
+    return x.window.use_count() > ours || actor->ctrl()->strong_refs > ours
+           || static_cast<hold*>(actor)->is_watched();
+  };
+  // Any message from or to the LEASE counts as a reference, so entries_ is up
+  // to date if ours is the only one.
+  return busy_lease_ && busy_lease_->strong_refs == 1
+         && std::none_of(entries_.begin(), entries_.end(), in_use);
+}
+
+void renewal::arm(lease_id id, const entry& x) {
+  auto next = window_end(x);
+  if (x.held.managed && !(x.bad && x.bad->warned))
+    next -= x.held.terms->warn_below;
+  alarms_.set(id, x.in_flight ? next : std::min(x.due, next));
+}
+
+renewal::time_point renewal::window_end(const entry& x) {
+  return clock().now()
+         + duration_cast<time_point::duration>(x.held.window->until_end());
+}
+
+} // namespace leasehold::internal

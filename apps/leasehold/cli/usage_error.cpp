@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/cli/words.hpp"
+#include "leasehold/nearest.hpp"
+#include "leasehold/text/escape.hpp"
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+namespace leasehold::app {
+
+namespace {
+
+std::vector<std::string> names_of(const std::vector<CLI::App*>& commands) {
+  std::vector<std::string> result;
+  result.reserve(commands.size());
+  for (auto* cmd : commands)
+    result.push_back(cmd->get_name());
+  return result;
+}
+
+std::vector<std::string> option_names(const reading& at) {
+  std::vector<std::string> result;
+  for (auto* option : options_of(at))
+    for (auto& name : option->get_lnames())
+      result.push_back("--" + name);
+  return result;
+}
+
+std::string did_you_mean(const std::vector<std::string>& known,
+                         const std::string& typed,
+                         const std::string& otherwise) {
+  auto near = nearest(known, typed);
+  return near.empty() ? otherwise : fmt::format("did you mean \"{}\"?", near);
+}
+
+struct synonym {
+  /// The parent command, such as "schema ".
+  std::string_view path;
+  std::string_view meant;
+  std::array<std::string_view, 4> typed;
+};
+
+// What other tools call our commands.
+constexpr synonym synonyms[] = {
+  {"", "list", {"ls", "ps", "get", "leases"}},
+  {"", "watch", {"tail", "monitor", "follow"}},
+  {"", "top", {"htop", "dashboard", "ui"}},
+  {"", "history", {"log", "logs", "runs", "last"}},
+  {"", "show", {"cat", "info", "inspect", "describe"}},
+  {"", "run", {"exec"}},
+  {"", "lock", {"flock"}},
+  {"", "lead", {"elect", "leader"}},
+  {"", "pool", {"start", "serve", "up", "daemon"}},
+  {"", "break", {"unlock", "release"}},
+  {"", "handover", {"handoff", "drain", "move", "transfer"}},
+  {"", "pause", {"suspend"}},
+  {"", "resume", {"unpause", "continue", "uncordon"}},
+  {"", "members", {"fleet", "holders"}},
+  {"", "checkpoint stop-reason", {"stop-reason"}},
+  {"", "forget", {"rm", "remove", "delete"}},
+  {"", "sweep", {"prune", "gc", "clean"}},
+  {"", "schema apply", {"init", "migrate", "setup", "install"}},
+  {"", "config check", {"validate", "lint"}},
+  {"", "config explain", {"explain"}},
+  {"", "status", {"health", "ping"}},
+  {"", "checkpoint put", {"put", "save"}},
+  {"", "checkpoint window", {"window"}},
+  {"schema ", "apply", {"create", "init", "migrate", "upgrade"}},
+  {"schema ", "print", {"show", "dump"}},
+  {"schema ", "check", {"status", "verify"}},
+  {"config ", "check", {"validate", "verify", "test", "lint"}},
+  {"config ", "show", {"print", "dump", "view", "get"}},
+  {"config ", "explain", {"help"}},
+  {"checkpoint ", "put", {"save", "store", "set", "write"}},
+  {"checkpoint ", "get", {"load", "read", "show"}},
+  {"checkpoint ", "window", {"left"}},
+};
+
+std::string explain_unknown_command(const reading& at,
+                                    const std::vector<std::string>& known,
+                                    const std::string& otherwise) {
+  auto& typed = at.unknown_command;
+  constexpr std::string_view ends[] = {"stop", "kill", "end", "down", "cancel"};
+  if (at.path.empty() && std::ranges::count(ends, typed) > 0)
+    return "stop a pool or a run with a signal, as in kill PID; leasehold "
+           "break WORK ends the lease of a holder that is gone";
+  for (auto& [path, meant, names] : synonyms)
+    if (path == at.path && std::ranges::count(names, typed) > 0)
+      return fmt::format("did you mean \"{}\"?", meant);
+  return did_you_mean(known, typed, otherwise);
+}
+
+/// A specific hint for an unexpected argument; empty if there is none.
+std::string explain_positional(const reading& at,
+                               const std::vector<std::string>& words) {
+  if (at.positionals == 0)
+    return {};
+  auto word = shell_word(words[at.first_positional]);
+  if (at.path == "status ")
+    return fmt::format("status queries a running pool and takes no work ID; to "
+                       "see a lease, use: leasehold show {}",
+                       word);
+  if (at.path == "checkpoint put " && !at.values.contains("--expect-token"))
+    return fmt::format(
+      "checkpoint put stores its standard input; use: echo {} | leasehold "
+      "checkpoint put\n"
+      "  or, from outside a run, give a work ID and its --expect-token",
+      word);
+  return {};
+}
+
+/// Whether it is a flock option that `lock` does not support.
+bool is_flock_option(const std::string& option) {
+  constexpr std::string_view names[]
+    = {"--exclusive", "--unlock", "--shared", "--close", "--no-fork"};
+  return std::ranges::count(names, option) > 0
+         || option.find_first_not_of("xeuoFn", 1) == std::string::npos;
+}
+
+/// The `run` or `lead` equivalent of a short option of `lock`, if any.
+std::string long_name(const reading& at) {
+  const std::pair<std::string_view, std::string> names[]
+    = {{"-n", "--no-wait"}, {"-w", "--wait"}, {"-E", "--held-exit"}};
+  for (auto& [name, meant] : names)
+    if (at.unknown_option == name && find_option(at, meant) != nullptr)
+      return meant;
+  return {};
+}
+
+} // namespace
+
+std::string explain_mistake(CLI::App& app,
+                            const std::vector<std::string>& words,
+                            const CLI::ParseError& err) {
+  auto at = read_words(app, words);
+  auto hint = fmt::format("see leasehold {}--help", at.path);
+  if (!at.unknown_option.empty()) {
+    if (at.command->get_name() == "lock" && is_flock_option(at.unknown_option))
+      hint
+        = "lock supports only flock's -w, -n and -E, and is always exclusive";
+    else if (at.unknown_option.starts_with("--"))
+      hint = did_you_mean(option_names(at), at.unknown_option, hint);
+    else if (auto name = long_name(at); !name.empty())
+      hint = fmt::format("did you mean \"{}\"?", name);
+    else if (at.command != &app
+             && (at.positionals == 0 || !takes_command(*at.command)))
+      hint = fmt::format("if that is not an option, write: leasehold {}-- {}{}",
+                         at.path, at.unknown_option,
+                         takes_command(*at.command) ? " -- COMMAND..." : "");
+    return fmt::format("unknown option \"{}\"; {}", at.unknown_option, hint);
+  }
+  auto commands = names_of(at.command->get_subcommands({}));
+  if (!at.unknown_command.empty())
+    return fmt::format("unknown command \"{}{}\"; {}", at.path,
+                       at.unknown_command,
+                       explain_unknown_command(at, commands, hint));
+  if (!commands.empty() && at.command != &app)
+    return fmt::format("{}needs one of {}; {}", at.path,
+                       fmt::join(commands, ", "), hint);
+  if (auto why = explain_positional(at, words); !why.empty())
+    return why;
+  std::string text = err.what();
+  while (!text.empty() && text.back() == '\n')
+    text.pop_back();
+  return fmt::format("{}; {}", text, hint);
+}
+
+} // namespace leasehold::app

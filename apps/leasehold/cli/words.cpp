@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/cli/words.hpp"
+
+#include "leasehold/identifier.hpp"
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <cstddef>
+#include <cstdint>
+
+namespace leasehold::app {
+
+namespace {
+
+// Advances `i` from the option to its value, if there is one.
+void take_value(reading& result, CLI::Option* option, const std::string& name,
+                const std::vector<std::string>& words, std::size_t& i) {
+  if (i + 1 < words.size())
+    result.values[name] = words[++i];
+  else
+    result.waiting = option;
+}
+
+bool is_number(const CLI::Option& option) {
+  auto type = option.get_type_name();
+  return type.starts_with("INT") || type.starts_with("UINT");
+}
+
+/// Empty if it is a whole number.
+std::string number_problem(const std::string& text) {
+  std::int64_t number = 0;
+  auto* end = text.data() + text.size();
+  auto got = std::from_chars(text.data(), end, number);
+  if (got.ec == std::errc::result_out_of_range)
+    return fmt::format("{} is too large", printable(text));
+  return got.ec == std::errc{} && got.ptr == end
+           ? ""
+           : fmt::format("{} is not a whole number", printable(text));
+}
+
+} // namespace
+
+reading read_words(CLI::App& app, const std::vector<std::string>& words) {
+  reading result;
+  result.command = &app;
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    auto& word = words[i];
+    if (word == "--") {
+      result.ended = true;
+      break;
+    }
+    if (word.size() > 1 && word.front() == '-') {
+      auto name
+        = word[1] == '-' ? word.substr(0, word.find('=')) : word.substr(0, 2);
+      auto* option = find_option(result, name);
+      if (option == nullptr) {
+        result.unknown_option = word[1] == '-' ? name : word;
+        break;
+      }
+      if (option->get_items_expected_max() > 0 && name == word)
+        take_value(result, option, name, words, i);
+      else if (name.size() < word.size() && word[1] == '-')
+        result.values[name] = word.substr(name.size() + 1);
+      continue;
+    }
+    auto commands = result.command->get_subcommands({});
+    if (commands.empty()) {
+      if (result.positionals++ == 0)
+        result.first_positional = i;
+      continue;
+    }
+    auto next = std::ranges::find(commands, word, &CLI::App::get_name);
+    if (next == commands.end()) {
+      result.unknown_command = word;
+      break;
+    }
+    result.command = *next;
+    result.path += word + ' ';
+  }
+  return result;
+}
+
+bool takes_command(const CLI::App& command) {
+  auto& name = command.get_name();
+  return name == "run" || name == "lead" || name == "lock" || name == "detach";
+}
+
+void name_file(CLI::App& app, std::vector<std::string>& words) {
+  auto at = read_words(app, words);
+  auto takes_only_a_file = at.path == "pool " || at.path == "node "
+                           || at.path == "config check "
+                           || at.path == "config show ";
+  if (takes_only_a_file && at.positionals == 1 && at.unknown_option.empty()
+      && !at.values.contains("-c") && !at.values.contains("--config"))
+    words.insert(words.begin()
+                   + static_cast<std::ptrdiff_t>(at.first_positional),
+                 "--config");
+}
+
+std::string explain_empty_value(CLI::App& app,
+                                const std::vector<std::string>& words) {
+  auto at = read_words(app, words);
+  for (auto& [name, value] : at.values)
+    if (value.empty() && !is_number(*find_option(at, name)))
+      return fmt::format("{} \"\" is empty; give it a value or omit it", name);
+  return {};
+}
+
+void refuse_bad_numbers(CLI::App& app) {
+  for (auto* option : app.get_options({})) {
+    if (option->get_items_expected_max() > 0 && is_number(*option))
+      // Runs before the range check, which parses as loosely as CLI11.
+      option->transform(CLI::Validator{number_problem, ""});
+  }
+  for (auto* command : app.get_subcommands({}))
+    refuse_bad_numbers(*command);
+}
+
+std::vector<CLI::Option*> options_of(const reading& at) {
+  std::vector<CLI::Option*> result;
+  for (auto* cmd = at.command; cmd != nullptr; cmd = cmd->get_parent())
+    for (auto* option : cmd->get_options([](const CLI::Option* x) {
+           return x->nonpositional() && !x->get_group().empty();
+         }))
+      result.push_back(option);
+  return result;
+}
+
+CLI::Option* find_option(const reading& at, const std::string& name) {
+  for (auto* cmd = at.command; cmd != nullptr; cmd = cmd->get_parent())
+    if (auto* found = cmd->get_option_no_throw(name))
+      return found;
+  return nullptr;
+}
+
+} // namespace leasehold::app

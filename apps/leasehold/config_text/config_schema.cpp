@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The JSON Schema of the configuration file.
+#include "leasehold/config/internal/strings.hpp"
+#include "leasehold/config_text/config_text.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <utility>
+
+namespace leasehold::app {
+
+namespace {
+
+using config::option_kind;
+using json = nlohmann::ordered_json;
+
+json schema_of(const config::option& decl) {
+  json result;
+  result["description"] = decl.help;
+  // `${VARIABLE}` is valid for a number, and a number is valid for a string.
+  switch (decl.kind) {
+    case option_kind::count:
+    case option_kind::size:
+      result["type"] = {"integer", "string"};
+      break;
+    case option_kind::ratio:
+      result["type"] = {"number", "string"};
+      break;
+    case option_kind::choice: {
+      auto& words = result["enum"] = config::internal::split(decl.bounds, ' ');
+      if (decl.bounds == "true false")
+        words = {true, false};
+      break;
+    }
+    case option_kind::words:
+      result["type"] = "array";
+      result["items"]["type"] = {"string", "number", "boolean"};
+      break;
+    case option_kind::codes:
+      result["type"] = "array";
+      result["items"]["type"] = {"integer", "string"};
+      break;
+    case option_kind::variables:
+      result["type"] = "object";
+      result["additionalProperties"]["type"] = {"string", "number", "boolean"};
+      break;
+    case option_kind::output: {
+      json file;
+      file["type"] = "object";
+      file["properties"]["file"]["type"] = "string";
+      file["required"] = {"file"};
+      file["additionalProperties"] = false;
+      result["anyOf"] = json::array(
+        {json{{"enum", config::internal::split(decl.bounds, ' ')}},
+         std::move(file)});
+      break;
+    }
+    case option_kind::text:
+      result["type"] = {"string", "number"};
+      break;
+    default:
+      result["type"] = "string";
+      break;
+  }
+  if (!decl.standard.empty())
+    result["default"] = decl.standard;
+  result["examples"] = {decl.example};
+  return result;
+}
+
+json& closed_object(json& schema) {
+  schema["type"] = "object";
+  schema["additionalProperties"] = false;
+  return schema;
+}
+
+/// Finds or adds the schema of a group, or of the elements of "pools[]".
+json& group_schema(json& parent, const std::string& key) {
+  auto& group = parent["properties"][plain_path(key)];
+  if (!key.ends_with("[]"))
+    return closed_object(group);
+  group["type"] = "array";
+  auto& element = closed_object(group["items"]);
+  element["required"] = {"name", "run"};
+  return element;
+}
+
+} // namespace
+
+std::string configuration_schema() {
+  json root;
+  root["$schema"] = "https://json-schema.org/draft/2020-12/schema";
+  root["title"] = "leasehold.yaml";
+  closed_object(root);
+  for (auto& decl : config::all_options()) {
+    auto* group = &root;
+    auto keys = config::internal::split(decl.path, '.');
+    for (std::size_t i = 0; i + 1 < keys.size(); ++i)
+      group = &group_schema(*group, keys[i]);
+    (*group)["properties"][keys.back()] = schema_of(decl);
+  }
+  root["required"] = {"version", "store"};
+  return root.dump(2) + "\n";
+}
+
+} // namespace leasehold::app

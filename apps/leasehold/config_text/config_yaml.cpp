@@ -1,0 +1,276 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Writes configuration files: the effective one and the sample.
+#include "leasehold/config/effective.hpp"
+#include "leasehold/config/internal/strings.hpp"
+#include "leasehold/config_text/config_text.hpp"
+#include "leasehold/text/escape.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+#include <utility>
+
+namespace leasehold::app {
+
+namespace {
+
+bool may_be_secret(const std::string& name) {
+  for (auto* hint : {"pass", "secret", "token", "key", "credential"})
+    if (strcasestr(name.c_str(), hint) != nullptr)
+      return true;
+  return false;
+}
+
+/// Writes options one after the other as nested YAML.
+class yaml_writer {
+public:
+  /// The next option starts a new element of `list`.
+  void begin_item(std::string_view list) {
+    if (list != list_) {
+      text_ += fmt::format("\n{}:\n", list);
+      list_ = list;
+    }
+    base_ = "    ";
+    open_.clear();
+    dash_ = true;
+  }
+
+  void end_list() {
+    base_.clear();
+    list_.clear();
+    open_.clear();
+  }
+
+  void put(std::string_view path, std::string_view value,
+           std::string_view origin = {}) {
+    auto parts = config::internal::split(path, '.');
+    open(parts);
+    text_ += fmt::format("{}{}: {}", indent(), parts.back(), value);
+    text_ += origin.empty() ? "\n" : fmt::format("  # {}\n", origin);
+  }
+
+  /// Writes an option that is commented out. Its groups are not repeated, so
+  /// that the options of one group can be enabled together.
+  void suggest(std::string_view path, std::string_view value) {
+    auto parts = config::internal::split(path, '.');
+    open_.resize(shared_with(parts));
+    auto fresh = std::ranges::mismatch(parts, suggested_).in1;
+    auto margin = spaces() + "# ";
+    for (auto at = parts.begin() + std::ssize(open_); at + 1 != parts.end();
+         ++at) {
+      if (at >= fresh)
+        text_ += fmt::format("{}{}:\n", margin, *at);
+      margin += "  ";
+    }
+    text_ += fmt::format("{}{}: {}\n", margin, parts.back(), value);
+    suggested_ = std::move(parts);
+  }
+
+  /// Opens the groups that contain an option.
+  void enter(std::string_view path) {
+    open(config::internal::split(path, '.'));
+  }
+
+  void comment(std::string_view path, std::string_view words) {
+    open_.resize(shared_with(config::internal::split(path, '.')));
+    auto margin = spaces() + "# ";
+    auto line = margin;
+    for (auto& word : config::internal::split(words, ' ')) {
+      if (line.size() + word.size() > 78) {
+        text_ += line + "\n";
+        line = margin;
+      }
+      line += (line.size() > margin.size() ? " " : "") + word;
+    }
+    text_ += line + "\n";
+  }
+
+  void raw(std::string_view text) {
+    text_ += text;
+  }
+
+  std::string take() {
+    return std::move(text_);
+  }
+
+private:
+  std::size_t shared_with(const std::vector<std::string>& parts) const {
+    std::size_t n = 0;
+    while (n < open_.size() && n + 1 < parts.size() && open_[n] == parts[n])
+      ++n;
+    return n;
+  }
+
+  void open(const std::vector<std::string>& parts) {
+    open_.resize(shared_with(parts));
+    while (open_.size() + 1 < parts.size()) {
+      auto& part = parts[open_.size()];
+      // An empty line before a top-level group, unless it has a comment.
+      if (open_.empty() && base_.empty() && !text_.ends_with(".\n"))
+        text_ += "\n";
+      text_ += fmt::format("{}{}:\n", indent(), part);
+      open_.push_back(part);
+    }
+  }
+
+  std::string spaces() const {
+    return base_ + std::string(open_.size() * 2, ' ');
+  }
+
+  /// Includes the dash on the first line of a list element.
+  std::string indent() {
+    auto result = spaces();
+    if (std::exchange(dash_, false))
+      result.replace(result.size() - 2, 2, "- ");
+    return result;
+  }
+
+  std::string text_;
+  std::string base_;
+  std::string list_;
+  std::vector<std::string> open_;
+  /// The path of the last suggestion.
+  std::vector<std::string> suggested_;
+  bool dash_ = false;
+};
+
+template <class F>
+void for_each_of(std::string_view group, F fn) {
+  for (auto& decl : config::all_options())
+    if (decl.path.starts_with(group))
+      fn(decl);
+}
+
+/// Masks passwords in URLs, and variables whose names suggest a secret.
+std::string shown_value(config::pool x, std::string_view key) {
+  for (auto& [name, value] : x.run.environment)
+    if (may_be_secret(name))
+      value = "***";
+  return without_passwords(config::value_of(x, key));
+}
+
+void put_items(yaml_writer& out, const config::load_result& loaded,
+               const std::string& name, const std::string& list,
+               const std::vector<config::pool>& items) {
+  auto& lines = loaded.lines;
+  auto origin = [&](std::size_t i, std::string_view key) {
+    auto pos = lines.find(fmt::format("{}[{}].{}", list, i, key));
+    if (pos == lines.end())
+      pos = lines.find(fmt::format("defaults.{}", key));
+    return pos == lines.end() ? std::string{"default"}
+                              : fmt::format("{}:{}", name, pos->second);
+  };
+  for (std::size_t i = 0; i < items.size(); ++i) {
+    out.begin_item(list);
+    for_each_of(list + "[].", [&](const config::option& decl) {
+      auto key = config::key_of(decl.path);
+      if (auto value = shown_value(items[i], key); !value.empty())
+        out.put(key, value, origin(i, key));
+    });
+  }
+  out.end_list();
+}
+
+/// The values that the sample needs in order to run; empty for other options.
+std::string_view sample_of(std::string_view path) {
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 8> all{{
+    {"version", "1"},
+    {"store.url", "sqlite:///var/lib/leasehold/leases.db"},
+    {"store.schema", "apply"},
+    {"pools[].name", "shards"},
+    {"pools[].work.list", "[eu, us]"},
+    {"pools[].run.command", "[/bin/echo, \"{work}\"]"},
+    {"elections[].name", "scheduler"},
+    {"elections[].run.command", "[/bin/echo, \"leading as {work}\"]"},
+  }};
+  auto pos = std::find_if(all.begin(), all.end(),
+                          [&](auto& x) { return x.first == path; });
+  return pos == all.end() ? std::string_view{} : pos->second;
+}
+
+/// Whether the sample sets any option in the same group.
+bool sample_has_group(std::string_view path) {
+  auto group = path.substr(0, path.rfind('.') + 1);
+  auto all = config::all_options();
+  return path.find('.') != std::string_view::npos
+         && std::any_of(all.begin(), all.end(), [&](const config::option& x) {
+              return x.path.starts_with(group)
+                     && x.path.find('.', group.size()) == std::string_view::npos
+                     && !overrides_default(x.path)
+                     && (!x.standard.empty() || !sample_of(x.path).empty());
+            });
+}
+
+} // namespace
+
+std::string
+effective_yaml(const config::load_result& loaded, const std::string& name,
+               const std::function<std::pair<std::string, std::string>(
+                 std::string_view path)>& override) {
+  yaml_writer out;
+  auto put = [&](std::string_view group) {
+    for_each_of(group, [&](const config::option& decl) {
+      auto [value, origin] = override(decl.path);
+      if (value.empty()) {
+        value = config::value_of(loaded.value, decl.path);
+        auto pos = loaded.lines.find(std::string{decl.path});
+        origin = pos == loaded.lines.end()
+                   ? "default"
+                   : fmt::format("{}:{}", name, pos->second);
+      }
+      if (!value.empty())
+        out.put(decl.path, value, origin);
+    });
+  };
+  for (auto group : {"version", "node.", "store."})
+    put(group);
+  put_items(out, loaded, name, "pools", loaded.value.pools);
+  put_items(out, loaded, name, "elections", loaded.value.elections);
+  for (auto group : {"sweep.", "network.", "http.", "log."})
+    put(group);
+  return out.take();
+}
+
+std::string sample_file() {
+  yaml_writer out;
+  out.raw("# leasehold.yaml with every option. An option that is not commented "
+          "out is\n"
+          "# either required or set to its default, unless noted. Check the "
+          "file with:\n"
+          "#   leasehold config check -c leasehold.yaml\n\n");
+  auto put = [&](const config::option& decl) {
+    if (overrides_default(decl.path))
+      return;
+    auto key = config::key_of(decl.path);
+    auto sample = sample_of(decl.path);
+    if (sample_has_group(decl.path))
+      out.enter(key);
+    auto is_other = !sample.empty() && !decl.standard.empty();
+    out.comment(key, is_other ? fmt::format("{} The default is {}.", decl.help,
+                                            decl.standard)
+                              : std::string{decl.help});
+    if (!sample.empty())
+      out.put(key, sample);
+    else if (!decl.standard.empty())
+      out.put(key, decl.standard);
+    else
+      out.suggest(key, decl.example);
+  };
+  for (auto group : {"version", "node.", "store."})
+    for_each_of(group, put);
+  out.raw("\n# For all pools and elections; each may override them.\n");
+  for_each_of("defaults.", put);
+  for (auto list : {"pools", "elections"}) {
+    out.begin_item(list);
+    for_each_of(fmt::format("{}[].", list), put);
+    out.end_list();
+  }
+  for (auto group : {"sweep.", "network.", "http.", "log."})
+    for_each_of(group, put);
+  return out.take();
+}
+
+} // namespace leasehold::app

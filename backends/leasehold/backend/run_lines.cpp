@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/backend/run_lines.hpp"
+
+#include "leasehold/support/text.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+
+namespace leasehold::internal {
+
+namespace {
+
+/// 0 for what is no number, such as a time of "Infinity".
+template <class Number>
+Number number_in_line(std::string_view text) {
+  Number result = 0;
+  std::from_chars(text.data(), text.data() + text.size(), result);
+  return result;
+}
+
+std::int64_t time_in_line(std::string_view text) {
+  constexpr std::int64_t year_10000_ms = 253'402'300'799'999;
+  return std::clamp<std::int64_t>(number_in_line<std::int64_t>(text), 0,
+                                  year_10000_ms)
+         * 1000;
+}
+
+} // namespace
+
+run_line line_of(const backend::row& record) {
+  auto is_released = record.exit != exit_mode::none;
+  auto reason = record.details.reason;
+  return {record.number,
+          to_string(is_released ? record.exit : exit_mode::expired),
+          {},
+          reason == release_reason::none ? "" : to_string(reason),
+          record.acquired_us,
+          record.updated_us,
+          is_released ? 0 : record.expires_us,
+          record.state_bytes.value_or(0),
+          record.holder_id};
+}
+
+std::string to_text(const run_line& x) {
+  std::string result;
+  result.reserve(96 + x.note.size() + x.holder_id.size());
+  auto add_text
+    = [&result](std::string_view text) { (result += '\t') += text; };
+  auto add_number = [&result](char before, auto number) {
+    std::array<char, 21> text{before};
+    result.append(
+      text.data(),
+      std::to_chars(&text[1], text.data() + text.size(), number).ptr);
+  };
+  add_number('\n', x.number);
+  add_text(x.exit);
+  add_text(x.note);
+  add_text(x.reason);
+  add_number('\t', x.began_us / 1000);
+  add_number('\t', x.updated_us / 1000);
+  if (x.expires_us == 0)
+    add_text({});
+  else
+    add_number('\t', x.expires_us / 1000);
+  add_number('\t', x.state_bytes);
+  add_text(x.holder_id);
+  std::replace(result.end() - std::ssize(x.holder_id), result.end(), '\n',
+               '\1');
+  return result;
+}
+
+std::optional<run_line> parse_line(std::string_view text) {
+  if (!text.starts_with('\n'))
+    return std::nullopt;
+  text.remove_prefix(1);
+  std::array<std::string_view, 8> fields;
+  for (auto& field : fields) {
+    auto end = text.find('\t');
+    if (end == text.npos)
+      return std::nullopt;
+    field = text.substr(0, end);
+    text.remove_prefix(end + 1);
+  }
+  return run_line{number_in_line<std::int64_t>(fields[0]),
+                  std::string{fields[1]},
+                  std::string{fields[2]},
+                  std::string{fields[3]},
+                  time_in_line(fields[4]),
+                  time_in_line(fields[5]),
+                  time_in_line(fields[6]),
+                  number_in_line<std::uint64_t>(fields[7]),
+                  replace_all(text, "\1", "\n")};
+}
+
+std::string_view first_lines(std::string_view lines, std::size_t count) {
+  std::size_t end = 0;
+  for (; count > 0 && end != lines.npos; --count)
+    end = lines.find('\n', end + 1);
+  return lines.substr(0, end);
+}
+
+std::string mark_lost(std::string_view lines, std::int64_t number,
+                      std::string_view note) {
+  auto start = '\n' + std::to_string(number) + '\t';
+  return replace_all(
+    lines, start + "expired\t",
+    std::string{start}.append(lost_exit).append("\t").append(note).append("&"));
+}
+
+} // namespace leasehold::internal

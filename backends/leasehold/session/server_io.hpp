@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the connections to all servers share.
+#pragma once
+
+#include "leasehold/session/store_call.hpp"
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+
+namespace leasehold::internal {
+
+inline constexpr std::string_view too_late = "no answer within the time limit";
+
+/// How a request went.
+struct server_reply {
+  enum class status : std::uint8_t {
+    ok,
+    /// The server answered with an error, or is unfit for leases.
+    refused,
+    /// Connecting failed, or the connection was lost or abandoned.
+    lost,
+  };
+
+  status state = status::lost;
+
+  /// Whether the server may have received the whole request. If not, the
+  /// request had no effect.
+  bool sent = false;
+
+  /// One line, without credentials.
+  std::string message;
+
+  bool ok() const noexcept {
+    return state == status::ok;
+  }
+};
+
+template <class Reply>
+Reply make_reply(server_reply::status state, std::string_view message) {
+  Reply result;
+  result.state = state;
+  result.message = message;
+  return result;
+}
+
+template <class Reply>
+Reply ok_reply() {
+  return make_reply<Reply>(server_reply::status::ok, {});
+}
+
+/// The first line of a server's message, with `secrets` replaced by ***.
+std::string safe_message(std::string_view text,
+                         std::span<const std::string> secrets);
+
+enum class readiness : std::uint8_t { ready, late, stopped, broken };
+
+/// Waits for `events` on `fd`, until `end` or until `stop` is readable.
+readiness wait_for_socket(int fd, short events, limit_clock::time_point end,
+                          int stop = -1);
+
+} // namespace leasehold::internal

@@ -1,0 +1,286 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/backend/chunks.hpp"
+#include "leasehold/session/store_call.hpp"
+#include "leasehold/sql/details.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace leasehold::internal {
+
+/// The batch engine of the SQL servers. It splits a call into chunks, keeps a
+/// bad or locked row from failing the others, repeats claims that lost a race,
+/// fetches large states, and pages through lists and sweeps. A subclass runs
+/// the statements.
+///
+/// A *chunk* holds indexes into `ops_` and `results_`: operations of one kind
+/// on distinct work IDs, in byte order, which is the order of row locks.
+class batch_store : public backend::store {
+public:
+  std::vector<outcome> execute(std::span<const operation> ops) final;
+
+  listing list(const list_query& query) final;
+
+  sweep_result sweep(const sweep_query& query) final;
+
+protected:
+  static constexpr std::int64_t sweep_page_rows = 500;
+
+  /// An `inline_limit` that no state meets.
+  static constexpr std::int64_t no_states = -1;
+
+  /// How long a lapsed lease is said to last while its holder's transaction
+  /// has the row locked, and so how soon waiters ask again.
+  static constexpr std::int64_t open_transaction_us = 50'000;
+
+  /// A record that matches the token of an operation.
+  struct match {
+    std::size_t index = 0;
+    std::int64_t expires_us = 0;
+    prior previous;
+    /// False if the state is over the inline limit.
+    bool is_complete = true;
+  };
+
+  struct matches {
+    statement_fault fault;
+    std::int64_t now_us = 0;
+    bool is_replica = false;
+    std::vector<match> rows;
+  };
+
+  struct sweep_progress {
+    /// The last work ID that was examined.
+    std::string cursor;
+    std::uint64_t deleted = 0;
+    bool is_done = false;
+  };
+
+  /// `name` starts messages, and must be a literal.
+  batch_store(std::string_view name, chunk_limits limits, duration timeout,
+              std::size_t max_state_bytes);
+
+  // -- hooks ------------------------------------------------------------------
+
+  /// Runs before tokens are issued or records deleted.
+  virtual failure prepare_counter() {
+    return {};
+  }
+
+  /// Sets `format_` if a table of an older version has been upgraded.
+  virtual void look_for_upgrade() = 0;
+
+  /// Why a table of version 1 takes no due rule.
+  virtual failure outdated() const = 0;
+
+  /// Calls `decide_due` for each operation, with or without a record.
+  virtual statement_fault read_pasts(const indexes& chunk) = 0;
+
+  /// May answer acquires of held leases by a cheap read. Returns the others.
+  virtual indexes without_held(indexes all) {
+    return all;
+  }
+
+  /// Answers acquires, except those that lose a race. Adds to `incomplete` the
+  /// grants whose state is still to be fetched.
+  virtual statement_fault claim(const indexes& chunk, bool is_first_attempt,
+                                indexes& incomplete)
+    = 0;
+
+  /// Runs when a chunk of acquires has all its answers and states, which a
+  /// failure here can no longer spoil.
+  virtual void after_claims() {
+    // nop
+  }
+
+  /// Answers renew, checkpoint, release, forget and fence.
+  virtual statement_fault change(op_kind kind, const indexes& chunk) = 0;
+
+  /// Writes the matching records, unchanged, and counts them. One matches by
+  /// `token_of`, and by being released if that is what its operation does.
+  virtual statement_fault rewrite(const indexes& chunk, std::size_t& found) = 0;
+
+  /// Stores the notes of `operation::annotate`.
+  virtual statement_fault annotate(const indexes& chunk) = 0;
+
+  /// Reads the records that match, by `token_of`.
+  virtual matches find(const indexes& chunk, std::int64_t inline_limit) = 0;
+
+  /// The rows that another transaction has locked; nothing after an error.
+  virtual std::optional<indexes> find_locked(const indexes& chunk) = 0;
+
+  /// Drops the connection, so that the next one may reach the primary, and
+  /// says why.
+  virtual failure leave_replica() = 0;
+
+  /// Runs after the last chunk of a call.
+  virtual void finish() {
+    // nop
+  }
+
+  /// Up to `limit` rows in byte order, not far beyond those of `query`, with
+  /// states up to `inline_limit` bytes.
+  virtual listing list_page(const list_query& query, const std::string& from,
+                            bool inclusive, std::size_t limit,
+                            std::int64_t inline_limit)
+    = 0;
+
+  /// Deletes up to `sweep_page_rows` records after the cursor.
+  virtual failure sweep_page(const sweep_query& query, sweep_progress& progress)
+    = 0;
+
+  // -- for the hooks ----------------------------------------------------------
+
+  /// Starts the time limit.
+  void start_call();
+
+  void fail(const indexes& chunk, const failure& why);
+
+  /// Presets the answer for operations that turn out to match no record.
+  void assume_fenced(const indexes& chunk, std::int64_t now_us);
+
+  /// Fails the rows that caused `fault`, if any, and runs the others again: one
+  /// lease must not be lost because of another.
+  void isolate(op_kind kind, const indexes& chunk,
+               const statement_fault& fault);
+
+  /// Whether all have one holder and one ttl, as the fast path for renewals
+  /// needs.
+  bool are_alike(const indexes& chunk) const;
+
+  /// After that path has given all of them a whole ttl from `now_us` on.
+  void confirm_renewals(const indexes& chunk, std::int64_t now_us);
+
+  /// After it has renewed `found`, and the general statement has run with
+  /// `fault`.
+  void finish_renewals(const indexes& chunk, std::size_t found,
+                       const statement_fault& fault);
+
+  /// The acquires that have no answer yet.
+  indexes unanswered(const indexes& chunk) const;
+
+  /// The fencing token that an operation carries, or was just granted.
+  std::int64_t token_of(std::size_t i) const;
+
+  /// Binary search in indexes that are in byte order of their work IDs.
+  std::optional<std::size_t> index_of(const indexes& sorted,
+                                      std::string_view work_id) const;
+
+  /// Whether this call acquires the work ID of `op` right after it.
+  bool is_acquired_next(const operation& op) const;
+
+  /// Refuses acquire `i`, or notes the version of the record that it may claim.
+  /// The columns from 1 on are the time, %version, expiry, holder, %began,
+  /// %ended, %attempted, %schedule and exit.
+  template <class Row>
+  void decide_due(std::size_t i, const Row& row) {
+    auto& result = results_[i];
+    result.now_us = row.timestamp(1);
+    auto is_held = row.integer(2) > 0 && row.timestamp(3) >= result.now_us;
+    versions_[i] = is_held ? 0 : row.integer(2);
+    if (!is_held) {
+      past_runs past{row.timestamp(5), row.timestamp(6), row.timestamp(7),
+                     row.integer(8), row.bytes(9) == "retired"};
+      if (auto answer = refuse_unless_due(ops_[i].due, past, result.now_us))
+        result = std::move(*answer);
+    } else if (!row.is_null(4) && row.bytes(4) != ops_[i].holder_id) {
+      // Its own holder may be repeating a request, which the claim finds out.
+      result.code = ec::lease_held;
+      result.number = row.integer(2);
+      result.expires_us = row.timestamp(3);
+      result.holder_id = row.bytes(4);
+    }
+  }
+
+  /// Reads what `query` asks for of `listed_extras`, from `first` on.
+  template <class Row, class Column>
+  static void read_extras(const Row& row, Column first, const list_query& query,
+                          backend::row& to) {
+    if (query.with_details)
+      to.details = {std::string{row.bytes(first)},
+                    reason_from_store(row.bytes(first + 1)),
+                    row.timestamp(first + 2), row.timestamp(first + 3)};
+    if (query.with_history && !row.is_null(first + 4))
+      to.history.emplace(row.bytes(first + 4));
+  }
+
+  /// Reads the four columns from `first` on: previous exit, previous holder,
+  /// size and bytes of the state. Returns false if the bytes were omitted.
+  template <class Row, class Column>
+  static bool read_prior(const Row& row, Column first, prior& out) {
+    out.exit = exit_mode_from_store(row.bytes(first));
+    out.holder_id = row.bytes(first + 1);
+    out.state.reset();
+    // Other programs may store an empty state, which means the same as none.
+    if (row.integer(first + 2) == 0)
+      return true;
+    if (!row.is_null(first + 3))
+      out.state.emplace(row.bytes(first + 3));
+    return out.state.has_value();
+  }
+
+  /// Reads the eleven columns of a listing, from `first` on.
+  template <class Row, class Column>
+  static backend::row read_row(const Row& row, Column first) {
+    backend::row result;
+    result.work_id = row.bytes(first);
+    result.holder_id = row.bytes(first + 1);
+    result.number = row.integer(first + 2);
+    result.expires_us = row.timestamp(first + 3);
+    result.acquired_us = row.timestamp(first + 4);
+    result.updated_us = row.timestamp(first + 5);
+    if (!row.is_null(first + 6))
+      result.exit = exit_mode_from_store(row.bytes(first + 6));
+    result.previous_exit = exit_mode_from_store(row.bytes(first + 7));
+    result.previous_holder_id = row.bytes(first + 8);
+    if (auto size = row.integer(first + 9); size > 0) {
+      result.state_bytes = static_cast<std::uint64_t>(size);
+      if (!row.is_null(first + 10))
+        result.state.emplace(row.bytes(first + 10));
+    }
+    return result;
+  }
+
+  table_format format_;
+
+  // The call in progress.
+  call_deadline deadline_;
+  std::span<const operation> ops_;
+  std::vector<outcome> results_;
+  /// An acquire with a due rule claims an existing record only if it still has
+  /// this %version.
+  std::vector<std::int64_t> versions_;
+  /// The hooks add operations that found the effect of their earlier attempt,
+  /// and so wrote nothing.
+  indexes repeats_;
+  /// Whether the current chunk has other rows to continue with if one is
+  /// locked.
+  bool can_isolate_ = false;
+
+private:
+  void run_kind(op_kind kind, indexes all);
+  void run_chunk(op_kind kind, const indexes& chunk);
+  void confirm_repeats();
+  void acquire(indexes chunk);
+  statement_fault refuse_undue(indexes& chunk);
+  void read(const indexes& chunk);
+  void fetch_state(std::size_t i);
+  outcome to_outcome(match&& row, std::int64_t now_us) const;
+
+  const std::string_view name_;
+  const chunk_limits limits_;
+  const duration timeout_;
+  const std::size_t max_state_bytes_;
+
+  /// The next operation on each work ID of the call in progress, if any.
+  const indexes* next_part_ = nullptr;
+};
+
+} // namespace leasehold::internal

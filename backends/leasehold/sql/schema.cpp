@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/sql/schema.hpp"
+
+#include "leasehold/identifier.hpp"
+#include "leasehold/support/text.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+namespace leasehold::internal {
+
+namespace {
+
+// What databases keep for themselves; empty if nothing speaks against it.
+std::string_view reserved_by(std::string_view schema, std::string_view base,
+                             dialect kind) {
+  auto starts_with = [](std::string_view text, std::string_view prefix) {
+    return text.size() >= prefix.size()
+           && std::equal(
+             prefix.begin(), prefix.end(), text.begin(), [](char a, char b) {
+               return a == b || (b >= 'A' && b <= 'Z' && a == b - 'A' + 'a');
+             });
+  };
+  if (kind == dialect::sqlite)
+    return starts_with(base, "sqlite_") ? "SQLite" : std::string_view{};
+  if (kind == dialect::mysql)
+    return schema == "mysql" || schema == "sys"
+               || schema == "information_schema"
+               || schema == "performance_schema"
+             ? "the database"
+             : std::string_view{};
+  // Names are quoted, so only the exact spelling is theirs.
+  auto taken = schema.starts_with("pg_") || schema == "information_schema"
+               || (schema.empty() && base.starts_with("pg_"));
+  return taken ? "PostgreSQL" : std::string_view{};
+}
+
+// Names hold no quotes, see is_sql_name.
+std::string quote(std::string_view schema, std::string_view base, char mark) {
+  std::string result;
+  if (!schema.empty())
+    result.append(1, mark).append(schema).append(1, mark).append(".");
+  return result.append(1, mark).append(base).append(1, mark);
+}
+
+} // namespace
+
+bool is_sql_name(std::string_view text) {
+  if (text.empty() || text.size() > max_name_bytes
+      || (text[0] >= '0' && text[0] <= '9'))
+    return false;
+  for (auto c : text)
+    if (!((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
+          || (c >= '0' && c <= '9') || c == '_'))
+      return false;
+  return true;
+}
+
+std::string apply_command(const std::string& url) {
+  constexpr std::string_view plain = "`leasehold schema apply";
+  if (url.find_first_of("*?[") == std::string::npos)
+    return std::string{plain} + " -s " + url + "`";
+  if (url.find("***") == std::string::npos)
+    return std::string{plain} + " -s '" + url + "'`";
+  auto parameters = url.substr(std::min(url.find('?'), url.size()));
+  if (parameters.find("***") != std::string::npos)
+    parameters.clear();
+  return std::string{plain} + "` with the URL "
+         + (parameters.empty() ? "" : "that ends with " + parameters + " ")
+         + "in LEASEHOLD_STORE";
+}
+
+std::string foreign_table(const table_name& table) {
+  return "table " + table.plain()
+         + " exists, but it is not leasehold's; rename it, or choose another "
+           "with `table:`, or with ?table= in the URL";
+}
+
+backend::failure incomplete_record(std::string_view store,
+                                   const table_name& table,
+                                   std::string_view work_id,
+                                   std::string_view column) {
+  auto literal = replace_all(work_id, "'", "''");
+  return {ec::store_failed, ec::none,
+          std::string{store} + ": the record of " + printable(work_id)
+            + " in table " + table.plain() + " has no " + std::string{column}
+            + ", so nobody can release it; to free it, run `update "
+            + table.quoted() + " set exit_mode = 'abandoned' where work_id = '"
+            + literal + "'`"};
+}
+
+std::int64_t within_calendar(std::int64_t micros) noexcept {
+  constexpr std::int64_t year_1 = -62'135'596'800'000'000;
+  constexpr std::int64_t year_9999 = 253'402'300'799'000'000;
+  return std::clamp(micros, year_1, year_9999);
+}
+
+duration apply_timeout(duration store_timeout) noexcept {
+  return std::max<duration>(store_timeout, std::chrono::seconds{30});
+}
+
+std::string substitute(std::string_view sql, substitutions values) {
+  std::string result{sql};
+  for (auto [name, value] : values)
+    if (result.find(name) != std::string::npos)
+      result = replace_all(result, name, value);
+  return result;
+}
+
+std::string table_name::plain() const {
+  return schema.empty() ? base : schema + "." + base;
+}
+
+std::string table_name::quoted(char mark) const {
+  return quote(schema, base, mark);
+}
+
+std::string table_name::quoted_sequence(char mark) const {
+  return quote(schema, sequence_base(), mark);
+}
+
+std::string table_name::sequence_base() const {
+  constexpr std::string_view suffix = "_seq";
+  return base.substr(0, max_name_bytes - suffix.size()) + std::string{suffix};
+}
+
+std::string parse_table_name(std::string_view text, dialect kind,
+                             table_name& out) {
+  auto base = text;
+  auto dot = text.find('.');
+  std::string_view schema;
+  if (dot != std::string_view::npos) {
+    if (kind == dialect::sqlite)
+      return "table " + printable(text)
+             + " has a schema prefix, which SQLite does not support";
+    schema = text.substr(0, dot);
+    base = text.substr(dot + 1);
+  }
+  if (!is_sql_name(base)
+      || (dot != std::string_view::npos && !is_sql_name(schema)))
+    return "table " + printable(text)
+           + " is not a table name: use at most 63 letters, digits and "
+             "underscores, not starting with a digit";
+  if (auto owner = reserved_by(schema, base, kind); !owner.empty())
+    return "table " + printable(text) + " is a name that " + std::string{owner}
+           + " reserves; choose another";
+  table_name result;
+  result.schema = schema;
+  result.base = base;
+  if (result.quoted() == result.quoted_sequence())
+    return "table " + printable(text)
+           + " would have the same name as its own counter; choose a shorter "
+             "one";
+  out = std::move(result);
+  return {};
+}
+
+std::vector<std::string> schema_statements(std::string_view text,
+                                           const table_name& table, char mark) {
+  std::vector<std::string> result;
+  std::string current;
+  auto finish = [&] {
+    // The marker keeps a table name that contains the default one from being
+    // replaced twice.
+    result.push_back(
+      substitute(current, {{"leasehold_leases_seq", "\x01"},
+                           {"leasehold_leases", table.quoted(mark)},
+                           {"\x01", table.quoted_sequence(mark)}}));
+    current.clear();
+  };
+  while (!text.empty()) {
+    auto end = text.find('\n');
+    auto line = text.substr(0, end);
+    text = end == std::string_view::npos ? std::string_view{}
+                                         : text.substr(end + 1);
+    if (line.empty() || line.starts_with("--"))
+      continue;
+    if (!current.empty())
+      current += '\n';
+    current += line;
+    if (current.ends_with(';')) {
+      current.pop_back();
+      finish();
+    }
+  }
+  return result;
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/sql/schema_report.hpp"
+
+#include "leasehold/sql/details.hpp"
+#include "leasehold/sql/history_sql.hpp"
+
+#include <utility>
+
+namespace leasehold::internal {
+
+namespace {
+
+/// A table without one of these belongs to another program. Other columns may
+/// be missing because they were introduced later.
+bool is_key_column(std::string_view name) {
+  return name == "work_id" || name == "holder_id" || name == "fencing_token"
+         || name == "expires_at";
+}
+
+} // namespace
+
+void schema_report::compare(const std::string& table,
+                            std::span<const expected_column> expected,
+                            const found_columns& found) {
+  if (found.empty())
+    return add_difference("table " + table + " does not exist");
+  for (auto& wanted : expected) {
+    auto label = "table " + table + ": column " + std::string{wanted.name};
+    auto pos = found.find(wanted.name);
+    if (pos == found.end()) {
+      if (is_key_column(wanted.name))
+        abort(
+          {ec::store_failed, ec::not_a_store, foreign_table(options_.table)});
+      add_difference(label + " is missing");
+      continue;
+    }
+    auto& column = pos->second;
+    if (column.type != wanted.type)
+      add_difference(label + " is " + column.type + " instead of "
+                     + std::string{wanted.type});
+    if (!column.flaw.empty())
+      add_difference(label + " " + std::string{column.flaw});
+  }
+}
+
+void schema_report::compare_details(dialect kind, const found_columns& found,
+                                    bool is_shared) {
+  auto lacks_any = [&](const std::vector<expected_column>& wanted) {
+    auto result = false;
+    for (auto& column : wanted) {
+      if (found.contains(column.name)) {
+        compare(options_.table.plain(), {&column, 1}, found);
+        continue;
+      }
+      result = true;
+      if (!is_shared)
+        additions_.emplace_back(column.name).append(" ").append(column.type);
+    }
+    return result;
+  };
+  auto lacks_details = lacks_any(detail_columns(kind));
+  if (lacks_any(history_columns(kind)))
+    outdated_ = table_without_history(options_);
+  if (lacks_details)
+    outdated_ = outdated_table(options_, is_shared);
+  outdated_.code = ec::none;
+}
+
+failure schema_report::not_upgraded(const failure& why, bool is_denied) const {
+  auto has_details = outdated_.lacks_only_history;
+  return {is_denied ? ec::none : why.code, ec::schema_outdated,
+          "table " + options_.table.plain() + " stays at format version "
+            + (has_details ? "2: " : "1: ") + why.detail,
+          false, has_details};
+}
+
+void schema_report::add_difference(std::string line, bool heals) {
+  lines_.push_back(std::move(line));
+  differs_ = true;
+  heals_ = heals_ && heals;
+}
+
+void schema_report::add_denial(std::string line) {
+  lines_.push_back(std::move(line));
+  heals_ = false;
+}
+
+void schema_report::add_counter_behind(const std::string& counter,
+                                       std::string_view highest, bool heals) {
+  add_difference(counter + " is behind the tokens in table "
+                   + options_.table.plain() + ", where " + std::string{highest}
+                   + " is taken",
+                 heals);
+}
+
+void schema_report::add_implausible_token(std::string_view number) {
+  add_difference(
+    "table " + options_.table.plain() + ": a lease has fencing_token "
+    + std::string{number}
+    + ", which is close to the maximum; correct it if it was set by accident");
+}
+
+void schema_report::abort(failure why) {
+  if (aborted_.ok())
+    aborted_ = std::move(why);
+}
+
+failure schema_report::summary() const {
+  if (!aborted_.ok())
+    return aborted_;
+  if (lines_.empty())
+    return outdated_;
+  failure why{
+    ec::store_failed, differs_ ? ec::schema_missing : ec::none, {}, heals_};
+  for (auto& line : lines_)
+    why.detail += (why.detail.empty() ? "" : "\n") + line;
+  return why;
+}
+
+failure schema_report::result() const {
+  auto why = summary();
+  if (differs_ && aborted_.ok())
+    why.detail += (lines_.size() == 1 ? "; run " : "\nrun ")
+                  + apply_command(options_.display);
+  return why;
+}
+
+failure schema_report::result_after_apply() const {
+  auto why = summary();
+  if (differs_ && aborted_.ok()) {
+    why.also = ec::not_a_store;
+    why.detail
+      += "\napplying the schema does not change what exists: alter table "
+         + options_.table.plain()
+         + ", or choose another with `table:`, or with ?table= in the URL";
+  }
+  return why;
+}
+
+} // namespace leasehold::internal

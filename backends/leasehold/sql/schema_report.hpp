@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/session/store_call.hpp"
+#include "leasehold/sql/schema.hpp"
+
+#include <functional>
+#include <map>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace leasehold::internal {
+
+struct expected_column {
+  std::string_view name;
+  std::string_view type;
+};
+
+struct found_column {
+  std::string type;
+
+  /// What else is wrong with it, as in "is not the key"; usually empty.
+  std::string_view flaw = {};
+};
+
+/// By name. Empty if the table does not exist.
+using found_columns = std::map<std::string, found_column, std::less<>>;
+
+/// Collects how a database differs from what its store needs. Each SQL store
+/// reads its own catalog; comparison, error codes and advice are here.
+class schema_report {
+public:
+  /// `options` must outlive the report.
+  explicit schema_report(const table_options& options) : options_(options) {
+    // nop
+  }
+
+  void compare(const std::string& table,
+               std::span<const expected_column> expected,
+               const found_columns& found);
+
+  /// Notes which columns of later format versions the lease table lacks. That
+  /// is no error: the result has only the second code `schema_outdated`.
+  void compare_details(dialect kind, const found_columns& found,
+                       bool is_shared = false);
+
+  /// Name and type of each column to add. None for a table that is shared with
+  /// another program.
+  const std::vector<std::string>& additions() const noexcept {
+    return additions_;
+  }
+
+  /// The result when adding them failed. A user who `is_denied` that could
+  /// apply the schema of version 1, and still can.
+  failure not_upgraded(const failure& why, bool is_denied) const;
+
+  /// `heals` if the store works anyway, and repairs it by itself.
+  void add_difference(std::string line, bool heals = false);
+
+  /// A missing privilege, which applying the schema would not grant.
+  void add_denial(std::string line);
+
+  /// `counter` is "sequence NAME" or "table NAME".
+  void add_counter_behind(const std::string& counter, std::string_view highest,
+                          bool heals);
+
+  /// A record has a token of `implausible_token` or more.
+  void add_implausible_token(std::string_view number);
+
+  /// The check itself failed. The first such failure is the whole result.
+  void abort(failure why);
+
+  bool is_clean() const noexcept {
+    return lines_.empty() && aborted_.ok();
+  }
+
+  /// One line per problem, and the advice to apply the schema if that may help.
+  failure result() const;
+
+  /// Once the schema has been applied, doing so again is no advice.
+  failure result_after_apply() const;
+
+private:
+  failure summary() const;
+
+  const table_options& options_;
+  std::vector<std::string> lines_;
+  failure aborted_;
+  failure outdated_;
+  std::vector<std::string> additions_;
+  bool differs_ = false;
+  bool heals_ = true;
+};
+
+} // namespace leasehold::internal

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The table of all kinds of store that have a URL.
+#pragma once
+
+#include "leasehold/session/store_call.hpp"
+
+#include <atomic>
+#include <functional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace leasehold::internal {
+
+/// What a driver makes of a URL: the inside of a `store_source`.
+struct source_parts {
+  /// The URL for messages, without secrets.
+  std::string display;
+  std::string table;
+  std::function<backend::store_ptr()> open;
+  std::function<failure()> check_schema;
+  std::function<failure()> apply_schema;
+  std::vector<std::string> statements = {};
+};
+
+/// The code of a store, which a program has only if it links its library.
+struct store_client {
+  /// Reads a URL that has been through `tidy_url`. Connects to nothing. Throws
+  /// `invalid_url`.
+  source_parts (*configure)(const std::string&, const backend::store_options&);
+
+  /// The client library, if there is one.
+  std::string_view library = {};
+  std::string (*library_version)() = nullptr;
+
+  /// The URL of the database that a session of this kind is on. It ends with
+  /// `?` or `&`. Throws `invalid_url`, or as SOCI does.
+  std::string (*url_of)(soci::session&) = nullptr;
+};
+
+struct store_driver {
+  std::string_view scheme;
+
+  /// Other schemes that mean the same.
+  std::vector<std::string_view> aliases;
+
+  /// The server's default port. Empty for a store without a server, which has
+  /// one writer at a time.
+  std::string_view port;
+
+  /// How a program gets the client.
+  std::string advice;
+
+  mutable std::atomic<const store_client*> client{nullptr};
+};
+
+/// Makes URLs of `scheme` usable.
+void link_client(std::string_view scheme, const store_client& client);
+
+/// Heads the function in which a store's library calls `link_client`. It runs
+/// before the constructors of a program's global objects, which may open a
+/// store. The empty function is what a linker is told to keep (ADR 44).
+#define LEASEHOLD_STORE_LINK(name)                                             \
+  extern "C" void leasehold_link_##name() {                                    \
+  }                                                                            \
+  [[gnu::constructor(101)]] static void link_##name()
+
+std::span<const store_driver> store_drivers();
+
+/// By scheme or alias; null if there is none.
+const store_driver* find_driver(std::string_view scheme);
+
+/// Throws `invalid_url` if this program lacks it.
+const store_client& client_of(const store_driver& driver);
+
+} // namespace leasehold::internal

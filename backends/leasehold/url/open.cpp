@@ -1,0 +1,230 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/backend/open.hpp"
+
+#include "leasehold/support/text.hpp"
+#include "leasehold/url/drivers.hpp"
+#include "leasehold/url/url_reader.hpp"
+
+#include <soci/soci.h>
+#include <soci/version.h>
+
+#include <algorithm>
+#include <stdexcept>
+#include <utility>
+
+namespace leasehold::backend {
+
+class store_source::impl : public internal::source_parts {
+public:
+  std::string_view kind;
+  bool single_writer = true;
+};
+
+namespace {
+
+constexpr auto highest_state_limit = std::size_t{512} * 1024 * 1024;
+
+failure invalid(std::string detail) {
+  return {ec::config_invalid, ec::none, std::move(detail)};
+}
+
+store_source or_throw(std::variant<store_source, failure> got) {
+  if (auto* why = std::get_if<failure>(&got))
+    why->or_throw();
+  return std::get<store_source>(std::move(got));
+}
+
+} // namespace
+
+store_options options_for(duration store_timeout, std::size_t max_state_bytes) {
+  using namespace std::chrono_literals;
+  store_options result;
+  result.timeout = std::clamp<duration>(store_timeout, 100ms, 3s);
+  result.max_state_bytes = max_state_bytes;
+  return result;
+}
+
+void failure::or_throw() const {
+  if (!ok())
+    throw std::runtime_error{detail.empty() ? std::string{explain(code)}
+                                            : detail};
+}
+
+store_source::store_source(std::string_view url, store_options options)
+  : store_source(or_throw(parse(url, std::move(options)))) {
+  // nop
+}
+
+std::variant<store_source, failure> store_source::parse(std::string_view text,
+                                                        store_options options) {
+  using namespace std::chrono_literals;
+  if (options.timeout < 100ms || options.timeout > 10min)
+    return invalid("store timeout "
+                   + format_duration(std::max(options.timeout, duration{0}))
+                   + " is not between 100ms and 10m");
+  if (options.max_state_bytes > highest_state_limit)
+    return invalid("the size limit for checkpoints is over 512MiB");
+  if (!options.clock)
+    return invalid("a store needs a clock");
+  auto url = internal::tidy_url(text);
+  if (url.empty())
+    return invalid("the store URL is empty; for example "
+                   "sqlite:///var/lib/leasehold/leases.db");
+  auto* driver = internal::find_driver(internal::url_scheme(url));
+  if (driver == nullptr)
+    return invalid(internal::explain_scheme(url));
+  try {
+    return store_source{std::make_shared<impl>(
+      impl{internal::client_of(*driver).configure(url, options), driver->scheme,
+           driver->port.empty()})};
+  } catch (const internal::invalid_url& e) {
+    return invalid(e.what());
+  }
+}
+
+std::variant<store_source, failure>
+store_source::of(soci::session& sql, store_options options,
+                 std::string_view parameters) {
+  if (sql.get_backend() == nullptr)
+    return invalid("the SOCI session is not connected; open it first");
+  try {
+    auto* driver = internal::find_driver(sql.get_backend_name());
+    if (driver == nullptr || internal::client_of(*driver).url_of == nullptr)
+      return invalid("SOCI backend " + printable(sql.get_backend_name())
+                     + " keeps no leases; use postgresql, mysql or sqlite3");
+    if (parameters.starts_with('?'))
+      parameters.remove_prefix(1);
+    auto url = internal::client_of(*driver).url_of(sql);
+    // First, or a mistake in them would be taken for a part of the password.
+    if (!parameters.empty())
+      url.insert(url.find('?') + 1, std::string{parameters} + "&");
+    url.pop_back();
+    return parse(url, std::move(options));
+  } catch (const internal::invalid_url& e) {
+    return invalid(e.what());
+  } catch (const soci::soci_error& e) {
+    auto message = e.get_error_message();
+    return failure{ec::store_failed, ec::none,
+                   "the SOCI session cannot say where it is connected: "
+                     + message.substr(0, message.find('\n'))
+                     + "; roll it back, or connect it again"};
+  }
+}
+
+std::variant<store_source, failure>
+store_source::of(soci::connection_pool& pool, store_options options,
+                 std::string_view parameters) {
+  using namespace std::chrono_literals;
+  auto limit = std::clamp<duration>(options.timeout, 0ms, 10min);
+  std::size_t position = 0;
+  if (!pool.try_lease(position, static_cast<int>(limit / 1ms)))
+    return failure{ec::unavailable, ec::none,
+                   "no session of the SOCI pool became free within "
+                     + format_duration(limit)
+                     + "; pass one that you have leased instead"};
+  auto give_back = [&](soci::session*) { pool.give_back(position); };
+  std::unique_ptr<soci::session, decltype(give_back)> borrowed{
+    &pool.at(position), give_back};
+  return of(*borrowed, std::move(options), parameters);
+}
+
+store_source::store_source(soci::session& sql, store_options options,
+                           std::string_view parameters)
+  : store_source(or_throw(of(sql, std::move(options), parameters))) {
+  // nop
+}
+
+store_source::store_source(soci::connection_pool& pool, store_options options,
+                           std::string_view parameters)
+  : store_source(or_throw(of(pool, std::move(options), parameters))) {
+  // nop
+}
+
+store_source::store_source(std::shared_ptr<const impl> ptr)
+  : impl_(std::move(ptr)) {
+  // nop
+}
+
+store_source::store_source(const store_source&) = default;
+store_source& store_source::operator=(const store_source&) = default;
+store_source::store_source(store_source&&) noexcept = default;
+store_source& store_source::operator=(store_source&&) noexcept = default;
+store_source::~store_source() = default;
+
+store_ptr store_source::open() const {
+  return impl_->open();
+}
+
+bool store_source::single_writer() const noexcept {
+  return impl_->single_writer;
+}
+
+std::string_view store_source::kind() const noexcept {
+  return impl_->kind;
+}
+
+const std::string& store_source::table() const noexcept {
+  return impl_->table;
+}
+
+std::string store_source::display() const {
+  return impl_->display;
+}
+
+std::vector<std::string> store_source::schema_statements() const {
+  return impl_->statements;
+}
+
+failure store_source::check_schema() const {
+  return impl_->check_schema();
+}
+
+failure store_source::apply_schema() const {
+  return impl_->apply_schema();
+}
+
+failure store_source::prepare_schema(schema_policy policy) const {
+  switch (policy) {
+    case schema_policy::check: {
+      auto found = check_schema();
+      return found.heals ? failure{} : found;
+    }
+    case schema_policy::apply: {
+      auto applied = apply_schema();
+      // A table that is too busy to be upgraded can still be used.
+      if (applied.also == ec::schema_outdated)
+        applied.code = ec::none;
+      return applied;
+    }
+    default:
+      return {};
+  }
+}
+
+prepared_store prepare_store(const store_source& source,
+                             std::optional<schema_policy> schema) {
+  auto why = source.prepare_schema(schema.value_or(
+    source.single_writer() ? schema_policy::apply : schema_policy::check));
+  if (!why.ok())
+    return {std::move(why)};
+  return {{}, [source] { return source.open(); }, source.default_sessions()};
+}
+
+prepared_store prepare_store(std::string_view url, store_options options,
+                             std::optional<schema_policy> schema) {
+  auto got = store_source::parse(url, std::move(options));
+  if (auto* why = std::get_if<failure>(&got))
+    return {std::move(*why)};
+  return prepare_store(std::get<store_source>(got), schema);
+}
+
+std::vector<std::pair<std::string, std::string>> library_versions() {
+  std::vector<std::pair<std::string, std::string>> result{
+    {"soci", internal::replace_all(SOCI_LIB_VERSION, "_", ".")}};
+  for (auto& driver : internal::store_drivers())
+    if (auto* client = driver.client.load(); client && client->library_version)
+      result.emplace_back(client->library, client->library_version());
+  return result;
+}
+
+} // namespace leasehold::backend

@@ -1,0 +1,406 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/url/url.hpp"
+
+#include "leasehold/identifier.hpp"
+#include "leasehold/nearest.hpp"
+#include "leasehold/support/text.hpp"
+#include "leasehold/url/drivers.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdlib>
+
+namespace leasehold::internal {
+
+namespace {
+
+// Independent of the locale, unlike <cctype>.
+bool is_letter(char c) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+}
+
+bool is_digit(char c) {
+  return c >= '0' && c <= '9';
+}
+
+int hex_value(char c) {
+  if (is_digit(c))
+    return c - '0';
+  if (c >= 'a' && c <= 'f')
+    return c - 'a' + 10;
+  if (c >= 'A' && c <= 'F')
+    return c - 'A' + 10;
+  return -1;
+}
+
+bool decode(std::string_view text, std::string& out) {
+  out.clear();
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (text[i] != '%') {
+      out += text[i];
+      continue;
+    }
+    if (i + 2 >= text.size())
+      return false;
+    auto high = hex_value(text[i + 1]);
+    auto low = hex_value(text[i + 2]);
+    if (high < 0 || low < 0 || (high == 0 && low == 0))
+      return false;
+    out += static_cast<char>(high * 16 + low);
+    i += 2;
+  }
+  return true;
+}
+
+bool take_prefix(std::string_view& text, std::string_view start) {
+  if (!text.starts_with(start))
+    return false;
+  text.remove_prefix(start.size());
+  return true;
+}
+
+bool take_suffix(std::string_view& text, std::string_view end) {
+  if (!text.ends_with(end))
+    return false;
+  text.remove_suffix(end.size());
+  return true;
+}
+
+/// Without what files and other programs leave around a value: blanks, line
+/// ends, a byte order mark, quotes.
+std::string_view bare(std::string_view text) {
+  constexpr std::array<std::string_view, 7> blanks{
+    " ", "\t", "\r", "\n", "\u00A0", "\u200B", "\uFEFF"};
+  constexpr std::array<std::string_view, 8> quotes{
+    "\"", "'", "`", "\u201C", "\u201D", "\u201E", "\u2018", "\u2019"};
+  auto trim = [&] {
+    for (auto again = true; again;) {
+      again = false;
+      for (auto blank : blanks)
+        again = take_prefix(text, blank) || take_suffix(text, blank) || again;
+    }
+  };
+  auto begins = [&](auto quote) { return take_prefix(text, quote); };
+  auto ends = [&](auto quote) { return take_suffix(text, quote); };
+  trim();
+  // No URL begins with one.
+  while (std::any_of(quotes.begin(), quotes.end(), begins)) {
+    std::any_of(quotes.begin(), quotes.end(), ends);
+    trim();
+  }
+  return text;
+}
+
+/// The path of a file with its home folder, as a shell would put it there.
+std::string tidy_path(std::string_view text) {
+  // What hides that a path is absolute, or would be a part of its folder.
+  auto path = bare(text.substr(0, text.find('?')));
+  auto is_hidden
+    = !path.empty() && path[0] != text[0]
+      && (path.find('/') != std::string_view::npos || text.starts_with('"'));
+  for (std::string_view scheme : {"file:", "sqlite:"})
+    if (path.starts_with(std::string{scheme} + "/"))
+      is_hidden = take_prefix(path, scheme);
+  if (is_hidden)
+    return tidy_path(std::string{path}.append(
+      text.substr(std::min(text.find('?'), text.size()))));
+  auto* home = std::getenv("HOME");
+  if ((!text.starts_with("~/") && !text.starts_with("///~/")) || home == nullptr
+      || *home != '/')
+    return std::string{text};
+  std::string result{"//"};
+  for (std::string_view rest{home}; !rest.empty(); rest.remove_prefix(1))
+    result += rest[0] == '/' ? "/" : percent_encode(rest.substr(0, 1));
+  return result.append(text.substr(text.find('~') + 1));
+}
+
+/// Without the key that it was copied with, as in `url: sqlite:x.db`.
+std::string_view without_key(std::string_view text) {
+  auto is_url = [](std::string_view x) {
+    auto scheme = url_scheme(x);
+    return scheme == "memory" || scheme.starts_with("sqlite")
+           || (!scheme.empty() && x.substr(scheme.size()).starts_with("://"));
+  };
+  auto rest = text;
+  while (!is_url(rest)) {
+    auto end = rest.find_first_of("=: ");
+    if (end == std::string_view::npos)
+      return text;
+    rest = bare(rest.substr(end + 1));
+  }
+  return rest;
+}
+
+/// What text around a path leaves at its end, where no name has it.
+std::string_view without_stray_end(std::string_view path) {
+  constexpr std::array<std::string_view, 20> strays{
+    "\\n", "\\r", "\\t", "\\",     "%0A",    "%0a",   "%0D",
+    "%0d", " ",   ";",   ",",      ".",      ":",     ">",
+    "'",   "\"",  "`",   "\u201C", "\u201D", "\u2019"};
+  constexpr std::array<std::string_view, 3> brackets{"()", "[]", "{}"};
+  for (auto again = true; again;) {
+    again = false;
+    for (auto stray : strays)
+      again = take_suffix(path, stray) || again;
+    // One that was opened in the name belongs to it.
+    for (auto pair : brackets)
+      if (path.find(pair[0]) == std::string_view::npos)
+        again = take_suffix(path, pair.substr(1)) || again;
+  }
+  return path;
+}
+
+} // namespace
+
+std::string tidy_url(std::string_view text) {
+  text = bare(text);
+  // A whole line of an environment file.
+  if (take_prefix(text, "LEASEHOLD_STORE="))
+    text = bare(text);
+  text = without_key(text);
+  take_prefix(text, "jdbc:");
+  auto scheme = url_scheme(text);
+  if (scheme.empty())
+    return std::string{text};
+  text.remove_prefix(scheme.size() + 1);
+  // SQLAlchemy names a client library after a plus. For other stores than the
+  // SQL servers, such a suffix changes the meaning.
+  if (auto* driver = find_driver(scheme.substr(0, scheme.find('+'))))
+    if (scheme.find('+') == std::string::npos
+        || driver->scheme.ends_with("sql"))
+      scheme = driver->scheme;
+  return scheme + ":"
+         + (scheme == "sqlite" ? tidy_path(text) : std::string{text});
+}
+
+meant_file without_slips(std::string_view url) {
+  constexpr auto none = std::string_view::npos;
+  constexpr std::string_view scheme = "sqlite:";
+  // A comment, or the options that follow. Folders may have names like those.
+  auto last = url.rfind('/') + 1;
+  auto text = url.substr(0, std::min(url.find(" #"), url.find(" --", last)));
+  auto path = text.substr(0, text.find('?'));
+  std::string query{text.substr(path.size())};
+  auto whole = path.substr(0, path.find_last_not_of('/') + 1);
+  auto start = std::max(whole.rfind('/') + 1, scheme.size());
+  // Others that end with a slash are folders.
+  if (whole.find('.', start) != none)
+    path = whole;
+  else
+    start = std::max(path.rfind('/') + 1, scheme.size());
+  std::string folder{path.substr(0, start)};
+  auto name = bare(path.substr(start));
+  auto certain = folder + std::string{name} + query;
+  // Parameters behind something else than a question mark.
+  for (std::string_view key : {"table=", "layout="})
+    if (auto pos = name.find(key);
+        pos != none && pos != 0
+        && std::string_view{"&;, "}.find(name[pos - 1]) != none) {
+      query = "?" + std::string{name.substr(pos)}
+              + (query.empty() ? "" : "&" + query.substr(1));
+      name = name.substr(0, pos - 1);
+    }
+  name = name.ends_with("memory:") ? ":memory:" : without_stray_end(name);
+  take_prefix(name, "file:");
+  take_prefix(name, scheme);
+  if (name.size() > 3 && is_letter(name[0]) && name.substr(1, 2) == ":\\") {
+    folder = std::string{scheme} + "//";
+    name.remove_prefix(2);
+  }
+  auto result = folder;
+  for (std::size_t i = 0; i < name.size(); ++i)
+    if (name[i] != '\\')
+      result += name[i];
+    else if (name.substr(i + 1, 1) != " ") // as a shell has it
+      result += '/';
+  result += query;
+  auto is_certain = result == certain && text.size() == url.size()
+                    && path.size() + query.size() == text.size();
+  return {std::move(result), is_certain};
+}
+
+std::string explain_scheme(std::string_view text) {
+  auto scheme = url_scheme(text);
+  if (scheme == "rediss" || scheme == "valkeys")
+    return "store URL: " + scheme
+           + " (Redis over TLS) is not supported; use redis:// through a TLS "
+             "tunnel such as stunnel";
+  auto is_file = scheme == "file";
+  if (is_file) {
+    text.remove_prefix(scheme.size() + 1);
+    take_prefix(text, "//");
+    scheme.clear();
+  }
+  auto is_missing
+    = scheme.empty() || !text.substr(scheme.size() + 1).starts_with("//");
+  std::string line;
+  if (is_missing) {
+    // In front of an @, and behind a ?, there may be a password.
+    auto at = text.rfind('@');
+    auto place = text.substr(at == std::string_view::npos ? 0 : at + 1);
+    place = place.substr(0, place.find('?'));
+    auto is_typo = !nearest(std::vector<std::string>{"sqlite"}, scheme).empty();
+    line = place.starts_with('/') ? "sqlite://"
+           : is_file || place.starts_with('.')
+               || (place.ends_with(".db") && !is_typo)
+             ? "sqlite:"
+             : "";
+    for (auto& driver : store_drivers())
+      if (!driver.port.empty()
+          && place.find(std::string{":"}.append(driver.port)) != place.npos)
+        line = std::string{driver.scheme} + "://";
+    if (!line.empty() && printable(place).size() == place.size() + 2)
+      return "the store URL does not start with a scheme; write " + line
+             + (at == std::string_view::npos ? "" : "USER:PASSWORD@")
+             + std::string{place};
+  }
+  std::string known;
+  std::vector<std::string> candidates;
+  for (auto& driver : store_drivers()) {
+    known.append(known.empty() ? "" : ", ")
+      .append(driver.scheme)
+      .append(driver.port.empty() ? ":" : "://");
+    candidates.emplace_back(driver.scheme);
+    candidates.insert(candidates.end(), driver.aliases.begin(),
+                      driver.aliases.end());
+  }
+  if (scheme.empty()
+      || (is_missing && text.find('@') != std::string_view::npos))
+    return "the store URL does not start with a scheme; use one of " + known;
+  auto meant = nearest(candidates, scheme);
+  return "store URL: unknown scheme " + printable(scheme)
+         + (meant.empty() ? "" : " (did you mean " + meant + "?)")
+         + "; use one of " + known;
+}
+
+std::string url_scheme(std::string_view text) {
+  auto colon = text.find(':');
+  if (colon == std::string_view::npos || colon == 0 || !is_letter(text[0]))
+    return {};
+  std::string result;
+  for (auto c : text.substr(0, colon)) {
+    if (!is_letter(c) && !is_digit(c) && c != '+' && c != '-' && c != '.')
+      return {};
+    result += c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  }
+  return result;
+}
+
+std::optional<url> parse_url(std::string_view text, std::string& problem) {
+  auto fail = [&](std::string_view what) {
+    problem = what;
+    return std::nullopt;
+  };
+  constexpr std::string_view bad_percent
+    = "contains a % that is not followed by two hex digits (write %25 for a "
+      "percent sign; %00 cannot be used)";
+  url result;
+  result.scheme = url_scheme(text);
+  if (result.scheme.empty())
+    return fail("does not start with a scheme such as postgresql:");
+  for (auto c : text)
+    if (static_cast<unsigned char>(c) < 0x20 || c == '\x7f')
+      return fail("contains a control character");
+  text.remove_prefix(result.scheme.size() + 1);
+  if (auto hash = text.find('#'); hash != std::string_view::npos)
+    return fail("contains a #; write %23");
+  std::string_view query;
+  if (auto mark = text.find('?'); mark != std::string_view::npos) {
+    query = text.substr(mark + 1);
+    text = text.substr(0, mark);
+  }
+  if (text.starts_with("//")) {
+    result.has_authority = true;
+    text.remove_prefix(2);
+    auto slash = text.find('/');
+    auto authority = text.substr(0, slash);
+    text = slash == std::string_view::npos ? std::string_view{}
+                                           : text.substr(slash);
+    if (auto at = authority.rfind('@'); at != std::string_view::npos) {
+      auto info = authority.substr(0, at);
+      authority.remove_prefix(at + 1);
+      auto colon = info.find(':');
+      if (info.find('@') != std::string_view::npos)
+        return fail("contains more than one @; write %40 inside a password");
+      if (!decode(info.substr(0, colon), result.user.emplace()))
+        return fail(bad_percent);
+      if (colon != std::string_view::npos
+          && !decode(info.substr(colon + 1), result.password.emplace()))
+        return fail(bad_percent);
+    }
+    for (auto c : authority)
+      if (!is_letter(c) && !is_digit(c)
+          && std::string_view{"-._,:[]%"}.find(c) == std::string_view::npos)
+        return fail(
+          "contains a character that cannot be part of a host; percent-encode "
+          "reserved characters in the user and password, such as %2F for /");
+    result.hosts = authority;
+    if (auto rest = std::string{text} + std::string{query};
+        !authority.empty() && rest.find('@') != std::string::npos)
+      return fail("contains an @ after its host; inside a password write %2F "
+                  "for /, %3F for ? and %40 for @, elsewhere %40 for @");
+  }
+  if (!decode(text, result.path))
+    return fail(bad_percent);
+  while (!query.empty()) {
+    auto end = query.find('&');
+    auto item = query.substr(0, end);
+    query = end == std::string_view::npos ? std::string_view{}
+                                          : query.substr(end + 1);
+    if (item.empty())
+      continue;
+    auto equals = item.find('=');
+    if (equals == std::string_view::npos || equals == 0)
+      return fail("contains a parameter without a value after its ?");
+    auto& [key, value] = result.query.emplace_back();
+    if (!decode(item.substr(0, equals), key)
+        || !decode(item.substr(equals + 1), value))
+      return fail(bad_percent);
+  }
+  return result;
+}
+
+std::string percent_encode(std::string_view text) {
+  std::string result;
+  for (auto c : text) {
+    if (is_letter(c) || is_digit(c)
+        || std::string_view{"-._~"}.find(c) != std::string_view::npos) {
+      result += c;
+    } else {
+      result += percent_escape(c);
+    }
+  }
+  return result;
+}
+
+std::string without_secret(std::string text, std::string_view secret) {
+  if (secret.empty())
+    return text;
+  // What could be a word, or a number, is one where it stands alone.
+  auto is_word = std::all_of(secret.begin(), secret.end(), is_letter)
+                 || std::all_of(secret.begin(), secret.end(), is_digit);
+  auto is_part = [](char c) { return is_letter(c) || is_digit(c) || c == '_'; };
+  for (auto& form : {std::string{secret}, percent_encode(secret)}) {
+    for (std::size_t pos = 0;
+         (pos = text.find(form, pos)) != std::string::npos;) {
+      auto before = std::string_view{text}.substr(0, pos);
+      auto after = std::string_view{text}.substr(pos + form.size());
+      auto is_alone = (before.empty() || !is_part(before.back()))
+                      && (after.empty() || !is_part(after.front()));
+      auto is_in_url = (before.ends_with(':') || before.ends_with('/'))
+                       && after.starts_with('@');
+      auto is_value
+        = before.ends_with("password=") || before.ends_with("password='");
+      if (is_in_url || is_value || (is_alone && !is_word)) {
+        text.replace(pos, form.size(), "***");
+        pos += 3;
+      } else {
+        ++pos;
+      }
+    }
+  }
+  return text;
+}
+
+} // namespace leasehold::internal

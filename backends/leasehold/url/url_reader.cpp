@@ -1,0 +1,220 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/url/url_reader.hpp"
+
+#include "leasehold/identifier.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <set>
+#include <sstream>
+#include <system_error>
+#include <utility>
+
+namespace leasehold::internal {
+
+namespace {
+
+/// The position of the colon before the port, if there is one.
+std::size_t port_colon(std::string_view host) {
+  auto bracket = host.rfind(']');
+  return host.find(':', bracket == std::string_view::npos ? 0 : bracket);
+}
+
+} // namespace
+
+bool is_secret_parameter(std::string_view key) {
+  return key == "password" || key == "sslpassword"
+         || key == "oauth_client_secret" || key == "scram_client_key"
+         || key == "scram_server_key";
+}
+
+url_reader::url_reader(std::string_view text,
+                       const backend::store_options& options,
+                       bool allows_secret_parameters)
+  : options_(options), default_table_(options.table) {
+  scheme = url_scheme(text);
+  std::string problem;
+  auto parts = parse_url(text, problem);
+  if (!parts)
+    refuse(problem);
+  url::operator=(std::move(*parts));
+  // Comes first: an & in a password turns the rest of it into parameters, which
+  // other errors would show.
+  for (auto& item : query)
+    if (is_secret_parameter(item.first) && !allows_secret_parameters)
+      refuse("has a parameter " + printable(item.first)
+             + "; put the password before the host, as in " + scheme
+             + "://USER:PASSWORD@HOST");
+}
+
+void url_reader::refuse(const std::string& what) const {
+  throw invalid_url{"store URL " + scheme + ": " + what};
+}
+
+bool url_reader::has(std::string_view key) const {
+  return std::any_of(query.begin(), query.end(),
+                     [&](auto& item) { return item.first == key; });
+}
+
+std::string url_reader::take(std::string_view key, std::string_view fallback) {
+  auto pos = std::find_if(query.begin(), query.end(),
+                          [&](auto& item) { return item.first == key; });
+  if (pos == query.end())
+    return std::string{fallback};
+  auto result = std::move(pos->second);
+  query.erase(pos);
+  return result;
+}
+
+bool url_reader::take_switch(const std::string& key,
+                             const std::string& fallback,
+                             const std::string& other) {
+  auto value = take(key, fallback);
+  if (value == fallback)
+    return false;
+  if (value != other)
+    refuse("has " + key + "=" + printable(value) + "; use " + fallback + " or "
+           + other);
+  show(key, value);
+  return true;
+}
+
+bool url_reader::take_layout() {
+  auto has_locks = take_switch("layout", "leases", "locks");
+  shown_layout_ = std::exchange(shown_, {});
+  return has_locks;
+}
+
+std::optional<lock_layout> url_reader::take_lock_columns() {
+  if (!take_layout())
+    return std::nullopt;
+  if (default_table_ == backend::store_options{}.table)
+    default_table_ = "distributed_locks";
+  lock_layout names;
+  std::set<std::string> seen;
+  auto take_column = [&](const std::string& key, std::string& name) {
+    auto given = take(key, name);
+    table_name checked;
+    if (given.find('.') != std::string::npos
+        || !parse_table_name(given, dialect::mysql, checked).empty())
+      refuse("has " + key + "=" + printable(given)
+             + "; use at most 63 letters, digits and underscores, not starting "
+               "with a digit");
+    if (!seen.insert(given).second)
+      refuse("names column " + given + " twice");
+    if (given != name)
+      shown_layout_ += "&" + key + "=" + given;
+    name = std::move(given);
+  };
+  take_column("key-column", names.key);
+  take_column("owner-column", names.owner);
+  take_column("expires-column", names.expires);
+  return names;
+}
+
+std::optional<lock_layout> url_reader::take_lock_prefix() {
+  if (!take_layout())
+    return std::nullopt;
+  lock_layout names;
+  auto prefix = take("prefix", names.prefix);
+  if (auto problem = identifier_problem(prefix); !problem.empty())
+    refuse("has a prefix that " + std::string{problem});
+  if (prefix != names.prefix)
+    shown_layout_ += "&prefix=" + percent_encode(prefix);
+  names.prefix = std::move(prefix);
+  return names;
+}
+
+std::uint32_t url_reader::take_history() {
+  constexpr std::uint32_t most = 1000;
+  auto value = take("history", "on");
+  if (value == "on")
+    return backend::default_history_runs;
+  std::uint32_t runs = 0;
+  auto* end = value.data() + value.size();
+  auto got = std::from_chars(value.data(), end, runs);
+  if (value != "off"
+      && (got.ec != std::errc{} || got.ptr != end || runs > most))
+    refuse("has history=" + printable(value)
+           + "; use off, or the number of runs to keep for each unit, up to "
+           + std::to_string(most));
+  show("history", value);
+  return runs;
+}
+
+void url_reader::take_table(dialect kind, table_options& out) {
+  auto name = take("table", default_table_);
+  if (auto problem = parse_table_name(name, kind, out.table); !problem.empty())
+    throw invalid_url{problem};
+  if (name != backend::store_options{}.table)
+    show("table", name);
+  out.clock_tokens = take_switch("tokens", "counter", "clock");
+  out.history_runs = take_history();
+  out.max_state_bytes = options_.max_state_bytes;
+  if (shown_layout_.empty())
+    return;
+  if (out.clock_tokens)
+    refuse("has tokens=clock, but layout=locks has no fencing tokens; remove "
+           "one of the two");
+  if (!out.table.schema.empty())
+    throw invalid_url{"table " + printable(name)
+                      + " has a schema prefix, which a lock table cannot have; "
+                        "on PostgreSQL, use the search path"};
+}
+
+void url_reader::check_port(std::string_view port) const {
+  int number = 0;
+  auto [end, error]
+    = std::from_chars(port.data(), port.data() + port.size(), number);
+  // The value is not shown: it may be part of a password.
+  if (port.empty() || end != port.data() + port.size()
+      || (error != std::errc{} && error != std::errc::result_out_of_range))
+    refuse("has a port that is not a number; percent-encode reserved "
+           "characters in the user and password");
+  if (error != std::errc{} || number < 1 || number > 65535)
+    refuse("has a port that is not between 1 and 65535");
+}
+
+std::string url_reader::database(const std::string& example) const {
+  if (!has_authority)
+    refuse("needs two slashes, as in " + example);
+  std::istringstream all{hosts};
+  for (std::string host; std::getline(all, host, ',');)
+    if (auto colon = port_colon(host); colon != std::string::npos)
+      check_port(host.substr(colon + 1));
+  auto name = path.substr(path.empty() ? 0 : 1);
+  if (name.ends_with('/'))
+    name.pop_back();
+  if (hosts.empty() && name.find('/') != std::string::npos)
+    refuse("has three slashes; write two before a host");
+  return name;
+}
+
+url_reader::address url_reader::single_host() const {
+  if (hosts.find(',') != std::string::npos)
+    refuse("names more than one host, which is not supported");
+  if (hosts.find('%') != std::string::npos)
+    refuse(
+      "has a % in its host; for a Unix socket write ?socket=/path/to/socket");
+  auto colon = port_colon(hosts);
+  auto host = hosts.substr(0, colon);
+  if (host.starts_with('[') && host.ends_with(']'))
+    host = host.substr(1, host.size() - 2);
+  return {host, colon == std::string::npos ? "" : hosts.substr(colon + 1)};
+}
+
+void url_reader::show(const std::string& key, std::string_view value) {
+  shown_ += "&" + key + "="
+            + (is_secret_parameter(key) ? "***" : percent_encode(value));
+}
+
+std::string url_reader::shown_user() const {
+  return user ? percent_encode(*user) + (password ? ":***@" : "@") : "";
+}
+
+std::string url_reader::display(const std::string& start) const {
+  auto parameters = shown_ + shown_layout_;
+  return parameters.empty() ? start : start + "?" + parameters.substr(1);
+}
+
+} // namespace leasehold::internal

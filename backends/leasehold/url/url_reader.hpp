@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/locks/lock_store.hpp"
+#include "leasehold/sql/schema.hpp"
+#include "leasehold/url/url.hpp"
+
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+
+namespace leasehold::internal {
+
+/// Becomes `config_invalid` in `store_source::parse`. Contains no secret.
+struct invalid_url : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+/// Whether the value of a URL parameter must never be shown.
+bool is_secret_parameter(std::string_view key);
+
+/// Helps a driver read its URL: `take...` removes a parameter from `query`, and
+/// the URL for messages is built along the way. Errors are `invalid_url`.
+class url_reader : public url {
+public:
+  struct address {
+    std::string host;
+    std::string port;
+  };
+
+  /// `options` must outlive the reader.
+  url_reader(std::string_view text, const backend::store_options& options,
+             bool allows_secret_parameters = false);
+
+  /// `what` continues "store URL SCHEME: ".
+  [[noreturn]] void refuse(const std::string& what) const;
+
+  bool has(std::string_view key) const;
+
+  std::string take(std::string_view key, std::string_view fallback);
+
+  /// A parameter with two possible values. Returns whether it is `other`.
+  bool take_switch(const std::string& key, const std::string& fallback,
+                   const std::string& other);
+
+  /// Takes `layout`, and for plain locks the names of the columns.
+  std::optional<lock_layout> take_lock_columns();
+
+  /// Takes `layout`, and for plain locks the prefix of the keys.
+  std::optional<lock_layout> take_lock_prefix();
+
+  /// Takes `table`, `tokens` and `history`. Call it after one of the two above.
+  void take_table(dialect kind, table_options& out);
+
+  void check_port(std::string_view port) const;
+
+  /// Checks the two slashes and the ports, and returns the name of the
+  /// database.
+  std::string database(const std::string& example) const;
+
+  /// For drivers that connect to one host, or to a `socket`.
+  address single_host() const;
+
+  /// Adds a parameter to the URL for messages.
+  void show(const std::string& key, std::string_view value);
+
+  /// "USER:***@", or as much of it as the URL has.
+  std::string shown_user() const;
+
+  /// The URL for messages: `start` and the parameters.
+  std::string display(const std::string& start) const;
+
+private:
+  bool take_layout();
+
+  std::uint32_t take_history();
+
+  const backend::store_options& options_;
+  std::string default_table_;
+
+  // Each parameter starts with "&". Those of the layout come last.
+  std::string shown_;
+  std::string shown_layout_;
+};
+
+} // namespace leasehold::internal
