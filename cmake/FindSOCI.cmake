@@ -58,18 +58,16 @@ if(NOT SOCI_FIND_REQUIRED)
   set(_soci_boost)
 endif()
 
-set(_soci_packages ${SOCI_FIND_COMPONENTS})
-list(FILTER _soci_packages INCLUDE REGEX "mysql|postgresql|sqlite3")
-list(TRANSFORM _soci_packages REPLACE mysql mariadb)
-list(TRANSFORM _soci_packages REPLACE postgresql pq)
-list(TRANSFORM _soci_packages REPLACE "(.+)" " lib\\1-dev")
-list(JOIN _soci_packages "" _soci_packages)
+include("${CMAKE_CURRENT_LIST_DIR}/LeaseholdDebian.cmake")
+set(_soci_targets core ${SOCI_FIND_COMPONENTS})
+list(TRANSFORM _soci_targets PREPEND SOCI::)
+leasehold_debian_packages(_soci_packages Boost::headers ${_soci_targets})
+list(JOIN _soci_packages " " _soci_packages)
 
 include(FindPackageHandleStandardArgs)
 find_package_handle_standard_args(SOCI
   REQUIRED_VARS SOCI_CORE_LIBRARY SOCI_INCLUDE_DIR ${_soci_boost}
-  REASON_FAILURE_MESSAGE
-    "\n  apt install libboost-dev libsoci-dev${_soci_packages}\n"
+  REASON_FAILURE_MESSAGE "\n  apt install ${_soci_packages}\n"
   VERSION_VAR SOCI_VERSION
   HANDLE_COMPONENTS)
 

@@ -6,13 +6,15 @@
 # packages that would provide those it cannot find.
 
 set(_leasehold_modules "${CMAKE_CURRENT_LIST_DIR}")
+include("${_leasehold_modules}/LeaseholdDebian.cmake")
 
-# TARGET, its Debian packages, and the arguments of find_package.
-macro(_leasehold_dependency target packages)
+# TARGET, and the arguments of find_package.
+macro(_leasehold_dependency target)
   if(_leasehold_wanted STREQUAL "${target}" AND NOT TARGET ${target})
     find_package(${ARGN})
     if(NOT TARGET ${target})
-      list(APPEND _leasehold_lacks ${packages})
+      leasehold_debian_packages(_leasehold_packages ${target})
+      list(APPEND _leasehold_lacks ${_leasehold_packages})
     endif()
   endif()
 endmacro()
@@ -24,28 +26,25 @@ macro(leasehold_find missing)
   set(_leasehold_path "${CMAKE_MODULE_PATH}")
   list(PREPEND CMAKE_MODULE_PATH "${_leasehold_modules}")
   foreach(_leasehold_wanted ${ARGN})
-    _leasehold_dependency(Boost::unit_test_framework libboost-test-dev
+    _leasehold_dependency(Boost::unit_test_framework
       Boost 1.74 QUIET COMPONENTS unit_test_framework)
-    _leasehold_dependency(CAF::core libcaf-dev
+    _leasehold_dependency(CAF::core
       CAF 0.17.6 COMPONENTS core OPTIONAL_COMPONENTS io)
-    _leasehold_dependency(CAF::io libcaf-dev CAF 0.17.6 COMPONENTS core io)
-    _leasehold_dependency(CLI11::CLI11 libcli11-dev CLI11 QUIET)
-    _leasehold_dependency(date::date-tz libhowardhinnant-date-dev date QUIET)
-    _leasehold_dependency(fmt::fmt libfmt-dev fmt QUIET)
-    _leasehold_dependency(Hiredis::hiredis libhiredis-dev Hiredis QUIET)
-    _leasehold_dependency(Microhttpd::microhttpd libmicrohttpd-dev
-      Microhttpd QUIET)
-    _leasehold_dependency(nlohmann_json::nlohmann_json nlohmann-json3-dev
-      nlohmann_json 3.11 QUIET)
-    _leasehold_dependency(OpenSSL::SSL libssl-dev OpenSSL 1.1.1 QUIET)
-    _leasehold_dependency(PostgreSQL::PostgreSQL libpq-dev PostgreSQL QUIET)
-    _leasehold_dependency(prometheus-cpp::core prometheus-cpp-dev
-      prometheus-cpp QUIET)
-    _leasehold_dependency(SOCI::core libsoci-dev ${_leasehold_soci})
-    _leasehold_dependency(SOCI::mysql libmariadb-dev ${_leasehold_soci})
-    _leasehold_dependency(SOCI::sqlite3 libsqlite3-dev ${_leasehold_soci})
-    _leasehold_dependency(Threads::Threads libc6-dev Threads QUIET)
-    _leasehold_dependency(yaml-cpp libyaml-cpp-dev yaml-cpp QUIET)
+    _leasehold_dependency(CAF::io CAF 0.17.6 COMPONENTS core io)
+    _leasehold_dependency(CLI11::CLI11 CLI11 QUIET)
+    _leasehold_dependency(date::date-tz date QUIET)
+    _leasehold_dependency(fmt::fmt fmt QUIET)
+    _leasehold_dependency(Hiredis::hiredis Hiredis QUIET)
+    _leasehold_dependency(Microhttpd::microhttpd Microhttpd QUIET)
+    _leasehold_dependency(nlohmann_json::nlohmann_json nlohmann_json 3.11 QUIET)
+    _leasehold_dependency(OpenSSL::SSL OpenSSL 1.1.1 QUIET)
+    _leasehold_dependency(PostgreSQL::PostgreSQL PostgreSQL QUIET)
+    _leasehold_dependency(prometheus-cpp::core prometheus-cpp QUIET)
+    _leasehold_dependency(SOCI::core ${_leasehold_soci})
+    _leasehold_dependency(SOCI::mysql ${_leasehold_soci})
+    _leasehold_dependency(SOCI::sqlite3 ${_leasehold_soci})
+    _leasehold_dependency(Threads::Threads Threads QUIET)
+    _leasehold_dependency(yaml-cpp yaml-cpp QUIET)
   endforeach()
   set(CMAKE_MODULE_PATH "${_leasehold_path}")
   list(APPEND ${missing} ${_leasehold_lacks})

@@ -118,7 +118,7 @@ configure_package_config_file(cmake/leaseholdConfig.cmake.in
   leaseholdConfig.cmake INSTALL_DESTINATION "${package_dir}")
 # Before 1.0 every minor version may break its users.
 write_basic_package_version_file(leaseholdConfigVersion.cmake
-  COMPATIBILITY SameMinorVersion)
+  COMPATIBILITY SameMajorVersion)
 
 leasehold_install_if_built(leasehold_backends)
 # Debian ships no CMake packages with targets for these: our users need ours.

@@ -15,6 +15,12 @@ if(DEFINED ENV{DEBFULLNAME} AND DEFINED ENV{DEBEMAIL})
   set(CPACK_DEBIAN_PACKAGE_MAINTAINER "$ENV{DEBFULLNAME} <$ENV{DEBEMAIL}>")
 endif()
 
+include("${CPACK_LEASEHOLD_SOURCE}/cmake/LeaseholdDebian.cmake")
+foreach(tag runtime public suggested)
+  leasehold_debian_packages(packages ${tag})
+  list(JOIN packages ", " ${tag}_packages)
+endforeach()
+
 set(about "
 A worker holds a time-limited lease on a unit of work and stores its progress
 with it. The next holder resumes from there, and late writes are refused.
@@ -25,7 +31,7 @@ set(same_library "${library} (= ${CPACK_PACKAGE_VERSION})")
 
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_NAME leasehold)
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_SECTION admin)
-set(CPACK_DEBIAN_PROGRAM_PACKAGE_DEPENDS tzdata)
+set(CPACK_DEBIAN_PROGRAM_PACKAGE_DEPENDS "${runtime_packages}")
 if(CPACK_LEASEHOLD_SHARED)
   string(APPEND CPACK_DEBIAN_PROGRAM_PACKAGE_DEPENDS ", ${same_library}")
 endif()
@@ -51,7 +57,7 @@ This package has the program and its systemd units.")
 
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_NAME ${library})
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_SECTION libs)
-set(CPACK_DEBIAN_LIBRARY_PACKAGE_DEPENDS tzdata)
+set(CPACK_DEBIAN_LIBRARY_PACKAGE_DEPENDS "${runtime_packages}")
 set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
 set(CPACK_DEBIAN_LIBRARY_DESCRIPTION
   "leases that hand progress over - shared libraries${about}
@@ -60,10 +66,8 @@ This package has the shared C++ libraries.")
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libleasehold-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
-  "${same_library}, libcaf-dev, nlohmann-json3-dev")
-# For static linking, the conformance suite and the examples.
-set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SUGGESTS
-  "libboost-dev, libboost-test-dev, libhiredis-dev, libhowardhinnant-date-dev, libmariadb-dev, libpq-dev, libsoci-dev, libsqlite3-dev, libssl-dev, libyaml-cpp-dev, python3")
+  "${same_library}, ${public_packages}")
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SUGGESTS "${suggested_packages}")
 set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION
   "leases that hand progress over - development files${about}
 This package has the headers, static libraries and examples.")
