@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(leasehold VERSION 0.1.0 LANGUAGES CXX
+project(leasehold VERSION 0.2.0 LANGUAGES CXX
   DESCRIPTION "Lease-based work coordination, as actors")
 
 option(LEASEHOLD_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
@@ -63,6 +63,10 @@ add_subdirectory(config)
 include(tests/conformance/component.cmake)
 if(LEASEHOLD_BUILD_APPS)
   add_subdirectory(apps)
+  include(cmake/LeaseholdCommit.cmake)
+endif()
+if(PROJECT_IS_TOP_LEVEL)
+  include(cmake/reference/target.cmake)
 endif()
 if(LEASEHOLD_INSTALL)
   include(cmake/LeaseholdInstall.cmake)

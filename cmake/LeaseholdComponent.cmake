@@ -127,7 +127,7 @@ function(leasehold_name_library target name)
   set_target_properties(${target} PROPERTIES
     EXPORT_NAME ${name}
     OUTPUT_NAME leasehold_${name}
-    # Before 1.0 every minor version may break its users.
+    # Before 1.0 every minor version has its own binary interface.
     VERSION ${PROJECT_VERSION}
     SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}
     INSTALL_RPATH "$ORIGIN")

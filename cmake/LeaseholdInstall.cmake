@@ -116,7 +116,7 @@ endforeach()
 string(REGEX MATCH "^[0-9]+" caf_major "${CAF_VERSION}")
 configure_package_config_file(cmake/leaseholdConfig.cmake.in
   leaseholdConfig.cmake INSTALL_DESTINATION "${package_dir}")
-# Before 1.0 every minor version may break its users.
+# Sources that were written for an earlier minor version still compile.
 write_basic_package_version_file(leaseholdConfigVersion.cmake
   COMPATIBILITY SameMajorVersion)
 
@@ -126,7 +126,8 @@ install(FILES
   "${PROJECT_BINARY_DIR}/leaseholdConfig.cmake"
   "${PROJECT_BINARY_DIR}/leaseholdConfigVersion.cmake"
   cmake/FindCAF.cmake cmake/FindHiredis.cmake cmake/FindSOCI.cmake
-  cmake/LeaseholdDependencies.cmake
+  cmake/LeaseholdDebian.cmake cmake/LeaseholdDependencies.cmake
+  packaging/debian-packages.txt
   DESTINATION "${package_dir}" COMPONENT development)
 foreach(package CAF SOCI)
   install(FILES cmake/fallback.cmake RENAME ${package}Config.cmake

@@ -14,6 +14,8 @@ endfunction()
 leasehold_add_consumer(installed test_linking.Installed consumer)
 leasehold_add_consumer(sources test_linking.Sources consumer)
 leasehold_add_consumer(headers test_headers consumer)
+leasehold_add_consumer(reference test_reference consumer)
+leasehold_add_consumer(commit test_commit consumer)
 leasehold_add_consumer(examples test_examples "consumer;realtime")
 leasehold_add_consumer(packages test_packages "consumer;realtime")
 

@@ -38,6 +38,10 @@ def cached(name):
     return found[1] if found else ""
 
 
+VERSION = cached("CMAKE_PROJECT_VERSION")
+SOVERSION = VERSION.rpartition(".")[0]
+
+
 def files_below(folder):
     return sorted(str(x.relative_to(folder)) for x in Path(folder).rglob("*")
                   if not x.is_dir())

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Each way to link leasehold works, and brings only what was asked for."""
 
-from building import (BUILD, PROJECT, QUICKSTART_LINES, ROOT, BuildTest,
-                      attempt, cached, copy_sources, files_below, lines_of,
-                      pkg_config, run)
+from building import (BUILD, PROJECT, QUICKSTART_LINES, ROOT, SOVERSION,
+                      VERSION, BuildTest, attempt, cached, copy_sources,
+                      files_below, lines_of, pkg_config, run)
 
 QUICKSTART = ROOT / "examples/quickstart/quickstart.cpp"
 SOURCES = PROJECT / "main.cpp", PROJECT / "try_store.cpp"
@@ -16,7 +16,8 @@ class Linking(BuildTest):
         folder = self.empty_folder()
         self.assertEqual(run(program, cwd=folder), "granted\n")
         loaded = run("ldd", program)
-        self.assertEqual("libleasehold_sqlite.so.0.1 " in loaded, shared)
+        self.assertEqual(f"libleasehold_sqlite.so.{SOVERSION} " in loaded,
+                         shared)
         for client in "libpq", "libmariadb", "libhiredis":
             self.assertEqual(client in loaded, servers, loaded)
         self.assertIn("/nonexistent" if servers else "leasehold::postgresql",
@@ -63,6 +64,20 @@ class Installed(Linking):
 
         self.check(self.link(SOURCES, flags("leasehold-sqlite")), shared=False)
         self.check_quickstart(self.link([QUICKSTART], flags("leasehold")))
+
+    def test_requests_for_earlier_versions_are_met(self):
+        for wanted, is_met in (
+                ("0.1", True), ("0.1.0", True), ("0.1...<1", True),
+                (f"0.1...{VERSION}", True), (f"{VERSION};EXACT", True),
+                ("0.1...<0.2", False), ("0.99", False), ("1", False)):
+            with self.subTest(wanted):
+                code, output = self.configure("versions", WANTED=wanted)
+                self.assertEqual(code == 0, is_met, output)
+                self.assertEqual("requested version" in " ".join(
+                    output.split()), not is_met, output)
+        self.assertEqual(
+            pkg_config(self.prefix, "--modversion", "leasehold >= 0.1"),
+            [VERSION])
 
     def test_a_makefile_may_name_the_library_of_all_stores(self):
         libraries = ("leasehold_sql leasehold_backends hiredis pq soci_mysql "

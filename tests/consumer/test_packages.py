@@ -12,8 +12,8 @@ import time
 import unittest
 
 from bare_root import BareRoot, mirror, until
-from building import (BUILD, QUICKSTART_LINES, ROOT, BuildTest, cached,
-                      copy_sources, files_below, lines_of, run)
+from building import (BUILD, QUICKSTART_LINES, ROOT, SOVERSION, BuildTest,
+                      cached, copy_sources, files_below, lines_of, run)
 
 SERVICE = """\
 version: 1
@@ -50,7 +50,8 @@ class Packages(BuildTest):
     def test_1_lintian_finds_nothing(self):
         found = sorted(self.packages.glob("*.deb"))
         self.assertEqual([x.name.split("_")[0] for x in found],
-                         ["leasehold", "libleasehold-dev", "libleasehold0.1"])
+                         ["leasehold", "libleasehold-dev",
+                          f"libleasehold{SOVERSION}"])
         self.assertNotIn("Warning", self.packing)
         run("lintian", "--fail-on", "error,warning", *found)
 
@@ -174,6 +175,7 @@ class Packages(BuildTest):
         self.build_as_advised(
             "static", "-Dleasehold_SHARED_LIBS=OFF",
             {"libhowardhinnant-date-dev", "libsoci-dev", "libsqlite3-dev"})
-        root.run("dpkg --purge libleasehold-dev libleasehold0.1 libsoci-dev")
+        root.run(f"dpkg --purge libleasehold-dev libleasehold{SOVERSION} "
+                 "libsoci-dev")
         self.build_as_advised("subdirectory", "-DSUBDIRECTORY=/srv/source",
                               {"libboost-dev", "libsoci-dev"})

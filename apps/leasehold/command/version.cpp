@@ -11,9 +11,19 @@
 
 namespace leasehold::app {
 
+/// Defined by cmake/LeaseholdCommit.cmake; empty outside a git checkout.
+extern const char* const built_commit;
+
+namespace {
+
+/// The format version of the tables that `schema apply` creates.
+constexpr auto store_format = "3";
+
+} // namespace
+
 void add_version(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand(
-    "version", "Show the versions of leasehold and its libraries");
+    "version", "Show the version, store format and libraries");
   cmd->group("Set up");
   cmd->footer("Example:\n  leasehold version -o json");
   set_action(*cmd, run, [&flags] {
@@ -22,6 +32,13 @@ void add_version(CLI::App& app, globals& flags, chosen& run) {
     document["caf"] = LEASEHOLD_BUILT_ON_CAF;
     for (auto& [name, version] : backend::library_versions())
       document[name] = version;
+    // Scripts read the lines above by position, and all values as strings.
+    if (wants_document(flags))
+      document["store_format"] = store_format;
+    else
+      document["store"] = fmt::format("format {}", store_format);
+    if (*built_commit != '\0')
+      document["commit"] = built_commit;
     if (wants_document(flags)) {
       print(to_document(document, flags.output));
       return exit_code::ok;

@@ -1,0 +1,21 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The C++ reference is generated without warnings."""
+
+from building import BUILD, BuildTest, attempt
+
+
+class Reference(BuildTest):
+    def test_it_has_the_public_interface_and_no_warnings(self):
+        self.assertEqual(attempt("doxygen", BUILD / "Doxyfile", cwd=self.work),
+                         (0, ""))
+
+        def page(name):
+            return (self.work / "reference" / name).read_text()
+
+        classes = page("annotated.html")
+        for name in "client", "assignment", "store_source", "node_options":
+            self.assertIn(f">{name}</a>", classes)
+        for name in "detail", "internal":
+            self.assertNotIn(f">{name}<", classes)
+        self.assertIn("checkpoint_in", page("namespaceleasehold.html"))
+        self.assertIn("The main header", page("leasehold_8hpp.html"))
