@@ -43,6 +43,7 @@ leasehold_add_component(actors
     leasehold/slot.hpp
     leasehold/vacuum.hpp
     leasehold/work.hpp
+    leasehold/work_result.hpp
     leasehold/worker.hpp
   PRIVATE_HEADERS
     leasehold/backend/flow_limit.hpp

@@ -28,6 +28,7 @@
 #include "leasehold/retry.hpp"
 #include "leasehold/run_history.hpp"
 #include "leasehold/token.hpp"
+#include "leasehold/work_result.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -54,33 +55,12 @@ namespace leasehold::blocking {
 
 // -- work ---------------------------------------------------------------------
 
-/// How work ended.
-struct work_result {
-  /// none = success; retire = done for good; work_permanent = no attempt will
-  /// help; fenced = the work noticed; any other code = this run failed.
-  ec code = ec::none;
-
-  /// A human-readable reason for a failure.
-  std::string detail;
-
-  /// Absent leaves the stored state as it is; empty clears it.
-  std::optional<std::string> state;
-};
-
-/// The run is complete. Absent state keeps the last checkpoint.
-work_result succeeded(std::optional<std::string> state = std::nullopt);
-
-/// The work ID is done for good. Whoever acquires it all the same finds
-/// exit_mode::retired and decides.
-work_result retired(std::optional<std::string> state = std::nullopt);
-
-/// This run failed; another may do better.
-work_result failed(std::string detail,
-                   std::optional<std::string> state = std::nullopt);
-
-/// No run will do better: a pool gives the work ID up.
-work_result failed_for_good(std::string detail,
-                            std::optional<std::string> state = std::nullopt);
+using leasehold::work_result;
+using work_results::failed;
+using work_results::failed_for_good;
+using work_results::retired;
+using work_results::succeeded;
+using work_results::used_as_lock;
 
 /// The work was asked to stop and did; the state is partial.
 work_result stopped(std::optional<std::string> state = std::nullopt);

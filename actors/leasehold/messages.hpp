@@ -18,6 +18,7 @@
 #include "leasehold/lock_view.hpp"
 #include "leasehold/run_note.hpp"
 #include "leasehold/token.hpp"
+#include "leasehold/work_result.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -289,25 +290,6 @@ using renewal_actor
   = typed_actor<caf::result<void>(keep), caf::result<void>(drop)>;
 
 // -- WORKER, SLOT, RUNNER, LEADER, POOL ---------------------------------------
-
-/// How work ended.
-struct work_result {
-  /// none = success; retire = done for good; work_permanent = no attempt will
-  /// help; fenced = the work noticed; any other code = this run failed.
-  ec code = ec::none;
-
-  /// A human-readable reason for a failure.
-  std::string detail;
-
-  /// Absent leaves the stored state as it is; empty clears it.
-  std::optional<std::string> state;
-
-  /// For work that was cut short by something other than its slot.
-  release_reason reason = release_reason::none;
-
-  /// For the history. The slot adds `detail`, and when the unit is due again.
-  run_note note = {};
-};
 
 /// How urgently to stop. A more urgent request overrides an earlier one.
 enum class stop_mode : std::uint8_t {

@@ -147,19 +147,11 @@ using work_function = std::function<work_result(work_context&)>;
 /// the run as work_threw: nothing is released and the lease lapses.
 worker_factory run_function(work_function fn);
 
-/// The run is complete. Absent state keeps the last checkpoint.
-work_result succeeded(std::optional<std::string> state = std::nullopt);
-
-/// The work ID is done for good.
-work_result retired(std::optional<std::string> state = std::nullopt);
-
-/// This run failed; another may do better.
-work_result failed(std::string detail,
-                   std::optional<std::string> state = std::nullopt);
-
-/// No run will do better: ends the slot.
-work_result failed_for_good(std::string detail,
-                            std::optional<std::string> state = std::nullopt);
+using work_results::failed;
+using work_results::failed_for_good;
+using work_results::retired;
+using work_results::succeeded;
+using work_results::used_as_lock;
 
 /// Reports the result of an actor worker and quits.
 template <class Self>

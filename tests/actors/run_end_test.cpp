@@ -57,6 +57,23 @@ BOOST_AUTO_TEST_CASE(a_lost_window_records_nothing) {
              ec::work_permanent);
 }
 
+BOOST_AUTO_TEST_CASE(a_declared_exit_is_recorded_unless_work_may_be_running) {
+  auto retired = exit_mode::retired;
+  auto lost = ec::lease_window_exhausted;
+  check_plan({ec::none, ec::none, true, retired}, true, retired, ec::none);
+  check_plan({ec::work_failed, ec::none, false, retired}, false, retired,
+             ec::work_failed);
+  check_plan({lost, lost, true, retired}, false, retired, lost);
+  check_plan({ec::work_threw, lost, true, retired}, false, exit_mode::none,
+             lost);
+  check_plan({ec::work_threw, ec::none, true, retired}, false, exit_mode::none,
+             ec::work_threw);
+  check_plan({ec::none, ec::fenced, true, retired}, false, exit_mode::none,
+             ec::fenced);
+  check_plan({ec::none, ec::none, false, exit_mode::expired}, false,
+             exit_mode::finished, ec::none);
+}
+
 // contract 145
 BOOST_AUTO_TEST_CASE(work_that_threw_releases_nothing) {
   check_plan({ec::work_threw, ec::none, true}, false, exit_mode::none,

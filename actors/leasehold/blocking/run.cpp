@@ -33,17 +33,11 @@ failure why_lost(const actors::run_report& got) {
           got.detail.empty() ? std::string{explain(got.lost)} : got.detail};
 }
 
-leasehold::work_result to_actor_result(work_result x) {
-  return {x.code, std::move(x.detail), std::move(x.state)};
-}
-
 /// The result that preserves the previous exit mode of an unused lease.
-leasehold::work_result untouched(const prior& found) {
-  auto result = found.exit == exit_mode::finished ? leasehold::succeeded()
-                : found.exit == exit_mode::retired
-                  ? leasehold::retired()
-                  : leasehold::work_result{
-                    ec::cancelled, "stopped before it began", std::nullopt};
+work_result untouched(const prior& found) {
+  work_result result{ec::cancelled, "stopped before it began", std::nullopt};
+  if (found.exit == exit_mode::finished || found.exit == exit_mode::retired)
+    result = found.exit == exit_mode::finished ? succeeded() : retired();
   result.reason = release_reason::unused;
   return result;
 }
@@ -55,7 +49,7 @@ public:
   // -- on the worker's thread -------------------------------------------------
 
   /// Hands `job` to the thread that waits; returns when it has used it.
-  leasehold::work_result offer(leasehold::work_context& job) {
+  work_result offer(leasehold::work_context& job) {
     std::unique_lock lock{mtx_};
     if (!left_) {
       job_ = &job;
@@ -95,7 +89,7 @@ public:
     changed_.notify_all();
   }
 
-  void finish(leasehold::work_result got) {
+  void finish(work_result got) {
     std::lock_guard guard{mtx_};
     done_ = std::move(got);
     changed_.notify_all();
@@ -117,7 +111,7 @@ private:
   std::condition_variable_any changed_;
   leasehold::work_context* job_ = nullptr;
   bool left_ = false;
-  std::optional<leasehold::work_result> done_;
+  std::optional<work_result> done_;
   std::optional<actors::run_report> answer_;
 };
 
@@ -206,7 +200,7 @@ actors::run_report run_here(host& owner, const run_work& call,
       got.code = ec::work_threw;
       got.detail = "the work threw an exception";
     }
-    handoff->finish(to_actor_result(std::move(got)));
+    handoff->finish(std::move(got));
   }
   auto report = handoff->wait_for_answer();
   if (thrown) {
@@ -236,23 +230,6 @@ result<run_outcome> to_result(actors::run_report got) {
 }
 
 } // namespace
-
-work_result succeeded(std::optional<std::string> state) {
-  return {ec::none, {}, std::move(state)};
-}
-
-work_result retired(std::optional<std::string> state) {
-  return {ec::retire, {}, std::move(state)};
-}
-
-work_result failed(std::string detail, std::optional<std::string> state) {
-  return {ec::work_failed, std::move(detail), std::move(state)};
-}
-
-work_result failed_for_good(std::string detail,
-                            std::optional<std::string> state) {
-  return {ec::work_permanent, std::move(detail), std::move(state)};
-}
 
 work_result stopped(std::optional<std::string> state) {
   return {ec::cancelled, "the work was asked to stop", std::move(state)};
@@ -346,7 +323,7 @@ result<pool_outcome> client::run_pool(std::vector<std::string> work_ids,
         return untouched(job.found());
       scope_exit leave{[&] { calls->leave(); }};
       work_context context{job};
-      return to_actor_result((*shared)(context));
+      return (*shared)(context);
     });
   real.timing = {options.idle, options.rerun, options.backoff, options.cleanup,
                  options.grace};

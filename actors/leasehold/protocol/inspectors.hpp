@@ -173,9 +173,10 @@ LEASEHOLD_INSPECT(forget_request, field("tok", x.tok))
 LEASEHOLD_INSPECT(confirmation, field("expires_us", x.expires_us))
 LEASEHOLD_INSPECT(drop, field("number", x.number), field("cause", x.cause),
                   field("also", x.also), field("detail", x.detail))
-LEASEHOLD_INSPECT(work_result, field("code", x.code), field("detail", x.detail),
-                  field("state", x.state), field("reason", x.reason),
-                  field("note", x.note))
+LEASEHOLD_INSPECT_EXTENDED(work_result, x.reason, (field("exit", x.exit)),
+                           field("code", x.code), field("detail", x.detail),
+                           field("state", x.state), field("reason", tag),
+                           field("note", x.note))
 LEASEHOLD_INSPECT(slot_stop, field("how", x.how))
 LEASEHOLD_INSPECT(run_work, field("work_id", x.work_id), field("wait", x.wait),
                   field("poll", x.poll), field("timeout", x.timeout),

@@ -19,6 +19,8 @@ run_plan plan_end(const run_facts& facts) {
     plan.result = ec::fenced;
     return plan;
   }
+  if (is_declarable(facts.declared) && facts.work != ec::work_threw)
+    plan.release = facts.declared;
   if (facts.lost != ec::none) {
     // Work that threw, or had to be killed, gave no verdict of its own.
     auto is_silent = facts.work == ec::none || facts.work == ec::work_threw;
@@ -30,18 +32,12 @@ run_plan plan_end(const run_facts& facts) {
     return plan;
   }
   plan.checkpoint = facts.has_state;
-  switch (facts.work) {
-    case ec::none:
-      plan.release = exit_mode::finished;
-      break;
-    case ec::retire:
-      plan.release = exit_mode::retired;
-      break;
-    default:
-      plan.release = exit_mode::abandoned;
-      plan.result = facts.work;
-      break;
-  }
+  if (!did_not_fail(facts.work))
+    plan.result = facts.work;
+  if (plan.release == exit_mode::none)
+    plan.release = facts.work == ec::none     ? exit_mode::finished
+                   : facts.work == ec::retire ? exit_mode::retired
+                                              : exit_mode::abandoned;
   return plan;
 }
 

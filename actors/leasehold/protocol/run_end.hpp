@@ -21,6 +21,9 @@ struct run_facts {
 
   /// Whether the work returned a state (an empty one included).
   bool has_state = false;
+
+  /// See work_result::exit.
+  exit_mode declared = exit_mode::none;
 };
 
 /// What is to be done about it.
@@ -39,7 +42,8 @@ struct run_plan {
 };
 
 /// Fenced comes first, then a lost window, then what the work said. What is
-/// lost is neither stored nor released: the successor must read `expired`.
+/// lost is not stored, and is released only with a declared exit: otherwise the
+/// successor must read `expired`.
 run_plan plan_end(const run_facts& facts);
 
 /// The plan after its checkpoint was answered with `got`.

@@ -405,7 +405,8 @@ void slot::conclude() {
   // The HOLD's down message may still be on its way; the window knows.
   if (x.lost == ec::none)
     x.lost = x.held.window->why_lost();
-  x.plan = plan_end({x.result->code, x.lost, x.result->state.has_value()});
+  x.plan = plan_end(
+    {x.result->code, x.lost, x.result->state.has_value(), x.result->exit});
   // After a loss the worker only knows that it was stopped.
   x.detail = !x.lost_detail.empty() ? x.lost_detail
              : x.lost != ec::none   ? std::string{explain(x.lost)}
@@ -519,7 +520,8 @@ void slot::on_release(ec got, std::string detail, bool is_final) {
   if (got == ec::none) {
     run_->recorded = run_->plan.release;
     // A grant that the wishes turned down was never reported as acquired.
-    if (!run_->unused || run_->order.code == ec::none)
+    if (run_->lost == ec::none
+        && (!run_->unused || run_->order.code == ec::none))
       options_->observer->on_slot_released(run_->held.tok, run_->recorded);
   } else if (!is_final && tries_again(got)) {
     return;
@@ -537,9 +539,10 @@ void slot::settle(ec result) {
     on_refusal(fail(ended->result->code, ended->result->detail));
     return;
   }
-  auto obeyed
-    = ended->order.code != ec::none && ended->recorded != exit_mode::none
-      && ended->recorded != exit_mode::retired && result != ec::work_permanent;
+  auto obeyed = ended->order.code != ec::none
+                && ended->recorded != exit_mode::none && ended->lost == ec::none
+                && ended->plan.work != ec::retire
+                && result != ec::work_permanent;
   if (obeyed) {
     result = ended->order.code;
     ended->detail = ended->order.detail;

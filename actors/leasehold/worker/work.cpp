@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/work.hpp"
 
+#include "leasehold/protocol/run_end.hpp"
 #include "leasehold/worker.hpp"
 
 #include <algorithm>
@@ -102,6 +103,8 @@ worker_factory run_function(work_function fn) {
   };
 }
 
+namespace work_results {
+
 work_result succeeded(std::optional<std::string> state) {
   return {ec::none, {}, std::move(state)};
 }
@@ -118,5 +121,21 @@ work_result failed_for_good(std::string detail,
                             std::optional<std::string> state) {
   return {ec::work_permanent, std::move(detail), std::move(state)};
 }
+
+work_result used_as_lock(work_result result, exit_mode found) {
+  auto is_new = found == exit_mode::none;
+  result.exit = is_new ? exit_mode::finished : internal::unused_exit(found);
+  // `unused` hides the grant from the successor, so it applies only if the exit
+  // stays the same.
+  result.reason = result.exit == found ? release_reason::unused
+                  : is_new             ? release_reason::stop
+                                       : release_reason::none;
+  result.detail.clear();
+  result.note
+    = {.ending = run_ending::stopped, .reason = "it served as a lock"};
+  return result;
+}
+
+} // namespace work_results
 
 } // namespace leasehold

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The result of work, for actors and for the blocking calls. Includes no CAF.
+#pragma once
+
+#include "leasehold/error.hpp"
+#include "leasehold/exit_mode.hpp"
+#include "leasehold/run_note.hpp"
+
+#include <optional>
+#include <string>
+
+namespace leasehold {
+
+/// How work ended.
+struct work_result {
+  /// none = success; retire = done for good; work_permanent = no attempt will
+  /// help; fenced = the work noticed; any other code = this run failed.
+  ec code = ec::none;
+
+  /// A human-readable reason for a failure.
+  std::string detail;
+
+  /// Absent leaves the stored state as it is; empty clears it.
+  std::optional<std::string> state;
+
+  /// For work that was cut short by something other than its slot.
+  release_reason reason = release_reason::none;
+
+  /// For the history. The slot adds `detail`, and when the unit is due again.
+  run_note note = {};
+
+  /// The exit to record in place of the one that follows from `code`. It states
+  /// that nothing of the work is still running, so the lease is released even
+  /// if its window has closed. Ignored after a fence, with work_threw, and
+  /// unless it is finished, abandoned or retired.
+  exit_mode exit = exit_mode::none;
+};
+
+/// work.hpp declares these in `leasehold`, and blocking.hpp in `blocking`.
+namespace work_results {
+
+/// The run is complete. Absent state keeps the last checkpoint.
+work_result succeeded(std::optional<std::string> state = std::nullopt);
+
+/// The work ID is done for good. A later holder finds exit_mode::retired.
+work_result retired(std::optional<std::string> state = std::nullopt);
+
+/// This run failed; another may do better.
+work_result failed(std::string detail,
+                   std::optional<std::string> state = std::nullopt);
+
+/// No run will do better: a pool gives the work ID up.
+work_result failed_for_good(std::string detail,
+                            std::optional<std::string> state = std::nullopt);
+
+/// `result` for work that only used the lease as a lock. The record keeps the
+/// exit that was `found`, and the run never counts as a success of the unit.
+work_result used_as_lock(work_result result, exit_mode found);
+
+} // namespace work_results
+
+} // namespace leasehold
