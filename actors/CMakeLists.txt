@@ -18,6 +18,7 @@ leasehold_add_component(actors
     leasehold/compat/version.hpp
     leasehold/errors.hpp
     leasehold/event_sender.hpp
+    leasehold/event_stream.hpp
     leasehold/events.hpp
     leasehold/fleet/control.hpp
     leasehold/fleet/options.hpp

@@ -20,7 +20,7 @@ struct result_info {
   ec code = ec::none;
   ec also = ec::none;
   /// For people; never holds state bytes or credentials.
-  std::string_view detail;
+  std::string_view detail{};
   /// How long the one store call took, by the actor clock.
   duration took{0};
   /// on_acquire, if granted: how long nobody had held the lease, by the store's

@@ -3,11 +3,9 @@
 #include "leasehold/http/page.hpp"
 #include "leasehold/http/server.hpp"
 #include "leasehold/log/log.hpp"
-#include "leasehold/log/log_observer.hpp"
-#include "leasehold/metrics/election_board.hpp"
+#include "leasehold/log/outage_log.hpp"
 #include "leasehold/metrics/metrics.hpp"
 #include "leasehold/metrics/monitor.hpp"
-#include "leasehold/metrics/pool_board.hpp"
 #include "leasehold/metrics/session_board.hpp"
 #include "leasehold/metrics/status.hpp"
 #include "leasehold/store/query.hpp"
@@ -39,21 +37,47 @@ result_info failure(ec code) {
   return result;
 }
 
-struct pool_fixture {
-  pool_board board{"p", 0, 10s, 100ms};
+config::pool pool_named(std::string name, std::vector<std::string> work = {}) {
+  config::pool result;
+  result.name = std::move(name);
+  result.work = std::move(work);
+  result.ttl = 10s;
+  result.margin = 100ms;
+  return result;
+}
+
+struct monitor_fixture {
+  logger log{log_level::error, log_format::text};
+  outage_log outages{log};
+  monitor watch{"a", "store", log, outages};
+
+  std::vector<held_lease> held() const {
+    return watch.held().held_at(std::chrono::steady_clock::now());
+  }
+};
+
+struct pool_fixture : monitor_fixture {
+  pool_watch pool = watch.add_pool(pool_named("p", {"w", "x"}));
+  event_stream& events = *pool.events;
   token first = token_of("w", 1);
 
-  pool_fixture() {
-    board.set_work({"w", "x"});
-  }
-
   unit_status unit(std::size_t index = 0) const {
-    return board.status().units.at(index);
+    return watch.status().pools.at(0).units.at(index);
   }
 
   void grant(const token& tok) {
-    board.on_acquire("w", tok, {}, {});
-    board.on_slot_acquired(tok, {"state", exit_mode::expired, "b"});
+    events.on_acquire(tok.work_id(), tok, {}, {});
+    events.on_slot_acquired(tok, {"state", exit_mode::expired, "b"});
+  }
+};
+
+struct election_fixture : monitor_fixture {
+  event_stream_ptr events = watch.add_election(pool_named("e"));
+  lease_observer& lease = *events;
+  leader_observer& leader = *events;
+
+  election_status election() const {
+    return watch.status().elections.at(0);
   }
 };
 
@@ -94,7 +118,7 @@ BOOST_FIXTURE_TEST_SUITE(pool_board_suite, pool_fixture)
 
 BOOST_AUTO_TEST_CASE(a_unit_goes_through_its_phases) {
   BOOST_TEST((unit().phase == unit_phase::acquiring));
-  board.on_acquire("w", {}, {}, failure(ec::lease_held));
+  events.on_acquire("w", {}, {}, failure(ec::lease_held));
   BOOST_TEST((unit().phase == unit_phase::elsewhere));
   grant(first);
   BOOST_TEST((unit().phase == unit_phase::running));
@@ -102,12 +126,12 @@ BOOST_AUTO_TEST_CASE(a_unit_goes_through_its_phases) {
   BOOST_TEST(unit().prior_holder == "b");
   BOOST_TEST(unit().state_bytes.value() == 5u);
   BOOST_TEST(!unit().stored_at);
-  board.on_checkpoint(first, 7, {});
+  events.on_checkpoint(first, 7, {});
   BOOST_TEST(unit().state_bytes.value() == 7u);
   BOOST_TEST(unit().stored_at.has_value());
-  board.on_release(first, exit_mode::abandoned, {});
-  board.on_slot_released(first, exit_mode::abandoned);
-  board.on_slot_backoff("w", first, ec::work_failed, "it broke", 1s);
+  events.on_release(first, exit_mode::abandoned, {});
+  events.on_slot_released(first, exit_mode::abandoned);
+  events.on_slot_backoff("w", first, ec::work_failed, "it broke", 1s);
   BOOST_TEST((unit().phase == unit_phase::backoff));
   BOOST_TEST(unit().number == 0);
   BOOST_TEST(unit().problem == "it broke");
@@ -116,16 +140,16 @@ BOOST_AUTO_TEST_CASE(a_unit_goes_through_its_phases) {
 
 BOOST_AUTO_TEST_CASE(what_the_store_gave_to_others_is_not_held) {
   grant(first);
-  board.on_release(first, exit_mode::finished, failure(ec::unavailable));
+  events.on_release(first, exit_mode::finished, failure(ec::unavailable));
   BOOST_TEST(unit().number == 1);
-  board.on_acquire("w", {}, {}, failure(ec::lease_held));
+  events.on_acquire("w", {}, {}, failure(ec::lease_held));
   BOOST_TEST(unit().number == 0);
 }
 
 BOOST_AUTO_TEST_CASE(failures_of_the_store_are_not_those_of_the_work) {
-  board.on_slot_backoff("w", {}, ec::unavailable, "no store", 1s);
+  events.on_slot_backoff("w", {}, ec::unavailable, "no store", 1s);
   BOOST_TEST(unit().failures_in_a_row == 0u);
-  board.on_slot_backoff("w", first, ec::work_failed, "it broke", 1s);
+  events.on_slot_backoff("w", first, ec::work_failed, "it broke", 1s);
   BOOST_TEST(unit().failures_in_a_row == 1u);
 }
 
@@ -133,84 +157,138 @@ BOOST_AUTO_TEST_CASE(an_answer_to_an_older_token_changes_nothing) {
   grant(first);
   auto second = token_of("w", 2);
   grant(second);
-  board.on_lost(first, {});
-  board.on_release(first, exit_mode::finished, {});
+  events.on_lost(first, {});
+  events.on_release(first, exit_mode::finished, {});
   BOOST_TEST(unit().number == 2);
   BOOST_TEST((unit().phase == unit_phase::running));
 }
 
 BOOST_AUTO_TEST_CASE(a_lease_that_could_not_be_released_is_still_held) {
   grant(first);
-  board.on_release(first, exit_mode::finished, failure(ec::unavailable));
+  events.on_release(first, exit_mode::finished, failure(ec::unavailable));
   BOOST_TEST(unit().number == 1);
-  board.on_release(first, exit_mode::finished, failure(ec::fenced));
+  events.on_release(first, exit_mode::finished, failure(ec::fenced));
   BOOST_TEST(unit().number == 0);
 }
 
 BOOST_AUTO_TEST_CASE(units_that_stay_keep_what_is_known_of_them) {
   grant(first);
-  board.set_work({"new", "w"});
+  watch.set_work("p", {"new", "w"});
   BOOST_TEST(unit(0).work_id == "new");
   BOOST_TEST((unit(1).phase == unit_phase::running));
   // Of one that left.
-  board.on_acquire("x", {}, {}, failure(ec::lease_held));
-  BOOST_TEST(board.status().units.size() == 2u);
+  events.on_acquire("x", {}, {}, failure(ec::lease_held));
+  BOOST_TEST(watch.status().pools.at(0).units.size() == 2u);
+}
+
+BOOST_AUTO_TEST_CASE(status_and_exit_report_agree_on_what_is_held) {
+  grant(first);
+  grant(token_of("x", 1));
+  BOOST_TEST(held().size() == 2u);
+  // No release follows a final checkpoint that was fenced.
+  events.on_checkpoint(first, 7, failure(ec::fenced));
+  BOOST_TEST(unit(0).number == 0);
+  BOOST_TEST(unit(1).number == 1);
+  BOOST_TEST_REQUIRE(held().size() == 1u);
+  BOOST_TEST(held()[0].tok.work_id() == "x");
+}
+
+BOOST_AUTO_TEST_CASE(a_loss_that_a_checkpoint_found_first_stops_the_unit) {
+  grant(first);
+  events.on_checkpoint(first, 7, failure(ec::fenced));
+  loss_report loss;
+  loss.cause = ec::fenced;
+  events.on_lost(first, loss);
+  BOOST_TEST((unit().phase == unit_phase::stopping));
+  BOOST_TEST(unit().problem == to_string(ec::fenced));
+}
+
+BOOST_AUTO_TEST_CASE(a_renewal_moves_the_window_from_before_its_request) {
+  events.on_acquire("w", first, {}, {.took = 5s});
+  auto before = std::chrono::steady_clock::now();
+  BOOST_TEST((unit().window_end <= before + 4900ms));
+  events.on_renew(first, 1, 4s, failure(ec::unavailable));
+  BOOST_TEST((unit().window_end <= before + 4900ms));
+  events.on_renew(first, 2, 4s, {});
+  BOOST_TEST((unit().window_end >= before + 9900ms));
+}
+
+BOOST_AUTO_TEST_CASE(a_failed_release_is_reported_wherever_its_unit_went) {
+  grant(first);
+  events.on_release(first, exit_mode::finished,
+                    {.code = ec::unavailable, .detail = "no store"});
+  events.on_elsewhere("w");
+  BOOST_TEST((unit().phase == unit_phase::elsewhere));
+  BOOST_TEST(unit().number == 0);
+  watch.remove_pool("p");
+  BOOST_TEST_REQUIRE(held().size() == 1u);
+  BOOST_TEST(held()[0].pool == "p");
+  BOOST_TEST(held()[0].problem == "no store");
+}
+
+BOOST_AUTO_TEST_CASE(a_lease_counts_only_for_the_pool_that_acquired_it) {
+  grant(first);
+  watch.remove_pool("p");
+  watch.add_pool(pool_named("q", {"w"}));
+  BOOST_TEST(unit().number == 0);
+}
+
+BOOST_AUTO_TEST_CASE(readers_get_each_event_in_their_order) {
+  std::string seen;
+  auto reader = [&seen](const char* name) {
+    return [&seen, name](const event_view& x) {
+      seen.append(name).append(x.work_id);
+    };
+  };
+  auto stream = stream_events_to({reader(" 1"), reader(" 2")});
+  stream->on_overrun(first, ec::fenced);
+  stream->on_slot_dead("x", ec::work_permanent, "");
+  stream->on_elsewhere("y");
+  BOOST_TEST(seen == " 1w 2w 1x 2x 1y 2y");
 }
 
 BOOST_AUTO_TEST_SUITE_END()
 
-BOOST_AUTO_TEST_SUITE(election_board_suite)
+BOOST_FIXTURE_TEST_SUITE(election_board_suite, election_fixture)
 
 BOOST_AUTO_TEST_CASE(a_term_ends_with_its_lease) {
-  election_board board{"e"};
-  lease_observer& lease = board;
-  leader_observer& leader = board;
   auto first = token_of("e", 1);
   leader.on_elected(first, {});
-  BOOST_TEST(board.status().number == 1);
+  BOOST_TEST(election().number == 1);
   // The work failed: nothing but the release tells of it.
   lease.on_release(first, exit_mode::abandoned, {});
-  BOOST_TEST(board.status().number == 0);
+  BOOST_TEST(election().number == 0);
   auto second = token_of("e", 2);
   leader.on_elected(second, {});
   lease.on_release(first, exit_mode::abandoned, {});
-  BOOST_TEST(board.status().number == 2);
+  BOOST_TEST(election().number == 2);
   lease.on_lost(second, loss_report{});
   leader.on_lost(second, ec::fenced, "");
-  BOOST_TEST(board.status().number == 0);
-  BOOST_TEST(board.status().elected == 2u);
-  BOOST_TEST(board.status().lost == 1u);
+  BOOST_TEST(election().number == 0);
+  BOOST_TEST(election().elected == 2u);
+  BOOST_TEST(election().lost == 1u);
 }
 
 BOOST_AUTO_TEST_CASE(a_term_that_others_have_ended_is_over) {
-  election_board board{"e"};
-  lease_observer& lease = board;
-  leader_observer& leader = board;
   leader.on_elected(token_of("e", 1), {});
   lease.on_release(token_of("e", 1), exit_mode::abandoned, failure(ec::fenced));
-  BOOST_TEST(board.status().number == 0);
+  BOOST_TEST(election().number == 0);
   leader.on_elected(token_of("e", 3), {});
   lease.on_release(token_of("e", 3), exit_mode::abandoned,
                    failure(ec::unavailable));
   lease.on_acquire("e", {}, {}, failure(ec::lease_held));
-  BOOST_TEST(board.status().number == 0);
+  BOOST_TEST(election().number == 0);
 }
 
 BOOST_AUTO_TEST_CASE(nobody_has_to_lead_what_is_done_for_good) {
-  election_board board{"e"};
-  board.on_elected(token_of("e", 1), {});
-  board.on_relinquished(token_of("e", 1), exit_mode::retired);
-  process_status now;
-  now.elections.push_back(board.status());
-  BOOST_TEST(!contains(metrics{}.render(now), "leasehold_leader{"));
+  leader.on_elected(token_of("e", 1), {});
+  leader.on_relinquished(token_of("e", 1), exit_mode::retired);
+  BOOST_TEST(!contains(watch.render_metrics(), "leasehold_leader{"));
 }
 
 BOOST_AUTO_TEST_CASE(metrics_tell_who_leads) {
-  election_board board{"e"};
-  board.on_elected(token_of("e", 1), {});
-  process_status now;
-  now.elections.push_back(board.status());
-  auto text = metrics{}.render(now);
+  leader.on_elected(token_of("e", 1), {});
+  auto text = watch.render_metrics();
   BOOST_TEST(contains(text, "leasehold_leader{election=\"e\"} 1"));
   BOOST_TEST(contains(text, "leasehold_leader_changes_total{change=\"elected\","
                             "election=\"e\"} 1"));
@@ -272,7 +350,7 @@ BOOST_AUTO_TEST_CASE(a_good_look_at_the_store_ends_an_outage) {
   logger log{log_level::error, log_format::text};
   outage_log outages{log, 1500ms};
   monitor watch{"a", "store", log, outages};
-  outages.note(outage_log::call::other, failure(ec::unavailable));
+  outages.read({.kind = event_kind::renew, .result = failure(ec::unavailable)});
   BOOST_TEST(watch.status().outage);
   // Not before all sessions may be back.
   store_status good;

@@ -19,37 +19,64 @@ constexpr internal::enum_names<7> slot_events{
   "slot_event_kind",
   {"acquired", "lost", "backoff", "released", "retired", "dead", "stuck"}};
 
-lease_event lease_event_of(lease_event_kind kind, const token& tok) {
-  lease_event result;
-  result.kind = kind;
-  result.work_id = tok.work_id();
-  result.tok = tok;
-  return result;
+/// event_kind lists the values of each message's kind in order, from `first`.
+template <class Kind>
+constexpr Kind message_kind(event_kind x, event_kind first) {
+  return static_cast<Kind>(static_cast<int>(x) - static_cast<int>(first));
 }
 
-lease_event lease_event_of(lease_event_kind kind, const token& tok,
-                           const result_info& info) {
-  auto result = lease_event_of(kind, tok);
-  result.code = info.code;
-  result.also = info.also;
-  result.detail = info.detail;
-  result.took = info.took;
-  return result;
-}
+static_assert(message_kind<lease_event_kind>(event_kind::overrun,
+                                             event_kind::acquire)
+              == last_lease_event_kind);
+static_assert(message_kind<slot_event_kind>(event_kind::slot_stuck,
+                                            event_kind::slot_acquired)
+              == last_slot_event_kind);
+static_assert(message_kind<leader_event_kind>(event_kind::relinquished,
+                                              event_kind::elected)
+              == last_leader_event_kind);
 
-slot_event slot_event_of(slot_event_kind kind, const token& tok) {
-  slot_event result;
-  result.kind = kind;
-  result.work_id = tok.work_id();
-  result.tok = tok;
-  return result;
-}
-
+/// A message with the fields that lease, slot and leader events share.
 template <class Event>
-void add(Event& to, const prior& found) {
-  to.exit = found.exit;
-  to.prior_holder = found.holder_id;
-  to.state_bytes = found.state ? found.state->size() : 0;
+Event event_message(const event_view& x, event_kind first) {
+  Event result;
+  result.kind = message_kind<decltype(result.kind)>(x.kind, first);
+  result.tok = x.tok;
+  result.code = x.result.code;
+  result.detail = x.result.detail;
+  result.exit = x.exit != exit_mode::none ? x.exit : x.found.exit;
+  result.prior_holder = x.found.holder_id;
+  return result;
+}
+
+lease_event to_lease_event(const event_view& x) {
+  auto result = event_message<lease_event>(x, event_kind::acquire);
+  result.work_id = x.work_id;
+  result.also = x.result.also;
+  result.took = x.result.took;
+  result.state_bytes = x.found.state ? x.found.state->size() : x.state_bytes;
+  result.attempt = x.attempt;
+  result.window_left = x.window_left;
+  result.silent_for = x.span;
+  result.operation = x.operation;
+  return result;
+}
+
+slot_event to_slot_event(const event_view& x) {
+  auto result = event_message<slot_event>(x, event_kind::slot_acquired);
+  result.work_id = x.work_id;
+  result.span = x.span;
+  result.state_bytes = x.found.state ? x.found.state->size() : 0;
+  return result;
+}
+
+sweep_event to_sweep_event(const event_view& x) {
+  return {.retention = x.span,
+          .include_expired = x.include_expired,
+          .deleted = x.deleted,
+          .code = x.result.code,
+          .also = x.result.also,
+          .detail = std::string{x.result.detail},
+          .took = x.result.took};
 }
 
 } // namespace
@@ -95,223 +122,23 @@ event_sender::event_sender(const caf::actor& receiver)
   // nop
 }
 
-template <class MakeEvent>
-void event_sender::send(MakeEvent make) const noexcept {
+void event_sender::on_event(const event_view& x) {
+  auto receiver = caf::actor_cast<caf::actor>(receiver_.lock());
+  if (!receiver)
+    return;
   try {
-    if (auto receiver = receiver_.lock())
-      post_anon(caf::actor_cast<caf::actor>(receiver), make());
+    if (x.kind < event_kind::slot_acquired)
+      post_anon(receiver, to_lease_event(x));
+    else if (x.kind < event_kind::elected)
+      post_anon(receiver, to_slot_event(x));
+    else if (x.kind < event_kind::sweep)
+      post_anon(receiver, event_message<leader_event>(x, event_kind::elected));
+    else if (x.kind == event_kind::sweep)
+      post_anon(receiver, to_sweep_event(x));
   } catch (...) {
-    // There is nobody to tell: an operation must not fail for lack of memory
-    // to report it.
+    // An operation must not fail for lack of memory to report it.
+    return;
   }
-}
-
-void event_sender::on_acquire(std::string_view work_id, const token& tok,
-                              const prior& found, const result_info& info) {
-  send([&] {
-    auto event = lease_event_of(lease_event_kind::acquire, tok, info);
-    event.work_id = work_id;
-    add(event, found);
-    return event;
-  });
-}
-
-void event_sender::on_checkpoint(const token& tok, std::size_t state_bytes,
-                                 const result_info& info) {
-  send([&] {
-    auto event = lease_event_of(lease_event_kind::checkpoint, tok, info);
-    event.state_bytes = state_bytes;
-    return event;
-  });
-}
-
-void event_sender::on_renew(const token& tok, int attempt, duration left,
-                            const result_info& info) {
-  send([&] {
-    auto event = lease_event_of(lease_event_kind::renew, tok, info);
-    event.attempt = attempt;
-    event.window_left = left;
-    return event;
-  });
-}
-
-void event_sender::on_release(const token& tok, exit_mode mode,
-                              const result_info& info) {
-  send([&] {
-    auto event = lease_event_of(lease_event_kind::release, tok, info);
-    event.exit = mode;
-    return event;
-  });
-}
-
-void event_sender::on_read_checkpoint(const token& tok, const prior& found,
-                                      const result_info& info) {
-  send([&] {
-    auto event = lease_event_of(lease_event_kind::read_checkpoint, tok, info);
-    add(event, found);
-    return event;
-  });
-}
-
-void event_sender::on_forget(const token& tok, const result_info& info) {
-  send([&] { return lease_event_of(lease_event_kind::forget, tok, info); });
-}
-
-void event_sender::on_fenced(const token& tok, std::string_view operation) {
-  send([&] {
-    auto event = lease_event_of(lease_event_kind::fenced, tok);
-    event.code = ec::fenced;
-    event.operation = operation;
-    return event;
-  });
-}
-
-void event_sender::on_window_low(const token& tok, duration left, int attempts,
-                                 std::string_view last_error) {
-  send([&] {
-    auto event = lease_event_of(lease_event_kind::window_low, tok);
-    event.window_left = left;
-    event.attempt = attempts;
-    event.detail = last_error;
-    return event;
-  });
-}
-
-void event_sender::on_window_safe(const token& tok, duration left) {
-  send([&] {
-    auto event = lease_event_of(lease_event_kind::window_safe, tok);
-    event.window_left = left;
-    return event;
-  });
-}
-
-void event_sender::on_lost(const token& tok, const loss_report& report) {
-  send([&] {
-    auto event = lease_event_of(lease_event_kind::lost, tok);
-    event.code = report.cause;
-    event.also = report.also;
-    event.attempt = static_cast<std::int32_t>(report.attempts.size());
-    event.detail = report.last_error;
-    event.silent_for = report.silent_for;
-    return event;
-  });
-}
-
-void event_sender::on_overrun(const token& tok, ec cause) {
-  send([&] {
-    auto event = lease_event_of(lease_event_kind::overrun, tok);
-    event.code = cause;
-    return event;
-  });
-}
-
-void event_sender::on_slot_acquired(const token& tok, const prior& found) {
-  send([&] {
-    auto event = slot_event_of(slot_event_kind::acquired, tok);
-    add(event, found);
-    return event;
-  });
-}
-
-void event_sender::on_slot_lost(const token& tok, ec cause,
-                                std::string_view detail) {
-  send([&] {
-    auto event = slot_event_of(slot_event_kind::lost, tok);
-    event.code = cause;
-    event.detail = detail;
-    return event;
-  });
-}
-
-void event_sender::on_slot_backoff(std::string_view work_id, const token& tok,
-                                   ec cause, std::string_view detail,
-                                   duration pause) {
-  send([&] {
-    auto event = slot_event_of(slot_event_kind::backoff, tok);
-    event.work_id = work_id;
-    event.code = cause;
-    event.detail = detail;
-    event.span = pause;
-    return event;
-  });
-}
-
-void event_sender::on_slot_released(const token& tok, exit_mode mode) {
-  send([&] {
-    auto event = slot_event_of(slot_event_kind::released, tok);
-    event.exit = mode;
-    return event;
-  });
-}
-
-void event_sender::on_slot_retired(const token& tok) {
-  send([&] { return slot_event_of(slot_event_kind::retired, tok); });
-}
-
-void event_sender::on_slot_dead(std::string_view work_id, ec cause,
-                                std::string_view detail) {
-  send([&] {
-    auto event = slot_event_of(slot_event_kind::dead, token{});
-    event.work_id = work_id;
-    event.code = cause;
-    event.detail = detail;
-    return event;
-  });
-}
-
-void event_sender::on_slot_stuck(const token& tok, duration since) {
-  send([&] {
-    auto event = slot_event_of(slot_event_kind::stuck, tok);
-    event.span = since;
-    return event;
-  });
-}
-
-void event_sender::on_elected(const token& tok, const prior& found) {
-  send([&] {
-    leader_event event;
-    event.tok = tok;
-    event.exit = found.exit;
-    event.prior_holder = found.holder_id;
-    return event;
-  });
-}
-
-void event_sender::on_lost(const token& tok, ec cause,
-                           std::string_view detail) {
-  send([&] {
-    leader_event event;
-    event.kind = leader_event_kind::lost;
-    event.tok = tok;
-    event.code = cause;
-    event.detail = detail;
-    return event;
-  });
-}
-
-void event_sender::on_relinquished(const token& tok, exit_mode mode) {
-  send([&] {
-    leader_event event;
-    event.kind = leader_event_kind::relinquished;
-    event.tok = tok;
-    event.exit = mode;
-    return event;
-  });
-}
-
-void event_sender::on_sweep(duration retention, bool include_expired,
-                            std::uint64_t deleted, const result_info& info) {
-  send([&] {
-    sweep_event event;
-    event.retention = retention;
-    event.include_expired = include_expired;
-    event.deleted = deleted;
-    event.code = info.code;
-    event.also = info.also;
-    event.detail = info.detail;
-    event.took = info.took;
-    return event;
-  });
 }
 
 std::shared_ptr<event_sender> send_events_to(const caf::actor& receiver) {

@@ -19,47 +19,41 @@ election_status election_board::status() const {
   return status_;
 }
 
-void election_board::on_acquire(std::string_view, const token&, const prior&,
-                                const result_info& info) {
+void election_board::read(const event_view& x) {
   std::lock_guard guard{mtx_};
-  status_.led_elsewhere = info.code == ec::lease_held;
-  // Also if nobody has told us how our own term ended.
-  if (status_.led_elsewhere)
-    status_.number = 0;
-}
-
-void election_board::on_release(const token& tok, exit_mode,
-                                const result_info& info) {
-  if (internal::is_released(info.code))
-    end_term(tok);
-}
-
-void election_board::on_lost(const token& tok, const loss_report&) {
-  end_term(tok);
-}
-
-void election_board::on_elected(const token& tok, const prior& found) {
-  std::lock_guard guard{mtx_};
-  status_.number = tok.number();
-  status_.since = steady_clock::now();
-  status_.prior_exit = found.exit;
-  status_.prior_holder = found.holder_id;
-  ++status_.elected;
-}
-
-void election_board::on_lost(const token&, ec, std::string_view) {
-  std::lock_guard guard{mtx_};
-  ++status_.lost;
-}
-
-void election_board::on_relinquished(const token&, exit_mode mode) {
-  std::lock_guard guard{mtx_};
-  status_.over = mode == exit_mode::retired;
-  ++status_.relinquished;
+  switch (x.kind) {
+    case event_kind::acquire:
+      status_.led_elsewhere = x.result.code == ec::lease_held;
+      // Also if no event has reported the end of our own term.
+      if (status_.led_elsewhere)
+        status_.number = 0;
+      return;
+    case event_kind::release:
+      if (internal::is_released(x.result.code))
+        end_term(x.tok);
+      return;
+    case event_kind::lost:
+      return end_term(x.tok);
+    case event_kind::elected:
+      status_.number = x.tok.number();
+      status_.since = steady_clock::now();
+      status_.prior_exit = x.found.exit;
+      status_.prior_holder = x.found.holder_id;
+      ++status_.elected;
+      return;
+    case event_kind::leader_lost:
+      ++status_.lost;
+      return;
+    case event_kind::relinquished:
+      status_.over = x.exit == exit_mode::retired;
+      ++status_.relinquished;
+      return;
+    default:
+      return;
+  }
 }
 
 void election_board::end_term(const token& tok) {
-  std::lock_guard guard{mtx_};
   if (status_.number != tok.number())
     return;
   status_.number = 0;

@@ -18,6 +18,7 @@
 #include <initializer_list>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -388,79 +389,47 @@ public:
     exits_[ending].Increment();
   }
 
-  void on_acquire(std::string_view, const token&, const prior& found,
-                  const result_info& info) override {
-    times_.note("acquire", info);
-    if (auto* handoff = handoff_of(found); handoff && info.free_for)
-      handoff_gaps_[handoff].Observe(to_seconds(*info.free_for));
-    acquisitions_[info.code == ec::none         ? "granted"
-                  : info.code == ec::lease_held ? "held"
-                  : info.code == ec::not_due    ? "not_due"
-                                                : "error"]
-      .Increment();
-  }
-
-  void on_checkpoint(const token&, std::size_t state_bytes,
-                     const result_info& info) override {
-    times_.note("checkpoint", info);
-    checkpoints_[outcome_of(info)].Increment();
-    if (info.code == ec::none)
-      checkpoint_size_.Observe(static_cast<double>(state_bytes));
-  }
-
-  void on_renew(const token&, int, duration left,
-                const result_info& info) override {
-    times_.note("renew", info);
-    renewals_[outcome_of(info)].Increment();
-    if (info.code == ec::none)
-      margin_.Observe(std::max(to_seconds(left), 0.0));
-  }
-
-  void on_release(const token&, exit_mode mode,
-                  const result_info& info) override {
-    times_.note("release", info);
-    if (info.code == ec::none && mode != exit_mode::none
-        && mode != exit_mode::expired)
-      releases_[to_string(mode)].Increment();
-  }
-
-  void on_lost(const token& tok, const loss_report& report) override {
-    losses_[report.also == ec::lease_expired ? "expired"
-            : report.cause == ec::fenced     ? "fenced"
-                                             : "window"]
-      .Increment();
-    std::lock_guard guard{mtx_};
-    if (running_.contains(key_of(tok)))
-      lost_at_[key_of(tok)] = steady_clock::now();
-  }
-
-  void on_slot_acquired(const token& tok, const prior& found) override {
-    if (auto* handoff = handoff_of(found))
-      takeovers_[handoff].Increment();
-    std::lock_guard guard{mtx_};
-    running_.insert(key_of(tok));
-  }
-
-  void on_slot_lost(const token& tok, ec, std::string_view) override {
-    std::lock_guard guard{mtx_};
-    running_.erase(key_of(tok));
-    // LEASE and slot tell of it on their own; where the work had ended before
-    // the loss was told, it took no time.
-    auto node = lost_at_.extract(key_of(tok));
-    stops_["loss"].Observe(
-      node ? to_seconds(steady_clock::now() - node.mapped()) : 0);
-  }
-
-  void on_slot_backoff(std::string_view, const token& tok, ec cause,
-                       std::string_view detail, duration) override {
-    if (!tok.empty() && internal::is_loss(cause))
-      on_slot_lost(tok, cause, detail);
-    else
-      note_end(tok);
-  }
-
-  void on_slot_released(const token& tok, exit_mode) override {
-    note_end(tok);
+  void read(const event_view& x) override {
+    auto code = x.result.code;
+    switch (x.kind) {
+      case event_kind::acquire:
+        times_.note("acquire", x.result);
+        if (auto* handoff = handoff_of(x.found); handoff && x.result.free_for)
+          handoff_gaps_[handoff].Observe(to_seconds(*x.result.free_for));
+        return acquisitions_[code == ec::none         ? "granted"
+                             : code == ec::lease_held ? "held"
+                             : code == ec::not_due    ? "not_due"
+                                                      : "error"]
+          .Increment();
+      case event_kind::checkpoint:
+        times_.note("checkpoint", x.result);
+        if (code == ec::none)
+          checkpoint_size_.Observe(static_cast<double>(x.state_bytes));
+        return checkpoints_[outcome_of(x.result)].Increment();
+      case event_kind::renew:
+        times_.note("renew", x.result);
+        if (code == ec::none)
+          margin_.Observe(std::max(to_seconds(x.window_left), 0.0));
+        return renewals_[outcome_of(x.result)].Increment();
+      case event_kind::release:
+        times_.note("release", x.result);
+        if (code == ec::none && x.exit != exit_mode::none
+            && x.exit != exit_mode::expired)
+          releases_[to_string(x.exit)].Increment();
+        return;
+      case event_kind::lost:
+        return note_loss(x);
+      case event_kind::slot_acquired:
+        return note_start(x);
+      case event_kind::slot_lost:
+        return note_end(x.tok, true);
+      case event_kind::slot_backoff:
+        return note_end(x.tok, !x.tok.empty() && internal::is_loss(code));
+      case event_kind::slot_released:
+        return note_end(x.tok, false);
+      default:
+        return;
+    }
   }
 
 private:
@@ -481,20 +450,35 @@ private:
     return info.code == ec::fenced ? "fenced" : "error";
   }
 
-  /// Units may share a fencing token.
-  using lease_key = std::pair<std::int64_t, std::string>;
-
-  static lease_key key_of(const token& tok) {
-    return {tok.number(), tok.work_id()};
+  void note_start(const event_view& x) {
+    if (auto* handoff = handoff_of(x.found))
+      takeovers_[handoff].Increment();
+    std::lock_guard guard{mtx_};
+    runs_.try_emplace(lease_key_of(x.tok));
   }
 
-  void note_end(const token& tok) {
+  void note_loss(const event_view& x) {
+    losses_[x.result.also == ec::lease_expired ? "expired"
+            : x.result.code == ec::fenced      ? "fenced"
+                                               : "window"]
+      .Increment();
     std::lock_guard guard{mtx_};
-    lost_at_.erase(key_of(tok));
-    auto began = stop_began_.load();
-    if (running_.erase(key_of(tok)) > 0 && began != 0)
-      stops_["stop"].Observe(to_seconds(steady_clock::now().time_since_epoch()
-                                        - steady_clock::duration{began}));
+    if (auto run = runs_.find(lease_key_of(x.tok)); run != runs_.end())
+      run->second = steady_clock::now();
+  }
+
+  void note_end(const token& tok, bool is_lost) {
+    std::lock_guard guard{mtx_};
+    auto run = runs_.extract(lease_key_of(tok));
+    auto now = steady_clock::now();
+    // LEASE and slot report independently. If the work ended before the loss
+    // was reported, stopping it took no time.
+    if (is_lost)
+      stops_["loss"].Observe(run ? to_seconds(now - run.mapped().value_or(now))
+                                 : 0);
+    else if (auto began = stop_began_.load(); run && began != 0)
+      stops_["stop"].Observe(
+        to_seconds(now.time_since_epoch() - steady_clock::duration{began}));
   }
 
   const request_times& times_;
@@ -512,9 +496,8 @@ private:
   series<pm::Histogram> stops_;
   series<pm::Counter> exits_;
   std::mutex mtx_;
-  /// When leases were lost whose work has not ended yet.
-  std::map<lease_key, steady_time> lost_at_;
-  std::set<lease_key> running_;
+  /// The runs that have not ended, each with the time of its loss, if any.
+  std::map<lease_key, std::optional<steady_time>> runs_;
 };
 
 } // namespace

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/event_stream.hpp"
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/metrics/status.hpp"
-#include "leasehold/observer.hpp"
 #include "leasehold/process/supervisor.hpp"
 
 #include <memory>
@@ -12,8 +12,12 @@
 namespace leasehold::app {
 
 /// Counts what the leases and slots of one pool do. Thread-safe.
-class pool_metrics : public lease_observer, public pool_observer {
+class pool_metrics {
 public:
+  virtual ~pool_metrics() = default;
+
+  virtual void read(const event_view& x) = 0;
+
   virtual void note_exit(const process::child_exit& how) = 0;
 };
 

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/metrics/monitor.hpp"
 
-#include "leasehold/log/log.hpp"
-#include "leasehold/log/log_observer.hpp"
-#include "leasehold/metrics/observers.hpp"
+#include "leasehold/log/event_log.hpp"
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -16,6 +14,14 @@ namespace leasehold::app {
 
 namespace {
 
+// The `pool` field in log lines about the leases of elections.
+constexpr auto elections_label = "elections";
+
+template <class Pointer>
+event_reader reader_of(Pointer x) {
+  return [x = std::move(x)](const event_view& event) { x->read(event); };
+}
+
 std::int64_t wall_us() {
   return std::chrono::duration_cast<duration>(
            std::chrono::system_clock::now().time_since_epoch())
@@ -24,8 +30,8 @@ std::int64_t wall_us() {
 
 } // namespace
 
-monitor::monitor(std::string holder_id, std::string store_name,
-                 const logger& log, outage_log& outages)
+monitor::monitor(std::string holder_id, std::string store_name, logger& log,
+                 outage_log& outages)
   : log_(log), outages_(outages) {
   own_.version = LEASEHOLD_VERSION;
   own_.holder_id = std::move(holder_id);
@@ -35,26 +41,40 @@ monitor::monitor(std::string holder_id, std::string store_name,
   own_.started_us = own_.last_good_reload_us = wall_us();
 }
 
+// The log reads last, here and below, so that status and metrics already
+// include an event when its line appears.
 pool_watch monitor::add_pool(const config::pool& pool) {
-  auto board = std::make_shared<pool_board>(pool.name, pool.max_held, pool.ttl,
-                                            pool.margin);
+  auto board
+    = std::make_shared<pool_board>(pool.name, pool.max_held, pool.ttl, held_);
   board->set_work(pool.work);
   auto counters = metrics_.add_pool(pool.name, pool.ttl, own_.holder_id);
+  auto lines = std::make_shared<event_log>(log_, outages_, pool.name, pool.ttl);
   remove_pool(pool.name);
   std::lock_guard guard{mtx_};
   pools_.push_back({pool.name, board});
-  return {std::make_shared<lease_observers>(board, counters),
-          std::make_shared<pool_observers>(board, counters),
+  return {stream_events_to({held_.reader(pool.name, pool.ttl, pool.margin),
+                            reader_of(board), reader_of(counters),
+                            reader_of(&outages_), reader_of(lines)}),
+          std::bind_front(&event_log::note_lost_run, lines),
           std::bind_front(&pool_metrics::note_exit, counters),
           std::bind_front(&pool_board::note_quarantine, board), board};
 }
 
-std::shared_ptr<election_board> monitor::add_election(const std::string& name) {
-  remove_election(name);
-  auto board = std::make_shared<election_board>(name);
+event_stream_ptr monitor::add_election(const config::pool& election) {
+  remove_election(election.name);
+  auto board = std::make_shared<election_board>(election.name);
+  auto lines = std::make_shared<event_log>(log_, outages_, elections_label,
+                                           election.ttl);
   std::lock_guard guard{mtx_};
   elections_.push_back(board);
-  return board;
+  return stream_events_to(
+    {held_.reader(elections_label, election.ttl, election.margin),
+     reader_of(board), reader_of(&outages_), reader_of(lines)});
+}
+
+event_stream_ptr monitor::add_vacuum() {
+  return stream_events_to(
+    {reader_of(std::make_shared<event_log>(log_, outages_, "", duration{0}))});
 }
 
 void monitor::remove_election(const std::string& name) {
@@ -77,9 +97,9 @@ void monitor::remove_pool(const std::string& pool) {
 }
 
 void monitor::note_store(store_status x) {
-  // Leases may ask seldom.
+  // Lease requests may be too rare to notice the end of an outage.
   if (x.code == ec::none)
-    outages_.note_good_look();
+    outages_.note_good_probe();
   std::lock_guard guard{mtx_};
   own_.store = std::move(x);
 }
@@ -135,7 +155,7 @@ process_status monitor::status() const {
   result.outage = outages_.down();
   result.sessions = sessions_.count();
   result.events = log_.recent();
-  // Last, so that nothing in it is later.
+  // Last, so that no time in the status lies in the future.
   result.now = std::chrono::steady_clock::now();
   mark_paused(result);
   return result;

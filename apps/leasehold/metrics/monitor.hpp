@@ -2,13 +2,14 @@
 #pragma once
 
 #include "leasehold/config/options.hpp"
+#include "leasehold/event_stream.hpp"
 #include "leasehold/metrics/election_board.hpp"
+#include "leasehold/metrics/held_leases.hpp"
 #include "leasehold/metrics/metrics.hpp"
 #include "leasehold/metrics/notify.hpp"
 #include "leasehold/metrics/pool_board.hpp"
 #include "leasehold/metrics/session_board.hpp"
 #include "leasehold/metrics/status.hpp"
-#include "leasehold/observer.hpp"
 #include "leasehold/process/supervisor.hpp"
 
 #include <atomic>
@@ -23,33 +24,38 @@ namespace leasehold::app {
 class logger;
 class outage_log;
 
-/// What a pool must tell a monitor.
+/// The inputs of a monitor for one pool.
 struct pool_watch {
-  lease_observer_ptr leases;
-  pool_observer_ptr slots;
+  /// The observer of its LEASE, its slots and its part in the fleet.
+  event_stream_ptr events;
+  /// A run's work has ended because its lease was lost.
+  std::function<void(const token&)> on_lost;
   /// See run_child.
   std::function<void(const process::child_exit&)> on_exit;
-  /// A unit is kept without running, after so many failures in a row.
+  /// A unit keeps its lease without running, after `failures` in a row.
   std::function<void(const token&, std::uint32_t failures,
                      std::string_view detail)>
     on_quarantine;
   std::shared_ptr<pool_board> board;
 };
 
-/// Knows how the whole process is: for metrics, health checks, status page and
-/// service manager. Knows no actors; see `service` for what asks it.
-/// Thread-safe.
+/// The status of the whole process, for metrics, health checks, pages and the
+/// service manager. It builds the event streams, and so decides the order of
+/// their readers. Uses no actors; `service` publishes the status. Thread-safe.
 class monitor {
 public:
   /// @pre There is one thread. `log` and `outages` outlive the monitor.
-  monitor(std::string holder_id, std::string store_name, const logger& log,
+  monitor(std::string holder_id, std::string store_name, logger& log,
           outage_log& outages);
 
   /// For a new pool, or one of the same name with other options.
   pool_watch add_pool(const config::pool& pool);
 
-  /// Observes the LEADER and the LEASE of an election, until it is removed.
-  std::shared_ptr<election_board> add_election(const std::string& name);
+  /// Returns the observer for the LEADER and the LEASE of an election.
+  event_stream_ptr add_election(const config::pool& election);
+
+  /// Returns the observer for a VACUUM.
+  event_stream_ptr add_vacuum();
 
   void remove_election(const std::string& name);
 
@@ -57,7 +63,6 @@ public:
   void set_work(const std::string& pool,
                 const std::vector<std::string>& work_ids);
 
-  /// The pool is gone.
   void remove_pool(const std::string& pool);
 
   void note_store(store_status x);
@@ -72,7 +77,7 @@ public:
 
   void reloaded(bool good);
 
-  /// All pools run.
+  /// All pools have started.
   void running();
 
   void stopping();
@@ -82,12 +87,16 @@ public:
   /// `fleet` is null while it is not known.
   std::string render_metrics(const fleet::overview* fleet = nullptr) const;
 
-  /// One line for people.
+  /// One line, for `systemctl status`.
   std::string summary() const;
 
   /// Never changes.
   const std::string& holder_id() const noexcept {
     return own_.holder_id;
+  }
+
+  const held_leases& held() const noexcept {
+    return held_;
   }
 
   const service_manager& manager() const noexcept {
@@ -101,13 +110,14 @@ private:
   };
 
   service_manager manager_;
-  const logger& log_;
+  logger& log_;
   outage_log& outages_;
+  held_leases held_;
   metrics metrics_;
   session_board sessions_;
   std::atomic<bool> draining_{false};
   mutable std::mutex mtx_;
-  /// Without pools, events and whatever else is elsewhere.
+  /// Without the fields that `status` collects from the other members.
   process_status own_;
   std::vector<entry> pools_;
   std::vector<std::shared_ptr<election_board>> elections_;

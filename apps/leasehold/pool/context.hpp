@@ -2,9 +2,8 @@
 #pragma once
 
 #include "leasehold/backend/open.hpp"
-#include "leasehold/log/log_observer.hpp"
+#include "leasehold/log/outage_log.hpp"
 #include "leasehold/metrics/monitor.hpp"
-#include "leasehold/pool/held_leases.hpp"
 #include "leasehold/process/supervisor.hpp"
 
 #include <cstddef>
@@ -18,7 +17,6 @@ struct pool_context {
   process::supervisor& children;
   /// The highest limit of any pool at startup.
   std::size_t max_state_bytes;
-  held_leases& held;
   outage_log& outages;
   monitor& watch;
   logger& log;

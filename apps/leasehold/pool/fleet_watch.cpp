@@ -32,16 +32,25 @@ void log_wishes(logger& log, const std::vector<fleet::wish>& some,
 
 } // namespace
 
-class fleet_watch::observer final : public fleet::observer {
+/// Reads the events of one pool that need the process's view or settings.
+class fleet_watch::pool_reader {
 public:
-  observer(fleet_watch& owner, const fleet::options& options,
-           std::shared_ptr<pool_board> board)
+  pool_reader(fleet_watch& owner, const fleet::options& options,
+              std::shared_ptr<pool_board> board)
     : owner_(owner), log_(owner.context_.log), pool_(options.name),
       schedule_(options.schedule), board_(std::move(board)) {
     // nop
   }
 
-  void on_view(const fleet::view& all) override {
+  void operator()(const event_view& x) {
+    if (x.kind == event_kind::fleet_view)
+      on_view(*x.view);
+    else if (x.kind == event_kind::fleet_warning)
+      on_warning(x.result);
+  }
+
+private:
+  void on_view(const fleet::view& all) {
     owner_.note(all);
     if (!schedule_ || all.now_us < next_due_us_)
       return;
@@ -51,54 +60,28 @@ public:
                {{"pool", pool_}, {"next", rfc3339(next_due_us_)}});
   }
 
-  void on_share(std::uint32_t members, std::uint32_t share) override {
-    board_->note_share(members, share);
-    // The share alone changes with every unit that retires.
-    auto is_news = std::exchange(members_, members) != members;
-    log_.write(is_news ? log_level::info : log_level::debug, "share",
-               {{"pool", pool_},
-                {"members", std::to_string(members)},
-                {"share", std::to_string(share)}});
-  }
-
-  void on_elsewhere(std::string_view work_id) override {
-    board_->note_elsewhere(work_id);
-  }
-
-  void on_interrupt(std::string_view work_id, release_reason reason,
-                    std::string_view detail) override {
-    board_->note_interrupt(reason);
-    log_.write(log_level::info, "interrupted",
-               {{"pool", pool_},
-                {"work", std::string{work_id}},
-                {"reason", to_string(reason)},
-                {"detail", std::string{detail}}});
-  }
-
-  void on_warning(ec code, std::string_view detail) override {
-    // The check at startup has said so.
-    if (code == ec::schema_outdated
+  void on_warning(const result_info& x) {
+    // The schema check at startup has logged this.
+    if (x.code == ec::schema_outdated
         && owner_.store_.schema != config::schema_policy::off)
       return;
     log_.write(log_level::warning, "fleet_limited",
                {{"pool", pool_},
-                {"error", to_string(code)},
-                {"detail", std::string{detail}}});
+                {"error", to_string(x.code)},
+                {"detail", std::string{x.detail}}});
   }
 
-private:
   fleet_watch& owner_;
   logger& log_;
   std::string pool_;
   std::optional<fleet::schedule> schedule_;
   std::shared_ptr<pool_board> board_;
   std::int64_t next_due_us_ = 0;
-  std::uint32_t members_ = 1;
 };
 
-class fleet_watch::reader : public caf::event_based_actor {
+class fleet_watch::poller : public caf::event_based_actor {
 public:
-  reader(caf::actor_config& cfg, fleet_watch* owner, backend_actor store)
+  poller(caf::actor_config& cfg, fleet_watch* owner, backend_actor store)
     : caf::event_based_actor(cfg), owner_(owner), store_(std::move(store)) {
     // nop
   }
@@ -109,8 +92,8 @@ public:
 
 protected:
   caf::behavior make_behavior() override {
-    look();
-    return {[this](const internal::wake&) { look(); }};
+    poll();
+    return {[this](const internal::wake&) { poll(); }};
   }
 
   void on_exit() override {
@@ -118,9 +101,9 @@ protected:
   }
 
 private:
-  void look() {
+  void poll() {
     if (owner_->is_fresh())
-      return look_later();
+      return poll_later();
     list_request query;
     query.query = fleet::view_query();
     post(this, std::move(query))
@@ -129,12 +112,12 @@ private:
         [this](const backend::listing& got) {
           if (got.code == ec::none)
             owner_->note(fleet::to_view(got));
-          look_later();
+          poll_later();
         },
-        [this](const caf::error&) { look_later(); });
+        [this](const caf::error&) { poll_later(); });
   }
 
-  void look_later() {
+  void poll_later() {
     post(this, internal::wake{}).delay(view_interval).send(caf::actor{this});
   }
 
@@ -143,7 +126,7 @@ private:
 };
 
 fleet::options fleet_watch::options_for(const config::pool& x,
-                                        std::shared_ptr<pool_board> board) {
+                                        const pool_watch& watched) {
   fleet::options result;
   result.name = x.name;
   result.weight = x.weight;
@@ -157,13 +140,15 @@ fleet::options fleet_watch::options_for(const config::pool& x,
     result.missed = fleet::missed_mode::skip;
   // A schedule that a reload adds must fail on plain locks, not be ignored.
   result.enabled = has_fencing_tokens(context_.source) || result.schedule;
-  result.observer = std::make_shared<observer>(*this, result, std::move(board));
+  result.observer = stream_events_to(
+    {pool_reader{*this, result, watched.board},
+     std::bind_front(&event_stream::on_event, watched.events)});
   return result;
 }
 
 caf::actor fleet_watch::spawn_reader(caf::actor_system& sys,
                                      const backend_actor& store) {
-  return caf::actor{sys.spawn<reader>(this, store)};
+  return caf::actor{sys.spawn<poller>(this, store)};
 }
 
 void fleet_watch::note(const fleet::view& all) {

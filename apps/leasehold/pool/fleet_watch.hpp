@@ -11,7 +11,7 @@
 
 namespace leasehold::app {
 
-/// Passes what the pools of a process learn about the fleet to its monitor and
+/// Passes the fleet views that the pools of a process read to its monitor and
 /// its log. Thread-safe; outlives the actors.
 class fleet_watch {
 public:
@@ -20,16 +20,15 @@ public:
     // nop
   }
 
-  /// The fleet options of a pool, with an observer that reports here.
-  fleet::options options_for(const config::pool& x,
-                             std::shared_ptr<pool_board> board);
+  /// The fleet options of a pool. Their events go to `watched`, and here.
+  fleet::options options_for(const config::pool& x, const pool_watch& watched);
 
-  /// Reads the fleet whenever no pool does, for the sake of elections.
+  /// Polls the fleet while no pool does, so that elections see wishes too.
   caf::actor spawn_reader(caf::actor_system& sys, const backend_actor& store);
 
 private:
-  class observer;
-  class reader;
+  class pool_reader;
+  class poller;
 
   /// Logs each wish once, however many pools see it.
   void note(const fleet::view& all);

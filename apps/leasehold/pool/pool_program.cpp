@@ -3,6 +3,7 @@
 
 #include "leasehold/exit_code.hpp"
 #include "leasehold/log/log_files.hpp"
+#include "leasehold/log/supervisor_log.hpp"
 #include "leasehold/pool/reload.hpp"
 #include "leasehold/pool/running_pools.hpp"
 #include "leasehold/pool/service.hpp"
@@ -65,7 +66,7 @@ process::supervisor_options supervision(const config::file& settings,
     log.write(log_level::warning, "output_lost", {{"detail", detail}});
   };
   options.owns_all_children = true;
-  tell_of_trouble(options, log);
+  log_supervisor_problems(options, log);
   options.on_state_too_large = [&log, limit = options.max_state_bytes](
                                  const std::string& label) {
     log.write(
@@ -94,7 +95,7 @@ bool report_unreleased(const held_leases& held, steady_clock::time_point since,
                        logger& log) {
   auto left = held.held_at(since);
   for (auto& lease : left) {
-    auto wait = std::max(lease.until - steady_clock::now(),
+    auto wait = std::max(lease.expiry - steady_clock::now(),
                          steady_clock::duration::zero());
     log.write(
       log_level::warning, "release_failed",
@@ -118,10 +119,9 @@ public:
       monitor_(settings.node_holder.empty() ? default_holder()
                                             : settings.node_holder,
                source.display(), log, outages_),
-      pools_(settings,
-             {source, children_, options_.max_state_bytes, held_, outages_,
-              monitor_, log, in_loop(&pool_program::on_ended),
-              in_loop(&pool_program::on_listed)}) {
+      pools_(settings, {source, children_, options_.max_state_bytes, outages_,
+                        monitor_, log, in_loop(&pool_program::on_ended),
+                        in_loop(&pool_program::on_listed)}) {
     // nop
   }
 
@@ -144,7 +144,7 @@ public:
     loop_.run();
     node_.reset();
     auto unreleased = report_unreleased(
-      held_, stops_ > 0 ? first_stop_ : steady_clock::now(), log_);
+      monitor_.held(), stops_ > 0 ? first_stop_ : steady_clock::now(), log_);
     log_.write(log_level::info, "stopped", {});
     auto code = stops_ > 1 || pools_.failed() ? exit_code::no
                 : unreleased                  ? exit_code::store_unavailable
@@ -244,7 +244,6 @@ private:
   signal_loop loop_{pool_signals(), [this](int number) { on_signal(number); }};
   process::runtime_folder folder_;
   process::supervisor_options options_;
-  held_leases held_;
   outage_log outages_{log_};
   monitor monitor_;
   // After all that its last callbacks use.

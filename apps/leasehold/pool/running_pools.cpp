@@ -5,9 +5,7 @@
 #include "leasehold/leader.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/metrics/monitor.hpp"
-#include "leasehold/metrics/observers.hpp"
 #include "leasehold/pool.hpp"
-#include "leasehold/pool/event_log.hpp"
 #include "leasehold/pool/reload.hpp"
 #include "leasehold/pool/workers.hpp"
 #include "leasehold/vacuum.hpp"
@@ -23,9 +21,6 @@
 namespace leasehold::app {
 
 namespace {
-
-// The `pool` field in log lines about the leases of elections.
-constexpr auto elections_label = "elections";
 
 lease_options options_of(const config::file& settings, const config::pool& pool,
                          const std::string& holder) {
@@ -194,22 +189,18 @@ void running_pools::begin_sweeps(const config::sweep_options& x) {
   options.retention = x.older;
   options.include_expired = x.include_expired;
   options.every = x.every;
-  options.observer = make_sweep_log(context_);
+  options.observer = context_.watch.add_vacuum();
   vacuum_ = checked(spawn_vacuum(*sys_, options), "sweep");
   // Do not wait a whole interval for the first sweep.
   post_anon(vacuum_, sweep_now{});
 }
 
 lease_actor running_pools::add_lease(const config::pool& x,
-                                     const std::string& label,
                                      lease_observer_ptr observer) {
   auto options = options_of(settings_, x, context_.watch.holder_id());
   options.max_state_bytes
     = std::min(options.max_state_bytes, context_.max_state_bytes);
-  // The log comes last, here and below, so that the metrics already include an
-  // event when its line appears.
-  options.observer = std::make_shared<lease_observers>(
-    std::move(observer), make_lease_log(context_, label, x.ttl));
+  options.observer = std::move(observer);
   return checked(spawn_lease(*sys_, store_, options), x.name);
 }
 
@@ -218,9 +209,7 @@ void running_pools::add_pool(const config::pool& x) {
   auto live = std::make_shared<live_settings>(x);
   pool_options slots;
   slots.work_ids = x.work;
-  auto lost = std::make_shared<lost_runs>();
-  slots.observer = std::make_shared<pool_observers>(
-    watched.slots, make_pool_log(context_, x.name, lost));
+  slots.observer = watched.events;
   auto done = retired_.extract(slots.work_ids, *slots.observer);
   if (!done.empty() && slots.work_ids.empty()) {
     done_[x.name] = x.work;
@@ -230,11 +219,11 @@ void running_pools::add_pool(const config::pool& x) {
                         {"dead", "0"}});
     return;
   }
-  slots.lease = add_lease(x, x.name, watched.leases);
-  slots.work = pool_workers(context_, live, lost, watched);
+  slots.lease = add_lease(x, watched.events);
+  slots.work = pool_workers(context_, live, watched);
   slots.timing = timing_of(x);
   slots.max_held = x.max_held;
-  slots.fleet = fleet_.options_for(x, watched.board);
+  slots.fleet = fleet_.options_for(x, watched);
   auto pool = checked(spawn_pool(*sys_, slots), x.name);
   activity_.begin();
   keeper_options keeping{x.name, slots.lease, &context_.log, &activity_,
@@ -247,16 +236,15 @@ void running_pools::add_pool(const config::pool& x) {
 void running_pools::add_election(const config::pool& x) {
   if (!fleet_reader_)
     fleet_reader_ = fleet_.spawn_reader(*sys_, store_);
-  auto board = context_.watch.add_election(x.name);
+  auto events = context_.watch.add_election(x);
   auto live = std::make_shared<live_settings>(x);
   leader_options options;
-  options.lease = add_lease(x, elections_label, board);
+  options.lease = add_lease(x, events);
   options.work = election_workers(context_, live);
   options.idle = x.idle;
   options.cleanup = x.cleanup;
   options.grace = timing_of(x).grace;
-  options.observer = std::make_shared<leader_observers>(
-    board, make_leader_log(context_, x.name));
+  options.observer = events;
   auto leader = checked(spawn_leader(*sys_, options), x.name);
   activity_.begin();
   elections_.push_back(

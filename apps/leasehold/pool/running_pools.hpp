@@ -85,8 +85,7 @@ private:
 
   void begin_sweeps(const config::sweep_options& x);
 
-  lease_actor add_lease(const config::pool& x, const std::string& label,
-                        lease_observer_ptr observer);
+  lease_actor add_lease(const config::pool& x, lease_observer_ptr observer);
 
   void add_pool(const config::pool& x);
 

@@ -21,10 +21,8 @@ std::unique_ptr<node> start_serving(caf::actor_system& sys, backend_actor store,
               {{"peer", peer}, {"detail", why}});
   };
   options.on_store = [&outages](ec code, const std::string& detail) {
-    result_info info;
-    info.code = code;
-    info.detail = detail;
-    outages.note(outage_log::call::acquire, info);
+    outages.read({.kind = event_kind::acquire,
+                  .result = {.code = code, .detail = detail}});
   };
   try {
     auto result = std::make_unique<node>(sys, std::move(store), options);

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "leasehold/config/options.hpp"
-#include "leasehold/log/log_observer.hpp"
+#include "leasehold/log/outage_log.hpp"
 #include "leasehold/network/node.hpp"
 
 #include <memory>

@@ -84,15 +84,15 @@ struct quarantine_rule {
 } // namespace
 
 worker_factory pool_workers(const pool_context& context, live_settings_ptr live,
-                            const std::shared_ptr<lost_runs>& lost,
                             const pool_watch& watched) {
   auto crashes = std::make_shared<crash_book>();
-  return [&context, live = std::move(live), lost, watched,
+  return [&context, live = std::move(live), watched,
           crashes](caf::actor_system& sys, assignment job) {
     auto settings = live->get();
     auto listener = logging_listener(context, settings);
     listener.on_exit = watched.on_exit;
-    listener.on_lost = [lost](const assignment& x) { lost->note(x.tok); };
+    listener.on_lost
+      = [note = watched.on_lost](const assignment& x) { note(x.tok); };
     listener.keeps_idle
       = quarantine_rule{context.log, settings, crashes, watched.on_quarantine};
     auto start = run_child(*settings, context.children, std::move(listener));

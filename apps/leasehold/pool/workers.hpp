@@ -4,7 +4,6 @@
 #pragma once
 
 #include "leasehold/pool/context.hpp"
-#include "leasehold/pool/event_log.hpp"
 #include "leasehold/pool/live_settings.hpp"
 #include "leasehold/work.hpp"
 
@@ -13,7 +12,6 @@
 namespace leasehold::app {
 
 worker_factory pool_workers(const pool_context& context, live_settings_ptr live,
-                            const std::shared_ptr<lost_runs>& lost,
                             const pool_watch& watched);
 
 worker_factory election_workers(const pool_context& context,

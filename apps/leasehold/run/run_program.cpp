@@ -5,7 +5,8 @@
 #include "leasehold/exit_code.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/lease_actor.hpp"
-#include "leasehold/log/log_observer.hpp"
+#include "leasehold/log/event_log.hpp"
+#include "leasehold/log/supervisor_log.hpp"
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/signals.hpp"
 #include "leasehold/run/leased_command.hpp"
@@ -75,12 +76,12 @@ process::supervisor_options supervisor_options_for(const run_settings& settings,
                     "processes it left behind (Ctrl-C stops them)",
                     printable(label), format_duration(left)));
     };
-  tell_of_trouble(options, log);
+  log_supervisor_problems(options, log);
   return options;
 }
 
 /// Connects the command to the actors, and runs the main thread's event loop.
-class run_program : public lease_observer {
+class run_program {
 public:
   run_program(const run_settings& settings, const backend::store_source& source,
               logger& log, std::vector<process::descriptor> passed,
@@ -95,7 +96,7 @@ public:
     // nop
   }
 
-  ~run_program() override {
+  ~run_program() {
     for (; !actors_.empty(); actors_.pop_back())
       caf::anon_send_exit(actors_.back(), caf::exit_reason::user_shutdown);
     driver_ = nullptr;
@@ -148,8 +149,7 @@ private:
     options.renew = settings_.renew;
     options.margin = settings_.margin;
     options.store_timeout = settings_.store_timeout;
-    // Not owning: we outlive the actors.
-    options.observer = {std::shared_ptr<void>{}, this};
+    options.observer = stream_events_to({[this](auto& x) { on_event(x); }});
     return options;
   }
 
@@ -171,34 +171,20 @@ private:
 
   // -- in the actors' threads -------------------------------------------------
 
-  void on_acquire(std::string_view, const token& tok, const prior&,
-                  const result_info& info) override {
-    if (info.code != ec::none)
-      return;
-    granted_at_ = steady_clock::now();
-    began_us_ = tok.expires_us() - settings_.ttl.count();
-  }
-
-  void on_checkpoint(const token&, std::size_t,
-                     const result_info& info) override {
-    outages_.note(outage_log::call::checkpoint, info);
-  }
-
-  void on_renew(const token&, int, duration, const result_info& info) override {
-    outages_.note(outage_log::call::other, info);
-  }
-
-  void on_release(const token&, exit_mode exit,
-                  const result_info& info) override {
-    outages_.note(outage_log::call::other, info);
-    if (info.code == ec::none)
-      command_.on_lease_released(exit);
-  }
-
-  void on_lost(const token& tok, const loss_report& loss) override {
-    command_.on_lease_lost(explain_loss(loss, settings_.ttl));
-    if (!settings_.on_lost.empty())
-      loop_.post([this, number = tok.number()] { start_hook(number); });
+  void on_event(const event_view& x) {
+    // The wait display reports the outages that an acquire meets.
+    if (x.kind != event_kind::acquire)
+      outages_.read(x);
+    if (x.kind == event_kind::acquire && x.result.code == ec::none) {
+      granted_at_ = steady_clock::now();
+      began_us_ = x.tok.expires_us() - settings_.ttl.count();
+    } else if (x.kind == event_kind::release && x.result.code == ec::none) {
+      command_.on_lease_released(x.exit);
+    } else if (x.kind == event_kind::lost) {
+      command_.on_lease_lost(explain_loss(x, settings_.ttl));
+      if (!settings_.on_lost.empty())
+        loop_.post([this, number = x.tok.number()] { start_hook(number); });
+    }
   }
 
   int on_term(term_report& x) {

@@ -1,25 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/event_stream.hpp"
 #include "leasehold/log/log.hpp"
-#include "leasehold/observer.hpp"
-#include "leasehold/process/supervisor.hpp"
 
 #include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <mutex>
-#include <string>
 
 namespace leasehold::app {
 
-/// Notes when the store stops answering, or refuses every claim, and when it
-/// works again: one line each, and one a minute in between with a count,
-/// however many leases ask. Shared by all pools of the process; thread-safe.
+/// Detects outages, in which the store does not answer or refuses every claim.
+/// Logs one line at the start, one a minute, and one at the end, however many
+/// leases are affected. Shared by all pools of the process; thread-safe.
 class outage_log {
 public:
-  enum class call : std::uint8_t { acquire, checkpoint, other };
-
   /// @param settled Time without failures before a probe may end an outage;
   /// longer than the pause between two attempts.
   explicit outage_log(logger& log, duration settled = std::chrono::seconds{10})
@@ -27,24 +23,27 @@ public:
     // nop
   }
 
-  void note(call what, const result_info& info);
+  /// Counts acquires, checkpoints, renewals and releases.
+  void read(const event_view& x);
 
   /// A health probe of the store has succeeded.
-  void note_good_look();
+  void note_good_probe();
 
   bool down() const noexcept {
     return down_;
   }
 
 private:
-  void go_down(const result_info& info);
+  void note_success();
+
+  void note_failure(const event_view& x);
 
   logger& log_;
   const duration settled_;
   std::atomic<bool> down_{false};
-  /// There are failures that may be an outage.
-  std::atomic<bool> doubtful_{false};
-  /// The kind of failure that was written down last.
+  /// Calls have failed, which may be an outage.
+  std::atomic<bool> suspected_{false};
+  /// The last logged failure was a refusal, not a missing answer.
   bool refused_ = false;
   std::mutex mtx_;
   std::chrono::steady_clock::time_point since_;
@@ -52,11 +51,5 @@ private:
   std::chrono::steady_clock::time_point last_failure_;
   std::uint64_t failures_ = 0;
 };
-
-/// Why a lease was lost, and what to do about it.
-std::string explain_loss(const loss_report& report, duration ttl);
-
-/// Makes a supervisor log the problems that need an operator.
-void tell_of_trouble(process::supervisor_options& options, logger& log);
 
 } // namespace leasehold::app

@@ -1,0 +1,300 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The calls of all observer interfaces as one stream of events (ADR 56).
+#pragma once
+
+#include "leasehold/fleet/options.hpp"
+#include "leasehold/observer.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace leasehold {
+
+/// The observer member that an event stands for. Each kind lists the fields of
+/// event_view that it sets, besides `tok` and `work_id`.
+enum class event_kind : std::uint8_t {
+  // lease_observer, in the order of lease_event_kind
+  acquire,         ///< `found`, `result`
+  checkpoint,      ///< `result`, `state_bytes`
+  renew,           ///< `result`, `attempt`, `window_left`
+  release,         ///< `result`, `exit`
+  read_checkpoint, ///< `found`, `result`
+  forget,          ///< `result`
+  fenced,          ///< `result.code`, `operation`
+  window_low,      ///< `result.detail`, `attempt` (failures), `window_left`
+  window_safe,     ///< `window_left`
+  lost,            ///< `result`, `attempt` (failures), `span` (unconfirmed)
+  overrun,         ///< `result.code`
+  // pool_observer, in the order of slot_event_kind
+  slot_acquired, ///< `found`
+  slot_lost,     ///< `result`
+  slot_backoff,  ///< `result`, `span` (the pause)
+  slot_released, ///< `exit`
+  slot_retired,  ///< No further fields.
+  slot_dead,     ///< `result`
+  slot_stuck,    ///< `span` (the grace time)
+  // leader_observer, in the order of leader_event_kind
+  elected,      ///< `found`
+  leader_lost,  ///< `result`
+  relinquished, ///< `exit`
+  // vacuum_observer
+  sweep, ///< `result`, `span` (the retention), `include_expired`, `deleted`
+  // fleet::observer
+  fleet_view,      ///< `view`
+  fleet_share,     ///< `members`, `share`
+  fleet_wish,      ///< `wish`, `in_force`
+  fleet_elsewhere, ///< No further fields.
+  fleet_interrupt, ///< `result.detail`, `reason`
+  fleet_warning,   ///< `result`
+};
+
+/// The arguments of one observer call. It borrows them, so it allocates nothing
+/// and is valid only during the call.
+struct event_view {
+  static inline const token no_token{};
+  static inline const prior no_prior{};
+
+  event_kind kind = event_kind::acquire;
+  /// Empty if the event concerns no lease.
+  const token& tok = no_token;
+  std::string_view work_id = tok.work_id();
+  const prior& found = no_prior;
+  /// The outcome of an operation, or the cause of a loss or failure.
+  result_info result{};
+  exit_mode exit = exit_mode::none;
+  std::uint64_t state_bytes = 0;
+  int attempt = 0;
+  duration window_left{0};
+  duration span{0};
+  std::string_view operation{};
+  bool include_expired = false;
+  std::uint64_t deleted = 0;
+  const fleet::view* view = nullptr;
+  std::uint32_t members = 0;
+  std::uint32_t share = 0;
+  const fleet::wish* wish = nullptr;
+  bool in_force = false;
+  release_reason reason = release_reason::none;
+};
+
+/// Identifies one lease in a map. The token number alone does not, because
+/// units may share it.
+using lease_key = std::pair<std::int64_t, std::string>;
+
+inline lease_key lease_key_of(const token& tok) {
+  return {tok.number(), tok.work_id()};
+}
+
+/// Turns each call of the observers of leases, pools, leaders and vacuums into
+/// one call of `on_event`.
+class event_adapter : public lease_observer,
+                      public pool_observer,
+                      public leader_observer,
+                      public vacuum_observer {
+public:
+  /// Runs in the actor that reports the event, so in several threads at once.
+  /// Must return quickly and must not throw.
+  virtual void on_event(const event_view& x) = 0;
+
+  void on_acquire(std::string_view work_id, const token& tok,
+                  const prior& found, const result_info& info) override {
+    on_event({event_kind::acquire, tok, work_id, found, info});
+  }
+
+  void on_checkpoint(const token& tok, std::size_t state_bytes,
+                     const result_info& info) override {
+    on_event({.kind = event_kind::checkpoint,
+              .tok = tok,
+              .result = info,
+              .state_bytes = state_bytes});
+  }
+
+  void on_renew(const token& tok, int attempt, duration left,
+                const result_info& info) override {
+    on_event({.kind = event_kind::renew,
+              .tok = tok,
+              .result = info,
+              .attempt = attempt,
+              .window_left = left});
+  }
+
+  void on_release(const token& tok, exit_mode mode,
+                  const result_info& info) override {
+    on_event(
+      {.kind = event_kind::release, .tok = tok, .result = info, .exit = mode});
+  }
+
+  void on_read_checkpoint(const token& tok, const prior& found,
+                          const result_info& info) override {
+    on_event({event_kind::read_checkpoint, tok, tok.work_id(), found, info});
+  }
+
+  void on_forget(const token& tok, const result_info& info) override {
+    on_event({.kind = event_kind::forget, .tok = tok, .result = info});
+  }
+
+  void on_fenced(const token& tok, std::string_view operation) override {
+    on_event({.kind = event_kind::fenced,
+              .tok = tok,
+              .result = {.code = ec::fenced},
+              .operation = operation});
+  }
+
+  void on_window_low(const token& tok, duration left, int attempts,
+                     std::string_view last_error) override {
+    on_event({.kind = event_kind::window_low,
+              .tok = tok,
+              .result = {.detail = last_error},
+              .attempt = attempts,
+              .window_left = left});
+  }
+
+  void on_window_safe(const token& tok, duration left) override {
+    on_event(
+      {.kind = event_kind::window_safe, .tok = tok, .window_left = left});
+  }
+
+  void on_lost(const token& tok, const loss_report& report) override {
+    on_event({.kind = event_kind::lost,
+              .tok = tok,
+              .result = {report.cause, report.also, report.last_error},
+              .attempt = static_cast<int>(report.attempts.size()),
+              .span = report.silent_for});
+  }
+
+  void on_overrun(const token& tok, ec cause) override {
+    on_event({.kind = event_kind::overrun, .tok = tok, .result = {cause}});
+  }
+
+  void on_slot_acquired(const token& tok, const prior& found) override {
+    on_event({.kind = event_kind::slot_acquired, .tok = tok, .found = found});
+  }
+
+  void on_slot_lost(const token& tok, ec cause,
+                    std::string_view detail) override {
+    on_event({.kind = event_kind::slot_lost,
+              .tok = tok,
+              .result = {.code = cause, .detail = detail}});
+  }
+
+  void on_slot_backoff(std::string_view work_id, const token& tok, ec cause,
+                       std::string_view detail, duration pause) override {
+    on_event({.kind = event_kind::slot_backoff,
+              .tok = tok,
+              .work_id = work_id,
+              .result = {.code = cause, .detail = detail},
+              .span = pause});
+  }
+
+  void on_slot_released(const token& tok, exit_mode mode) override {
+    on_event({.kind = event_kind::slot_released, .tok = tok, .exit = mode});
+  }
+
+  void on_slot_retired(const token& tok) override {
+    on_event({.kind = event_kind::slot_retired, .tok = tok});
+  }
+
+  void on_slot_dead(std::string_view work_id, ec cause,
+                    std::string_view detail) override {
+    on_event({.kind = event_kind::slot_dead,
+              .work_id = work_id,
+              .result = {.code = cause, .detail = detail}});
+  }
+
+  void on_slot_stuck(const token& tok, duration since) override {
+    on_event({.kind = event_kind::slot_stuck, .tok = tok, .span = since});
+  }
+
+  void on_elected(const token& tok, const prior& found) override {
+    on_event({.kind = event_kind::elected, .tok = tok, .found = found});
+  }
+
+  void on_lost(const token& tok, ec cause, std::string_view detail) override {
+    on_event({.kind = event_kind::leader_lost,
+              .tok = tok,
+              .result = {.code = cause, .detail = detail}});
+  }
+
+  void on_relinquished(const token& tok, exit_mode mode) override {
+    on_event({.kind = event_kind::relinquished, .tok = tok, .exit = mode});
+  }
+
+  void on_sweep(duration retention, bool include_expired, std::uint64_t deleted,
+                const result_info& info) override {
+    on_event({.kind = event_kind::sweep,
+              .result = info,
+              .span = retention,
+              .include_expired = include_expired,
+              .deleted = deleted});
+  }
+};
+
+/// Same rules as event_adapter::on_event.
+using event_reader = std::function<void(const event_view&)>;
+
+/// An observer of every kind, the fleet's included, that passes each event to
+/// its readers, in their order:
+///
+///     auto events = stream_events_to({count, print});
+///     lease_options.observer = pool_options.observer = events;
+class event_stream final : public event_adapter, public fleet::observer {
+public:
+  explicit event_stream(std::vector<event_reader> readers)
+    : readers_(std::move(readers)) {
+    // nop
+  }
+
+  void on_event(const event_view& x) override {
+    for (auto& read : readers_)
+      read(x);
+  }
+
+  void on_view(const fleet::view& all) override {
+    on_event({.kind = event_kind::fleet_view, .view = &all});
+  }
+
+  void on_share(std::uint32_t members, std::uint32_t share) override {
+    on_event(
+      {.kind = event_kind::fleet_share, .members = members, .share = share});
+  }
+
+  void on_wish(const fleet::wish& wish, bool in_force) override {
+    on_event(
+      {.kind = event_kind::fleet_wish, .wish = &wish, .in_force = in_force});
+  }
+
+  void on_elsewhere(std::string_view work_id) override {
+    on_event({.kind = event_kind::fleet_elsewhere, .work_id = work_id});
+  }
+
+  void on_interrupt(std::string_view work_id, release_reason reason,
+                    std::string_view detail) override {
+    on_event({.kind = event_kind::fleet_interrupt,
+              .work_id = work_id,
+              .result = {.detail = detail},
+              .reason = reason});
+  }
+
+  void on_warning(ec code, std::string_view detail) override {
+    on_event({.kind = event_kind::fleet_warning,
+              .result = {.code = code, .detail = detail}});
+  }
+
+private:
+  const std::vector<event_reader> readers_;
+};
+
+using event_stream_ptr = std::shared_ptr<event_stream>;
+
+/// An event_stream, ready to be assigned to all kinds of observer.
+inline event_stream_ptr stream_events_to(std::vector<event_reader> readers) {
+  return std::make_shared<event_stream>(std::move(readers));
+}
+
+} // namespace leasehold

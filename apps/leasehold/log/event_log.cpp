@@ -1,0 +1,223 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/log/event_log.hpp"
+
+#include "leasehold/text/quantity.hpp"
+
+#include <fmt/format.h>
+
+namespace leasehold::app {
+
+namespace {
+
+log_field work_field(const event_view& x, std::string_view key = "work") {
+  return {key, std::string{x.work_id}};
+}
+
+log_field token_field(const event_view& x) {
+  return {"token", x.tok.empty() ? "-" : std::to_string(x.tok.number())};
+}
+
+log_field code_field(const event_view& x, std::string_view key) {
+  return {key, to_string(x.result.code)};
+}
+
+log_field detail_field(const event_view& x, std::string_view key = "detail") {
+  return {key, std::string{x.result.detail}};
+}
+
+log_field holder_field(const prior& x) {
+  return {"prior_holder", x.holder_id.empty() ? "-" : x.holder_id};
+}
+
+log_field size_field(const prior& x) {
+  return {"state_bytes", std::to_string(x.state ? x.state->size() : 0)};
+}
+
+} // namespace
+
+void event_log::read(const event_view& x) {
+  using kind = event_kind;
+  auto is_ok = x.result.code == ec::none;
+  // Acquires, checkpoints and renewals come by the thousand, so their fields
+  // are built only for lines that are shown.
+  auto is_verbose = log_.shows(log_level::debug);
+  switch (x.kind) {
+    case kind::acquire:
+      return write_refusal(x);
+    case kind::checkpoint:
+      if (is_verbose && is_ok)
+        log_.write(log_level::debug, "checkpointed",
+                   {pool_,
+                    work_field(x),
+                    token_field(x),
+                    {"bytes", std::to_string(x.state_bytes)}});
+      return;
+    case kind::renew:
+      if (is_verbose)
+        log_.write(log_level::debug, is_ok ? "renewed" : "renew_failing",
+                   {pool_,
+                    work_field(x),
+                    {"attempt", std::to_string(x.attempt)},
+                    {"left", approximate(x.window_left)},
+                    code_field(x, "error")});
+      return;
+    case kind::window_low:
+      return log_.write(log_level::warning, "window_low",
+                        {pool_,
+                         work_field(x),
+                         {"left", approximate(x.window_left)},
+                         {"attempts", std::to_string(x.attempt)},
+                         detail_field(x, "last_error")});
+    case kind::window_safe:
+      return log_.write(
+        log_level::info, "window_safe",
+        {pool_, work_field(x), {"left", approximate(x.window_left)}});
+    case kind::lost:
+      return log_.write(log_level::warning, "lost",
+                        {pool_,
+                         work_field(x),
+                         token_field(x),
+                         code_field(x, "reason"),
+                         {"unconfirmed_for", approximate(x.span)},
+                         {"attempts", std::to_string(x.attempt)},
+                         detail_field(x, "last_error"),
+                         {"detail", explain_loss(x, ttl_)}});
+    case kind::slot_acquired:
+      // A takeover resumes the work of a holder that never released it.
+      return log_.write(log_level::info,
+                        x.found.exit == exit_mode::expired ? "takeover"
+                                                           : "acquired",
+                        {pool_,
+                         work_field(x),
+                         token_field(x),
+                         {"prior", to_string(x.found.exit)},
+                         holder_field(x.found),
+                         size_field(x.found),
+                         {"prior_reason", to_string(x.found.reason)}});
+    case kind::slot_lost:
+      take_lost_run(x.tok);
+      return write_stopped(x, x.result.code);
+    case kind::slot_backoff:
+      return write_backoff(x);
+    case kind::slot_released:
+      return log_.write(
+        log_level::info, "released",
+        {pool_, work_field(x), token_field(x), {"exit", to_string(x.exit)}});
+    case kind::slot_retired:
+      return log_.write(log_level::info, "retired", {pool_, work_field(x)});
+    case kind::slot_dead:
+      return log_.write(
+        log_level::error, "dead",
+        {pool_, work_field(x), code_field(x, "reason"), detail_field(x)});
+    case kind::slot_stuck:
+      return log_.write(
+        log_level::error, "stuck",
+        {pool_, work_field(x), token_field(x), {"for", approximate(x.span)}});
+    case kind::elected:
+      return log_.write(log_level::info, "elected",
+                        {work_field(x, "election"),
+                         token_field(x),
+                         {"prior", to_string(x.found.exit)},
+                         holder_field(x.found),
+                         size_field(x.found),
+                         {"prior_reason", to_string(x.found.reason)}});
+    case kind::leader_lost:
+      return log_.write(
+        log_level::info, "stopped",
+        {work_field(x, "election"), token_field(x), code_field(x, "reason")});
+    case kind::relinquished:
+      return log_.write(log_level::info, "relinquished",
+                        {work_field(x, "election"),
+                         token_field(x),
+                         {"exit", to_string(x.exit)}});
+    case kind::sweep:
+      if (!is_ok)
+        return log_.write(log_level::warning, "sweep_failed",
+                          {code_field(x, "error"), detail_field(x)});
+      return log_.write(x.deleted > 0 ? log_level::info : log_level::debug,
+                        "swept", {{"deleted", std::to_string(x.deleted)}});
+    case kind::fleet_share:
+      // The share alone changes with every unit that retires.
+      return log_.write(members_.exchange(x.members) != x.members
+                          ? log_level::info
+                          : log_level::debug,
+                        "share",
+                        {pool_,
+                         {"members", std::to_string(x.members)},
+                         {"share", std::to_string(x.share)}});
+    case kind::fleet_interrupt:
+      return log_.write(log_level::info, "interrupted",
+                        {pool_,
+                         work_field(x),
+                         {"reason", to_string(x.reason)},
+                         detail_field(x)});
+    default:
+      return;
+  }
+}
+
+void event_log::note_lost_run(const token& tok) {
+  std::lock_guard guard{mtx_};
+  lost_runs_.insert(lease_key_of(tok));
+}
+
+bool event_log::take_lost_run(const token& tok) {
+  std::lock_guard guard{mtx_};
+  return lost_runs_.erase(lease_key_of(tok)) > 0;
+}
+
+void event_log::write_refusal(const event_view& x) {
+  // The first such line explains why a restarted pool does nothing.
+  if (x.result.code == ec::not_due)
+    log_.write(logged_not_due_.exchange(true) ? log_level::debug
+                                              : log_level::info,
+               "not_due", {pool_, work_field(x), detail_field(x)});
+  else if (x.result.code == ec::lease_held && log_.shows(log_level::debug))
+    log_.write(log_level::debug, "held", {pool_, work_field(x)});
+}
+
+void event_log::write_backoff(const event_view& x) {
+  auto cause = x.result.code;
+  auto is_lost = take_lost_run(x.tok);
+  if (is_lost)
+    write_stopped(x, ec::lease_window_exhausted);
+  // An outage affects all units alike and is logged once.
+  auto is_known
+    = (x.tok.empty() && (is_outage(cause) || cause == ec::store_failed))
+      || (is_lost && outages_.down());
+  log_.write(is_known ? log_level::debug : log_level::warning, "backoff",
+             {pool_,
+              work_field(x),
+              token_field(x),
+              code_field(x, "reason"),
+              detail_field(x),
+              {"again_in", approximate(x.span)}});
+}
+
+void event_log::write_stopped(const event_view& x, ec cause) {
+  log_.write(
+    log_level::info, "stopped",
+    {pool_, work_field(x), token_field(x), {"reason", to_string(cause)}});
+}
+
+std::string explain_loss(const event_view& loss, duration ttl) {
+  if (loss.result.code == ec::fenced)
+    return "someone else holds it now, it was revoked (leasehold break), or "
+           "its record was deleted; see leasehold show";
+  // The renewal succeeded, but only after the worker had given up the lease.
+  if (loss.result.also == ec::none && loss.attempt == 0
+      && loss.span < ttl - ttl / 4)
+    return "the store confirmed a renewal only after the command had to be "
+           "stopped; a longer ttl tolerates such delays";
+  auto time = approximate(loss.span);
+  // Failed and unanswered attempts both count, so none was sent.
+  if (loss.attempt == 0)
+    return fmt::format(
+      "the machine was asleep, or leasehold was stopped: nothing was renewed "
+      "for {}; a longer ttl tolerates such pauses",
+      time);
+  return fmt::format("no renewal was confirmed for {}: {}", time,
+                     loss.result.detail);
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/event_stream.hpp"
+#include "leasehold/log/log.hpp"
+#include "leasehold/log/outage_log.hpp"
+
+#include <atomic>
+#include <cstdint>
+#include <mutex>
+#include <set>
+#include <string>
+#include <utility>
+
+namespace leasehold::app {
+
+/// Writes the events of one pool, election or vacuum as the log lines of
+/// docs/reference/logs.md. Thread-safe.
+class event_log {
+public:
+  /// @param pool The `pool` field of lines about leases and slots.
+  event_log(logger& log, const outage_log& outages, std::string pool,
+            duration ttl)
+    : log_(log), outages_(outages), pool_{"pool", std::move(pool)}, ttl_(ttl) {
+    // nop
+  }
+
+  void read(const event_view& x);
+
+  /// Marks a run whose work ended because its lease was lost. If its slot then
+  /// reports only a backoff, the log still gets a `stopped` line.
+  void note_lost_run(const token& tok);
+
+private:
+  void write_refusal(const event_view& x);
+
+  void write_backoff(const event_view& x);
+
+  void write_stopped(const event_view& x, ec cause);
+
+  /// Removes the mark of note_lost_run, and returns whether there was one.
+  bool take_lost_run(const token& tok);
+
+  logger& log_;
+  const outage_log& outages_;
+  const log_field pool_;
+  const duration ttl_;
+  std::atomic<bool> logged_not_due_{false};
+  std::atomic<std::uint32_t> members_{1};
+  std::mutex mtx_;
+  std::set<lease_key> lost_runs_;
+};
+
+/// The cause of an event_kind::lost for operators, with the next step.
+std::string explain_loss(const event_view& loss, duration ttl);
+
+} // namespace leasehold::app

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/log/outage_log.hpp"
+
+#include "leasehold/text/quantity.hpp"
+
+#include <string>
+
+namespace leasehold::app {
+
+namespace {
+
+using std::chrono::steady_clock;
+
+// Sessions come back one by one: the store is up when no call has failed for
+// as long as one of them may wait before it connects again.
+constexpr std::chrono::seconds recovery_time{1};
+
+} // namespace
+
+void outage_log::read(const event_view& x) {
+  auto is_acquire = x.kind == event_kind::acquire;
+  if (!is_acquire && x.kind != event_kind::checkpoint
+      && x.kind != event_kind::renew && x.kind != event_kind::release)
+    return;
+  // A permanent failure of a claim will hit every unit of work; that of another
+  // call may concern its own lease only.
+  auto code = x.result.code;
+  if (is_outage(code) || (is_acquire && code == ec::store_failed))
+    note_failure(x);
+  else
+    note_success();
+}
+
+void outage_log::note_good_probe() {
+  {
+    // A store that serves reads may still refuse writes.
+    std::lock_guard guard{mtx_};
+    if (refused_ || steady_clock::now() - last_failure_ < settled_)
+      return;
+  }
+  note_success();
+}
+
+void outage_log::note_success() {
+  // The common case, thousands of times a second, takes no lock.
+  if (!suspected_.load(std::memory_order_relaxed))
+    return;
+  std::lock_guard guard{mtx_};
+  if (down_ && steady_clock::now() - last_failure_ < recovery_time)
+    return;
+  suspected_ = false;
+  if (down_.exchange(false))
+    log_.write(log_level::info, "store_up",
+               {{"after", elapsed(last_failure_ - since_)},
+                {"failed_calls", std::to_string(failures_)}});
+  failures_ = 0;
+}
+
+void outage_log::note_failure(const event_view& x) {
+  std::lock_guard guard{mtx_};
+  last_failure_ = steady_clock::now();
+  if (failures_++ == 0)
+    since_ = last_failure_;
+  suspected_ = true;
+  // A disk that is nearly full refuses a big state and nothing else.
+  if (x.kind == event_kind::checkpoint && failures_ == 1)
+    return;
+  auto refused = x.result.code == ec::store_failed;
+  auto level = refused ? log_level::error : log_level::warning;
+  log_field detail{"detail", std::string{x.result.detail}};
+  if (!down_.exchange(true) || refused != refused_) {
+    refused_ = refused;
+    last_line_ = last_failure_;
+    log_.write(level, "store_down",
+               {{"error", to_string(x.result.code)}, detail});
+  } else if (last_failure_ - last_line_ >= std::chrono::minutes{1}) {
+    last_line_ = last_failure_;
+    log_.write(level, "store_down",
+               {{"for", elapsed(last_failure_ - since_)},
+                {"failed_calls", std::to_string(failures_)},
+                detail});
+  }
+}
+
+} // namespace leasehold::app
