@@ -6,3 +6,6 @@
 
 # Markdown indents code by four spaces, the headers by two.
 s|^( *///)   |\1     |
+
+# Doxygen garbles the end of a block comment in sample code.
+s|^( *///.*)/\* (.*) \*/|\1\2|

@@ -16,65 +16,66 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr int last_step = 6;
-
-// Puts all steps into its mailbox at once. It never looks at its lease.
-caf::behavior do_steps(caf::event_based_actor* self, const assignment& job,
-                       const caf::actor& freezer) {
-  for (auto n = std::stoi(job.found.state.value_or("0")); n < last_step;)
+// README.md shows this function.
+caf::behavior do_steps(caf::event_based_actor* self, const assignment& job) {
+  self->attach_functor([name = job.tok.holder_id()](const caf::error& why) {
+    if (why)
+      std::cout << name << " is down: " << to_string(code_of(why)) << '\n';
+  });
+  for (auto n = std::stoi(job.found.state.value_or("0")); n < 6;)
     post(self, ++n).send(caf::actor{self});
   return {[=](int step) {
     std::cout << job.tok.holder_id() << ": step " << step << '\n';
     checkpoint(self, job, std::to_string(step)).await([=](confirmation) {
-      if (step == last_step)
+      if (step == 6)
         finish(self, job, retired());
-      else if (step == 3 && freezer)
-        post(self, step).request(freezer, caf::infinite).await([] {});
     });
   }};
 }
 
 // Stands in for a long pause: of a virtual machine, or for swapping.
-caf::behavior freeze_process() {
-  return {[](int) { std::raise(SIGSTOP); }};
-}
+class freeze_after_step_3 : public lease_observer {
+public:
+  void on_checkpoint(const token&, std::size_t, const result_info&) override {
+    if (++checkpoints_ == 3)
+      std::raise(SIGSTOP);
+  }
 
-void run_once(caf::actor_system& sys, const char* url, const char* holder,
-              worker_factory work) {
-  lease_options who;
-  who.holder_id = holder;
-  who.ttl = 3s;
-  who.margin = 500ms;
+private:
+  int checkpoints_ = 0;
+};
+
+void run_once(const char* url, lease_options holder, worker_factory work) {
+  holder.ttl = 3s;
+  holder.margin = 500ms;
+  lease_system sys;
   runner_options options;
-  options.lease = *open_lease(sys, url, who);
+  options.lease = *open_lease(sys, url, holder);
   options.work = std::move(work);
   caf::scoped_actor self{sys};
   post(self, run_work{.work_id = "report", .wait = true})
     .request(*spawn_runner(sys, options), caf::infinite)
-    .receive([&](run_result) { std::cout << holder << " is done\n"; },
-             [](const caf::error&) { /* the down message has said why */ });
+    .receive([&](run_result) { std::cout << holder.holder_id << " is done\n"; },
+             [](const caf::error&) { /* the worker has printed the reason */ });
 }
 
 void holder_a(const char* url) {
-  lease_system sys;
-  auto work = worker_from([&sys](caf::event_based_actor* self, assignment job) {
-    self->attach_functor([](const caf::error& why) {
-      std::cout << "a: the worker is down: " << to_string(code_of(why)) << '\n';
-    });
-    return do_steps(self, job, sys.spawn(freeze_process));
-  });
-  run_once(sys, url, "a", work);
+  lease_options holder;
+  holder.holder_id = "a";
+  holder.observer = std::make_shared<freeze_after_step_3>();
+  run_once(url, holder, worker_from(do_steps));
 }
 
 void holder_b(const char* url, pid_t a) {
-  lease_system sys;
+  lease_options holder;
+  holder.holder_id = "b";
   auto work = worker_from([a](caf::event_based_actor* self, assignment job) {
     std::cout << "b has the lease, and a is fenced\na is thawed\n";
     kill(a, SIGCONT);
     waitpid(a, nullptr, 0); // Only so that the lines of both keep their order.
-    return do_steps(self, job, nullptr);
+    return do_steps(self, job);
   });
-  run_once(sys, url, "b", work);
+  run_once(url, holder, work);
 }
 
 } // namespace

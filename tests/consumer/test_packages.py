@@ -77,7 +77,7 @@ class Packages(BuildTest):
         took = time.monotonic() - began
         print(f"from the package to a takeover: {took:.1f} s", file=sys.stderr)
         self.assertEqual({int(x) for x in re.findall(r"invoice (\d+)", got)},
-                         set(range(1, 21)))
+                         set(range(1, 6)))
         self.assertRegex(got, r"(?s)succeeded.*crashed")
         if "LEASEHOLD_TEST_TIMES" in os.environ:
             self.assertLess(took, 60)

@@ -2,9 +2,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """The status page as a person sees it, in headless Chromium.
 
-in_browser.py PROGRAM FOLDER leaves its screenshots in FOLDER.
+in_browser.py PROGRAM FOLDER leaves its screenshots in FOLDER. The README's
+picture, docs/status-page.png, is a copy of status-page.png there.
 """
 
+import base64
 import itertools
 import math
 import os
@@ -107,6 +109,16 @@ class Page(troubles.TroubledFleet):
         self.browser.save_screenshot(f"{self.screenshots}/{name}.png")
         return height
 
+    def save_readme_picture(self, address):
+        """The page, down to the eighth unit of the timeline."""
+        self.visit(address + "/?span=1m", "minute")
+        height = math.ceil(self.look(".unit:not(.head)")[7]["bottom"])
+        picture = self.browser.execute_cdp_cmd("Page.captureScreenshot", {
+            "clip": {"x": 0, "y": 0, "width": DESKTOP[0], "height": height,
+                     "scale": 1}})
+        with open(f"{self.screenshots}/status-page.png", "wb") as f:
+            f.write(base64.b64decode(picture["data"]))
+
     def open(self, url):
         def is_shown():
             self.browser.get(url)
@@ -167,6 +179,7 @@ class Page(troubles.TroubledFleet):
             self.find(".past", "succeeded cron-1")
             self.find(".past", "1h ✗ failed cron-1 .* exited with 28")
         self.assertLess(backgrounds[1], backgrounds[0] / 4)
+        self.save_readme_picture(address)
         self.open(address)
         self.open(self.target("node-a"))
         self.assertEqual(len(self.look(".unit:not(.head)")), 10)

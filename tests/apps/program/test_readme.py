@@ -17,26 +17,42 @@ def samples(page, language):
         return re.findall(rf"```{language}\n(.*?)```", f.read(), re.S)
 
 
+def without_numbers(output):
+    """The distinct lines, without what differs from one run to the next."""
+    return {" ".join(re.sub(r"\d[\d.:-]*(ms|s)?", "N", x).split())
+            for x in output.splitlines()}
+
+
 class Readme(worlds.ProgramTest):
     def test_the_first_sample_resumes_from_its_checkpoint(self):
         # The first line selects the store, and each test has its own.
         export, script = samples("README.md", "sh")[0].split("\n", 1)
         self.assertIn("LEASEHOLD_STORE=", export)
 
-        def invoices():
+        def output():
             # Inside a run, the program is on the PATH.
-            got = self.world.run("run", "readme", "--", "env",
+            got = self.world.run("run", "readme", "--", "env", "TZ=UTC",
                                  f"LEASEHOLD_STORE={self.world.url}",
-                                 "sh", "-c", script, limit=60)
-            self.assertEqual(got.code, 0, got.err)
-            return [int(x) for x in re.findall(r"invoice (\d+)", got.out)]
+                                 "sh", "-c", "exec 2>&1\n" + script, limit=60)
+            self.assertEqual(got.code, 0, got.out + got.err)
+            return got.out
 
-        first = invoices()
-        self.assertEqual(sorted(set(first)), list(range(1, 21)))
-        self.assertLessEqual(len(first), 21)
+        def invoices(text):
+            return [int(x) for x in re.findall(r"invoice (\d+)", text)]
+
+        first = output()
+        self.assertEqual(sorted(set(invoices(first))), [1, 2, 3, 4, 5])
+        self.assertLessEqual(len(invoices(first)), 6)
+        self.assertEqual(without_numbers(first),
+                         without_numbers(samples("README.md", "text")[0]))
         self.world.run("run", "invoices", "--", "sh", "-c",
-                       "echo 18 | leasehold checkpoint put")
-        self.assertEqual(invoices(), [19, 20])
+                       "echo 4 | leasehold checkpoint put")
+        self.assertEqual(invoices(output()), [5])
+
+    def test_the_output_of_the_actor_is_that_of_the_example(self):
+        with open(f"{worlds.ROOT}/examples/frozen-holder/expected.txt",
+                  encoding="utf-8") as f:
+            self.assertIn(f.read(), samples("README.md", "text"))
 
 
 class Snippets(worlds.ProgramTest):
