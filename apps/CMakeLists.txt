@@ -31,9 +31,19 @@ leasehold_unity(leasehold_app)
 target_compile_definitions(leasehold_app PUBLIC
   LEASEHOLD_VERSION="${PROJECT_VERSION}" LEASEHOLD_BUILT_ON_CAF="${CAF_VERSION}")
 target_link_libraries(leasehold_app
-  PUBLIC leasehold_process leasehold::network leasehold::config
-  PRIVATE CLI11::CLI11 fmt::fmt nlohmann_json::nlohmann_json
+  PUBLIC leasehold_process leasehold::network leasehold::config fmt::fmt
+  PRIVATE CLI11::CLI11 nlohmann_json::nlohmann_json
           prometheus-cpp::core Microhttpd::microhttpd leasehold_warnings)
+
+# The style sheets of the pages, as string literals for http/document.cpp.
+foreach(sheet document.css fleet.css)
+  set_property(DIRECTORY APPEND PROPERTY
+    CMAKE_CONFIGURE_DEPENDS "leasehold/http/${sheet}")
+  file(READ "leasehold/http/${sheet}" css)
+  file(CONFIGURE OUTPUT "styles/${sheet}.inc" CONTENT [[R"css(@css@)css"]] @ONLY)
+endforeach()
+target_include_directories(leasehold_app PRIVATE
+  "${CMAKE_CURRENT_BINARY_DIR}/styles")
 
 add_executable(leasehold leasehold/main.cpp)
 include(libraries/on_demand.cmake)

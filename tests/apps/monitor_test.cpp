@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/client.hpp"
+#include "leasehold/http/fleet_page.hpp"
 #include "leasehold/http/page.hpp"
 #include "leasehold/http/server.hpp"
+#include "leasehold/http/unit_page.hpp"
 #include "leasehold/log/log.hpp"
 #include "leasehold/log/outage_log.hpp"
 #include "leasehold/metrics/metrics.hpp"
@@ -380,9 +382,64 @@ BOOST_AUTO_TEST_SUITE_END()
 BOOST_AUTO_TEST_SUITE(http_suite)
 
 BOOST_AUTO_TEST_CASE(nothing_in_an_id_is_markup) {
-  BOOST_TEST(http::escape_html("<a href=\"x\" b='c'>&")
+  BOOST_TEST(http::html{"<a href=\"x\" b='c'>&"}.source()
              == "&lt;a href=&quot;x&quot; b=&#39;c&#39;&gt;&amp;");
-  BOOST_TEST(http::escape_html("a\nb\x1b") == "a\\nb\\u001b");
+  BOOST_TEST(http::html{"a\nb\x1b"}.source() == "a\\nb\\u001b");
+}
+
+BOOST_AUTO_TEST_CASE(only_the_pattern_is_markup) {
+  using http::markup;
+  std::string text = "<{}>";
+  BOOST_TEST(
+    markup("<b>{}{}{}</b>", text, std::string_view{text}, "<{}>").source()
+    == "<b>&lt;{}&gt;&lt;{}&gt;&lt;{}&gt;</b>");
+  BOOST_TEST((markup("<br>") + text + "&").source() == "<br>&lt;{}&gt;&amp;");
+  // A fragment is not escaped again.
+  BOOST_TEST(markup("<p>{} {:.1f}</p>", markup("<b>{}</b>", "&"), 0.5).source()
+             == "<p><b>&amp;</b> 0.5</p>");
+}
+
+BOOST_AUTO_TEST_CASE(hostile_text_stays_text_on_the_pages_of_the_fleet) {
+  std::string evil = "\"'><script>";
+  constexpr std::int64_t now_us = 1'000'000'000;
+  auto all = std::make_shared<fleet::overview>();
+  all->fleet.now_us = now_us;
+  all->fleet.members.push_back(
+    {.pool = evil, .holder_id = evil, .version = evil});
+  all->fleet.wishes.push_back({.subject = evil, .by = evil, .reason = evil});
+  // Enough units for the map and a second page, in every condition.
+  for (std::size_t i = 10; i < 70; ++i) {
+    auto& unit = all->units.emplace_back();
+    unit.work_id = evil + std::to_string(i);
+    unit.pool = evil;
+    unit.condition
+      = static_cast<fleet::unit_condition>(i % fleet::unit_condition_count);
+    unit.runs.push_back({evil, 3, run_ending::running, now_us - 1000});
+    unit.runs.push_back(
+      {evil, 2, run_ending::failed, now_us - 3000, now_us - 2000});
+    unit.runs.back().note.detail = evil;
+    unit.runs.push_back(
+      {evil + "2", 1, run_ending::crashed, now_us - 5000, now_us - 4000});
+  }
+  fleet_snapshot seen{all, {ec::unavailable, ec::none, evil}, evil};
+  http::holder_colors colors;
+  colors.update(*all);
+  auto check = [](const std::string& page) {
+    BOOST_TEST(contains(page, "&quot;&#39;&gt;&lt;script&gt;"));
+    BOOST_TEST(!contains(page, "<script"));
+    BOOST_TEST(!contains(page, "\"'"));
+    // Neither markup nor links are escaped twice.
+    BOOST_TEST(!contains(page, "&lt;/"));
+    BOOST_TEST(!contains(page, "&amp;amp;"));
+  };
+  for (auto& query :
+       std::vector<http::page_query>{{},
+                                     {.holder = evil},
+                                     {.text = evil, .is_searching = true},
+                                     {.failure = "failed"}})
+    check(http::make_fleet_page({}, seen, colors, query));
+  for (auto& id : {evil + "10", evil})
+    check(http::make_unit_page({}, seen, colors, {.id = id}).body);
 }
 
 BOOST_AUTO_TEST_CASE(a_page_escapes_all_that_others_may_choose) {

@@ -1,31 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What all pages share. They have no scripts, and ask no other host.
+// The frame of all pages. They have no scripts, and load nothing from other
+// hosts.
 #pragma once
 
+#include "leasehold/http/html.hpp"
 #include "leasehold/metrics/status.hpp"
 
 #include <string>
-#include <string_view>
 
 namespace leasehold::app::http {
 
-/// Text for HTML: nothing in it is markup, and what would not be visible is
-/// escaped as in JSON.
-std::string escape_html(std::string_view text);
-
 struct page_parts {
-  /// Text.
   std::string title;
 
-  /// HTML, and the CSS that only it needs.
-  std::string body;
-  std::string_view style = {};
+  html body;
+
+  /// Whether the page needs fleet.css.
+  bool shows_fleet = false;
 
   /// Whether the title warns, even if the process is ready.
   bool has_trouble = false;
 
-  /// Whether it loads itself again every five seconds.
+  /// Whether the browser reloads the page every five seconds.
   bool refreshes = true;
 };
 

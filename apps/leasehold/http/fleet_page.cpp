@@ -8,8 +8,6 @@
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/runs.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 namespace leasehold::app::http {
@@ -34,14 +32,14 @@ public:
     // nop
   }
 
-  std::string body() const {
+  html body() const {
     auto units = find_units(all_, query_.text);
     std::erase_if(units, [this](auto* x) { return !is_selected(*x); });
     if (query_.is_filtered() || query_.is_searching || query_.page > 1)
       return tiles() + runs(units);
-    return fmt::format(
-      "{}<div class=halves><div>{}</div><div>{}{}</div></div>{}", tiles(),
-      attention(units), failures(units), members(), runs(units));
+    return markup("{}<div class=halves><div>{}</div><div>{}{}</div></div>{}",
+                  tiles(), attention(units), failures(units), members(),
+                  runs(units));
   }
 
 private:
@@ -57,31 +55,29 @@ private:
                    && query_.failure == to_string(failure->ending)));
   }
 
-  std::string tiles() const {
-    auto result
-      = fmt::format("<div class=tiles><a href=./><b>{}</b>unit{}</a>",
-                    all_.units.size(), all_.units.size() == 1 ? "" : "s");
+  html tiles() const {
+    auto result = markup("<div class=tiles><a href=./><b>{}</b>unit{}</a>",
+                         all_.units.size(), all_.units.size() == 1 ? "" : "s");
     auto counts = count_conditions(all_);
     for (std::size_t i = 0; i < counts.size(); ++i) {
       auto condition = static_cast<unit_condition>(i);
       page_query only{.condition = to_string(condition)};
       if (counts.at(i) > 0)
-        result += fmt::format(
+        result += markup(
           "<a{} href=\"{}\"><b>{}</b>{}</a>",
-          only.condition == query_.condition ? " class=chosen" : "",
+          only.condition == query_.condition ? markup(" class=chosen") : "",
           only.link(), counts.at(i), badge(condition));
     }
-    // On a phone, the cards that these lead to are far down.
+    // Shortcuts to the cards that are far down on a phone.
     if (auto count = std::ranges::count_if(all_.units, [this](auto& x) {
           return past_failure(x, now_us_) != nullptr;
         }))
-      result += fmt::format(
-        "<a href=./#failures><b>{}</b>went wrong earlier</a>", count);
+      result
+        += markup("<a href=./#failures><b>{}</b>went wrong earlier</a>", count);
     if (holds_most())
-      result += fmt::format("<a href=./#members><b>{}</b>on {}, the most</a>",
-                            loads_[0].held,
-                            escape_html(shown_id(loads_[0].holder_id)));
-    return result + "</div>\n";
+      result += markup("<a href=./#members><b>{}</b>on {}, the most</a>",
+                       loads_[0].held, shown_id(loads_[0].holder_id));
+    return result + markup("</div>\n");
   }
 
   /// Whether the first holder has more than all others.
@@ -89,31 +85,30 @@ private:
     return loads_.size() > 1 && loads_[1].held < loads_[0].held;
   }
 
-  static std::string item(const std::string& mark, const std::string& text) {
-    return fmt::format("<div class=\"row item\">{}<div>{}</div></div>\n", mark,
-                       text);
+  static html item(const html& mark, const html& text) {
+    return markup("<div class=\"row item\">{}<div>{}</div></div>\n", mark,
+                  text);
   }
 
   /// The first of `units`, and a link to the others.
   template <class Describe>
-  static std::string items(const unit_refs& units, const std::string& mark,
-                           const page_query& others, Describe describe) {
-    std::string result;
-    // A link to a single one would take the same room.
+  static html items(const unit_refs& units, const html& mark,
+                    const page_query& others, Describe describe) {
+    html result;
+    // A link to one more unit would take as much room as the unit.
     auto shown = units.size() == items_per_kind + 1
                    ? units.size()
                    : std::min(units.size(), items_per_kind);
     for (std::size_t i = 0; i < shown; ++i)
-      result += item(mark, unit_link(*units[i]) + " · "
-                             + escape_html(describe(*units[i])));
+      result += item(mark, unit_link(*units[i]) + " · " + describe(*units[i]));
     if (shown < units.size())
-      result += item(mark, fmt::format("<a href=\"{}\">and {} more</a>",
-                                       others.link(), units.size() - shown));
+      result += item(mark, markup("<a href=\"{}\">and {} more</a>",
+                                  others.link(), units.size() - shown));
     return result;
   }
 
-  std::string missing_members() const {
-    std::string rows;
+  html missing_members() const {
+    html rows;
     auto has_pools = std::ranges::any_of(all_.units, [](auto& x) {
       return !x.pool.empty() && x.condition != unit_condition::retired;
     });
@@ -123,14 +118,13 @@ private:
     for (auto& x : loads_)
       if (x.has_crashed() && ++count <= items_per_kind)
         rows += item(badge("member", tone::bad),
-                     fmt::format("<a class=name href=\"{}\">{}</a> · {}",
-                                 page_query{.holder = x.holder_id}.link(),
-                                 escape_html(shown_id(x.holder_id)),
-                                 load_text(x, now_us_)));
+                     markup("<a class=name href=\"{}\">{}</a> · {}",
+                            page_query{.holder = x.holder_id}.link(),
+                            shown_id(x.holder_id), load_text(x, now_us_)));
     return rows;
   }
 
-  std::string attention(const unit_refs& units) const {
+  html attention(const unit_refs& units) const {
     auto rows = missing_members();
     for (auto condition : {unit_condition::quarantined, unit_condition::failing,
                            unit_condition::uncovered, unit_condition::late}) {
@@ -142,21 +136,21 @@ private:
     auto& wishes = all_.fleet.wishes;
     for (std::size_t i = 0; i < std::min(wishes.size(), members_shown); ++i)
       rows += item(badge(to_string(wishes[i].kind), tone::attention),
-                   fmt::format("<span title=\"{}\">{}</span>",
-                               escape_html(wish_text(wishes[i])),
-                               escape_html(wish_summary(wishes[i], now_us_))));
+                   markup("<span title=\"{}\">{}</span>", wish_text(wishes[i]),
+                          wish_summary(wishes[i], now_us_)));
     if (wishes.size() > members_shown)
-      rows += fmt::format("<div class=note><a href=process>and {} more "
-                          "wishes</a></div>",
-                          wishes.size() - members_shown);
+      rows += markup("<div class=note><a href=process>and {} more "
+                     "wishes</a></div>",
+                     wishes.size() - members_shown);
     if (rows.empty())
-      rows = "<div class=row>" + badge("Nothing", tone::good)
-             + " is failing, uncovered, late or paused.</div>";
+      rows = markup(
+        "<div class=row>{} is failing, uncovered, late or paused.</div>",
+        badge("Nothing", tone::good));
     return card("attention", "Needs attention", rows);
   }
 
-  std::string failures(const unit_refs& units) const {
-    std::string rows;
+  html failures(const unit_refs& units) const {
+    html rows;
     for (auto ending :
          {run_ending::failed, run_ending::quarantined, run_ending::crashed,
           run_ending::lost, run_ending::broken}) {
@@ -175,79 +169,77 @@ private:
     }
     return rows.empty() ? rows
                         : card("failures",
-                               "Went wrong earlier<small>in the last 7 "
-                               "days</small>",
+                               markup("Went wrong earlier<small>in the last 7 "
+                                      "days</small>"),
                                rows);
   }
 
-  std::string members() const {
-    auto& loads = loads_;
+  html members() const {
     auto count
-      = std::ranges::count_if(loads, [](auto& x) { return !x.pools.empty(); });
-    std::string rows;
-    for (std::size_t i = 0; i < loads.size(); ++i) {
-      auto& x = loads[i];
-      auto most = loads.front().held;
+      = std::ranges::count_if(loads_, [](auto& x) { return !x.pools.empty(); });
+    html rows;
+    for (std::size_t i = 0; i < loads_.size(); ++i) {
+      auto& x = loads_[i];
+      auto most = loads_.front().held;
       if (i == members_shown)
-        rows += fmt::format("<details><summary class=note>{} more</summary>",
-                            loads.size() - i);
-      rows += fmt::format(
+        rows += markup("<details><summary class=note>{} more</summary>",
+                       loads_.size() - i);
+      rows += markup(
         "<div class=\"row member {}\"><div class=line><a class=name "
         "href=\"{}\">{}</a><b>{}{} held</b></div><div class=load><i "
         "style=\"width:{}%\"></i></div><div class=\"soft small\">{}</div>"
         "</div>\n",
         colors_.of(x.holder_id), page_query{.holder = x.holder_id}.link(),
-        escape_html(shown_id(x.holder_id)),
-        i == 0 && holds_most() ? "<span class=soft>most: </span>" : "", x.held,
-        most == 0 ? 0 : 100 * x.held / most,
-        escape_html(load_text(x, now_us_)));
+        shown_id(x.holder_id),
+        i == 0 && holds_most() ? markup("<span class=soft>most: </span>") : "",
+        x.held, most == 0 ? 0 : 100 * x.held / most, load_text(x, now_us_));
     }
-    if (loads.size() > members_shown)
-      rows += "</details>";
+    if (loads_.size() > members_shown)
+      rows += markup("</details>");
     if (count == 0)
-      rows += "<div class=note>No pool is running.</div>";
+      rows += markup("<div class=note>No pool is running.</div>");
     auto others = std::ranges::count_if(
-      loads, [](auto& x) { return x.pools.empty() && x.held > 0; });
+      loads_, [](auto& x) { return x.pools.empty() && x.held > 0; });
     return card(
       "members",
-      fmt::format(
-        "Members<small>{}{}</small>", count,
-        others == 0 ? "" : fmt::format(", and {} outside of pools", others)),
+      markup("Members<small>{}{}</small>", count,
+             others == 0 ? "" : markup(", and {} outside of pools", others)),
       rows);
   }
 
   /// One square for each unit, so that all are in view.
-  std::string map(const unit_refs& units) const {
+  html map(const unit_refs& units) const {
     if (units.size() <= units_per_page || units.size() > most_map_squares)
       return {};
-    std::string result = "<div class=\"row map\">";
+    auto result = markup("<div class=\"row map\">");
     for (auto* x : units) {
       auto color = tone_of(x->condition);
-      result += fmt::format(
+      result += markup(
         "<a class=\"{}\" tabindex=-1 href=\"{}\" title=\"{}: {}\"></a>",
         color == tone::bad         ? "bad"
         : color == tone::attention ? "warn"
         : color == tone::good      ? colors_.of(present_holder(*x))
                                    : "",
-        page_query{.id = x->work_id}.link(), escape_html(x->work_id),
+        page_query{.id = x->work_id}.link(), x->work_id,
         to_string(x->condition));
     }
-    return result + "</div>\n";
+    return result + markup("</div>\n");
   }
 
-  std::string unit_row(const unit_report& x, const timeline& axis) const {
+  html unit_row(const unit_report& x, const timeline& axis) const {
     auto holder = present_holder(x);
     auto progress = progress_bar(x);
     if (progress.empty() && x.condition == unit_condition::idle)
-      progress = "<span class=\"soft small\">"
-                 + escape_html(condition_text(x, all_.fleet)) + "</span>";
-    auto result = fmt::format(
+      progress = markup("<span class=\"soft small\">{}</span>",
+                        condition_text(x, all_.fleet));
+    auto result = markup(
       "<div class=\"row unit\"><div>{}</div><div>{}</div><div class=small>{}"
       "</div><div>{}</div>{}</div>\n",
       unit_link(x), badge(x.condition),
-      holder.empty() ? "<span class=soft>–</span>" : colors_.label(holder),
+      holder.empty() ? markup("<span class=soft>–</span>")
+                     : colors_.label(holder),
       progress, axis.draw(x));
-    // The lists of trouble have sent the reader here for more of the same.
+    // A filtered view continues a list of trouble, so it gives the reasons too.
     auto* failure = past_failure(x, now_us_);
     if (!query_.failure.empty() && failure != nullptr)
       return result + remark(run_text(*failure, now_us_));
@@ -256,26 +248,27 @@ private:
     return result;
   }
 
-  static std::string remark(const std::string& text) {
-    return "<div class=\"row soft small\" style=\"border:0;padding-top:0\">"
-           + escape_html(text) + "</div>\n";
+  static html remark(const html& text) {
+    return markup("<div class=\"row soft small\" "
+                  "style=\"border:0;padding-top:0\">{}</div>\n",
+                  text);
   }
 
-  std::string pages(std::size_t page, std::size_t count) const {
+  html pages(std::size_t page, std::size_t count) const {
     if (count <= 1)
       return {};
     auto to = [this](std::size_t number, const char* text) {
       auto other = query_;
       other.page = number;
-      return fmt::format("<a href=\"{}#timeline\">{}</a>", other.link(), text);
+      return markup("<a href=\"{}#timeline\">{}</a>", other.link(), text);
     };
-    return fmt::format(
+    return markup(
       "<div class=\"note pages\"><span>page {} of {}</span>{}{}</div>", page,
       count, page > 1 ? to(1, "first") + to(page - 1, "previous") : "",
       page < count ? to(page + 1, "next") + to(count, "last") : "");
   }
 
-  std::string runs(const unit_refs& units) const {
+  html runs(const unit_refs& units) const {
     auto count = (units.size() + units_per_page - 1) / units_per_page;
     auto page = std::clamp<std::size_t>(count, 1, query_.page);
     unit_refs shown;
@@ -283,35 +276,33 @@ private:
          i < std::min(page * units_per_page, units.size()); ++i)
       shown.push_back(units[i]);
     timeline axis{shown, query_, now_us_, colors_};
-    std::string rows;
+    html rows;
     if (query_.is_searching)
-      rows += fmt::format(
+      rows += markup(
         "<form class=row action=./><input name=q type=search autofocus "
         "aria-label=\"Find units\" placeholder=\"Part of a work ID, holder or "
         "pool\" value=\"{}\"><button>Find</button></form>",
-        escape_html(query_.text));
+        query_.text);
     rows += map(units);
-    rows += "<div class=\"row unit head\"><div>Work</div><div>Condition</div>"
-            "<div>Holder</div><div>Progress</div>"
-            + axis.axis() + "</div>\n";
+    rows += markup("<div class=\"row unit head\"><div>Work</div><div>Condition"
+                   "</div><div>Holder</div><div>Progress</div>{}</div>\n",
+                   axis.axis());
     for (auto* x : shown)
       rows += unit_row(*x, axis);
     if (units.empty())
-      rows += all_.units.empty()
-                ? "<div class=note>No work has run in this store yet.</div>"
-                : "<div class=note>No unit matches.</div>";
-    std::string title = "Timeline";
+      rows += markup("<div class=note>{}</div>",
+                     all_.units.empty() ? "No work has run in this store yet."
+                                        : "No unit matches.");
+    html title = "Timeline";
     if (query_.is_filtered())
-      title += fmt::format(
+      title += markup(
         "<small>{} of {} units: {} · <a href=./>show all</a></small>",
         units.size(), all_.units.size(),
-        escape_html(query_.text + query_.condition + query_.holder
-                    + query_.failure));
+        query_.text + query_.condition + query_.holder + query_.failure);
     return card(
       "timeline", title, rows + pages(page, count) + axis.legend(shown),
-      fmt::format(
-        "{}<a href=\"{}\">Find a unit</a>", axis.choices(),
-        page_query{.text = query_.text, .is_searching = true}.link()));
+      markup("{}<a href=\"{}\">Find a unit</a>", axis.choices(),
+             page_query{.text = query_.text, .is_searching = true}.link()));
   }
 
   const fleet::overview& all_;
@@ -337,7 +328,7 @@ std::string make_fleet_page(const process_status& server,
      .body
      = warnings_of(seen)
        + (seen.is_known() ? fleet_page{*seen.all, colors, plain}.body() : ""),
-     .style = fleet_style,
+     .shows_fleet = true,
      .has_trouble = trouble > 0,
      .refreshes = !query.is_searching});
 }

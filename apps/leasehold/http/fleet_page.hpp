@@ -10,7 +10,7 @@
 
 namespace leasehold::app::http {
 
-/// The whole fleet: what is wrong, who holds what, and what has run.
+/// The page of the whole fleet: its problems, its members and its runs.
 std::string make_fleet_page(const process_status& server,
                             const fleet_snapshot& seen,
                             const holder_colors& colors,

@@ -1,34 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the pages of the fleet and of one unit share, as HTML.
+// The fragments that the pages of the fleet and of one unit share.
 #pragma once
 
+#include "leasehold/http/html.hpp"
 #include "leasehold/overview/reader.hpp"
 #include "leasehold/text/table.hpp"
 
-#include <string>
 #include <string_view>
 
 namespace leasehold::app::http {
 
-extern const std::string_view fleet_style;
-
 /// A word with the symbol and colour of its tone.
-std::string badge(const std::string& text, tone color);
+html badge(std::string_view text, tone color);
 
-std::string badge(fleet::unit_condition x);
+html badge(fleet::unit_condition x);
 
-/// The ID of a unit, leading to its page.
-std::string unit_link(const fleet::unit_report& x);
+/// The ID of a unit, as a link to its page.
+html unit_link(const fleet::unit_report& x);
 
 /// A bar and the numbers; empty without progress.
-std::string progress_bar(const fleet::unit_report& x);
+html progress_bar(const fleet::unit_report& x);
 
-/// `title` and `body` are HTML; `id` names it for links.
-std::string card(std::string_view id, const std::string& title,
-                 const std::string& body, const std::string& tools = {});
+/// A section with a heading. `id` is its anchor for links.
+html card(std::string_view id, const html& title, const html& body,
+          const html& tools = {});
 
-/// Says so if the snapshot is missing, old or incomplete.
-std::string warnings_of(const fleet_snapshot& x);
+/// A warning if the snapshot is missing, old or incomplete; else empty.
+html warnings_of(const fleet_snapshot& x);
 
 } // namespace leasehold::app::http

@@ -4,8 +4,6 @@
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -13,22 +11,22 @@ namespace leasehold::app::http {
 
 namespace {
 
-// A page that nobody can overlook helps nobody; /status.json has all of them.
+// Keeps the page readable; /status.json has all units.
 constexpr std::size_t shown_units = 200;
 
 std::string span_of(std::chrono::steady_clock::duration x) {
   return elapsed(std::max(x, std::chrono::steady_clock::duration::zero()));
 }
 
-struct look {
+struct phase_style {
   std::string_view kind;
   std::string_view mark;
-  /// The order: what needs attention, then what runs, then the rest.
+  /// The sort order: units in trouble, running units, the rest.
   int rank;
 };
 
-// Never by colour alone.
-look look_of(const unit_status& x) {
+// Each colour comes with a symbol.
+phase_style style_of(const unit_status& x) {
   switch (x.phase) {
     case unit_phase::running:
       return {"good", "●", 2};
@@ -47,70 +45,72 @@ look look_of(const unit_status& x) {
   }
 }
 
-std::string window_cell(const unit_status& x, const pool_status& pool,
-                        steady_time now) {
+html no_value() {
+  return markup("<span class=soft>–</span>");
+}
+
+html window_cell(const unit_status& x, const pool_status& pool,
+                 steady_time now) {
   if (x.number == 0)
-    return "<span class=soft>–</span>";
+    return no_value();
   auto left
     = std::max(x.window_end - now, std::chrono::steady_clock::duration::zero());
   auto percent = std::clamp<std::int64_t>(
     100 * left / std::max(pool.ttl, duration{1}), 0, 100);
   auto low = percent < 20;
-  return fmt::format("<div class=window><div class=\"track{}\"><i "
-                     "style=\"width:{}%\"></i></div><span>{}{}</span></div>",
-                     low ? " low" : "", percent, span_of(left),
-                     low ? " <span class=warn>▲ low</span>" : "");
+  return markup("<div class=window><div class=\"track{}\"><i "
+                "style=\"width:{}%\"></i></div><span>{}{}</span></div>",
+                low ? " low" : "", percent, span_of(left),
+                low ? markup(" <span class=warn>▲ low</span>") : "");
 }
 
-std::string checkpoint_cell(const unit_status& x, steady_time now) {
+html checkpoint_cell(const unit_status& x, steady_time now) {
   if (x.stored_at)
     return span_of(now - *x.stored_at) + " ago";
-  return "<span class=soft>–</span>";
+  return no_value();
 }
 
-std::string size_cell(const unit_status& x) {
-  return x.state_bytes ? short_size(*x.state_bytes)
-                       : "<span class=soft>–</span>";
+html size_cell(const unit_status& x) {
+  return x.state_bytes ? short_size(*x.state_bytes) : no_value();
 }
 
-std::string remark_cell(const unit_status& x, steady_time now) {
+html remark_cell(const unit_status& x, steady_time now) {
   switch (x.phase) {
     case unit_phase::running:
       if (x.prior_holder.empty())
-        return "<span class=soft>first run</span>";
-      return fmt::format(
-        "{}{} <span class=soft>({})</span>",
-        x.prior_exit == exit_mode::expired ? "<span class=warn>▲</span> " : "",
-        escape_html(x.prior_holder), to_string(x.prior_exit));
+        return markup("<span class=soft>first run</span>");
+      return markup("{}{} <span class=soft>({})</span>",
+                    x.prior_exit == exit_mode::expired
+                      ? markup("<span class=warn>▲</span> ")
+                      : "",
+                    x.prior_holder, to_string(x.prior_exit));
     case unit_phase::backoff:
-      return fmt::format(
-        "{}; {}{}",
-        x.again_at > now ? "again in " + span_of(x.again_at - now)
-                         : std::string{"waiting for its turn"},
-        escape_html(x.problem),
-        x.failures_in_a_row > 1
-          ? fmt::format(" ({} times in a row)", x.failures_in_a_row)
-          : "");
+      return markup("{}; {}{}",
+                    x.again_at > now ? "again in " + span_of(x.again_at - now)
+                                     : std::string{"waiting for its turn"},
+                    x.problem,
+                    x.failures_in_a_row > 1
+                      ? markup(" ({} times in a row)", x.failures_in_a_row)
+                      : "");
     case unit_phase::quarantined:
-      return fmt::format("{} ({} times in a row)", escape_html(x.problem),
-                         x.failures_in_a_row);
+      return markup("{} ({} times in a row)", x.problem, x.failures_in_a_row);
     case unit_phase::stopping:
     case unit_phase::paused:
     case unit_phase::dead:
-      return escape_html(x.problem);
+      return x.problem;
     default:
-      return "<span class=soft>–</span>";
+      return no_value();
   }
 }
 
-void add_unit(std::string& to, const unit_status& x, const pool_status& pool,
+void add_unit(html& to, const unit_status& x, const pool_status& pool,
               steady_time now) {
-  auto seen = look_of(x);
-  to += fmt::format(
-    "<tr><td class=id>{}</td><td><span class={}>{} {}</span></td>"
+  auto style = style_of(x);
+  to += markup(
+    "<tr><td class=id>{}</td><td><span class=\"{}\">{} {}</span></td>"
     "<td class=number>{}</td><td>{}</td><td>{}</td><td class=number>{}</td>"
     "<td>{}</td><td>{}</td></tr>\n",
-    escape_html(x.work_id), seen.kind, seen.mark, name_of(x.phase),
+    x.work_id, style.kind, style.mark, name_of(x.phase),
     x.number != 0 ? std::to_string(x.number) : "–", window_cell(x, pool, now),
     checkpoint_cell(x, now), size_cell(x), span_of(now - x.since),
     remark_cell(x, now));
@@ -121,103 +121,99 @@ std::vector<const unit_status*> sorted(const pool_status& pool) {
   for (auto& unit : pool.units)
     result.push_back(&unit);
   std::ranges::stable_sort(result, {},
-                           [](auto* x) { return look_of(*x).rank; });
+                           [](auto* x) { return style_of(*x).rank; });
   return result;
 }
 
-std::string figure(std::string_view name, std::string_view value,
-                   std::string_view kind = "") {
-  return fmt::format("<div><dt>{}</dt><dd class=\"{}\">{}</dd></div>", name,
-                     kind, value);
+html figure(std::string_view name, std::string_view value,
+            std::string_view kind = "") {
+  return markup("<div><dt>{}</dt><dd class=\"{}\">{}</dd></div>", name, kind,
+                value);
 }
 
-void add_pool(std::string& to, const pool_status& pool, steady_time now) {
+void add_pool(html& to, const pool_status& pool, steady_time now) {
   auto counts = count(pool);
   auto failing = counts.in(unit_phase::backoff) + counts.in(unit_phase::dead)
                  + counts.in(unit_phase::quarantined);
   auto held = pool.max_held == 0
                 ? std::to_string(counts.held)
                 : fmt::format("{} of {}", counts.held, pool.max_held);
-  to += fmt::format(
+  to += markup(
     "<section class=card><div class=top><h2>{}<small>pool, ttl {}</small></h2>"
     "<dl>{}{}{}{}</dl></div>\n",
-    escape_html(pool.name), format_duration(pool.ttl),
+    pool.name, format_duration(pool.ttl),
     figure("units", std::to_string(pool.units.size())),
     figure("held here", held),
     figure("held elsewhere", std::to_string(counts.in(unit_phase::elsewhere))),
     failing == 0 ? figure("failing", "0", "good")
                  : figure("failing", "▲ " + std::to_string(failing), "warn"));
-  to += "<div class=scroll><table><thead><tr><th scope=col>Work<th scope=col>"
-        "State<th scope=col class=number>Token<th scope=col>Window<th "
-        "scope=col>Checkpoint<th scope=col class=number>Size<th "
-        "scope=col>Since<th scope=col>Taken over from, or problem</tr></thead>"
-        "<tbody>\n";
+  to += markup(
+    "<div class=scroll><table><thead><tr><th scope=col>Work<th scope=col>"
+    "State<th scope=col class=number>Token<th scope=col>Window<th "
+    "scope=col>Checkpoint<th scope=col class=number>Size<th "
+    "scope=col>Since<th scope=col>Taken over from, or problem</tr></thead>"
+    "<tbody>\n");
   auto units = sorted(pool);
   for (std::size_t i = 0; i < std::min(units.size(), shown_units); ++i)
     add_unit(to, *units[i], pool, now);
-  to += "</tbody></table></div>";
+  to += markup("</tbody></table></div>");
   if (units.size() > shown_units)
-    to += fmt::format("<div class=note>{} more units are in /status.json"
-                      "</div>",
-                      units.size() - shown_units);
-  to += "</section>\n";
+    to += markup("<div class=note>{} more units are in /status.json"
+                 "</div>",
+                 units.size() - shown_units);
+  to += markup("</section>\n");
 }
 
-void add_elections(std::string& to, const process_status& x) {
+void add_elections(html& to, const process_status& x) {
   if (x.elections.empty())
     return;
-  to += "<section class=card><div class=top><h2>Elections</h2></div><div "
-        "class=scroll><table><thead><tr><th scope=col>Election<th "
-        "scope=col>State<th scope=col class=number>Token<th scope=col>Since<th "
-        "scope=col>Taken over from</tr></thead><tbody>\n";
+  to += markup(
+    "<section class=card><div class=top><h2>Elections</h2></div><div "
+    "class=scroll><table><thead><tr><th scope=col>Election<th "
+    "scope=col>State<th scope=col class=number>Token<th scope=col>Since<th "
+    "scope=col>Taken over from</tr></thead><tbody>\n");
   for (auto& each : x.elections) {
     auto leads = each.number != 0;
-    to += fmt::format(
+    to += markup(
       "<tr><td class=id>{}</td><td>{}</td><td class=number>{}</td><td>{}</td>"
       "<td>{}</td></tr>\n",
-      escape_html(each.name),
-      leads                ? "<span class=good>● leading</span>"
-      : each.paused        ? "<span class=warn>‖ paused</span>"
-      : each.led_elsewhere ? "<span class=soft>○ standby</span>"
-                           : "<span class=soft>○ not leading</span>",
+      each.name,
+      leads                ? markup("<span class=good>● leading</span>")
+      : each.paused        ? markup("<span class=warn>‖ paused</span>")
+      : each.led_elsewhere ? markup("<span class=soft>○ standby</span>")
+                           : markup("<span class=soft>○ not leading</span>"),
       leads ? std::to_string(each.number) : "–", span_of(x.now - each.since),
-      leads && !each.prior_holder.empty() ? fmt::format(
-        "{} <span class=soft>({})</span>", escape_html(each.prior_holder),
-        to_string(each.prior_exit))
-                                          : "<span class=soft>–</span>");
+      leads && !each.prior_holder.empty()
+        ? markup("{} <span class=soft>({})</span>", each.prior_holder,
+                 to_string(each.prior_exit))
+        : no_value());
   }
-  to += "</tbody></table></div></section>\n";
+  to += markup("</tbody></table></div></section>\n");
 }
 
-void add_wishes(std::string& to, const std::vector<fleet::wish>& wishes) {
-  if (wishes.empty())
-    return;
-  to += "<section class=card><div class=top><h2>Pauses and "
-        "handovers</h2></div><pre>";
-  for (auto& x : wishes)
-    to += escape_html(wish_text(x)) + '\n';
-  to += "</pre></section>\n";
-}
-
-void add_events(std::string& to, const std::vector<std::string>& events) {
-  if (events.empty())
-    return;
-  to += "<section class=card><div class=top><h2>Recent events</h2></div><pre>";
-  // The newest first.
-  for (auto pos = events.rbegin(); pos != events.rend(); ++pos)
-    to += escape_html(*pos) + '\n';
-  to += "</pre></section>\n";
+/// Adds nothing if there are no lines.
+void add_lines(html& to, std::string_view title, const html& lines) {
+  if (!lines.empty())
+    to += markup("<section class=card><div class=top><h2>{}</h2></div>"
+                 "<pre>{}</pre></section>\n",
+                 title, lines);
 }
 
 } // namespace
 
 std::string make_page(const process_status& x) {
-  std::string body;
-  add_wishes(body, x.view.wishes);
+  html body;
+  html wishes;
+  for (auto& wish : x.view.wishes)
+    wishes += markup("{}\n", wish_text(wish));
+  add_lines(body, "Pauses and handovers", wishes);
   for (auto& pool : x.pools)
     add_pool(body, pool, x.now);
   add_elections(body, x);
-  add_events(body, x.events);
+  html newest_first;
+  for (auto& line : x.events)
+    newest_first = markup("{}\n{}", line, newest_first);
+  add_lines(body, "Recent events", newest_first);
   return make_document(x, {.title = x.holder_id, .body = std::move(body)});
 }
 

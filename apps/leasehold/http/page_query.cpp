@@ -68,7 +68,7 @@ std::string page_query::link() const {
   std::string result = id.empty() ? "./" : "unit";
   auto add = [&](std::string_view key, const std::string& value) {
     if (!value.empty())
-      result.append(result.find('?') == result.npos ? "?" : "&amp;")
+      result.append(result.find('?') == result.npos ? "?" : "&")
         .append(key)
         .append("=")
         .append(internal::percent_encode(value));

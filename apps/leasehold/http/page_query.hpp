@@ -38,7 +38,7 @@ struct page_query {
              && failure.empty());
   }
 
-  /// A relative address, escaped for an attribute.
+  /// A relative address.
   std::string link() const;
 };
 

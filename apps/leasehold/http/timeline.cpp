@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/timeline.hpp"
 
-#include "leasehold/http/document.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/runs.hpp"
-
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
@@ -17,7 +14,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// The classes c0 to c7 of the style sheet.
+// The classes c0 to c7 of fleet.css.
 constexpr std::size_t holder_color_count = 8;
 
 constexpr std::array<duration, 7> timeline_spans{1min, 5min, 20min,  1h,
@@ -74,9 +71,8 @@ std::string holder_colors::of(std::string_view holder) const {
   return pos == indexes_.end() ? "other" : fmt::format("c{}", pos->second);
 }
 
-std::string holder_colors::label(std::string_view holder) const {
-  return fmt::format("<i class=\"swatch {}\"></i>{}", of(holder),
-                     escape_html(shown_id(holder)));
+html holder_colors::label(std::string_view holder) const {
+  return markup("<i class=\"swatch {}\"></i>{}", of(holder), shown_id(holder));
 }
 
 timeline::timeline(const unit_refs& units, const page_query& query,
@@ -86,24 +82,24 @@ timeline::timeline(const unit_refs& units, const page_query& query,
   // nop
 }
 
-std::string timeline::choices() const {
-  std::string result = "<span class=choices>";
+html timeline::choices() const {
+  auto result = markup("<span class=choices>");
   auto other = query_;
   for (auto span : timeline_spans) {
     other.span = span;
-    result += span == span_ ? fmt::format("<b>{}</b>", format_duration(span))
-                            : fmt::format("<a href=\"{}#timeline\">{}</a>",
-                                          other.link(), format_duration(span));
+    result += span == span_ ? markup("<b>{}</b>", format_duration(span))
+                            : markup("<a href=\"{}#timeline\">{}</a>",
+                                     other.link(), format_duration(span));
   }
-  return result + "</span>";
+  return result + markup("</span>");
 }
 
-std::string timeline::axis() const {
+html timeline::axis() const {
   auto* format = span_ > 24h    ? "%b %d"
                  : span_ > 1h   ? "%a %H:%M"
                  : span_ > 5min ? "%H:%M"
                                 : "%H:%M:%S";
-  return fmt::format(
+  return markup(
     "<div class=axis><span>{}</span><span>{}</span><span>now</span></div>",
     local_time(now_us_ - span_.count(), format),
     local_time(now_us_ - span_.count() / 2, format));
@@ -116,30 +112,29 @@ double timeline::position(std::int64_t time_us) const {
                     0.0, 100.0);
 }
 
-std::string timeline::bar(std::int64_t from_us, std::int64_t to_us,
-                          std::string_view kind,
-                          const std::string& title) const {
+html timeline::bar(std::int64_t from_us, std::int64_t to_us,
+                   std::string_view kind, const std::string& title) const {
   constexpr double least_width = 0.5;
   if (to_us < now_us_ - span_.count())
     return {};
   auto width = std::max(position(to_us) - position(from_us), least_width);
   auto is_gap = kind == "gap";
-  return fmt::format("<rect class=\"{}\" x=\"{:.2f}%\" width=\"{:.2f}%\" "
-                     "y={} height={}><title>{}</title></rect>",
-                     kind, std::min(position(from_us), 100 - width), width,
-                     is_gap ? 10 : 5, is_gap ? 4 : 14, escape_html(title));
+  return markup("<rect class=\"{}\" x=\"{:.2f}%\" width=\"{:.2f}%\" "
+                "y={} height={}><title>{}</title></rect>",
+                kind, std::min(position(from_us), 100 - width), width,
+                is_gap ? 10 : 5, is_gap ? 4 : 14, title);
 }
 
-std::string timeline::draw(const fleet::unit_report& x) const {
-  std::string bars;
-  std::string marks;
+html timeline::draw(const fleet::unit_report& x) const {
+  html bars;
+  html marks;
   // The start of the next newer run, if no run between the two is missing.
   auto next_us = is_trouble(x.condition) ? now_us_ : 0;
   if (x.runs.empty() && next_us != 0)
     bars = bar(x.due_us, now_us_, "gap", "nobody has worked on it");
   for (auto& run : x.runs) {
     auto end_us = run.ended_us == 0 ? now_us_ : run.ended_us;
-    // Such work ended some time before its lease.
+    // Crashed and quarantined work ended before its lease did.
     auto work_end_us = run.ending == run_ending::crashed       ? run.seen_us
                        : run.ending == run_ending::quarantined ? run.began_us
                                                                : end_us;
@@ -147,27 +142,27 @@ std::string timeline::draw(const fleet::unit_report& x) const {
                   : next_us == now_us_    ? x.due_us
                                           : 0;
     if (!run.is_detached && gap_us != 0 && next_us - gap_us > 1'000'000)
-      bars.insert(0, bar(gap_us, next_us, "gap",
-                         "nobody worked on it for "
-                           + approximate(duration{next_us - gap_us})));
+      bars = bar(gap_us, next_us, "gap",
+                 "nobody worked on it for "
+                   + approximate(duration{next_us - gap_us}))
+             + bars;
     auto title = run_text(run, now_us_);
     if (run.began_us != 0)
       title += "; took " + approximate(length_of(run, now_us_));
     bars += bar(run.began_us, work_end_us, "run " + colors_.of(run.holder_id),
                 title);
     if (is_failure(run.ending) && work_end_us >= now_us_ - span_.count())
-      marks += fmt::format("<svg x=\"{:.2f}%\"><path class=failure "
-                           "d=\"{}\"><title>{}</title></path></svg>",
-                           position(work_end_us), failure_shape,
-                           escape_html(title));
+      marks += markup("<svg x=\"{:.2f}%\"><path class=failure "
+                      "d=\"{}\"><title>{}</title></path></svg>",
+                      position(work_end_us), failure_shape, title);
     next_us = run.began_us;
   }
-  return fmt::format("<svg class=runs role=img aria-label=\"{} runs\"><line "
-                     "x2=\"100%\" y1=12 y2=12 />{}{}</svg>",
-                     x.runs.size(), bars, marks);
+  return markup("<svg class=runs role=img aria-label=\"{} runs\"><line "
+                "x2=\"100%\" y1=12 y2=12 />{}{}</svg>",
+                x.runs.size(), bars, marks);
 }
 
-std::string timeline::legend(const unit_refs& units) const {
+html timeline::legend(const unit_refs& units) const {
   std::set<std::string_view> holders;
   auto has_others = false;
   for (auto* x : units)
@@ -179,17 +174,18 @@ std::string timeline::legend(const unit_refs& units) const {
       else
         holders.insert(run.holder_id);
     }
-  std::string result = "<div class=\"note legend\">";
+  auto result = markup("<div class=\"note legend\">");
   for (auto holder : holders)
-    result += "<span>" + colors_.label(holder) + "</span>";
+    result += markup("<span>{}</span>", colors_.label(holder));
   if (has_others)
-    result += "<span><i class=\"swatch other\"></i>former holders</span>";
+    result
+      += markup("<span><i class=\"swatch other\"></i>former holders</span>");
   return result
-         + fmt::format("<span><svg viewBox=\"-6 -1 12 10\"><path class=failure "
-                       "d=\"{}\"/></svg>went wrong</span><span><i "
-                       "class=\"swatch gap\"></i>nobody worked on it</span>"
-                       "<span>times in {}</span></div>",
-                       failure_shape, escape_html(local_time(now_us_, "%Z")));
+         + markup("<span><svg viewBox=\"-6 -1 12 10\"><path class=failure "
+                  "d=\"{}\"/></svg>went wrong</span><span><i "
+                  "class=\"swatch gap\"></i>nobody worked on it</span>"
+                  "<span>times in {}</span></div>",
+                  failure_shape, local_time(now_us_, "%Z"));
 }
 
 } // namespace leasehold::app::http

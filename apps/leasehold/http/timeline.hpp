@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Runs as pictures: one bar for each, in the colour of its holder.
+// The timeline: one bar for each run, in the colour of its holder.
 #pragma once
 
+#include "leasehold/http/html.hpp"
 #include "leasehold/http/page_query.hpp"
 #include "leasehold/overview/summary.hpp"
 
@@ -13,8 +14,8 @@
 
 namespace leasehold::app::http {
 
-/// The colours of holders. Each keeps its own for as long as the overview knows
-/// it. Former holders are grey if they get none to themselves.
+/// The colours of holders. A holder keeps its colour while it appears in the
+/// overview. Former holders are grey if no colour is free.
 class holder_colors {
 public:
   void update(const fleet::overview& all);
@@ -22,8 +23,8 @@ public:
   /// A CSS class that sets `--c`.
   std::string of(std::string_view holder) const;
 
-  /// A swatch and the name, as HTML.
-  std::string label(std::string_view holder) const;
+  /// A swatch and the name.
+  html label(std::string_view holder) const;
 
 private:
   std::map<std::string, std::size_t, std::less<>> indexes_;
@@ -36,23 +37,23 @@ public:
   timeline(const unit_refs& units, const page_query& query, std::int64_t now_us,
            const holder_colors& colors);
 
-  /// Links to other lengths.
-  std::string choices() const;
+  /// Links to the other time spans.
+  html choices() const;
 
-  std::string axis() const;
+  html axis() const;
 
-  /// As SVG.
-  std::string draw(const fleet::unit_report& x) const;
+  /// The runs of one unit, as SVG.
+  html draw(const fleet::unit_report& x) const;
 
-  /// What the colours and marks of these units mean.
-  std::string legend(const unit_refs& units) const;
+  /// Explains the colours and marks that these units use.
+  html legend(const unit_refs& units) const;
 
 private:
   /// In percent of the width.
   double position(std::int64_t time_us) const;
 
-  std::string bar(std::int64_t from_us, std::int64_t to_us,
-                  std::string_view kind, const std::string& title) const;
+  html bar(std::int64_t from_us, std::int64_t to_us, std::string_view kind,
+           const std::string& title) const;
 
   const page_query& query_;
   const holder_colors& colors_;

@@ -8,41 +8,38 @@
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/runs.hpp"
 
-#include <fmt/format.h>
-
 namespace leasehold::app::http {
 
 namespace {
 
-std::string unit_facts(const fleet::unit_report& x, const fleet::view& all) {
-  std::string result;
-  auto add = [&result](std::string_view name, const std::string& html) {
-    result += fmt::format("<div class=\"row item\"><span class=\"badge soft\">"
-                          "{}</span><div>{}</div></div>\n",
-                          name, html);
+html unit_facts(const fleet::unit_report& x, const fleet::view& all) {
+  html result;
+  auto add = [&result](std::string_view name, const html& value) {
+    result += markup("<div class=\"row item\"><span class=\"badge soft\">"
+                     "{}</span><div>{}</div></div>\n",
+                     name, value);
   };
-  add("condition",
-      badge(x.condition) + ' ' + escape_html(condition_text(x, all)));
+  add("condition", badge(x.condition) + " " + condition_text(x, all));
   if (x.progress)
     add("progress", progress_bar(x));
   for (auto& [name, text] : facts_of(x, all.now_us))
-    add(name, escape_html(text));
+    add(name, text);
   return result;
 }
 
-std::string past_runs(const fleet::unit_report& x, std::int64_t now_us,
-                      const holder_colors& colors) {
+html past_runs(const fleet::unit_report& x, std::int64_t now_us,
+               const holder_colors& colors) {
   if (x.runs.empty())
-    return "<div class=note>It has never run.</div>";
-  std::string result
-    = "<div class=\"row past head\"><div>Began</div><div>Took</div><div>Ending"
-      "</div><div>Holder</div><div>Token</div><div>State</div><div>Why</div>"
-      "</div>\n";
+    return markup("<div class=note>It has never run.</div>");
+  auto result = markup(
+    "<div class=\"row past head\"><div>Began</div><div>Took</div><div>Ending"
+    "</div><div>Holder</div><div>Token</div><div>State</div><div>Why</div>"
+    "</div>\n");
   for (auto& run : x.runs) {
     if (run.is_detached)
-      result
-        += "<div class=\"note small\">The last failure before these:</div>";
-    result += fmt::format(
+      result += markup(
+        "<div class=\"note small\">The last failure before these:</div>");
+    result += markup(
       "<div class=\"row past small\"><div>{}</div><div data-label=took>{}</div>"
       "<div>{}</div><div>{}</div><div data-label=token>{}</div><div "
       "data-label=state>{}</div><div>{}</div></div>\n",
@@ -50,8 +47,7 @@ std::string past_runs(const fleet::unit_report& x, std::int64_t now_us,
       run.began_us == 0 ? "-" : approximate(length_of(run, now_us)),
       badge(ending_text(run.ending), tone_of(run.ending)),
       colors.label(run.holder_id), run.number,
-      run.state_bytes == 0 ? "–" : short_size(run.state_bytes),
-      escape_html(why_text(run)));
+      run.state_bytes == 0 ? "–" : short_size(run.state_bytes), why_text(run));
   }
   return result;
 }
@@ -62,25 +58,27 @@ response make_unit_page(const process_status& server,
                         const fleet_snapshot& seen, const holder_colors& colors,
                         const page_query& query) {
   page_parts page{
-    .title = query.id, .body = warnings_of(seen), .style = fleet_style};
-  auto name = escape_html(shown_id(query.id));
+    .title = query.id, .body = warnings_of(seen), .shows_fleet = true};
+  auto name = shown_id(query.id);
   auto* x = find_unit(*seen.all, query.id);
   if (x != nullptr) {
     auto& all = seen.all->fleet;
     timeline axis{{x}, query, all.now_us, colors};
     page.has_trouble = is_trouble(x->condition);
     page.body += card("unit", name, unit_facts(*x, all));
-    page.body += card("timeline", "Last runs",
-                      "<div class=row>" + axis.draw(*x) + axis.axis() + "</div>"
-                        + past_runs(*x, all.now_us, colors) + axis.legend({x}),
-                      axis.choices());
+    page.body
+      += card("timeline", "Last runs",
+              markup("<div class=row>{}{}</div>", axis.draw(*x), axis.axis())
+                + past_runs(*x, all.now_us, colors) + axis.legend({x}),
+              axis.choices());
   } else if (seen.is_known()) {
-    page.body += card("unit", name,
-                      seen.all->is_complete
-                        ? "<div class=note>There is no such unit. <a "
-                          "href=\"./?find\">Find a unit</a></div>"
-                        : "<div class=note>It is not among the units shown. "
-                          "<code>leasehold show</code> finds any unit.</div>");
+    page.body
+      += card("unit", name,
+              seen.all->is_complete
+                ? markup("<div class=note>There is no such unit. <a "
+                         "href=\"./?find\">Find a unit</a></div>")
+                : markup("<div class=note>It is not among the units shown. "
+                         "<code>leasehold show</code> finds any unit.</div>"));
   }
   return {x == nullptr && seen.is_known() ? 404 : 200, html_text,
           make_document(server, page)};
