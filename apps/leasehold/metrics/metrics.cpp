@@ -15,7 +15,9 @@
 
 #include <algorithm>
 #include <atomic>
+#include <deque>
 #include <initializer_list>
+#include <iterator>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -55,13 +57,13 @@ bool is_refusal(ec code) {
 
 // -- gauges that are computed when they are asked for -------------------------
 
-pm::MetricFamily family(std::string name, std::string help,
-                        pm::MetricType type = pm::MetricType::Gauge) {
-  pm::MetricFamily result;
-  result.name = std::move(name);
-  result.help = std::move(help);
-  result.type = type;
-  return result;
+/// References to its elements stay valid when it grows.
+using families = std::deque<pm::MetricFamily>;
+
+pm::MetricFamily& family(families& to, std::string name, std::string help,
+                         pm::MetricType type = pm::MetricType::Gauge) {
+  return to.emplace_back(
+    pm::MetricFamily{std::move(name), std::move(help), type, {}});
 }
 
 void add(pm::MetricFamily& to, double value,
@@ -75,13 +77,9 @@ void add(pm::MetricFamily& to, double value,
   to.metric.push_back(std::move(item));
 }
 
-using families = std::vector<pm::MetricFamily>;
-
 void add_single(families& to, std::string name, std::string help, double value,
                 pm::MetricType type = pm::MetricType::Gauge) {
-  auto one = family(std::move(name), std::move(help), type);
-  add(one, value);
-  to.push_back(std::move(one));
+  add(family(to, std::move(name), std::move(help), type), value);
 }
 
 // Stuck work: how long since it last stored anything, or since it started.
@@ -95,14 +93,14 @@ double oldest_checkpoint(const pool_status& pool, steady_time now) {
 }
 
 void add_pools(families& to, const process_status& now) {
-  auto wanted
-    = family("leasehold_leases_wanted", "Units of work that are not retired.");
-  auto held
-    = family("leasehold_leases_held", "Leases that this process holds.");
-  auto slots = family("leasehold_slots", "Units of work by state.");
-  auto ttl = family("leasehold_ttl_seconds", "How long a lease lasts.");
-  auto age = family(
-    "leasehold_checkpoint_age_seconds_max",
+  auto& wanted = family(to, "leasehold_leases_wanted",
+                        "Units of work that are not retired.");
+  auto& held
+    = family(to, "leasehold_leases_held", "Leases that this process holds.");
+  auto& slots = family(to, "leasehold_slots", "Units of work by state.");
+  auto& ttl = family(to, "leasehold_ttl_seconds", "How long a lease lasts.");
+  auto& age = family(
+    to, "leasehold_checkpoint_age_seconds_max",
     "Longest time that any running unit has gone without a checkpoint.");
   for (auto& pool : now.pools) {
     auto counts = count(pool);
@@ -117,17 +115,16 @@ void add_pools(families& to, const process_status& now) {
     add(ttl, to_seconds(pool.ttl), {{"pool", pool.name}});
     add(age, oldest_checkpoint(pool, now.now), {{"pool", pool.name}});
   }
-  for (auto* each : {&wanted, &held, &slots, &ttl, &age})
-    to.push_back(std::move(*each));
 }
 
 void add_shares(families& to, const process_status& now) {
-  auto members
-    = family("leasehold_members", "Processes that share the pool's units.");
-  auto share = family("leasehold_share", "This process's share of the units.");
-  auto stops = family("leasehold_interruptions_total",
-                      "Runs that were stopped for a handover or a pause.",
-                      pm::MetricType::Counter);
+  auto& members
+    = family(to, "leasehold_members", "Processes that share the pool's units.");
+  auto& share
+    = family(to, "leasehold_share", "This process's share of the units.");
+  auto& stops = family(to, "leasehold_interruptions_total",
+                       "Runs that were stopped for a handover or a pause.",
+                       pm::MetricType::Counter);
   for (auto& pool : now.pools) {
     add(members, pool.members, {{"pool", pool.name}});
     add(share, pool.share, {{"pool", pool.name}});
@@ -136,24 +133,22 @@ void add_shares(families& to, const process_status& now) {
     add(stops, static_cast<double>(pool.pauses),
         {{"pool", pool.name}, {"reason", "pause"}});
   }
-  for (auto* each : {&members, &share, &stops})
-    to.push_back(std::move(*each));
 }
 
 void add_wishes(families& to, const fleet::view& view) {
   // Their labels are free text, so their number needs a bound.
   constexpr std::size_t most_series = 100;
-  auto counts = family("leasehold_wishes", "Wishes in force, by kind.");
+  auto& counts = family(to, "leasehold_wishes", "Wishes in force, by kind.");
   using fleet::wish_kind;
   for (auto kind : {wish_kind::pause, wish_kind::handover, wish_kind::drain})
     add(counts,
         static_cast<double>(
           std::ranges::count(view.wishes, kind, &fleet::wish::kind)),
         {{"kind", to_string(kind)}});
-  auto ends = family("leasehold_wish_end_timestamp_seconds",
-                     "When a wish ends; 0 if it lasts until it is withdrawn.");
-  auto starts
-    = family("leasehold_wish_start_timestamp_seconds", "When a wish was made.");
+  auto& starts = family(to, "leasehold_wish_start_timestamp_seconds",
+                        "When a wish was made.");
+  auto& ends = family(to, "leasehold_wish_end_timestamp_seconds",
+                      "When a wish ends; 0 if it lasts until it is withdrawn.");
   std::set<std::vector<pm::ClientMetric::Label>> seen;
   for (auto& x : view.wishes) {
     std::vector<pm::ClientMetric::Label> labels{
@@ -166,8 +161,6 @@ void add_wishes(families& to, const fleet::view& view) {
     add(starts, static_cast<double>(x.since_us) / 1e6, labels);
     add(ends, static_cast<double>(x.until_us) / 1e6, std::move(labels));
   }
-  for (auto* each : {&counts, &starts, &ends})
-    to.push_back(std::move(*each));
 }
 
 void add_fleet(families& to, const fleet::overview& all) {
@@ -177,31 +170,29 @@ void add_fleet(families& to, const fleet::overview& all) {
     pools[x.pool];
   for (auto& x : all.units)
     ++pools[x.pool].at(static_cast<std::size_t>(x.condition));
-  auto units = family("leasehold_fleet_units",
-                      "Units of work in the store, by condition.");
+  auto& units = family(to, "leasehold_fleet_units",
+                       "Units of work in the store, by condition.");
   for (auto& [pool, found] : pools)
     for (std::size_t i = 0; i < found.size(); ++i)
       add(units, static_cast<double>(found.at(i)),
           {{"condition", to_string(static_cast<fleet::unit_condition>(i))},
            {"pool", on_one_line(pool)}});
-  to.push_back(std::move(units));
-  auto complete = family(
-    "leasehold_fleet_complete",
-    "0 if the store has more records than leasehold_fleet_units counts.");
-  add(complete, all.is_complete ? 1 : 0, {});
-  to.push_back(std::move(complete));
+  add_single(
+    to, "leasehold_fleet_complete",
+    "0 if the store has more records than leasehold_fleet_units counts.",
+    all.is_complete ? 1 : 0);
 }
 
 void add_elections(families& to, const process_status& now) {
   if (now.elections.empty())
     return;
-  auto leader
-    = family("leasehold_leader", "1 while this process leads the election.");
-  auto changes = family("leasehold_leader_changes_total",
-                        "Times this process gained or gave up leadership.",
-                        pm::MetricType::Counter);
-  auto paused = family("leasehold_election_paused",
-                       "1 while a pause applies to the election.");
+  auto& leader = family(to, "leasehold_leader",
+                        "1 while this process leads the election.");
+  auto& paused = family(to, "leasehold_election_paused",
+                        "1 while a pause applies to the election.");
+  auto& changes = family(to, "leasehold_leader_changes_total",
+                         "Times this process gained or gave up leadership.",
+                         pm::MetricType::Counter);
   for (auto& x : now.elections) {
     add(paused, x.paused ? 1 : 0, {{"election", x.name}});
     if (!x.over)
@@ -212,9 +203,6 @@ void add_elections(families& to, const process_status& now) {
       add(changes, static_cast<double>(times),
           {{"change", change}, {"election", x.name}});
   }
-  to.push_back(std::move(leader));
-  to.push_back(std::move(paused));
-  to.push_back(std::move(changes));
 }
 
 void add_store(families& to, const process_status& now) {
@@ -222,12 +210,11 @@ void add_store(families& to, const process_status& now) {
   add_single(to, "leasehold_store_up",
              "1 if the store responds and its schema is correct.",
              good ? 1 : 0);
-  auto sessions
-    = family("leasehold_store_sessions", "Store sessions by state.");
+  auto& sessions
+    = family(to, "leasehold_store_sessions", "Store sessions by state.");
   for (std::size_t i = 0; i < now.sessions.size(); ++i)
     add(sessions, static_cast<double>(now.sessions.at(i)),
         {{"state", std::string{session_state_names.at(i)}}});
-  to.push_back(std::move(sessions));
   if (now.store.known && now.store.code == ec::none)
     add_single(to, "leasehold_clock_offset_seconds",
                "The store's clock minus the local one.",
@@ -235,9 +222,9 @@ void add_store(families& to, const process_status& now) {
 }
 
 void add_program(families& to, const process_status& now) {
-  auto build = family("leasehold_build_info", "Build information; always 1.");
+  auto& build
+    = family(to, "leasehold_build_info", "Build information; always 1.");
   add(build, 1, {{"caf", caf_version()}, {"version", now.version}});
-  to.push_back(std::move(build));
   add_single(to, "leasehold_draining",
              "1 while the process is stopping and accepts no new work.",
              now.draining ? 1 : 0);
@@ -529,7 +516,8 @@ void metrics::begin_stop() {
 
 std::string metrics::render(const process_status& now,
                             const fleet::overview* fleet) const {
-  auto all = impl_->all.registry.Collect();
+  auto counted = impl_->all.registry.Collect();
+  families all;
   add_pools(all, now);
   add_shares(all, now);
   // A node has no pool that would read the wishes for it.
@@ -541,7 +529,8 @@ std::string metrics::render(const process_status& now,
   add_store(all, now);
   add_program(all, now);
   add_process(all, now);
-  return pm::TextSerializer{}.Serialize(all);
+  std::ranges::move(all, std::back_inserter(counted));
+  return pm::TextSerializer{}.Serialize(counted);
 }
 
 } // namespace leasehold::app
