@@ -19,7 +19,7 @@ std::string span_of(std::chrono::steady_clock::duration x) {
 }
 
 struct phase_style {
-  std::string_view kind;
+  std::string_view css_class;
   std::string_view mark;
   /// The sort order: units in trouble, running units, the rest.
   int rank;
@@ -110,7 +110,7 @@ void add_unit(html& to, const unit_status& x, const pool_status& pool,
     "<tr><td class=id>{}</td><td><span class=\"{}\">{} {}</span></td>"
     "<td class=number>{}</td><td>{}</td><td>{}</td><td class=number>{}</td>"
     "<td>{}</td><td>{}</td></tr>\n",
-    x.work_id, style.kind, style.mark, name_of(x.phase),
+    x.work_id, style.css_class, style.mark, name_of(x.phase),
     x.number != 0 ? std::to_string(x.number) : "–", window_cell(x, pool, now),
     checkpoint_cell(x, now), size_cell(x), span_of(now - x.since),
     remark_cell(x, now));

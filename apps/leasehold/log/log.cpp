@@ -44,17 +44,17 @@ bool is_plain(std::string_view text) {
 }
 
 // How long a line waits for a slow reader.
-constexpr int patience_ms = 100;
+constexpr int write_timeout_ms = 100;
 
-bool has_room(int fd, int wait_ms) {
+bool is_writable(int fd, int wait_ms) {
   pollfd ready{fd, POLLOUT, 0};
-  // Errors are for write() to find.
+  // An error counts as ready, so that write() reports it.
   return ::poll(&ready, 1, wait_ms) != 0;
 }
 
-// A terminal that has room for a word is ready, and a whole line would wait for
-// the rest. So we write through an open file of our own, which does not wait:
-// the mode of the one that we were given belongs to others, too.
+// A terminal polls as writable with room for a few bytes, and a whole line
+// would then block. O_NONBLOCK on the inherited descriptor would affect other
+// processes too, so the terminal is opened a second time.
 process::descriptor reopened_stderr() {
   if (::isatty(STDERR_FILENO) == 0)
     return {};
@@ -74,15 +74,15 @@ std::string wall_clock(const char* format, bool utc) {
   return {buf.data(), size};
 }
 
-// journald names the socket that it gave us: what was put in its place, or what
-// a parent process that has a journal gave us, is none.
+// JOURNAL_STREAM is inherited even if standard error was redirected, so the
+// device and inode that it names must match.
 bool writes_to_journal() {
   auto* named = std::getenv("JOURNAL_STREAM");
 
-  struct stat ours {};
+  struct stat actual {};
 
-  return named != nullptr && fstat(STDERR_FILENO, &ours) == 0
-         && fmt::format("{}:{}", ours.st_dev, ours.st_ino) == named;
+  return named != nullptr && fstat(STDERR_FILENO, &actual) == 0
+         && fmt::format("{}:{}", actual.st_dev, actual.st_ino) == named;
 }
 
 std::string text_of(std::string_view event,
@@ -116,21 +116,21 @@ void logger::write(log_level level, std::string_view event,
     return;
   auto line = format(level, event, fields);
   std::lock_guard guard{mtx_};
-  // A status that was asked for is no event.
+  // The lines that SIGUSR1 requests are not events.
   if (level != log_level::debug && event != "status") {
     recent_.push_back(time_and_level(level) + text_of(event, fields));
     if (recent_.size() > recent_lines)
       recent_.pop_front();
   }
   auto fd = terminal_ ? terminal_.get() : STDERR_FILENO;
-  if (!has_room(fd, lost_lines_ == 0 ? patience_ms : 0)) {
+  if (!is_writable(fd, lost_lines_ == 0 ? write_timeout_ms : 0)) {
     ++lost_lines_;
     return;
   }
   if (lost_lines_ > 0)
     line.insert(0, format(log_level::warning, "log_lines_lost",
                           {{"lines", std::to_string(lost_lines_)}}));
-  line.insert(0, rest_);
+  line.insert(0, unwritten_);
   // A log that cannot be written must not stop the work.
   auto n = ::write(fd, line.data(), line.size());
   if (n < 0 && errno == EAGAIN) {
@@ -138,10 +138,10 @@ void logger::write(log_level level, std::string_view event,
     return;
   }
   lost_lines_ = 0;
-  // What has begun is written to its end before anything else.
-  rest_.clear();
+  // The next write starts with the end of a partially written line.
+  unwritten_.clear();
   if (n > 0)
-    rest_ = line.substr(static_cast<std::size_t>(n));
+    unwritten_ = line.substr(static_cast<std::size_t>(n));
 }
 
 std::vector<std::string> logger::recent() const {

@@ -17,8 +17,8 @@ enum class log_level : std::uint8_t { error, warning, info, debug };
 
 enum class log_format : std::uint8_t { text, json };
 
-/// One key and its value. Values are quoted in print where a blank or a quote
-/// would make them ambiguous.
+/// One key and its value. The text format quotes values that a blank or a
+/// quote would make ambiguous.
 struct log_field {
   std::string_view key;
   std::string value;
@@ -39,12 +39,12 @@ public:
     return level <= level_;
   }
 
-  /// `event` is a stable name such as `acquired`. Lines for a reader that
-  /// stands still are dropped and counted: renewals must not wait for it.
+  /// `event` is a stable name such as `acquired`. If standard error is blocked,
+  /// lines are dropped and counted, because renewals must not wait for it.
   void write(log_level level, std::string_view event,
              std::initializer_list<log_field> fields);
 
-  /// The last lines that were shown, but for debug, as text with their time.
+  /// The last lines above the debug level, as text with their time.
   /// Oldest first.
   std::vector<std::string> recent() const;
 
@@ -60,8 +60,8 @@ private:
   mutable std::mutex mtx_;
   std::deque<std::string> recent_;
   std::uint64_t lost_lines_ = 0;
-  /// Of a line that had no room.
-  std::string rest_;
+  /// The unwritten end of a line, after a partial write.
+  std::string unwritten_;
 };
 
 } // namespace leasehold::app

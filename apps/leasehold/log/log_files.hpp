@@ -8,13 +8,13 @@ namespace leasehold::app {
 
 class logger;
 
-/// The files that our standard output and error were sent to, by their names.
+/// The paths of the files that standard output and error are redirected to.
 class log_files {
 public:
-  /// @pre Nobody has renamed them yet.
+  /// @pre The files have not been renamed yet.
   log_files();
 
-  /// Begins new ones where somebody has moved them away, as logrotate does.
+  /// Opens a new file at each path whose file was moved, as by logrotate.
   void reopen(logger& log) const;
 
 private:

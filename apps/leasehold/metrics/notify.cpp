@@ -35,12 +35,12 @@ std::optional<std::int64_t> to_number(const std::string& text) {
 
 service_manager::service_manager() : address_(take_variable("NOTIFY_SOCKET")) {
   auto every = to_number(take_variable("WATCHDOG_USEC"));
-  auto whose = take_variable("WATCHDOG_PID");
+  auto watched_pid = take_variable("WATCHDOG_PID");
   if (address_.empty() || address_.size() >= sizeof(sockaddr_un::sun_path)
       || (address_.front() != '/' && address_.front() != '@'))
     return;
   fd_.reset(socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-  if (every && (whose.empty() || whose == std::to_string(getpid())))
+  if (every && (watched_pid.empty() || watched_pid == std::to_string(getpid())))
     watchdog_ = duration{*every};
 }
 
@@ -59,7 +59,7 @@ void service_manager::stopping() const {
   send("STOPPING=1");
 }
 
-void service_manager::needs(duration time) const {
+void service_manager::extend_timeout(duration time) const {
   send("EXTEND_TIMEOUT_USEC=" + std::to_string(time.count()));
 }
 
@@ -77,11 +77,11 @@ void service_manager::send(const std::string& text) const {
   sockaddr_un to{};
   to.sun_family = AF_UNIX;
   std::memcpy(to.sun_path, address_.data(), address_.size());
-  // An @ stands for the NUL of a name that is in no file system.
+  // An @ stands for the leading NUL of an abstract socket address.
   if (to.sun_path[0] == '@')
     to.sun_path[0] = '\0';
   auto size = offsetof(sockaddr_un, sun_path) + address_.size();
-  // A manager that does not listen must not hold us up.
+  // Never blocks, even if the service manager does not read.
   sendto(fd_.get(), text.data(), text.size(), MSG_NOSIGNAL | MSG_DONTWAIT,
          reinterpret_cast<const sockaddr*>(&to), static_cast<socklen_t>(size));
 }

@@ -10,20 +10,19 @@
 
 namespace leasehold::app {
 
-/// Tells the service manager how we are, as sd_notify(3) describes: one
-/// datagram each, to the socket that NOTIFY_SOCKET names. Does nothing without
-/// one; failures are ignored. Thread-safe.
+/// Sends sd_notify(3) messages to the socket that NOTIFY_SOCKET names. Does
+/// nothing if the variable is not set, and ignores failures. Thread-safe.
 class service_manager {
 public:
-  /// Reads NOTIFY_SOCKET, WATCHDOG_USEC and WATCHDOG_PID and removes them:
-  /// they are for us, not for our children. @pre There is one thread.
+  /// Reads NOTIFY_SOCKET, WATCHDOG_USEC and WATCHDOG_PID and unsets them, so
+  /// that children do not inherit them. @pre There is one thread.
   service_manager();
 
   bool present() const noexcept {
     return static_cast<bool>(fd_);
   }
 
-  /// How often the watchdog wants to hear of us; nothing if it does not.
+  /// The watchdog interval; absent if there is no watchdog.
   std::optional<duration> watchdog() const noexcept {
     return watchdog_;
   }
@@ -35,12 +34,13 @@ public:
 
   void stopping() const;
 
-  /// Asks not to be killed for so long, whatever the timeout of the unit is.
-  void needs(duration time) const;
+  /// Extends the service's stop timeout to at least `time` from now.
+  void extend_timeout(duration time) const;
 
+  /// Resets the watchdog.
   void alive() const;
 
-  /// One line for people.
+  /// One line, for `systemctl status`.
   void status(std::string_view text) const;
 
 private:

@@ -11,7 +11,7 @@
 
 namespace leasehold::app {
 
-/// What all pools of a process share. Everything referenced outlives them.
+/// The services that all pools share. Everything referenced outlives them.
 struct pool_context {
   const backend::store_source& source;
   process::supervisor& children;
@@ -20,9 +20,10 @@ struct pool_context {
   outage_log& outages;
   monitor& watch;
   logger& log;
-  /// Nothing runs any more. Called in any thread, maybe more than once.
+  /// All pools and elections have ended. Called in any thread, maybe
+  /// repeatedly.
   std::function<void()> ended;
-  /// `take_lists` has something to do. Called in any thread.
+  /// A new work list waits for `take_lists`. Called in any thread.
   std::function<void()> listed;
 };
 

@@ -31,7 +31,7 @@ void listed_work::follow(caf::actor_system& sys, const config::pool& x) {
   options.run = x.run;
   options.children = &context_.children;
   options.log = &context_.log;
-  options.tell = [this, pool = x.name](std::vector<std::string> work_ids) {
+  options.on_list = [this, pool = x.name](std::vector<std::string> work_ids) {
     {
       std::lock_guard guard{mtx_};
       fresh_[pool] = std::move(work_ids);

@@ -19,7 +19,7 @@ class activity;
 class listed_work {
 public:
   struct list {
-    /// As it was given, without work.
+    /// As configured, without work IDs.
     config::pool settings;
     std::vector<std::string> work_ids;
   };
@@ -32,10 +32,10 @@ public:
   listed_work(const listed_work&) = delete;
   listed_work& operator=(const listed_work&) = delete;
 
-  /// Lists the work of a pool now, and then as often as its source says.
+  /// Runs the pool's list command at once, and then at its interval.
   void follow(caf::actor_system& sys, const config::pool& x);
 
-  /// Forgets all others; their commands are ended.
+  /// Removes the pools for which `stays` is false, and ends their commands.
   void keep(const std::function<bool(const std::string& pool)>& stays);
 
   /// The last list of each pool that has a new one.
@@ -45,7 +45,7 @@ private:
   struct member {
     config::pool settings;
     caf::actor lister;
-    /// Counted as running: a list may bring more work.
+    /// Counts as activity, because a list may still bring work.
     bool awaited = false;
   };
 

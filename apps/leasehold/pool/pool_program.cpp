@@ -159,7 +159,7 @@ private:
     return [this, handler] { loop_.post(std::bind_front(handler, this)); };
   }
 
-  /// It serves leases, or nothing but pages.
+  /// Whether the process serves leases to clients, or only pages.
   bool is_node() const {
     return node_ || (settings_.pools.empty() && settings_.elections.empty());
   }
@@ -206,7 +206,7 @@ private:
     log_.write(log_level::info, stops_ == 1 ? "stopping" : "stopping_now",
                {{"signal", signal}});
     monitor_.stopping();
-    monitor_.manager().needs(longest_stop_);
+    monitor_.manager().extend_timeout(longest_stop_);
     pools_.stop(stops_ > 1);
     if (is_node())
       on_ended();
@@ -240,13 +240,13 @@ private:
   bool ended_ = false;
   hangup_watch terminal_;
   log_files streams_;
-  // Before all that starts a thread.
+  // Declared before all members that start a thread.
   signal_loop loop_{pool_signals(), [this](int number) { on_signal(number); }};
   process::runtime_folder folder_;
   process::supervisor_options options_;
   outage_log outages_{log_};
   monitor monitor_;
-  // After all that its last callbacks use.
+  // Declared after all members that its last callbacks use.
   process::supervisor children_{folder_, options_};
   running_pools pools_;
   std::optional<service> service_;

@@ -12,7 +12,7 @@ namespace leasehold::app {
 
 /// Where a configuration comes from.
 struct settings_source {
-  /// What it is called in messages.
+  /// Its name in messages.
   std::string name;
   /// Reads it again.
   std::function<config::load_result()> read;
@@ -23,12 +23,12 @@ struct settings_source {
 ///
 ///  - TERM or INT: drain. No more work is taken, children are stopped, their
 ///    leases released; exits 0, or 69 if one could not be released.
-///  - a second one: children are killed, what is confirmed is released; exits
+///  - a second one: children are killed, confirmed leases released; exits
 ///    1. Within a second after the first it is a repetition, and ignored:
 ///    `timeout` signals its child, and then the group that the child is in.
-///  - HUP: the configuration is read again. What is new begins, what is gone
-///    ends, and units that were given up are tried again; the rest goes on. Of
-///    a file with errors nothing is taken over.
+///  - HUP: the configuration is read again. Added units start, removed units
+///    stop, dead units are retried, and all others keep running. A file with
+///    errors changes nothing.
 ///
 /// Returns the exit code. @pre Any other thread blocks all signals.
 int run_pools(const config::file& settings, const settings_source& origin,

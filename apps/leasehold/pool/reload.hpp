@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which options a reload applies, and what it logs about the others.
+// Applies the reloadable options, and warns about changes to the others.
 #pragma once
 
 #include "leasehold/config/load.hpp"

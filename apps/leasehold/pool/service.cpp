@@ -25,26 +25,26 @@ namespace {
 using namespace std::chrono_literals;
 using std::chrono::steady_clock;
 
-// Between looks at the store: while it is well, and while it is not.
-constexpr duration calm = 5s;
-constexpr duration eager = 1s;
+// The pause between probes of the store, after a success and after a failure.
+constexpr duration probe_interval = 5s;
+constexpr duration probe_retry = 1s;
 
-constexpr auto ping_limit = 1s;
+constexpr auto ping_timeout = 1s;
 
-// How long a request waits for a read of the fleet, and how old one may be for
-// metrics.
-constexpr duration fleet_patience = 1s;
+// How long a request waits for a read of the fleet, and the maximum age of a
+// read for metrics.
+constexpr duration fleet_read_timeout = 1s;
 constexpr duration fleet_metrics_age = 10s;
 
 /// Counts pings and their answers.
-class pulse {
+class ping_counter {
 public:
   /// Whether `actor` answers in time; false once it is gone.
-  bool beats(const caf::actor& actor) {
+  bool ping(const caf::actor& actor) {
     std::unique_lock guard{mtx_};
     auto mine = ++asked_;
     post_anon(actor, internal::wake{});
-    return changed_.wait_for(guard, ping_limit,
+    return changed_.wait_for(guard, ping_timeout,
                              [&] { return answered_ >= mine; });
   }
 
@@ -66,11 +66,11 @@ duration wall_clock() {
     std::chrono::system_clock::now().time_since_epoch());
 }
 
-/// Answers pings, and looks at the store: one row, in the session for lists.
+/// Answers pings, and probes the store by listing one row.
 class health_actor : public caf::event_based_actor {
 public:
   health_actor(caf::actor_config& cfg, app::monitor* watch,
-               std::shared_ptr<pulse> pings, backend_actor store,
+               std::shared_ptr<ping_counter> pings, backend_actor store,
                duration timeout)
     : caf::event_based_actor(cfg), watch_(watch), pings_(std::move(pings)),
       store_(std::move(store)), timeout_(timeout) {
@@ -83,10 +83,10 @@ public:
 
 protected:
   caf::behavior make_behavior() override {
-    look();
+    probe();
     return {
       [this](const internal::wake&) { pings_->answer(); },
-      [this](const internal::flush&) { look(); },
+      [this](const internal::flush&) { probe(); },
     };
   }
 
@@ -95,16 +95,16 @@ protected:
   }
 
 private:
-  void look() {
+  void probe() {
     auto sent = steady_clock::now();
     auto sent_wall = wall_clock();
     list_request request;
     // Any row will do, or none.
     request.query.work_id = "leasehold";
     request.query.limit = 1;
-    // The store's own limit ends the call; this is for one that is stuck.
+    // The store's own timeout normally ends the call; this covers a stuck one.
     post(this, std::move(request))
-      .request(store_, 2 * timeout_ + eager)
+      .request(store_, 2 * timeout_ + probe_retry)
       .then(
         [this, sent, sent_wall](const backend::listing& got) {
           auto took
@@ -128,14 +128,14 @@ private:
   void note(store_status found) {
     found.known = true;
     found.at = steady_clock::now();
-    auto pause = found.code == ec::none ? calm : eager;
+    auto pause = found.code == ec::none ? probe_interval : probe_retry;
     watch_->note_store(std::move(found));
     post(this, internal::flush{}).delay(pause).send(caf::actor{this});
   }
 
   // Qualified: actors have a member function of that name.
   app::monitor* watch_;
-  std::shared_ptr<pulse> pings_;
+  std::shared_ptr<ping_counter> pings_;
   backend_actor store_;
   duration timeout_;
 };
@@ -155,7 +155,7 @@ struct service::impl {
   monitor& watch;
   config::http_options options;
   overview_reader fleet;
-  std::shared_ptr<pulse> pings = std::make_shared<pulse>();
+  std::shared_ptr<ping_counter> pings = std::make_shared<ping_counter>();
   /// Only for the thread that makes pages.
   http::holder_colors colors{};
   caf::actor health{};
@@ -164,7 +164,7 @@ struct service::impl {
 
   http::response answer(const http::request& x) {
     if (x.path == "/livez") {
-      if (pings->beats(health))
+      if (pings->ping(health))
         return {200, http::plain_text, "alive\n"};
       return {503, http::plain_text, "the actor system is not responding\n"};
     }
@@ -174,7 +174,7 @@ struct service::impl {
               describe(checks, x.query.find("verbose") != std::string::npos)};
     }
     if (x.path == "/metrics") {
-      auto seen = fleet.get(fleet_metrics_age, fleet_patience);
+      auto seen = fleet.get(fleet_metrics_age, fleet_read_timeout);
       auto is_current = seen.is_known() && seen.failure.ok();
       return {200, "text/plain; version=0.0.4; charset=utf-8",
               watch.render_metrics(is_current ? seen.all.get() : nullptr)};
@@ -185,7 +185,7 @@ struct service::impl {
     if (x.path == "/process" && options.page)
       return {200, http::html_text, http::make_page(watch.status())};
     if ((x.path == "/" || x.path == "/unit") && options.page) {
-      auto seen = fleet.get({}, fleet_patience);
+      auto seen = fleet.get({}, fleet_read_timeout);
       auto query = http::page_query::parse(x.query);
       colors.update(*seen.all);
       if (x.path == "/unit")
@@ -197,19 +197,19 @@ struct service::impl {
             "not found; try /livez, /readyz, /metrics or /status.json\n"};
   }
 
-  /// Tells the service manager how we are until it is stopped.
+  /// Sends status and watchdog messages to the service manager until `stop`.
   void report(const std::stop_token& stop) {
     auto& manager = watch.manager();
     auto pause = std::min<duration>(1s, manager.watchdog().value_or(2s) / 3);
-    std::string told;
+    std::string last_sent;
     std::mutex mtx;
     std::condition_variable_any never;
     std::unique_lock guard{mtx};
     while (!stop.stop_requested()) {
-      if (auto now = watch.summary(); now != told)
-        manager.status(told = std::move(now));
-      // A watchdog must not be fed by a thread that is well alone.
-      if (manager.watchdog() && pings->beats(health))
+      if (auto now = watch.summary(); now != last_sent)
+        manager.status(last_sent = std::move(now));
+      // The watchdog must fire if the actors hang while this thread runs.
+      if (manager.watchdog() && pings->ping(health))
         manager.alive();
       never.wait_for(guard, stop, pause, [] { return false; });
     }
@@ -247,7 +247,7 @@ service::service(monitor& watch, caf::actor_system& sys, backend_actor store,
 }
 
 service::~service() {
-  // Those who may still ask the actor come first.
+  // The threads that ping the actor end before it.
   impl_->server.reset();
   impl_->reporter = {};
   if (impl_->health)

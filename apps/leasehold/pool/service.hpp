@@ -13,9 +13,9 @@ namespace leasehold::app {
 class logger;
 class monitor;
 
-/// Tells the world what a monitor knows: over HTTP, if `http.listen` is set,
-/// and to the service manager, if there is one. Looks at the store now and
-/// then, so that nobody who asks has to wait for it.
+/// Publishes the status of a monitor: over HTTP, if `http.listen` is set, and
+/// to the service manager, if there is one. Probes the store periodically, so
+/// that health checks never wait for it.
 class service {
 public:
   /// @throws std::runtime_error if it cannot listen.
@@ -26,7 +26,7 @@ public:
   service(const service&) = delete;
   service& operator=(const service&) = delete;
 
-  /// @pre The actor system is still there.
+  /// @pre The actor system still exists.
   ~service();
 
 private:

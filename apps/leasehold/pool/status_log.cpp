@@ -13,7 +13,7 @@ std::string number_or_dash(std::int64_t x) {
   return x == 0 ? "-" : std::to_string(x);
 }
 
-bool is_worth_a_line(const unit_status& x) {
+bool runs_or_has_problem(const unit_status& x) {
   switch (x.phase) {
     case unit_phase::running:
     case unit_phase::backoff:
@@ -45,7 +45,7 @@ void write_unit(const pool_status& pool, const unit_status& x, steady_time now,
 void write_status(const process_status& x, logger& log) {
   auto checks = check_health(x);
   std::string problems;
-  // Only who serves HTTP, or has a service manager, looks at the store.
+  // The store is probed only with an HTTP server or a service manager.
   auto unknown = !x.store.known && !x.outage;
   for (auto& check : checks)
     if (!check.good && !(unknown && check.name == "store"))
@@ -74,7 +74,7 @@ void write_status(const process_status& x, logger& log) {
                {"quarantined", in(unit_phase::quarantined)},
                {"paused", in(unit_phase::paused)}});
     for (auto& unit : pool.units)
-      if (is_worth_a_line(unit))
+      if (runs_or_has_problem(unit))
         write_unit(pool, unit, x.now, log);
   }
   for (auto& each : x.elections)

@@ -7,8 +7,8 @@ namespace leasehold::app {
 
 class logger;
 
-/// Writes down how the process is: a line for itself, for each pool and
-/// election, and for each unit of work that it runs or that has a problem.
+/// Logs the status: one line for the process, for each pool and election, and
+/// for each unit of work that runs or has a problem.
 void write_status(const process_status& x, logger& log);
 
 } // namespace leasehold::app

@@ -21,15 +21,15 @@ namespace {
 using namespace std::chrono_literals;
 
 // A command that takes longer is killed.
-constexpr duration longest_run = 1min;
+constexpr duration list_timeout = 1min;
 
 constexpr duration pause_after_failure = 10s;
 
 class work_lister : public caf::event_based_actor {
 public:
   work_lister(caf::actor_config& cfg, listing_options options)
-    : caf::event_based_actor(cfg), own_(std::move(options)),
-      has_work_(own_.has_work) {
+    : caf::event_based_actor(cfg), options_(std::move(options)),
+      has_work_(options_.has_work) {
     // nop
   }
 
@@ -45,19 +45,19 @@ protected:
       [this](caf::exit_msg&) {
         leaving_ = true;
         if (running_)
-          own_.children->kill(child_);
+          options_.children->kill(child_);
         else
           quit();
       },
       [this](const internal::wake&) {
-        // While it runs, its list may be older than the wish for one.
+        // A running command may have read its input before this request.
         if (running_)
           again_ = true;
         else
           start();
       },
       [this](const internal::flush&) {
-        // The pause of an earlier run may end in a later one.
+        // The timer of an earlier run may fire during or after a later one.
         if (!running_ && clock().now() >= next_)
           start();
       },
@@ -72,19 +72,19 @@ private:
     spec.capture_limit = config::max_unit_list_bytes();
     // The shell also runs a script without #!.
     spec.argv = {"/bin/sh", "-c", "exec \"$@\"", "work.command"};
-    spec.argv.insert(spec.argv.end(), own_.source.command.begin(),
-                     own_.source.command.end());
-    spec.label = own_.pool + " work.command";
-    withhold_variables(spec, own_.run);
-    // A window of its own ends it, whatever it does.
+    spec.argv.insert(spec.argv.end(), options_.source.command.begin(),
+                     options_.source.command.end());
+    spec.label = options_.pool + " work.command";
+    withhold_variables(spec, options_.run);
+    // A window that is never extended serves as its timeout.
     auto& window_clock = system_window_clock();
     spec.window = std::make_shared<lease_window>(
-      window_clock, window_clock.now() + longest_run);
+      window_clock, window_clock.now() + list_timeout);
     process::child_events events;
     events.on_exit = [me = caf::actor{this}](const process::child_exit& how) {
       post_anon(me, child_ended{how});
     };
-    child_ = own_.children->start(std::move(spec), std::move(events));
+    child_ = options_.children->start(std::move(spec), std::move(events));
   }
 
   void on_end(const process::child_exit& how) {
@@ -104,18 +104,18 @@ private:
       got = config::parse_units(*how.output);
     else
       got.problem = result_of(how, {}).detail;
-    auto pause = own_.source.every;
+    auto pause = options_.source.every;
     auto is_good = got.problem.empty();
     if (!is_good) {
-      own_.log->write(log_level::warning, "work_list_failed",
-                      {{"pool", own_.pool}, {"detail", got.problem}});
+      options_.log->write(log_level::warning, "work_list_failed",
+                          {{"pool", options_.pool}, {"detail", got.problem}});
       pause = pause > 0s ? std::min(pause, pause_after_failure)
                          : pause_after_failure;
-    } else if (is_doubtful(got)) {
+    } else if (needs_confirmation(got)) {
       pause = pause_after_failure;
     } else {
       has_work_ = !got.units.empty();
-      own_.tell(std::move(got.units));
+      options_.on_list(std::move(got.units));
     }
     if (again_) {
       start();
@@ -127,9 +127,9 @@ private:
     post(this, internal::flush{}).delay(pause).send(caf::actor{this});
   }
 
-  /// Whoever prints nothing may have failed, as a pipeline does that exits with
-  /// 0 all the same. All work stops only if that stays so.
-  bool is_doubtful(const config::unit_list& got) {
+  /// Empty output may be a failure, as of a pipeline that still exits with 0.
+  /// The pool's work stops only if the output stays empty.
+  bool needs_confirmation(const config::unit_list& got) {
     if (!got.is_blank) {
       blank_since_.reset();
       return false;
@@ -140,31 +140,32 @@ private:
       blank_since_ = now;
     auto stays = now - *blank_since_ >= pause_after_failure;
     if (is_new && !has_work_)
-      tell_of_blank("there is no work for this pool");
+      log_empty_output("there is no work for this pool");
     else if (is_new)
-      tell_of_blank(
+      log_empty_output(
         "if it prints nothing again in 10s, all units of work in this pool "
         "will stop; print \"# none\" to stop them immediately");
     else if (has_work_ && stays)
-      tell_of_blank("stopping all units of work in this pool");
+      log_empty_output("stopping all units of work in this pool");
     return has_work_ && !stays;
   }
 
-  void tell_of_blank(const std::string& what) {
-    own_.log->write(log_level::warning, "work_list_empty",
-                    {{"pool", own_.pool},
-                     {"detail", "work.command printed nothing: " + what}});
+  void log_empty_output(const std::string& consequence) {
+    options_.log->write(
+      log_level::warning, "work_list_empty",
+      {{"pool", options_.pool},
+       {"detail", "work.command printed nothing: " + consequence}});
   }
 
-  listing_options own_;
-  /// By the last good list.
+  listing_options options_;
+  /// According to the last valid list.
   bool has_work_ = false;
-  /// Since when it prints nothing.
+  /// The start of the current series of empty outputs.
   std::optional<caf::actor_clock::time_point> blank_since_;
   process::child_id child_{};
   bool running_ = false;
   bool leaving_ = false;
-  /// Somebody wants a list that is newer than that of the run.
+  /// Another list was requested while the command ran.
   bool again_ = false;
   caf::actor_clock::time_point next_;
 };

@@ -13,23 +13,23 @@ namespace leasehold::app {
 
 class logger;
 
-/// What a work lister is built from. Supervisor and logger outlive it.
+/// The supervisor and the logger outlive the work lister.
 struct listing_options {
   std::string pool;
   config::work_source source;
-  /// The pool has work by an earlier list.
+  /// An earlier list has given the pool work.
   bool has_work = false;
-  /// Whose variables the command gets, too.
+  /// The pool's command; the list command gets the same variables.
   config::command run;
   process::supervisor* children = nullptr;
   logger* log = nullptr;
-  /// Called in the actor's thread with each good list.
-  std::function<void(std::vector<std::string> work_ids)> tell;
+  /// Called in the actor's thread with each valid list.
+  std::function<void(std::vector<std::string> work_ids)> on_list;
 };
 
-/// Runs the command that lists a pool's units of work: at once, as often as the
-/// source says, and on internal::wake. After a failure it tries again soon.
-/// End it by exit message.
+/// Runs the command that lists a pool's units of work: at once, at the
+/// interval of the source, and on internal::wake. Retries soon after a failure.
+/// Ends on an exit message.
 caf::actor spawn_work_lister(caf::actor_system& sys, listing_options options);
 
 } // namespace leasehold::app
