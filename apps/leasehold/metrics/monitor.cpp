@@ -22,12 +22,6 @@ event_reader reader_of(Pointer x) {
   return [x = std::move(x)](const event_view& event) { x->read(event); };
 }
 
-std::int64_t wall_us() {
-  return std::chrono::duration_cast<duration>(
-           std::chrono::system_clock::now().time_since_epoch())
-    .count();
-}
-
 } // namespace
 
 monitor::monitor(std::string holder_id, std::string store_name, logger& log,
@@ -38,7 +32,7 @@ monitor::monitor(std::string holder_id, std::string store_name, logger& log,
   own_.store_name = std::move(store_name);
   own_.pid = getpid();
   own_.started = std::chrono::steady_clock::now();
-  own_.started_us = own_.last_good_reload_us = wall_us();
+  own_.started_us = own_.last_good_reload_us = wall_time().count();
 }
 
 // The log reads last, here and below, so that status and metrics already
@@ -113,21 +107,13 @@ backend::store_ptr monitor::watch(backend::store_ptr session) {
   return sessions_.watch(std::move(session));
 }
 
-void monitor::reloading() {
-  manager_.reloading();
-}
-
 void monitor::reloaded(bool good) {
   {
     std::lock_guard guard{mtx_};
     own_.last_reload_good = good;
     if (good)
-      own_.last_good_reload_us = wall_us();
+      own_.last_good_reload_us = wall_time().count();
   }
-  manager_.ready();
-}
-
-void monitor::running() {
   manager_.ready();
 }
 

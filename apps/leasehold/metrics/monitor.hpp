@@ -72,13 +72,8 @@ public:
   /// Counts a session of the store as long as it lives.
   backend::store_ptr watch(backend::store_ptr session);
 
-  /// The configuration is about to be read again; `reloaded` must follow.
-  void reloading();
-
+  /// Ends a reload that `service_manager::reloading` has announced.
   void reloaded(bool good);
-
-  /// All pools have started.
-  void running();
 
   void stopping();
 

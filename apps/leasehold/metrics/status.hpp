@@ -22,6 +22,12 @@ namespace leasehold::app {
 
 using steady_time = std::chrono::steady_clock::time_point;
 
+/// Since the Unix epoch. Only for display.
+inline duration wall_time() {
+  return std::chrono::duration_cast<duration>(
+    std::chrono::system_clock::now().time_since_epoch());
+}
+
 enum class unit_phase : std::uint8_t {
   /// Waits for its turn, or for an answer of the store.
   acquiring,

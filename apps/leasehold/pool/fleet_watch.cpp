@@ -33,50 +33,34 @@ void log_wishes(logger& log, const std::vector<fleet::wish>& some,
 } // namespace
 
 /// Reads the events of one pool that need the process's view or settings.
-class fleet_watch::pool_reader {
-public:
-  pool_reader(fleet_watch& owner, const fleet::options& options,
-              std::shared_ptr<pool_board> board)
-    : owner_(owner), log_(owner.context_.log), pool_(options.name),
-      schedule_(options.schedule), board_(std::move(board)) {
-    // nop
-  }
+struct fleet_watch::pool_reader {
+  fleet_watch& owner;
+  std::string pool;
+  std::optional<fleet::schedule> schedule;
+  std::shared_ptr<pool_board> board;
+  std::int64_t next_due_us = 0;
 
   void operator()(const event_view& x) {
-    if (x.kind == event_kind::fleet_view)
-      on_view(*x.view);
-    else if (x.kind == event_kind::fleet_warning)
-      on_warning(x.result);
+    auto& log = owner.context_.log;
+    if (x.kind == event_kind::fleet_view) {
+      owner.note(*x.view);
+      if (!schedule || x.view->now_us < next_due_us)
+        return;
+      next_due_us = schedule->next(x.view->now_us);
+      board->note_next_due(next_due_us);
+      log.write(log_level::info, "scheduled",
+                {{"pool", pool}, {"next", rfc3339(next_due_us)}});
+    } else if (x.kind == event_kind::fleet_warning) {
+      // The schema check at startup has logged this.
+      if (x.result.code == ec::schema_outdated
+          && owner.store_.schema != config::schema_policy::off)
+        return;
+      log.write(log_level::warning, "fleet_limited",
+                {{"pool", pool},
+                 {"error", to_string(x.result.code)},
+                 {"detail", std::string{x.result.detail}}});
+    }
   }
-
-private:
-  void on_view(const fleet::view& all) {
-    owner_.note(all);
-    if (!schedule_ || all.now_us < next_due_us_)
-      return;
-    next_due_us_ = schedule_->next(all.now_us);
-    board_->note_next_due(next_due_us_);
-    log_.write(log_level::info, "scheduled",
-               {{"pool", pool_}, {"next", rfc3339(next_due_us_)}});
-  }
-
-  void on_warning(const result_info& x) {
-    // The schema check at startup has logged this.
-    if (x.code == ec::schema_outdated
-        && owner_.store_.schema != config::schema_policy::off)
-      return;
-    log_.write(log_level::warning, "fleet_limited",
-               {{"pool", pool_},
-                {"error", to_string(x.code)},
-                {"detail", std::string{x.detail}}});
-  }
-
-  fleet_watch& owner_;
-  logger& log_;
-  std::string pool_;
-  std::optional<fleet::schedule> schedule_;
-  std::shared_ptr<pool_board> board_;
-  std::int64_t next_due_us_ = 0;
 };
 
 class fleet_watch::poller : public caf::event_based_actor {
@@ -141,7 +125,7 @@ fleet::options fleet_watch::options_for(const config::pool& x,
   // A schedule that a reload adds must fail on plain locks, not be ignored.
   result.enabled = has_fencing_tokens(context_.source) || result.schedule;
   result.observer = stream_events_to(
-    {pool_reader{*this, result, watched.board},
+    {pool_reader{*this, x.name, result.schedule, watched.board},
      std::bind_front(&event_stream::on_event, watched.events)});
   return result;
 }

@@ -27,7 +27,7 @@ public:
   caf::actor spawn_reader(caf::actor_system& sys, const backend_actor& store);
 
 private:
-  class pool_reader;
+  struct pool_reader;
   class poller;
 
   /// Logs each wish once, however many pools see it.

@@ -140,7 +140,7 @@ public:
         return exit_code::bad_config;
     }
     pools_.start();
-    monitor_.running();
+    monitor_.manager().ready();
     loop_.run();
     node_.reset();
     auto unreleased = report_unreleased(
@@ -215,7 +215,7 @@ private:
   void reload() {
     streams_.reopen(log_);
     children_.reopen_output_files();
-    monitor_.reloading();
+    monitor_.manager().reloading();
     auto fresh = origin_.read();
     log_problems(fresh, origin_.name, log_);
     if (fresh.ok()) {

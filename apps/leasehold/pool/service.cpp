@@ -61,11 +61,6 @@ private:
   std::uint64_t answered_ = 0;
 };
 
-duration wall_clock() {
-  return std::chrono::duration_cast<duration>(
-    std::chrono::system_clock::now().time_since_epoch());
-}
-
 /// Answers pings, and probes the store by listing one row.
 class health_actor : public caf::event_based_actor {
 public:
@@ -97,7 +92,7 @@ protected:
 private:
   void probe() {
     auto sent = steady_clock::now();
-    auto sent_wall = wall_clock();
+    auto sent_wall = wall_time();
     list_request request;
     // Any row will do, or none.
     request.query.work_id = "leasehold";
