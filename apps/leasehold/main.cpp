@@ -2,7 +2,6 @@
 #include "leasehold/cli/completion.hpp"
 #include "leasehold/cli/help.hpp"
 #include "leasehold/cli/words.hpp"
-#include "leasehold/command/check.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/network/options.hpp"
@@ -122,7 +121,7 @@ int parse_and_run(CLI::App& app, const std::vector<std::string>& words,
   try {
     app.parse(std::vector<std::string>{words.rbegin(), words.rend()});
   } catch (const CLI::CallForHelp&) {
-    print(app.help());
+    print(make_help(app));
     return exit_code::ok;
   } catch (const CLI::CallForVersion& x) {
     print(std::string{x.what()} + '\n');
@@ -141,7 +140,6 @@ int parse_and_run(CLI::App& app, const std::vector<std::string>& words,
 int run_program(int argc, char** argv) {
   CLI::App app{"leasehold runs work under leases and hands over its progress",
                "leasehold"};
-  app.formatter(make_help_formatter());
   app.footer("Examples:\n  leasehold pool --config leasehold.yaml\n"
              "  leasehold list --store postgresql://leasehold@db/leasehold\n\n"
              "leasehold COMMAND --help explains a command.");

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/duration.hpp"
 
+#include "leasehold/support/text.hpp"
+
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstdio>
 #include <ctime>
 
@@ -22,13 +23,9 @@ constexpr std::array units{
   unit{"s", 1'000'000},      unit{"ms", 1'000},        unit{"us", 1},
 };
 
-bool is_digit(char c) {
-  return c >= '0' && c <= '9';
-}
-
 std::size_t count_digits(std::string_view text) {
   std::size_t n = 0;
-  while (n < text.size() && is_digit(text[n]))
+  while (n < text.size() && internal::is_digit(text[n]))
     ++n;
   return n;
 }
@@ -65,13 +62,8 @@ std::string_view unit_name(std::string_view typed) {
     spelling{"microseconds", "us"},
     spelling{"\xc2\xb5s", "us"},
   };
-  auto same = [typed](auto& x) {
-    return std::equal(typed.begin(), typed.end(), x.typed.begin(),
-                      x.typed.end(), [](char a, char b) {
-                        return (a >= 'A' && a <= 'Z' ? a - 'A' + 'a' : a) == b;
-                      });
-  };
-  auto pos = std::find_if(spellings.begin(), spellings.end(), same);
+  auto pos
+    = std::ranges::find(spellings, internal::to_lower(typed), &spelling::typed);
   return pos == spellings.end() ? typed : pos->name;
 }
 
@@ -81,19 +73,10 @@ void skip_blank(std::string_view& text) {
     text.remove_prefix(1);
 }
 
-std::optional<std::int64_t> to_integer(std::string_view digits) {
-  std::int64_t value = 0;
-  auto [end, err]
-    = std::from_chars(digits.data(), digits.data() + digits.size(), value);
-  if (err != std::errc{} || end != digits.data() + digits.size())
-    return std::nullopt;
-  return value;
-}
-
 // value.fraction of `micros`; nothing if finer than a microsecond.
 std::optional<std::int64_t>
 scaled(std::string_view whole, std::string_view fraction, std::int64_t micros) {
-  auto value = to_integer(whole);
+  auto value = internal::parse_number<std::int64_t>(whole);
   if (!value || *value > max_duration.count() / micros)
     return std::nullopt;
   auto result = *value * micros;
@@ -129,7 +112,7 @@ std::optional<duration> parse_duration(std::string_view text) {
     }
     skip_blank(text);
     std::size_t letters = 0;
-    while (letters < text.size() && !is_digit(text[letters])
+    while (letters < text.size() && !internal::is_digit(text[letters])
            && text[letters] != ' ')
       ++letters;
     auto name = unit_name(text.substr(0, letters));
@@ -220,7 +203,7 @@ std::optional<std::uint64_t> parse_size(std::string_view text) {
     size_unit{"Gi", 1024 * 1024 * 1024},
   };
   auto digits = count_digits(text);
-  auto value = to_integer(text.substr(0, digits));
+  auto value = internal::parse_number<std::int64_t>(text.substr(0, digits));
   if (digits == 0 || !value)
     return std::nullopt;
   text.remove_prefix(digits);

@@ -33,13 +33,6 @@ void each_note_field(Note& x, F&& f) {
   f("detail", x.detail);
 }
 
-template <class Number>
-bool read_whole_number(std::string_view text, Number& to, int base = 10) {
-  auto* end = text.data() + text.size();
-  auto got = std::from_chars(text.data(), end, to, base);
-  return got.ec == std::errc{} && got.ptr == end;
-}
-
 /// Writes `key=value&key=value`, without the fields that have their default.
 struct note_writer {
   std::string text;
@@ -102,12 +95,13 @@ void read_note_value(std::string_view text, run_ending& to) {
 }
 
 void read_note_value(std::string_view text, std::int32_t& to) {
-  read_whole_number(text, to);
+  to = internal::parse_number<std::int32_t>(text).value_or(to);
 }
 
 /// Only times that can be reckoned with.
 void read_note_value(std::string_view text, std::int64_t& to) {
-  if (!read_whole_number(text, to) || to < 0 || to / 80 > max_duration.count())
+  to = internal::parse_number<std::int64_t>(text).value_or(0);
+  if (to < 0 || to / 80 > max_duration.count())
     to = 0;
 }
 
@@ -116,7 +110,7 @@ void read_note_value(std::string_view text, duration& to) {
 }
 
 void read_note_value(std::string_view text, std::optional<std::int32_t>& to) {
-  if (std::int32_t number = 0; read_whole_number(text, number))
+  if (auto number = internal::parse_number<std::int32_t>(text))
     to = number;
 }
 
@@ -125,14 +119,7 @@ void read_note_value(std::string_view text, std::optional<run_progress>& to) {
 }
 
 void read_note_value(std::string_view text, std::string& to) {
-  to.clear();
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    unsigned char byte = 0;
-    auto is_escape = text[i] == '%' && i + 2 < text.size()
-                     && read_whole_number(text.substr(i + 1, 2), byte, 16);
-    to += is_escape ? static_cast<char>(byte) : text[i];
-    i += is_escape ? 2 : 0;
-  }
+  to = internal::percent_decode(text);
 }
 
 constexpr std::string_view json_spaces = " \t\r\n";
@@ -166,19 +153,19 @@ bool from_integer(std::uint8_t raw, run_ending& x) {
 }
 
 std::optional<run_progress> parse_progress(std::string_view text) {
-  auto read = [](std::string_view part, std::uint64_t& to) {
+  auto read = [](std::string_view part) {
     // As `wc -l` pads its numbers on some systems.
     part.remove_prefix(
       std::min(part.find_first_not_of(json_spaces), part.size()));
-    return read_whole_number(
-      part.substr(0, part.find_last_not_of(json_spaces) + 1), to);
+    return internal::parse_number<std::uint64_t>(
+      part.substr(0, part.find_last_not_of(json_spaces) + 1));
   };
-  run_progress result;
   auto slash = text.find('/');
-  if (!read(text.substr(0, slash), result.done)
-      || (slash != text.npos && !read(text.substr(slash + 1), result.total)))
+  auto done = read(text.substr(0, slash));
+  auto total = read(slash == text.npos ? "0" : text.substr(slash + 1));
+  if (!done || !total)
     return std::nullopt;
-  return result;
+  return run_progress{*done, *total};
 }
 
 std::optional<run_progress> progress_in(std::string_view state) {

@@ -323,21 +323,21 @@ BOOST_AUTO_TEST_CASE(a_socket_that_a_dead_runner_left_behind_ends_the_run) {
 }
 
 BOOST_AUTO_TEST_CASE(who_was_there_first_does_not_keep_the_others_waiting) {
-  turnstile gate;
+  admission_queue queue;
   auto a = 0;
   auto b = 0;
   std::string turns;
-  std::vector<turnstile::pass> all;
+  std::vector<admission_queue::ticket> all;
   for (auto i = 0; i < 6; ++i)
-    all.push_back(gate.enter(&a, 100, [&turns] { turns += 'a'; }));
-  BOOST_TEST(all[3].is_inside());
-  BOOST_TEST(!all[4].is_inside());
+    all.push_back(queue.enter(&a, 100, [&turns] { turns += 'a'; }));
+  BOOST_TEST(queue.is_admitted(all[3]));
+  BOOST_TEST(!queue.is_admitted(all[4]));
   // The first one of somebody else has a place of its own.
-  auto first = gate.enter(&b, 100, [] {});
-  auto second = gate.enter(&b, 100, [&turns] { turns += 'b'; });
-  BOOST_TEST(first.is_inside());
-  BOOST_TEST(!second.is_inside());
-  BOOST_TEST(!gate.is_full());
+  auto first = queue.enter(&b, 100, [] {});
+  auto second = queue.enter(&b, 100, [&turns] { turns += 'b'; });
+  BOOST_TEST(queue.is_admitted(first));
+  BOOST_TEST(!queue.is_admitted(second));
+  BOOST_TEST(!queue.is_full());
   all[0].reset();
   all[1].reset();
   // Whose last turn was longer ago.
@@ -347,18 +347,18 @@ BOOST_AUTO_TEST_CASE(who_was_there_first_does_not_keep_the_others_waiting) {
 }
 
 BOOST_AUTO_TEST_CASE(nobody_is_let_in_while_there_is_no_memory) {
-  turnstile gate;
+  admission_queue queue;
   auto a = 0;
   auto turns = 0;
-  turnstile::load load{gate};
+  admission_queue::load load{queue};
   load.set(101);
-  auto only = gate.enter(&a, 100, [&turns] { ++turns; });
-  BOOST_TEST(!only.is_inside());
-  BOOST_TEST(gate.is_full());
+  auto only = queue.enter(&a, 100, [&turns] { ++turns; });
+  BOOST_TEST(!queue.is_admitted(only));
+  BOOST_TEST(queue.is_full());
   load.set(100);
   BOOST_TEST(turns == 1);
-  BOOST_TEST(only.is_inside());
-  BOOST_TEST(!gate.is_full());
+  BOOST_TEST(queue.is_admitted(only));
+  BOOST_TEST(!queue.is_full());
 }
 
 BOOST_AUTO_TEST_CASE(tasks_of_several_owners_take_turns) {
@@ -403,7 +403,7 @@ BOOST_AUTO_TEST_CASE(states_are_read_up_to_a_limit) {
     [[maybe_unused]] auto n
       = ::write(ends->write.get(), text.data(), text.size());
     ends->write.reset();
-    return read_state(ends->read.get(), 5, into);
+    return read_all(ends->read.get(), 5, into);
   };
   std::string state;
   BOOST_TEST((read_from("12345", state) == read_result::complete));
@@ -415,16 +415,16 @@ BOOST_AUTO_TEST_CASE(states_are_read_up_to_a_limit) {
 BOOST_AUTO_TEST_CASE(what_cannot_be_read_is_no_state) {
   std::string state;
   descriptor fd{::open("/tmp", O_RDONLY | O_CLOEXEC)};
-  BOOST_TEST((read_state(fd.get(), 5, state) == read_result::failed));
+  BOOST_TEST((read_all(fd.get(), 5, state) == read_result::failed));
   BOOST_TEST(errno == EISDIR);
-  BOOST_TEST((read_state(-1, 5, state) == read_result::failed));
+  BOOST_TEST((read_all(-1, 5, state) == read_result::failed));
   BOOST_TEST(errno == EBADF);
 }
 
 BOOST_AUTO_TEST_CASE(an_endless_state_is_given_up_at_the_limit) {
   std::string state;
   descriptor fd{::open("/dev/zero", O_RDONLY | O_CLOEXEC)};
-  BOOST_TEST((read_state(fd.get(), limit, state) == read_result::over_limit));
+  BOOST_TEST((read_all(fd.get(), limit, state) == read_result::over_limit));
   BOOST_TEST(state.size() <= limit + 64 * 1024);
 }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/process/event_loop.hpp"
+
+#include "leasehold/process/descriptor.hpp"
 
 #include "process_support.hpp"
 

@@ -1,5 +1,5 @@
 leasehold_add_test(network
-  SOURCES conformance_test.cpp guard_test.cpp
+  SOURCES conformance_test.cpp request_filter_test.cpp socket_test.cpp
   LINK leasehold::network CAF::io
   LABELS network realtime)
 

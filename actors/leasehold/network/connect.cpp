@@ -10,7 +10,6 @@
 #include "leasehold/url/drivers.hpp"
 #include "leasehold/url/url_reader.hpp"
 
-#include <sstream>
 #include <utility>
 
 namespace leasehold {
@@ -60,10 +59,7 @@ internal::source_parts read_node_url(const std::string& text,
   auto settings = take_parameters(in);
   settings.timeout = options.timeout;
   settings.max_state_bytes = options.max_state_bytes;
-  std::vector<std::string> names;
-  std::istringstream hosts{in.hosts};
-  for (std::string name; std::getline(hosts, name, ',');)
-    names.push_back(name);
+  auto names = internal::split_list(in.hosts, ',');
   std::shared_ptr<network::node_list> nodes;
   try {
     nodes = std::make_shared<network::node_list>(names, std::move(settings));

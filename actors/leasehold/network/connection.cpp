@@ -70,7 +70,7 @@ void connection::flush() {
   write_output();
 }
 
-// A failed write is left for `receive` to report, after any last words.
+// A failed write is left for `receive` to report, after the peer's last bytes.
 void connection::write_output() {
   if (unsent_bytes() == 0)
     return;

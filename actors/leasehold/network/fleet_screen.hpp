@@ -30,11 +30,12 @@ public:
   /// For a notice: leaves only that some member or wish has changed.
   static void conceal(std::string& work_id);
 
-  /// What `show` needs to answer `wanted`; nothing if that selects only work.
+  /// The query that `show` needs for `wanted`; nothing if that selects only
+  /// work.
   static std::optional<backend::list_query>
   source_for(const backend::list_query& wanted);
 
-  /// What the group may see of the records that `wanted` selects.
+  /// The records that `wanted` selects, as far as the group may see them.
   std::vector<backend::row> show(backend::listing source,
                                  const backend::list_query& wanted);
 

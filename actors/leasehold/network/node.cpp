@@ -1,19 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The thread of a node: accepts connections and bounds what they cost.
+// The thread of a node: accepts connections and bounds their resources.
 #include "leasehold/network/node.hpp"
 
 #include "leasehold/compat/network/inbox.hpp"
 #include "leasehold/network/connection.hpp"
-#include "leasehold/network/guard.hpp"
-#include "leasehold/session/store_threads.hpp"
+#include "leasehold/network/request_filter.hpp"
+#include "leasehold/support/threads.hpp"
 
 #include <sys/epoll.h>
-#include <sys/eventfd.h>
 #include <sys/resource.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <map>
 #include <set>
@@ -30,8 +28,8 @@ namespace {
 constexpr std::chrono::seconds max_handshake_time{5};
 constexpr std::chrono::milliseconds max_drain_time{300};
 
-/// Connections that have not sent a request yet.
-constexpr std::size_t max_newcomers = 512;
+/// A connection is pending until it has sent a request.
+constexpr std::size_t max_pending = 512;
 
 /// Subscribed actors of one connection.
 constexpr std::size_t max_sinks = 256;
@@ -39,10 +37,8 @@ constexpr std::size_t max_sinks = 256;
 /// For the buffers of all connections, and again for requests in flight.
 constexpr std::size_t memory_budget = 256 * mebibyte;
 
+using internal::event_loop;
 using peer_id = std::uint64_t;
-
-// What epoll reports besides peers.
-enum : peer_id { listener_event, store_event, stop_event };
 
 struct peer {
   peer(descriptor fd, std::optional<tls_session> tls, std::size_t max_bytes)
@@ -51,6 +47,7 @@ struct peer {
   }
 
   connection link;
+  event_loop::watch watch;
   std::string address;
   deadline accepted = limit_clock::now();
   std::size_t outstanding = 0;
@@ -58,7 +55,6 @@ struct peer {
   std::unordered_multiset<std::size_t> states;
   /// Its part of the node's `buffered_`.
   std::size_t buffered = 0;
-  bool waits_to_write = false;
   bool is_closed = false;
   std::set<caf::actor_id> sinks;
 };
@@ -76,7 +72,8 @@ public:
   server(caf::actor_system& sys, const backend_actor& store,
          node_options options)
     : options_(std::move(options)), where_(parse_endpoint(options_.listen)),
-      guard_(sys, store, options_, [this](const freed& x) { announce(x); }) {
+      filter_(sys, store, options_, loop_.inbox(),
+              [this](const freed& x) { announce(x); }) {
     options_.max_connections = std::clamp<std::size_t>(options_.max_connections,
                                                        1, half_of_open_files());
     options_.max_state_bytes
@@ -86,15 +83,14 @@ public:
       tls_.emplace(options_.tls, true);
     basp_session::prepare();
     listener_ = listen_on(where_, tls_.has_value());
-    or_errno(watch(EPOLL_CTL_ADD, listener_.get(), listener_event, EPOLLIN));
-    or_errno(watch(EPOLL_CTL_ADD, guard_.fd(), store_event, EPOLLIN));
-    or_errno(watch(EPOLL_CTL_ADD, stop_.get(), stop_event, EPOLLIN | EPOLLET));
-    thread_ = internal::start_store_thread([this] { run(); });
+    accepting_ = watch(listener_, [this](auto) { accept_some(); });
+    thread_ = internal::start_thread([this] { run(); });
   }
 
   ~server() {
-    ::eventfd_write(stop_.get(), 1);
+    loop_.inbox()->post([this] { stop(); });
     thread_.join();
+    loop_.inbox()->close();
   }
 
   const endpoint& where() const noexcept {
@@ -102,44 +98,34 @@ public:
   }
 
 private:
-  int watch(int how, int fd, peer_id id, std::uint32_t events) {
-    epoll_event event{};
-    event.events = events;
-    event.data.u64 = id;
-    return ::epoll_ctl(epoll_.get(), how, fd, &event);
+  event_loop::watch watch(const descriptor& fd, event_loop::handler on_event) {
+    auto result = loop_.add(fd.get(), EPOLLIN, std::move(on_event));
+    or_errno(result ? 0 : -1);
+    return result;
+  }
+
+  /// The timer only ends a round, so that input is read before timeouts are
+  /// checked.
+  void wake_after(duration delay) {
+    loop_.arm(timer_, loop_.now() + delay, [] {});
   }
 
   void run() {
-    constexpr int max_events = 256;
-    std::array<epoll_event, max_events> events{};
-    auto next_tick = limit_clock::now();
-    while (!end_ || (!guard_.is_idle() && limit_clock::now() < *end_)) {
-      auto pause = std::chrono::ceil<std::chrono::milliseconds>(
-        end_.value_or(next_tick) - limit_clock::now());
-      auto count = ::epoll_wait(epoll_.get(), events.data(), max_events,
-                                std::max(static_cast<int>(pause.count()), 0));
-      for (int i = 0; i < count; ++i)
-        handle(events[static_cast<std::size_t>(i)].data.u64);
-      if (!end_ && limit_clock::now() >= next_tick) {
+    while (!is_stopping_ || (timer_.armed() && !filter_.is_idle())) {
+      if (!timer_.armed()) {
         tick();
-        next_tick = limit_clock::now() + heartbeat_interval / 2;
+        wake_after(heartbeat_interval / 2);
       }
       keep_budget();
-      reap();
+      loop_.run_round();
     }
   }
 
-  void handle(peer_id id) {
-    if (id == listener_event) {
-      accept_some();
-    } else if (id == store_event) {
-      guard_.deliver();
-    } else if (id == stop_event) {
-      end_ = limit_clock::now() + max_drain_time;
-      listener_ = descriptor{};
-    } else {
-      read_from(id);
-    }
+  void stop() {
+    is_stopping_ = true;
+    accepting_.reset();
+    listener_.reset();
+    wake_after(max_drain_time);
   }
 
   /// Runs `action` unless the connection is gone, and sends what it produced.
@@ -152,11 +138,8 @@ private:
     try {
       action(x);
       x.link.flush();
-      if (x.waits_to_write != (x.link.unsent_bytes() != 0)) {
-        x.waits_to_write = !x.waits_to_write;
-        or_errno(watch(EPOLL_CTL_MOD, x.link.fd(), id,
-                       x.waits_to_write ? EPOLLIN | EPOLLOUT : +EPOLLIN));
-      }
+      x.watch.change(x.link.unsent_bytes() != 0 ? EPOLLIN | EPOLLOUT
+                                                : +EPOLLIN);
     } catch (const connection_closed&) {
       close(id, {});
     } catch (const std::exception& error) {
@@ -178,11 +161,8 @@ private:
 
   void reap() {
     for (auto id : std::exchange(closed_, {})) {
-      auto& x = peers_.at(id);
-      // A child process may still share the socket.
-      watch(EPOLL_CTL_DEL, x.link.fd(), id, 0);
-      buffered_ -= x.buffered;
-      for (auto* group : {&silent_, &newcomers_, &subscribers_})
+      buffered_ -= peers_.at(id).buffered;
+      for (auto* group : {&silent_, &pending_, &subscribers_})
         group->erase(id);
       peers_.erase(id);
     }
@@ -203,7 +183,7 @@ private:
       if (fd.get() < 0) {
         // Out of descriptors or memory: wait for the next tick.
         if (errno != EAGAIN && errno != ECONNABORTED)
-          watch(EPOLL_CTL_MOD, listener_.get(), listener_event, 0);
+          accepting_.change(0);
         return;
       }
       try {
@@ -215,18 +195,19 @@ private:
     }
   }
 
-  /// Drops the oldest newcomer if need be, preferably one that sent nothing.
+  /// Drops the oldest pending connection if need be, preferably one that sent
+  /// nothing.
   void make_room() {
     reap();
     if (peers_.size() < options_.max_connections
-        && newcomers_.size() < max_newcomers)
+        && pending_.size() < max_pending)
       return;
-    if (newcomers_.empty())
+    if (pending_.empty())
       throw std::runtime_error{"the node has reached its limit of "
                                + std::to_string(options_.max_connections)
                                + " connections"};
     // A real client is silent for a moment as well.
-    auto& group = silent_.size() > newcomers_.size() / 2 ? silent_ : newcomers_;
+    auto& group = silent_.size() > pending_.size() / 2 ? silent_ : pending_;
     close(*group.begin(), "it sent no request while others were waiting");
   }
 
@@ -237,12 +218,15 @@ private:
       tls.emplace(*tls_, "");
     }
     auto id = ++last_peer_;
-    or_errno(watch(EPOLL_CTL_ADD, fd.get(), id, EPOLLIN));
-    auto added = peers_.try_emplace(id, std::move(fd), std::move(tls),
-                                    max_message_bytes());
-    added.first->second.address = to_string(from);
+    auto reading = watch(fd, [this, id](auto) { read_from(id); });
+    auto& x
+      = peers_
+          .try_emplace(id, std::move(fd), std::move(tls), max_message_bytes())
+          .first->second;
+    x.watch = std::move(reading);
+    x.address = to_string(from);
     silent_.insert(id);
-    newcomers_.insert(id);
+    pending_.insert(id);
   }
 
   void refresh_certificates() {
@@ -270,7 +254,7 @@ private:
   }
 
   void serve(peer_id id, peer& x, packet request) {
-    newcomers_.erase(id);
+    pending_.erase(id);
     if (x.link.unsent_bytes() > max_message_bytes())
       throw std::runtime_error{"it sends requests but reads no replies"};
     if (request.content.match_elements<watch_freed>())
@@ -280,36 +264,37 @@ private:
     auto weight
       = request.bytes + 512 * (batch != nullptr ? batch->ops.size() + 1 : 128);
     std::vector<std::size_t> states;
-    auto is_greedy = x.outstanding >= max_outstanding;
+    auto is_over_limit = x.outstanding >= max_outstanding;
     if (batch != nullptr)
       for (auto& op : batch->ops)
-        if (may_return_state(op) && !is_greedy && states.size() < max_batch) {
+        if (may_return_state(op) && !is_over_limit
+            && states.size() < max_batch) {
           states.push_back(std::hash<std::string>{}(op.work_id));
           x.states.insert(states.back());
-          is_greedy = x.outstanding > 0
-                      && x.states.count(states.back()) > max_state_copies;
+          is_over_limit = x.outstanding > 0
+                          && x.states.count(states.back()) > max_state_copies;
         }
-    auto* excuse = end_ ? "the node is shutting down"
-                   : is_greedy
-                     ? "too many requests of this client are unanswered"
-                   : in_flight_ > memory_budget ? "the node is overloaded"
-                                                : nullptr;
+    auto* refusal = is_stopping_ ? "the node is shutting down"
+                    : is_over_limit
+                      ? "too many requests of this client are unanswered"
+                    : in_flight_ > memory_budget ? "the node is overloaded"
+                                                 : nullptr;
     ++x.outstanding;
     in_flight_ += weight;
     auto reply = [this, id, weight, states, to = request.sender,
                   answer = request.id.response_id()](const caf::message& what) {
       in_flight_ -= weight;
-      with_peer(id, [&](peer& asker) {
-        --asker.outstanding;
+      with_peer(id, [&](peer& requester) {
+        --requester.outstanding;
         for (auto hash : states)
-          asker.states.erase(asker.states.find(hash));
-        asker.link.session().send(to, answer, what);
+          requester.states.erase(requester.states.find(hash));
+        requester.link.session().send(to, answer, what);
       });
     };
-    if (excuse != nullptr)
-      reply(guard::refusal(request.content, ec::unavailable, excuse));
+    if (refusal != nullptr)
+      reply(request_filter::refusal(request.content, ec::unavailable, refusal));
     else
-      guard_.handle(std::move(request), reply);
+      filter_.handle(std::move(request), reply);
   }
 
   void subscribe(peer_id id, peer& x, caf::actor_id sink) {
@@ -318,7 +303,7 @@ private:
       x.sinks.erase(x.sinks.begin());
     x.sinks.insert(sink);
     subscribers_.insert(id);
-    guard_.watch_releases();
+    filter_.watch_releases();
     // It has missed all earlier releases.
     x.link.session().send(sink, caf::make_message_id(),
                           caf::make_message(freed{}));
@@ -337,10 +322,10 @@ private:
 
   /// Sends heartbeats, and closes connections that have timed out.
   void tick() {
-    watch(EPOLL_CTL_MOD, listener_.get(), listener_event, EPOLLIN);
+    accepting_.change(EPOLLIN);
     auto now = limit_clock::now();
     for (auto& entry : peers_) {
-      // It may have been this process that stood still.
+      // This process may have been suspended, and the heartbeats be unread.
       if (now - entry.second.link.last_heard() > options_.max_silence)
         read_from(entry.first);
       with_peer(entry.first, [&](peer& x) {
@@ -369,23 +354,23 @@ private:
 
   node_options options_;
   endpoint where_;
-  guard guard_;
+  event_loop loop_;
+  event_loop::timer timer_;
+  request_filter filter_;
   std::optional<tls_context> tls_;
-  descriptor epoll_{or_errno(::epoll_create1(EPOLL_CLOEXEC))};
-  descriptor stop_{or_errno(::eventfd(0, EFD_CLOEXEC))};
   descriptor listener_;
+  event_loop::watch accepting_;
   std::map<peer_id, peer> peers_;
-  peer_id last_peer_ = stop_event;
+  peer_id last_peer_ = 0;
   std::set<peer_id> silent_;
-  std::set<peer_id> newcomers_;
+  std::set<peer_id> pending_;
   std::set<peer_id> subscribers_;
   std::vector<peer_id> closed_;
   std::size_t buffered_ = 0;
   std::size_t in_flight_ = 0;
   deadline next_report_ = deadline::min();
   deadline next_refresh_ = deadline::min();
-  /// Set when the node is stopping.
-  std::optional<deadline> end_;
+  bool is_stopping_ = false;
   std::thread thread_;
 };
 

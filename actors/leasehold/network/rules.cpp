@@ -53,7 +53,7 @@ bool access_rules::owns_holder(std::string_view holder_id) const {
          && holder_id.starts_with(rights_.holder_prefix);
 }
 
-std::string access_rules::objection(const backend::operation& op) const {
+std::string access_rules::refusal_of(const backend::operation& op) const {
   if (is_restricted() && op.work_id.starts_with(reserved_prefix)
       && !op.work_id.starts_with(member_prefix))
     return "this node's clients cannot pause or hand over work; use the "

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a node accepts: limits that clients know as well, and rights.
+// A node's limits, which clients observe too, and its access rules.
 #pragma once
 
 #include "leasehold/backend/store.hpp"
@@ -62,7 +62,7 @@ public:
   bool is_restricted() const noexcept;
 
   /// Why `op` is not allowed; empty if it is.
-  std::string objection(const backend::operation& op) const;
+  std::string refusal_of(const backend::operation& op) const;
 
   bool hides_work() const noexcept;
 

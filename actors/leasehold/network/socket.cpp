@@ -2,20 +2,14 @@
 #include "leasehold/network/socket.hpp"
 
 #include "leasehold/identifier.hpp"
-#include "leasehold/session/server_io.hpp"
-#include "leasehold/session/store_threads.hpp"
+#include "leasehold/support/threads.hpp"
 
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <poll.h>
 
 #include <algorithm>
-#include <array>
-#include <cctype>
 #include <cerrno>
-#include <charconv>
-#include <cstring>
 #include <future>
 #include <map>
 #include <mutex>
@@ -27,51 +21,11 @@ namespace leasehold::network {
 
 namespace {
 
-constexpr int socket_flags = SOCK_NONBLOCK | SOCK_CLOEXEC;
-
-struct socket_address {
-  sockaddr_storage storage{};
-  socklen_t size = sizeof storage;
-
-  sockaddr* get() {
-    return reinterpret_cast<sockaddr*>(&storage);
-  }
-
-  endpoint numeric() {
-    std::array<char, NI_MAXHOST> host{};
-    ::getnameinfo(get(), size, host.data(), NI_MAXHOST, nullptr, 0,
-                  NI_NUMERICHOST);
-    // The port is at the same place in both families.
-    sockaddr_in start{};
-    std::memcpy(&start, &storage, sizeof start);
-    return {host.data(), ntohs(start.sin_port)};
-  }
-
-  descriptor open() const {
-    return descriptor{
-      or_errno(::socket(storage.ss_family, SOCK_STREAM | socket_flags, 0))};
-  }
-};
-
+using internal::socket_address;
 using address_list = std::vector<socket_address>;
 
 address_list look_up(const endpoint& x, int flags) {
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  hints.ai_flags = flags | AI_NUMERICSERV;
-  addrinfo* found = nullptr;
-  address_list result;
-  if (::getaddrinfo(x.host.c_str(), std::to_string(x.port).c_str(), &hints,
-                    &found)
-      != 0)
-    return result;
-  for (auto* each = found; each != nullptr; each = each->ai_next) {
-    auto& to = result.emplace_back();
-    to.size = each->ai_addrlen;
-    std::memcpy(&to.storage, each->ai_addr, to.size);
-  }
-  ::freeaddrinfo(found);
-  return result;
+  return internal::resolve_host(x.host, x.port, flags).addresses;
 }
 
 /// A name lookup cannot be interrupted, so it runs on a thread. One that takes
@@ -87,7 +41,7 @@ address_list resolve(const endpoint& x, deadline end) {
   if (!entry.valid()) {
     std::packaged_task<address_list()> task{[x] { return look_up(x, 0); }};
     auto started = task.get_future();
-    internal::start_store_thread(std::move(task)).detach();
+    internal::start_thread(std::move(task)).detach();
     entry = started.share();
   }
   auto result = entry;
@@ -106,44 +60,18 @@ void switch_on(const descriptor& fd, int level, int option) {
   ::setsockopt(fd.get(), level, option, &on, sizeof on);
 }
 
-descriptor dial_address(socket_address& to, deadline end, int stop) {
-  auto fd = to.open();
-  switch_on(fd, IPPROTO_TCP, TCP_NODELAY);
-  auto error = ::connect(fd.get(), to.get(), to.size) == 0 ? 0 : errno;
-  if (error == EINPROGRESS) {
-    socklen_t size = sizeof error;
-    error = ETIMEDOUT;
-    if (internal::wait_for_socket(fd.get(), POLLOUT, end, stop)
-        == internal::readiness::ready)
-      ::getsockopt(fd.get(), SOL_SOCKET, SO_ERROR, &error, &size);
-  }
-  if (error != 0)
-    throw std::system_error{error, std::generic_category()};
-  return fd;
-}
-
 } // namespace
 
 endpoint parse_endpoint(std::string_view text) {
-  endpoint result;
-  auto host = text;
-  host.remove_prefix(std::min(host.find_first_not_of(' '), host.size()));
-  host = host.substr(0, host.find_last_not_of(' ') + 1);
-  auto ok = true;
-  if (auto colon = host.rfind(':');
-      colon != std::string_view::npos && !host.ends_with(']')) {
-    auto* last = host.data() + host.size();
-    auto got = std::from_chars(host.data() + colon + 1, last, result.port);
-    ok = got.ec == std::errc{} && got.ptr == last;
-    host = host.substr(0, colon);
-  }
-  auto is_v6 = host.starts_with('[') && host.ends_with(']');
-  result.host = is_v6 ? host.substr(1, host.size() - 2) : host;
-  std::string_view signs = is_v6 ? ".:%" : ".-_";
+  auto bare = text.substr(std::min(text.find_first_not_of(' '), text.size()));
+  auto address
+    = internal::split_address(bare.substr(0, bare.find_last_not_of(' ') + 1));
+  endpoint result{address.bare_host()};
+  result.port = address.port_number().value_or(result.port);
+  auto ok = !address.port || address.port_number();
+  std::string_view signs = address.is_bracketed() ? ".:%" : ".-_";
   for (auto c : result.host)
-    ok = ok
-         && (std::isalnum(static_cast<unsigned char>(c)) != 0
-             || signs.find(c) != std::string_view::npos);
+    ok = ok && (internal::is_alphanumeric(c) || signs.find(c) != signs.npos);
   // A bare number would be taken for an IPv4 address.
   if (!ok || result.host.find_first_not_of("0123456789") == std::string::npos)
     throw std::runtime_error{printable(text)
@@ -153,8 +81,7 @@ endpoint parse_endpoint(std::string_view text) {
 }
 
 std::string to_string(const endpoint& x) {
-  auto is_v6 = x.host.find(':') != std::string::npos;
-  return (is_v6 ? "[" + x.host + "]" : x.host) + ':' + std::to_string(x.port);
+  return internal::url_host(x.host) + ':' + std::to_string(x.port);
 }
 
 int or_errno(int result) {
@@ -168,42 +95,44 @@ descriptor listen_on(endpoint& where, bool has_tls) {
     where.host = "127.0.0.1";
   auto address
     = resolve(where, limit_clock::now() + std::chrono::seconds{10}).front();
-  if (auto host = address.numeric().host;
+  if (auto host = address.host();
       !has_tls && host != "::1" && !host.starts_with("127."))
     throw std::runtime_error{
       "without TLS, anyone who can reach this address could take and change "
       "leases; set a CA, a certificate and a key, or listen on 127.0.0.1"};
   auto fd = address.open();
+  or_errno(fd.get());
   switch_on(fd, SOL_SOCKET, SO_REUSEADDR);
   // Accepted sockets inherit it.
   switch_on(fd, IPPROTO_TCP, TCP_NODELAY);
   or_errno(::bind(fd.get(), address.get(), address.size));
   or_errno(::listen(fd.get(), SOMAXCONN));
   or_errno(::getsockname(fd.get(), address.get(), &address.size));
-  where = address.numeric();
+  where = {address.host(), address.port()};
   return fd;
 }
 
 descriptor accept_from(int listener, endpoint& peer) {
   socket_address from;
-  descriptor fd{::accept4(listener, from.get(), &from.size, socket_flags)};
+  descriptor fd{
+    ::accept4(listener, from.get(), &from.size, SOCK_NONBLOCK | SOCK_CLOEXEC)};
   if (fd.get() >= 0)
-    peer = from.numeric();
+    peer = {from.host(), from.port()};
   return fd;
 }
 
 descriptor dial(const endpoint& to, deadline end, int stop) {
   auto all = resolve(to, end);
-  for (auto pos = all.begin();; ++pos) {
-    auto left = all.end() - pos;
+  descriptor fd;
+  // Each address gets an equal part of the time that is left.
+  for (auto pos = all.begin(); !fd && pos != all.end(); ++pos) {
     auto now = limit_clock::now();
-    try {
-      return dial_address(*pos, now + (end - now) / left, stop);
-    } catch (const std::system_error&) {
-      if (left == 1)
-        throw;
-    }
+    fd
+      = internal::connect_to(*pos, now + (end - now) / (all.end() - pos), stop);
   }
+  or_errno(fd.get());
+  switch_on(fd, IPPROTO_TCP, TCP_NODELAY);
+  return fd;
 }
 
 } // namespace leasehold::network

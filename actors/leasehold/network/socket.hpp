@@ -4,9 +4,7 @@
 #pragma once
 
 #include "leasehold/session/store_call.hpp"
-#include "leasehold/support/descriptor.hpp"
-
-#include <sys/socket.h>
+#include "leasehold/support/socket.hpp"
 
 #include <cstdint>
 #include <string>

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/cli/completion.hpp"
 
+#include "leasehold/cli/help.hpp"
 #include "leasehold/cli/words.hpp"
-#include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/text/escape.hpp"
-#include "leasehold/text/output.hpp"
 #include "leasehold/text/records.hpp"
 
 #include <CLI/CLI.hpp>
@@ -15,7 +14,6 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <memory>
 #include <string_view>
 
 namespace leasehold::app {
@@ -23,55 +21,8 @@ namespace leasehold::app {
 namespace {
 
 // The shell waits meanwhile.
-constexpr const char* patience = "500ms";
+constexpr const char* completion_timeout = "500ms";
 constexpr std::uint32_t most_work_ids = 200;
-
-// Words with : and = in them are one word to us, but several to bash.
-constexpr std::string_view bash_script = R"sh(# bash completion for leasehold
-_leasehold() {
-  local line=${COMP_LINE:0:COMP_POINT} current=${COMP_WORDS[COMP_CWORD]}
-  local words value rest before
-  read -ra words <<<"$line"
-  [[ $line == *' ' ]] && words+=('')
-  [[ $current == [:=] ]] && current=
-  before=${words[-1]%"$current"}
-  COMPREPLY=()
-  while IFS=$'\t' read -r value rest; do
-    value=${value#"$before"}
-    COMPREPLY+=("$(printf %q "$value")")
-  done < <("${words[0]}" __complete "${words[@]:1}" 2>/dev/null)
-}
-complete -o default -F _leasehold leasehold
-)sh";
-
-constexpr std::string_view zsh_script = R"sh(#compdef leasehold
-_leasehold() {
-  local -a found
-  local value text
-  while IFS=$'\t' read -r value text; do
-    found+=("${value//:/\\:}:$text")
-  done < <("${words[1]}" __complete "${(@Q)words[2,CURRENT]}" 2>/dev/null)
-  if (( $#found )); then
-    _describe leasehold found
-  else
-    _files
-  fi
-}
-if [ "${funcstack[1]}" = _leasehold ]; then
-  _leasehold "$@"
-else
-  compdef _leasehold leasehold
-fi
-)sh";
-
-constexpr std::string_view fish_script = R"sh(# fish completion for leasehold
-function __leasehold_complete
-  set -l words (commandline -opc)
-  $words[1] __complete $words[2..-1] (commandline -ct) 2>/dev/null
-end
-complete -c leasehold -f -a '(__leasehold_complete)'
-complete -c leasehold -s c -l config -r -F
-)sh";
 
 class candidates {
 public:
@@ -93,19 +44,9 @@ private:
   std::string lines_;
 };
 
-// CLI11 keeps the members of a set only in the text that describes it.
 void add_values(candidates& to, const CLI::Option& option) {
-  auto type = option.get_type_name();
-  auto start = type.find('{');
-  auto end = type.find('}');
-  if (start == type.npos || end == type.npos)
-    return;
-  auto list = std::string_view{type}.substr(start + 1, end - start - 1);
-  while (!list.empty()) {
-    auto comma = std::min(list.find(','), list.size());
-    to.add(list.substr(0, comma));
-    list.remove_prefix(std::min(comma + 1, list.size()));
-  }
+  for (auto& value : choices_of(option))
+    to.add(value);
 }
 
 void add_options(candidates& to, const reading& at) {
@@ -132,7 +73,7 @@ backend::listing ask_store(const reading& at,
   globals flags;
   flags.store = given(at, "-s", "--store", "LEASEHOLD_STORE");
   flags.config = given(at, "-c", "--config", "LEASEHOLD_CONFIG");
-  flags.timeout = patience;
+  flags.timeout = completion_timeout;
   flags.quiet = true;
   if (flags.store.empty() && flags.config.empty())
     return {};
@@ -229,28 +170,6 @@ std::string complete(CLI::App& app, std::vector<std::string> words) {
   if (commands.empty())
     add_positional(result, at, typed);
   return result.finish();
-}
-
-void add_completion(CLI::App& app, globals&, chosen& run) {
-  auto* cmd
-    = app.add_subcommand("completion", "Print a completion script for a shell");
-  cmd->group("Set up");
-  cmd->footer(
-    "Examples:\n"
-    "  source <(leasehold completion bash)\n"
-    "  leasehold completion fish | source\n\n"
-    "Work IDs are completed from the store given on the command line or in\n"
-    "the environment.");
-  auto shell = std::make_shared<std::string>();
-  cmd->add_option("shell", *shell, "bash, zsh or fish")
-    ->required()
-    ->check(CLI::IsMember({"bash", "zsh", "fish"}));
-  set_action(*cmd, run, [shell] {
-    print(*shell == "bash"  ? bash_script
-          : *shell == "zsh" ? zsh_script
-                            : fish_script);
-    return exit_code::ok;
-  });
 }
 
 } // namespace leasehold::app

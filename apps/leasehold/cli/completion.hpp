@@ -1,14 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <string>
-#include <vector>
-
-namespace CLI {
-
-class App;
-
-} // namespace CLI
+#include "leasehold/cli/words.hpp"
 
 namespace leasehold::app {
 

@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/cli/help.hpp"
 
+#include "leasehold/cli/words.hpp"
+#include "leasehold/support/text.hpp"
+#include "leasehold/text/table.hpp"
+
 #include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+#include <set>
 
 namespace leasehold::app {
 
@@ -17,30 +24,160 @@ std::size_t end_of_examples(const std::string& footer) {
   return end == footer.npos ? footer.size() : end;
 }
 
-class help_formatter : public CLI::Formatter {
-public:
-  std::string make_help(const CLI::App* app, std::string name,
-                        CLI::AppFormatMode mode) const override {
-    if (mode == CLI::AppFormatMode::Sub)
-      return make_expanded(app);
-    auto is_main = app->get_parent() == nullptr;
-    std::string text = examples_of(*app) + "\n\n" + make_description(app)
-                       + make_usage(app, std::move(name))
-                       + make_positionals(app) + make_groups(app, mode)
-                       + make_subcommands(app, mode) + '\n';
-    if (auto notes = notes_of(*app); !notes.empty())
-      text += notes + "\n\n";
-    if (!is_main)
-      text
-        += "Global options, such as --store and --output: leasehold --help\n";
-    return text + "Manual: man leasehold\n";
-  }
+/// Placeholders, and the options that have them. An option means the same in
+/// every command. Others get N if they take a number, or else their own name.
+constexpr std::pair<const char*, std::string_view> placeholders[] = {
+  {"ADDRESS", "contact http listen"},
+  {"CODE", "conflict-exit-code held-exit retired-exit"},
+  {"COMMAND", "on-lost stop-command"},
+  {"DURATION", "at-most-every for grace interval margin older renew since "
+               "timeout ttl wait warn within"},
+  {"FILE", "config report state-in state-out"},
+  {"FORMAT", "log-format output"},
+  {"HOLDER", "from to"},
+  {"SIGNAL", "stop-signal"},
+  {"TOKEN", "expect-token"},
+  {"URL", "store via"},
+  {"WHEN", "color"},
 };
+
+/// CLI11 keeps sets and ranges only in the type name, as in "TEXT:{a,b}" and
+/// "INT:INT in [0 - 255]".
+std::string enclosed_in_type(const CLI::Option& option, char open, char close) {
+  auto type = option.get_type_name();
+  auto start = type.find(open);
+  return start == type.npos
+           ? ""
+           : type.substr(start + 1, type.find(close) - start - 1);
+}
+
+std::string names_in_help(const std::set<CLI::Option*>& options) {
+  std::set<std::string> names;
+  for (auto* x : options)
+    names.insert(x->nonpositional() ? x->get_name()
+                                    : internal::to_upper(x->get_name()));
+  return fmt::format("{}", fmt::join(names, " or "));
+}
+
+/// A name that is too long for its column gets a line of its own.
+std::string help_entry(const std::string& name, const std::string& text) {
+  const std::string margin(26, ' ');
+  auto head = fmt::format("  {:<22}  ", name);
+  return head.size() > margin.size()
+           ? "  " + name + '\n' + fill_lines(text, margin, margin)
+           : fill_lines(text, head, margin);
+}
+
+std::string help_of_options(const CLI::App& cmd) {
+  std::string arguments;
+  std::string options;
+  for (auto& group : cmd.get_groups()) {
+    options += '\n' + group + ":\n";
+    for (auto* x : cmd.get_options()) {
+      auto flags = flags_of(*x);
+      auto value = placeholder_of(*x);
+      if (x->get_group() == group)
+        (flags.empty() ? arguments : options) += help_entry(
+          flags + (flags.empty() || value.empty() ? "" : " ") += value,
+          description_of(*x));
+    }
+  }
+  return arguments.empty() ? options : "\nArguments:\n" + arguments + options;
+}
+
+std::string help_of_commands(const CLI::App& cmd) {
+  std::string result;
+  std::string group;
+  for (auto* x : cmd.get_subcommands({})) {
+    auto next = cmd.get_parent() == nullptr ? x->get_group() : "Commands";
+    if (std::exchange(group, next) != next)
+      result += '\n' + group + ":\n";
+    result += help_entry(x->get_name(), x->get_description());
+  }
+  return result;
+}
 
 } // namespace
 
-std::shared_ptr<CLI::FormatterBase> make_help_formatter() {
-  return std::make_shared<help_formatter>();
+std::string make_help(const CLI::App& app) {
+  if (auto selected = app.get_subcommands(); !selected.empty())
+    return make_help(*selected.front());
+  auto notes = notes_of(app);
+  return fmt::format(
+    "{}\nUsage: {}{}\n\n{}\n{}{}\n{}{}Manual: man leasehold\n",
+    fill_lines(app.get_description() + '.'), path_of(app), arguments_of(app),
+    examples_of(app), help_of_commands(app), help_of_options(app),
+    notes.empty() ? "" : notes + "\n\n",
+    app.get_parent() == nullptr
+      ? ""
+      : "Global options, such as --store and --output: leasehold --help\n");
+}
+
+std::string path_of(const CLI::App& cmd) {
+  auto* parent = cmd.get_parent();
+  return (parent == nullptr ? "" : path_of(*parent) + ' ') + cmd.get_name();
+}
+
+std::string arguments_of(const CLI::App& cmd) {
+  std::string result = " [OPTIONS]";
+  // Those that run a command report missing arguments themselves.
+  auto runs = takes_command(cmd);
+  for (auto* x : cmd.get_options())
+    if (x->get_positional() && x->get_name() != "command")
+      result += x->get_required() || runs ? ' ' + placeholder_of(*x)
+                                          : " [" + placeholder_of(*x) + ']';
+  return result
+         + (runs                              ? " -- COMMAND..."
+            : cmd.get_subcommands({}).empty() ? ""
+                                              : " COMMAND");
+}
+
+std::string flags_of(const CLI::Option& option) {
+  return option.nonpositional()
+           ? internal::replace_all(option.get_name(false, true), ",", ", ")
+           : "";
+}
+
+std::string placeholder_of(const CLI::Option& option) {
+  auto name = option.get_single_name();
+  if (!option.nonpositional())
+    return internal::to_upper(name)
+           + (option.get_expected_max() > 1 ? "..." : "");
+  if (option.get_items_expected_max() == 0)
+    return {};
+  auto result = is_number(option) ? "N" : option.get_type_name();
+  if (result.starts_with("TEXT"))
+    result = internal::to_upper(name);
+  for (auto [placeholder, names] : placeholders)
+    if (internal::is_one_of(name, internal::split(names, ' ')))
+      result = placeholder;
+  return option.get_items_expected_min() == 0 ? '[' + result + ']' : result;
+}
+
+std::string description_of(const CLI::Option& option) {
+  std::vector<std::string> facts;
+  auto add = [&facts](const char* label, const std::string& value) {
+    if (!value.empty())
+      facts.push_back(label + value);
+  };
+  add("", option.get_required() && option.nonpositional() ? "required" : "");
+  add("one of ", internal::join(choices_of(option)));
+  add("", internal::replace_all(enclosed_in_type(option, '[', ']'), "-", "to"));
+  add("default: ", option.get_default_str());
+  add("needs ", names_in_help(option.get_needs()));
+  add("not with ", names_in_help(option.get_excludes()));
+  add("environment: ", option.get_envname());
+  auto text = option.get_description();
+  if (facts.empty())
+    return text;
+  // Continues a remark in parentheses.
+  text = text.ends_with(')') ? text.substr(0, text.size() - 1) + "; "
+                             : text + " (";
+  return text + internal::join(facts, "; ") + ')';
+}
+
+std::vector<std::string> choices_of(const CLI::Option& option) {
+  return internal::split_list(enclosed_in_type(option, '{', '}'), ',');
 }
 
 std::string examples_of(const CLI::App& cmd) {

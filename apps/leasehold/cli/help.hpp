@@ -5,21 +5,30 @@
 // and notes.
 #pragma once
 
-#include <memory>
-#include <string>
-
-namespace CLI {
-
-class App;
-class FormatterBase;
-class Option;
-
-} // namespace CLI
+#include "leasehold/cli/words.hpp"
 
 namespace leasehold::app {
 
-/// Examples first, and where to read on last.
-std::shared_ptr<CLI::FormatterBase> make_help_formatter();
+/// `--help` of the command that `app` has parsed, for 80 columns.
+std::string make_help(const CLI::App& app);
+
+/// "leasehold schema apply"
+std::string path_of(const CLI::App& cmd);
+
+/// What follows the path in a usage line: " [OPTIONS] WORK -- COMMAND...".
+std::string arguments_of(const CLI::App& cmd);
+
+/// "-s, --store"; empty for a positional argument.
+std::string flags_of(const CLI::Option& option);
+
+/// The placeholder for the value, such as "DURATION"; empty if there is none.
+std::string placeholder_of(const CLI::Option& option);
+
+/// The description, with valid values, default, conflicts and variable.
+std::string description_of(const CLI::Option& option);
+
+/// The valid values, if the option has a fixed set.
+std::vector<std::string> choices_of(const CLI::Option& option);
 
 /// The examples of a command, or of the one that it belongs to.
 std::string examples_of(const CLI::App& cmd);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/cli/help.hpp"
 #include "leasehold/config_text/config_text.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -8,7 +9,6 @@
 #include <algorithm>
 #include <array>
 #include <utility>
-#include <vector>
 
 namespace leasehold::app {
 
@@ -77,10 +77,7 @@ std::string paragraphs(std::string_view text) {
       result += wanted ? ".RS 4\n.nf\n" : ".fi\n.RE\n";
     literal = wanted;
   };
-  while (!text.empty()) {
-    auto end = std::min(text.find('\n'), text.size());
-    auto line = text.substr(0, end);
-    text.remove_prefix(std::min(end + 1, text.size()));
+  for (std::string_view line : internal::split_list(text, '\n')) {
     if (line.empty()) {
       switch_to(false);
       result += ".PP\n";
@@ -94,69 +91,33 @@ std::string paragraphs(std::string_view text) {
   return result;
 }
 
-std::string option_name(const CLI::Option& option) {
-  std::string result;
-  auto add = [&](const std::string& dashes, const std::string& name) {
-    result += fmt::format("{}\\fB{}\\fR", result.empty() ? "" : ", ",
-                          escaped(dashes + name));
-  };
-  for (auto& name : option.get_snames())
-    add("-", name);
-  for (auto& name : option.get_lnames())
-    add("--", name);
-  if (result.empty())
-    result = fmt::format("\\fI{}\\fR", escaped(option.get_name(true, false)));
-  if (option.get_items_expected_max() == 0)
-    return result;
-  auto type = option.get_type_name();
-  if (option.nonpositional())
-    result += fmt::format(" \\fI{}\\fR",
-                          escaped(type.empty() ? std::string{"VALUE"} : type));
-  if (option.get_required())
-    result += " (required)";
-  return result;
-}
-
 std::string options(const CLI::App& cmd, bool positional) {
   std::string result;
-  for (auto* option : cmd.get_options([&](const CLI::Option* x) {
-         return x->get_positional() == positional && !x->get_group().empty()
-                && (cmd.get_parent() == nullptr || x != cmd.get_help_ptr());
-       })) {
-    auto text = option->get_description();
-    if (!option->get_envname().empty())
-      text += fmt::format(" (environment: {})", option->get_envname());
-    result += fmt::format(".TP\n{}\n{}\n", option_name(*option), escaped(text));
-  }
+  for (auto* x : cmd.get_options())
+    if (x->get_positional() == positional
+        && (cmd.get_parent() == nullptr || x != cmd.get_help_ptr()))
+      result
+        += fmt::format(".TP\n\\fB{}\\fI{}{}\\fR\n{}\n", escaped(flags_of(*x)),
+                       positional ? "" : " ", escaped(placeholder_of(*x)),
+                       escaped(description_of(*x)));
   return result;
 }
 
-std::string usage(const CLI::App& cmd, const std::string& path) {
-  auto result = fmt::format("\\fB{}\\fR", escaped(path));
-  if (!options(cmd, false).empty())
-    result += " [\\fIOPTIONS\\fR]";
-  for (auto* x : cmd.get_options(
-         [](const CLI::Option* o) { return o->get_positional(); }))
-    result += (x->get_required() ? " \\fI" : " [\\fI")
-              + escaped(x->get_name(true, false))
-              + (x->get_required() ? "\\fR" : "\\fR]");
-  return result;
-}
-
-std::string command(const CLI::App& cmd, const std::string& above) {
-  auto path = above + ' ' + cmd.get_name();
+std::string command(const CLI::App& cmd) {
+  auto path = escaped(path_of(cmd));
   auto children = cmd.get_subcommands({});
-  auto result = fmt::format(".SS {}\n{}.\n", escaped(path.substr(10)),
+  auto result = fmt::format(".SS {}\n{}.\n", path.substr(path.find(' ') + 1),
                             escaped(cmd.get_description()));
   if (children.empty())
-    result += ".PP\n" + usage(cmd, path) + '\n';
+    result
+      += fmt::format(".PP\n\\fB{}\\fR{}\n", path, escaped(arguments_of(cmd)));
   result += options(cmd, true) + options(cmd, false);
   if (auto notes = notes_of(cmd); !notes.empty())
     result += ".PP\n" + paragraphs(notes);
   if (cmd.get_footer().starts_with("Example"))
     result += ".PP\n" + paragraphs(examples_of(cmd));
   for (auto* child : children)
-    result += command(*child, path);
+    result += command(*child);
   return result;
 }
 
@@ -169,22 +130,14 @@ std::string list_of(const Entries& entries) {
   return result;
 }
 
-std::vector<std::string> groups_of(const CLI::App& app) {
-  std::vector<std::string> result;
-  for (auto* cmd : app.get_subcommands([](const CLI::App*) { return true; }))
-    if (auto& name = cmd->get_group();
-        !name.empty()
-        && std::find(result.begin(), result.end(), name) == result.end())
-      result.push_back(name);
-  return result;
-}
-
 } // namespace
 
 std::string make_manual(const CLI::App& app) {
   std::string result
     = ".TH LEASEHOLD 1 \"\" \"leasehold " LEASEHOLD_VERSION
       "\" \"User Commands\"\n"
+      // No hyphenation, so that a search finds options and variables.
+      ".nh\n"
       ".SH NAME\n"
       "leasehold \\- run work under leases and hand over its progress\n"
       ".SH SYNOPSIS\n"
@@ -199,15 +152,11 @@ std::string make_manual(const CLI::App& app) {
       + ".PP\n"
         "Precedence, highest first: flag, environment variable, configuration "
         "file, default.\n";
-  for (auto& group : groups_of(app)) {
-    auto title = group;
-    std::transform(title.begin(), title.end(), title.begin(), [](char c) {
-      return 'a' <= c && c <= 'z' ? char(c - 32) : c;
-    });
-    result += fmt::format(".SH COMMANDS: {}\n", title);
-    for (auto* cmd : app.get_subcommands(
-           [&](const CLI::App* x) { return x->get_group() == group; }))
-      result += command(*cmd, "leasehold");
+  std::string group;
+  for (auto* cmd : app.get_subcommands({})) {
+    if (std::exchange(group, cmd->get_group()) != cmd->get_group())
+      result += fmt::format(".SH COMMANDS: {}\n", internal::to_upper(group));
+    result += command(*cmd);
   }
   return result + ".SH EXIT STATUS\n" + list_of(exit_codes)
          + ".SH ENVIRONMENT\n"

@@ -2,6 +2,7 @@
 #include "leasehold/cli/words.hpp"
 
 #include "leasehold/identifier.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -24,11 +25,6 @@ void take_value(reading& result, CLI::Option* option, const std::string& name,
     result.waiting = option;
 }
 
-bool is_number(const CLI::Option& option) {
-  auto type = option.get_type_name();
-  return type.starts_with("INT") || type.starts_with("UINT");
-}
-
 /// Empty if it is a whole number.
 std::string number_problem(const std::string& text) {
   std::int64_t number = 0;
@@ -42,6 +38,11 @@ std::string number_problem(const std::string& text) {
 }
 
 } // namespace
+
+bool is_number(const CLI::Option& option) {
+  auto type = option.get_type_name();
+  return type.starts_with("INT") || type.starts_with("UINT");
+}
 
 reading read_words(CLI::App& app, const std::vector<std::string>& words) {
   reading result;
@@ -84,15 +85,14 @@ reading read_words(CLI::App& app, const std::vector<std::string>& words) {
 }
 
 bool takes_command(const CLI::App& command) {
-  auto& name = command.get_name();
-  return name == "run" || name == "lead" || name == "lock" || name == "detach";
+  return internal::is_one_of(command.get_name(),
+                             {"run", "lead", "lock", "detach"});
 }
 
 void name_file(CLI::App& app, std::vector<std::string>& words) {
   auto at = read_words(app, words);
-  auto takes_only_a_file = at.path == "pool " || at.path == "node "
-                           || at.path == "config check "
-                           || at.path == "config show ";
+  auto takes_only_a_file = internal::is_one_of(
+    at.path, {"pool ", "node ", "config check ", "config show "});
   if (takes_only_a_file && at.positionals == 1 && at.unknown_option.empty()
       && !at.values.contains("-c") && !at.values.contains("--config"))
     words.insert(words.begin()

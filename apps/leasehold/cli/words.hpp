@@ -37,6 +37,9 @@ struct reading {
   bool ended = false;
 };
 
+/// Whether the option takes an integer.
+bool is_number(const CLI::Option& option);
+
 /// Stops at the first word that is unknown.
 reading read_words(CLI::App& app, const std::vector<std::string>& words);
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/bench/load.hpp"
 #include "leasehold/command/command.hpp"
-#include "leasehold/command/interrupt.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/process/interrupt.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/document.hpp"
@@ -14,7 +14,6 @@
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
-#include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <vector>
@@ -98,18 +97,15 @@ void print_figures(const std::vector<load_figures>& all,
     auto list = nlohmann::ordered_json::array();
     for (auto& x : all)
       list.push_back(figures_json(x));
-    print(to_document({{"store", source.display()},
-                       {"callers", load.callers},
-                       {"batch", load.batch},
-                       {"leases", load.leases},
-                       {"state_bytes", load.state_bytes},
-                       {"operations", std::move(list)}},
-                      flags.output));
+    print_document(flags, {{"store", source.display()},
+                           {"callers", load.callers},
+                           {"batch", load.batch},
+                           {"leases", load.leases},
+                           {"state_bytes", load.state_bytes},
+                           {"operations", std::move(list)}});
     return;
   }
-  std::vector<std::vector<std::string>> lines;
-  if (!flags.no_headers)
-    lines.push_back({"OPERATION", "PER SECOND", "P50", "P99", "MAX", "FAILED"});
+  text_rows lines{{"OPERATION", "PER SECOND", "P50", "P99", "MAX", "FAILED"}};
   auto time = [](duration x) {
     return fmt::format("{:.2f} ms", static_cast<double>(x.count()) / 1000);
   };
@@ -117,7 +113,7 @@ void print_figures(const std::vector<load_figures>& all,
     lines.push_back({x.operation, fmt::format("{:.0f}", rate(x)),
                      time(percentile(x, 0.5)), time(percentile(x, 0.99)),
                      time(percentile(x, 1)), std::to_string(x.failed)});
-  print_table(lines);
+  print_table(lines, !flags.no_headers);
 }
 
 int bench(const globals& flags, const bench_options& options) {
@@ -160,17 +156,15 @@ int bench(const globals& flags, const bench_options& options) {
 
 void add_bench(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand("bench", "Measure how fast a store is");
-  cmd->group("Set up");
-  cmd->footer(
-    "Examples:\n"
-    "  leasehold bench -c leasehold.yaml\n"
-    "  leasehold bench renew --callers 2 --batch 256 --leases 10000\n"
-    "  leasehold bench checkpoint --callers 64 --state-bytes 4096 -o json\n\n"
-    "Creates its own leases, uses them as a pool would, and deletes them;\n"
-    "other leases are not touched. handoff is the time from a release\n"
-    "until a waiter in another process is granted the lease. The store is\n"
-    "put under full load, which affects its other users. TERM or Ctrl-C\n"
-    "stops it early, with exit code 1.");
+  cmd->footer(R"(Examples:
+  leasehold bench -c leasehold.yaml
+  leasehold bench renew --callers 2 --batch 256 --leases 10000
+  leasehold bench checkpoint --callers 64 --state-bytes 4096 -o json
+
+Creates its own leases, uses them as a pool would, and deletes them; other
+leases are not touched. handoff is the time from a release until a waiter in
+another process is granted the lease. The store is put under full load, which
+affects its other users. TERM or Ctrl-C stops it early, with exit code 1.)");
   auto& options = set_action(*cmd, flags, run, bench);
   auto& load = options.load;
   cmd

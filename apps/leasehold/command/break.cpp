@@ -40,7 +40,7 @@ bool is_over(const backend::listing& got, std::int64_t number) {
 /// Keeps a fenced lease unavailable until its work has stopped: until it
 /// expires or, without --wait, until no local process runs under it. Returns
 /// the record at that point, and sets `waited` if it had to wait.
-backend::listing await_end(finding& found, const globals& flags,
+backend::listing await_end(found_lease& found, const globals& flags,
                            const break_options& options, duration left,
                            bool& waited) {
   constexpr auto pause = std::chrono::milliseconds{200};
@@ -74,7 +74,7 @@ backend::listing await_end(finding& found, const globals& flags,
   return got;
 }
 
-void print_break(const globals& flags, const finding& found,
+void print_break(const globals& flags, const found_lease& found,
                  const backend::listing& later, const break_options& options,
                  const std::string& by) {
   auto before = found.lease();
@@ -87,7 +87,7 @@ void print_break(const globals& flags, const finding& found,
                                            : to_json(later.rows.front(), now);
     document["by"] = by;
     document["reason"] = options.reason;
-    print(to_document(document, flags.output));
+    print_document(flags, document);
     return;
   }
   // The table has one clock; show the time that was left back then.
@@ -151,20 +151,17 @@ int break_lease(const globals& flags, const break_options& options) {
 void add_break(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand(
     "break", "Take a lease away from a holder that is known to be dead");
-  cmd->group("Act");
-  cmd->footer(
-    "Example:\n"
-    "  leasehold break shard-7 --expect-token 412 --reason \"node-b died\" "
-    "--yes\n\n"
-    "The holder's writes are refused from now on, and the next holder can\n"
-    "acquire the lease immediately. If the work is still running on this\n"
-    "machine, break waits and keeps others out until it has stopped. A\n"
-    "live holder on another machine keeps running until its next call to\n"
-    "the store; with --wait, nobody gets the lease until it has expired,\n"
-    "by which time that work has stopped too.\n\n"
-    "The checkpoint is kept, and the next holder sees the previous exit as\n"
-    "expired. Exits 77 if the token does not match, 1 if the lease is not\n"
-    "held.");
+  cmd->footer(R"(Example:
+  leasehold break shard-7 --expect-token 412 --reason "node-b died" --yes
+
+The holder's writes are refused from now on, and the next holder can acquire the
+lease immediately. If the work is still running on this machine, break waits and
+keeps others out until it has stopped. A live holder on another machine keeps
+running until its next call to the store; with --wait, nobody gets the lease
+until it has expired, by which time that work has stopped too.
+
+The checkpoint is kept, and the next holder sees the previous exit as
+expired. Exits 77 if the token does not match, 1 if the lease is not held.)");
   auto& options = set_action(*cmd, flags, run, break_lease);
   cmd->add_option("work", options.work_id, "The work ID")->required();
   cmd

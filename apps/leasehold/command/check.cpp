@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `check`: a plugin for Nagios and the monitoring systems that run those.
-#include "leasehold/command/check.hpp"
 
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
@@ -157,15 +156,10 @@ void print_plugin_line(std::string_view word, std::string text,
                     figures.empty() ? "" : " | ", figures));
 }
 
-fleet::view require_view(const backend::store_source& source,
-                         backend::store& from) {
-  return require_value(source, fleet::read_view(from));
-}
-
 void check_named(const backend::store_source& source,
                  const check_options& options, plugin_check& result) {
   auto session = source.open();
-  auto all = require_view(source, *session);
+  auto all = require_value(source, fleet::read_view(*session));
   fleet::unit_judge judge{all};
   for (auto& work_id :
        std::set(options.work_ids.begin(), options.work_ids.end())) {
@@ -186,7 +180,7 @@ void check_named(const backend::store_source& source,
 void check_all(const backend::store_source& source, const std::string& prefix,
                plugin_check& result) {
   auto session = source.open();
-  auto all = require_view(source, *session);
+  auto all = require_value(source, fleet::read_view(*session));
   fleet::unit_judge judge{all};
   auto absent = judge.named();
   auto query = fleet::overview_query(prefix);
@@ -219,9 +213,8 @@ int check_units(const globals& flags, const check_options& options) {
   else
     check_named(source, options, result);
   auto* word = plugin_words.at(result.code());
-  if (wants_document(flags) && !is_exported("LEASEHOLD_OUTPUT", flags.output))
-    print(
-      to_document({{"result", word}, {"text", result.text()}}, flags.output));
+  if (asks_for_document(flags))
+    print_document(flags, {{"result", word}, {"text", result.text()}});
   else
     print_plugin_line(word, result.text(), result.figures());
   return result.code();
@@ -255,7 +248,6 @@ int run_as_plugin(const std::function<int()>& command) {
 void add_check(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand(
     "check", "Tell a monitoring system whether work succeeds in time");
-  cmd->group("Look");
   cmd->footer(R"(Examples:
   leasehold check nightly --within 26h -c leasehold.yaml
   leasehold check --prefix shard-

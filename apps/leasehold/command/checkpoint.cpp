@@ -5,6 +5,7 @@
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/base64.hpp"
 #include "leasehold/process/checkpoint/checkpoint_client.hpp"
+#include "leasehold/process/descriptor.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/document.hpp"
@@ -15,7 +16,6 @@
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
-#include <nlohmann/json.hpp>
 #include <unistd.h>
 
 #include <cerrno>
@@ -37,16 +37,19 @@ constexpr duration default_put_timeout = std::chrono::seconds{30};
 // More than any pool takes.
 constexpr std::size_t largest_state = 512u * 1024 * 1024;
 
-int refused(const checkpoint_result& got) {
+/// Fails with the runner's error, if it has replied with one.
+checkpoint_result require_reply(checkpoint_result got) {
+  if (got.ok())
+    return got;
   auto is_outside = got.exit_code == exit_code::usage
                     && std::getenv("LEASEHOLD_SOCKET") == nullptr;
-  complain(fmt::format(
-    "checkpoint: {}{}", got.message,
-    is_outside ? "\n  if leasehold did start it, something like sudo has "
-                 "cleared the environment; keep the variable with: "
-                 "sudo --preserve-env=LEASEHOLD_SOCKET"
-               : ""));
-  return got.exit_code;
+  fail(got.exit_code,
+       fmt::format("checkpoint: {}{}", got.message,
+                   is_outside
+                     ? "\n  if leasehold did start it, something like sudo has "
+                       "cleared the environment; keep the variable with: "
+                       "sudo --preserve-env=LEASEHOLD_SOCKET"
+                     : ""));
 }
 
 /// Reads the state to put from standard input. A `runner` is sent a state that
@@ -54,7 +57,7 @@ int refused(const checkpoint_result& got) {
 std::string read_input(std::size_t limit, bool may_be_empty,
                        const checkpoint_client* runner = nullptr) {
   std::string state;
-  auto end = process::read_state(STDIN_FILENO, limit, state);
+  auto end = process::read_all(STDIN_FILENO, limit, state);
   if (end == read_result::failed)
     fail(exit_code::io_failed,
          fmt::format("checkpoint: standard input cannot be read: {}; the "
@@ -77,18 +80,12 @@ std::string read_input(std::size_t limit, bool may_be_empty,
   return state;
 }
 
-/// The variable speaks to all commands; scripts read a state as it is.
-bool asks_for_document(const globals& flags) {
-  return wants_document(flags)
-         && !is_exported("LEASEHOLD_OUTPUT", flags.output);
-}
-
 int print_state(const globals& flags, const std::optional<std::string>& state) {
   if (asks_for_document(flags)) {
     auto encoded = state
                      ? nlohmann::ordered_json(process::encode_base64(*state))
                      : nlohmann::ordered_json(nullptr);
-    print(to_document({{"state_base64", std::move(encoded)}}, flags.output));
+    print_document(flags, {{"state_base64", std::move(encoded)}});
     return state ? exit_code::ok : exit_code::no;
   }
   if (!state)
@@ -112,46 +109,33 @@ int put(const checkpoint_client& runner, bool may_be_empty,
                      "numbers, such as 40/5000; nothing was stored",
                      printable(progress_flag)));
   // Whoever writes without end, or for nobody, should hear of it soon.
-  auto found = runner.window();
-  if (!found.ok())
-    return refused(found);
+  auto found = require_reply(runner.window());
   // A runner that was started before an upgrade does not say it.
   auto limit
     = found.max_state_bytes > 0 ? found.max_state_bytes : largest_state;
-  auto got
-    = runner.put_with_retry(read_input(limit, may_be_empty, &runner), progress);
-  return got.ok() ? exit_code::ok : refused(got);
-}
-
-int get(const globals& flags, const checkpoint_client& runner) {
-  auto got = runner.get();
-  return got.ok() ? print_state(flags, got.state) : refused(got);
+  require_reply(
+    runner.put_with_retry(read_input(limit, may_be_empty, &runner), progress));
+  return exit_code::ok;
 }
 
 int window(const globals& flags, const checkpoint_client& runner) {
-  auto got = runner.window();
-  if (!got.ok())
-    return refused(got);
+  auto got = require_reply(runner.window());
   if (asks_for_document(flags))
-    print(to_document({{"window_seconds", to_seconds(got.window_left)},
-                       {"stop_requested", got.stop_requested},
-                       {"stop_reason", text_or_null(got.stop_reason)}},
-                      flags.output));
+    print_document(flags, {{"window_seconds", to_seconds(got.window_left)},
+                           {"stop_requested", got.stop_requested},
+                           {"stop_reason", text_or_null(got.stop_reason)}});
   else
     print(fmt::format("{:.3f}\n", to_seconds(got.window_left)));
   return got.stop_requested ? exit_code::no : exit_code::ok;
 }
 
 int print_stop_reason(const globals& flags, const checkpoint_client& runner) {
-  auto got = runner.window();
-  if (!got.ok())
-    return refused(got);
+  auto got = require_reply(runner.window());
   // The runner of an older version gives no reason.
   if (got.stop_requested && got.stop_reason.empty())
     got.stop_reason = "stop";
   if (asks_for_document(flags))
-    print(to_document({{"stop_reason", text_or_null(got.stop_reason)}},
-                      flags.output));
+    print_document(flags, {{"stop_reason", text_or_null(got.stop_reason)}});
   else if (!got.stop_reason.empty())
     print(got.stop_reason + '\n');
   return got.stop_reason.empty() ? exit_code::no : exit_code::ok;
@@ -180,7 +164,7 @@ struct put_options {
 
 /// Fails unless the state may be replaced behind its holder's back. A live
 /// holder goes on from what it has in memory, and stores that.
-void check_put(const globals& flags, const finding& found,
+void check_put(const globals& flags, const found_lease& found,
                const put_options& options) {
   auto& x = found.lease();
   auto now = found.got.now_us;
@@ -253,8 +237,9 @@ void add_get(CLI::App& cmd, globals& flags, chosen& run) {
   auto* work = get_cmd->add_option(
     "work", *work_id, "Outside a run: print the checkpoint of this work ID");
   set_action(*get_cmd, run, [&flags, work_id, work] {
-    return work->count() > 0 ? get_stored(flags, *work_id)
-                             : get(flags, runner_of(flags));
+    return work->count() > 0
+             ? get_stored(flags, *work_id)
+             : print_state(flags, require_reply(runner_of(flags).get()).state);
   });
 }
 
@@ -263,24 +248,27 @@ void add_get(CLI::App& cmd, globals& flags, chosen& run) {
 void add_checkpoint(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand(
     "checkpoint", "Store or read the progress of a command under a lease");
-  cmd->group("Work");
   cmd->require_subcommand(1);
-  cmd->footer(
-    "Examples, inside and outside a run:\n"
-    "  echo \"$line $count\" | leasehold checkpoint put\n"
-    "  leasehold checkpoint get shard-7 -c leasehold.yaml\n\n"
-    "Inside a run, this talks to leasehold through LEASEHOLD_SOCKET. While\n"
-    "the store is unavailable, put retries until --timeout (default: 30s)\n"
-    "or the end of the lease window.\n\n"
-    "Exits with 0 on success, 79 if the lease is lost or the run is over,\n"
-    "69 if the store or leasehold is unavailable, 65 if the state is too\n"
-    "large or empty, 74 if standard input is unreadable, 64 outside a run.\n\n"
-    "With a work ID, it accesses the store directly, to inspect or repair a\n"
-    "checkpoint. put then needs the lease's token, and fails with 77 if the\n"
-    "token differs, the lease was released, or it is still held (unless\n"
-    "--holder names the holder).\n\n"
-    "put cannot tell whether the program piping into it failed halfway. To\n"
-    "be safe, write to a file first and put the file once it is complete.");
+  cmd->footer(R"(Examples, inside and outside a run:
+  echo "$line $count" | leasehold checkpoint put
+  leasehold checkpoint window || leasehold checkpoint stop-reason
+  leasehold checkpoint get shard-7 -c leasehold.yaml
+
+Inside a run, this talks to leasehold through LEASEHOLD_SOCKET. While the store
+is unavailable, put retries until --timeout (default: 30s) or the end of the
+lease window.
+
+Exits with 0 on success, 79 if the lease is lost or the run is over, 69 if the
+store or leasehold is unavailable, 65 if the state is too large or empty, 74 if
+standard input is unreadable, 64 outside a run.
+
+With a work ID, it accesses the store directly, to inspect or repair a
+checkpoint. put then needs the lease's token, and fails with 77 if the token
+differs, the lease was released, or it is still held (unless --holder names the
+holder).
+
+put cannot tell whether the program piping into it failed halfway. To be
+safe, write to a file first and put the file once it is complete.)");
   add_put(*cmd, flags, run);
   add_get(*cmd, flags, run);
   auto* window_cmd = cmd->add_subcommand(

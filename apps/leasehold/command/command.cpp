@@ -3,83 +3,24 @@
 
 #include <CLI/CLI.hpp>
 
-#include <utility>
-
 namespace leasehold::app {
 
-void set_action(CLI::App& cmd, chosen& run, chosen action) {
-  cmd.callback([&run, action = std::move(action)] { run = action; });
-}
-
-void add_options(CLI::App& app, globals& flags) {
-  app
-    .add_option("-s,--store", flags.store,
-                "postgresql://..., mysql://..., redis://..., sqlite:///..., "
-                "leasehold://... or "
-                "memory:")
-    ->envname("LEASEHOLD_STORE");
-  app.add_option("-c,--config", flags.config, "Configuration file (YAML)")
-    ->envname("LEASEHOLD_CONFIG");
-  app
-    .add_option("-o,--output", flags.output,
-                "Output format; wide is a table with more columns")
-    ->envname("LEASEHOLD_OUTPUT")
-    ->check(CLI::IsMember({"table", "wide", "json", "ndjson", "yaml", "name"}));
-  app
-    .add_option("--timeout", flags.timeout,
-                "Store timeout (default: from the file, or 5s); for "
-                "checkpoint, how long to wait for a reply (default: 30s)")
-    ->envname("LEASEHOLD_TIMEOUT");
-  app
-    .add_option(
-      "--color", flags.color,
-      "When to use color; auto: on a terminal, unless NO_COLOR is set")
-    ->envname("LEASEHOLD_COLOR")
-    ->check(CLI::IsMember({"auto", "always", "never"}));
-  app.add_option("--log-format", flags.log_format, "Log format")
-    ->envname("LEASEHOLD_LOG_FORMAT")
-    ->check(CLI::IsMember({"text", "json"}));
-  app.add_flag("--no-headers", flags.no_headers, "Omit table headers")
-    ->envname("LEASEHOLD_NO_HEADERS");
-  app.add_flag("--yes", flags.yes, "Do not ask before irreversible actions")
-    ->envname("LEASEHOLD_YES");
-  auto* verbose
-    = app.add_flag("-v,--verbose", flags.verbose, "Log every renewal")
-        ->envname("LEASEHOLD_VERBOSE");
-  app.add_flag("-q,--quiet", flags.quiet, "Print only warnings and errors")
-    ->envname("LEASEHOLD_QUIET")
-    ->excludes(verbose);
-}
-
 void add_commands(CLI::App& app, globals& flags, chosen& run) {
-  add_run(app, flags, run);
-  add_lock(app, flags, run);
-  add_lead(app, flags, run);
-  add_pool(app, flags, run);
-  add_node(app, flags, run);
-  add_detach(app, flags, run);
-  add_checkpoint(app, flags, run);
-  add_top(app, flags, run);
-  add_list(app, flags, run);
-  add_show(app, flags, run);
-  add_history(app, flags, run);
-  add_check(app, flags, run);
-  add_where(app, flags, run);
-  add_members(app, flags, run);
-  add_status(app, flags, run);
-  add_watch(app, flags, run);
-  add_handover(app, flags, run);
-  add_pause(app, flags, run);
-  add_resume(app, flags, run);
-  add_verify(app, flags, run);
-  add_break(app, flags, run);
-  add_forget(app, flags, run);
-  add_sweep(app, flags, run);
-  add_schema(app, flags, run);
-  add_config(app, flags, run);
-  add_bench(app, flags, run);
-  add_completion(app, flags, run);
-  add_version(app, flags, run);
+  auto add_group
+    = [&](const char* name, std::initializer_list<command_adder*> commands) {
+        // A command inherits the group of its parent.
+        app.group(name);
+        for (auto* add : commands)
+          add(app, flags, run);
+      };
+  add_group("Work", {add_run, add_lock, add_lead, add_pool, add_node,
+                     add_detach, add_checkpoint});
+  add_group("Look", {add_top, add_list, add_show, add_history, add_check,
+                     add_where, add_members, add_status, add_watch});
+  add_group("Act", {add_handover, add_pause, add_resume, add_verify, add_break,
+                    add_forget, add_sweep});
+  add_group("Set up",
+            {add_schema, add_config, add_bench, add_completion, add_version});
 }
 
 } // namespace leasehold::app

@@ -1,73 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The commands of the program. Each registers itself with its options and
-// returns, when it is the one that was chosen, what to run.
+// The commands of the program. Each declares its options and help, and the
+// action to run if the command line selects it.
 #pragma once
 
-#include "leasehold/duration.hpp"
-#include "leasehold/globals.hpp"
-
-#include <functional>
-#include <memory>
-
-namespace CLI {
-
-class App;
-
-} // namespace CLI
+#include "leasehold/cli/declaration.hpp"
 
 namespace leasehold::app {
 
-/// Set by the command that was parsed; returns the exit code.
-using chosen = std::function<int()>;
+using command_adder = void(CLI::App& app, globals& flags, chosen& run);
 
-/// Sets `run` to `action` if the command line selects `cmd`.
-void set_action(CLI::App& cmd, chosen& run, chosen action);
+/// Declares all commands, in the groups and the order of `leasehold --help`.
+command_adder add_commands;
 
-/// The same for a command with options. Returns the object to parse them into,
-/// which lives as long as `cmd`.
-template <class Options>
-Options& set_action(CLI::App& cmd, const globals& flags, chosen& run,
-                    int (*action)(const globals&, const Options&)) {
-  auto options = std::make_shared<Options>();
-  set_action(cmd, run,
-             [&flags, action, options] { return action(flags, *options); });
-  return *options;
-}
+command_adder add_bench, add_break, add_check, add_checkpoint, add_completion,
+  add_config, add_detach, add_forget, add_handover, add_history, add_lead,
+  add_list, add_lock, add_members, add_node, add_pause, add_pool, add_resume,
+  add_run, add_schema, add_show, add_status, add_sweep, add_top, add_verify,
+  add_version, add_watch, add_where;
 
-/// Declares the globals.
-void add_options(CLI::App& app, globals& flags);
-
-/// Declares all commands below, in the order in which help shows them.
-void add_commands(CLI::App& app, globals& flags, chosen& run);
-
-void add_run(CLI::App& app, globals& flags, chosen& run);
-void add_lock(CLI::App& app, globals& flags, chosen& run);
-void add_lead(CLI::App& app, globals& flags, chosen& run);
-void add_pool(CLI::App& app, globals& flags, chosen& run);
-void add_node(CLI::App& app, globals& flags, chosen& run);
-void add_detach(CLI::App& app, globals& flags, chosen& run);
-void add_top(CLI::App& app, globals& flags, chosen& run);
-void add_list(CLI::App& app, globals& flags, chosen& run);
-void add_show(CLI::App& app, globals& flags, chosen& run);
-void add_history(CLI::App& app, globals& flags, chosen& run);
-void add_check(CLI::App& app, globals& flags, chosen& run);
-void add_where(CLI::App& app, globals& flags, chosen& run);
-void add_members(CLI::App& app, globals& flags, chosen& run);
-void add_status(CLI::App& app, globals& flags, chosen& run);
-void add_watch(CLI::App& app, globals& flags, chosen& run);
-void add_handover(CLI::App& app, globals& flags, chosen& run);
-void add_pause(CLI::App& app, globals& flags, chosen& run);
-void add_resume(CLI::App& app, globals& flags, chosen& run);
-void add_verify(CLI::App& app, globals& flags, chosen& run);
-void add_break(CLI::App& app, globals& flags, chosen& run);
-void add_forget(CLI::App& app, globals& flags, chosen& run);
-void add_sweep(CLI::App& app, globals& flags, chosen& run);
-void add_version(CLI::App& app, globals& flags, chosen& run);
-void add_bench(CLI::App& app, globals& flags, chosen& run);
-void add_completion(CLI::App& app, globals& flags, chosen& run);
-void add_checkpoint(CLI::App& app, globals& flags, chosen& run);
-void add_schema(CLI::App& app, globals& flags, chosen& run);
-void add_config(CLI::App& app, globals& flags, chosen& run);
+/// Runs `check`, from the parsing of its arguments on, as monitoring systems
+/// expect: any error is one line on standard output, and exit code 3.
+int run_as_plugin(const std::function<int()>& command);
 
 } // namespace leasehold::app

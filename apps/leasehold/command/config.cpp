@@ -149,6 +149,32 @@ int explain_option(const std::string& name) {
   return exit_code::ok;
 }
 
+struct explain_options {
+  std::string option;
+  bool schema = false;
+  bool reference = false;
+  bool sample = false;
+};
+
+int explain_config(const globals&, const explain_options& what) {
+  if (what.schema + what.reference + what.sample + (what.option.empty() ? 0 : 1)
+      > 1)
+    fail(exit_code::usage,
+         "config explain takes only one of OPTION, --json-schema, "
+         "--reference and --sample");
+  if (!what.option.empty())
+    return explain_option(what.option);
+  if (what.schema)
+    print(configuration_schema());
+  else if (what.reference)
+    print(configuration_reference());
+  else if (what.sample)
+    print(sample_file());
+  else
+    print_table(option_table());
+  return exit_code::ok;
+}
+
 void add_config_show(CLI::App& cmd, globals& flags, chosen& run) {
   auto* show_cmd = cmd.add_subcommand(
     "show", "Print the effective configuration and the origin of each value");
@@ -159,62 +185,36 @@ void add_config_show(CLI::App& cmd, globals& flags, chosen& run) {
   });
 }
 
-void add_config_explain(CLI::App& cmd, chosen& run) {
-  struct request {
-    std::string option;
-    bool schema = false;
-    bool reference = false;
-    bool sample = false;
-  };
-
+void add_config_explain(CLI::App& cmd, globals& flags, chosen& run) {
   auto* explain_cmd
     = cmd.add_subcommand("explain", "Describe the configuration options");
   explain_cmd->footer("Example:\n  leasehold config explain store.timeout");
-  auto what = std::make_shared<request>();
+  auto& what = set_action(*explain_cmd, flags, run, explain_config);
   explain_cmd->add_option(
-    "option", what->option,
+    "option", what.option,
     "An option such as store.timeout, or a group such as store");
-  explain_cmd->add_flag("--json-schema", what->schema,
+  explain_cmd->add_flag("--json-schema", what.schema,
                         "Print a JSON Schema, for editors");
-  explain_cmd->add_flag("--reference", what->reference,
+  explain_cmd->add_flag("--reference", what.reference,
                         "Print the full reference as Markdown");
-  explain_cmd->add_flag("--sample", what->sample,
+  explain_cmd->add_flag("--sample", what.sample,
                         "Print a sample file that explains every option");
-  set_action(*explain_cmd, run, [what] {
-    if (what->schema + what->reference + what->sample
-          + (what->option.empty() ? 0 : 1)
-        > 1)
-      fail(exit_code::usage,
-           "config explain takes only one of OPTION, --json-schema, "
-           "--reference and --sample");
-    if (!what->option.empty())
-      return explain_option(what->option);
-    if (what->schema)
-      print(configuration_schema());
-    else if (what->reference)
-      print(configuration_reference());
-    else if (what->sample)
-      print(sample_file());
-    else
-      print_table(option_table());
-    return exit_code::ok;
-  });
 }
 
 } // namespace
 
 void add_config(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand("config", "Check and explain a configuration");
-  cmd->group("Set up");
   cmd->require_subcommand(1);
   cmd->footer("Example:\n  leasehold config check --config leasehold.yaml");
   auto* check_cmd = cmd->add_subcommand(
     "check", "Report every problem in a file, without connecting");
-  check_cmd->footer(
-    "Examples:\n  leasehold config check --config leasehold.yaml\n"
-    "  leasehold config check --connect --config leasehold.yaml\n\n"
-    "Exits 0 if the file can be used, 78 if it cannot; with --connect 69 if "
-    "the store does\nnot answer and 65 if its table is missing or differs.");
+  check_cmd->footer(R"(Examples:
+  leasehold config check --config leasehold.yaml
+  leasehold config check --connect --config leasehold.yaml
+
+Exits 0 if the file can be used, 78 if it cannot; with --connect 69 if the
+store does not answer and 65 if its table is missing or differs.)");
   auto connect = std::make_shared<bool>(false);
   check_cmd->add_flag("--connect", *connect,
                       "Also connect to the store and check its table");
@@ -223,7 +223,7 @@ void add_config(CLI::App& app, globals& flags, chosen& run) {
     return check(flags, *connect);
   });
   add_config_show(*cmd, flags, run);
-  add_config_explain(*cmd, run);
+  add_config_explain(*cmd, flags, run);
 }
 
 } // namespace leasehold::app

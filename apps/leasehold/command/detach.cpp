@@ -12,17 +12,17 @@ namespace leasehold::app {
 void add_detach(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand(
     "detach", "Start a program that outlives the current run");
-  cmd->group("Work");
-  cmd->footer(
-    "Examples:\n"
-    "  leasehold detach -- /usr/sbin/mydaemon\n"
-    "  leasehold detach -- ./server --port 8080 >>server.log 2>&1 &\n\n"
-    "When a command under a lease ends, so does everything it started. Use\n"
-    "detach for a program that must keep running, such as a service that a\n"
-    "deployment restarts. It gets its own session and does not hold the\n"
-    "lease. detach waits for it and exits with its exit code.\n\n"
-    "Redirect its output to a file: a pipe to leasehold does not stay open.\n"
-    "Services started by systemctl do not need detach.");
+  cmd->footer(R"(Examples:
+  leasehold detach -- /usr/sbin/mydaemon
+  leasehold detach -- ./server --port 8080 >>server.log 2>&1 &
+
+When a command under a lease ends, so does everything it started. Use detach for
+a program that must keep running, such as a service that a deployment restarts.
+It gets its own session and does not hold the lease. detach waits for it and
+exits with its exit code.
+
+Redirect its output to a file: a pipe to leasehold does not stay open.
+Services started by systemctl do not need detach.)");
   set_action(*cmd, run, [&flags] {
     if (flags.command.empty())
       fail(exit_code::usage,

@@ -41,7 +41,7 @@ int forget(const globals& flags, const forget_options& options) {
   op.kind = backend::op_kind::forget;
   execute(found, op);
   if (wants_document(flags))
-    print(to_document({{"forgotten", to_json(x, now)}}, flags.output));
+    print_document(flags, {{"forgotten", to_json(x, now)}});
   else if (!flags.quiet)
     tell(fmt::format("{} was deleted from {}", printable(work_id),
                      found.source.display()));
@@ -53,12 +53,11 @@ int forget(const globals& flags, const forget_options& options) {
 void add_forget(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand(
     "forget", "Delete the record and checkpoint of one lease");
-  cmd->group("Act");
-  cmd->footer(
-    "Example:\n"
-    "  leasehold forget shard-7 --expect-token 412 --yes\n\n"
-    "Use this for work that must start over or no longer exists. Exits 75\n"
-    "if the lease is held, 77 if the token does not match.");
+  cmd->footer(R"(Example:
+  leasehold forget shard-7 --expect-token 412 --yes
+
+Use this for work that must start over or no longer exists. Exits 75 if the
+lease is held, 77 if the token does not match.)");
   auto& options = set_action(*cmd, flags, run, forget);
   cmd->add_option("work", options.work_id, "The work ID")->required();
   cmd

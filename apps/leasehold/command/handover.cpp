@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
-#include "leasehold/command/interrupt.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/process/interrupt.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
@@ -61,9 +61,7 @@ std::string_view handover_problem(const fleet::handed_unit& x,
 void print_handover(const globals& flags, const fleet::handover_report& got) {
   using nlohmann::ordered_json;
   auto units = ordered_json::array();
-  std::vector<std::vector<std::string>> lines;
-  if (!flags.no_headers)
-    lines.push_back({"WORK", "RESULT", "FROM", "TO", "TOOK"});
+  text_rows lines{{"WORK", "RESULT", "FROM", "TO", "TOOK"}};
   for (auto& x : got.units) {
     auto moved = x.result == handover_result::moved;
     if (wants_document(flags))
@@ -82,9 +80,9 @@ void print_handover(const globals& flags, const fleet::handover_report& got) {
       print(as_name(x.work_id) + '\n');
   }
   if (wants_document(flags))
-    print(to_document({{"units", std::move(units)}}, flags.output));
+    print_document(flags, {{"units", std::move(units)}});
   else if (flags.output != "name" && !got.units.empty())
-    print_table(lines);
+    print_table(lines, !flags.no_headers);
 }
 
 /// Prints one line for each kind of problem, and returns the exit code.
@@ -149,7 +147,6 @@ int hand_over_work(const globals& flags, const handover_options& options) {
 void add_handover(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd
     = app.add_subcommand("handover", "Move running work to other holders");
-  cmd->group("Act");
   cmd->footer(R"(Examples:
   leasehold handover shard-7 --to node-c
   leasehold handover --from node-b --reason "kernel update"

@@ -152,7 +152,6 @@ int show_history(const globals& flags, const history_options& options) {
 void add_history(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd
     = app.add_subcommand("history", "List the last runs, and how they ended");
-  cmd->group("Look");
   cmd->footer(R"(Examples:
   leasehold history nightly -c leasehold.yaml
   leasehold history --failed --since 24h

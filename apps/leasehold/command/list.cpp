@@ -188,20 +188,20 @@ int list(const globals& flags, const list_options& options) {
 
 void add_list(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand("list", "List the leases in a store");
-  cmd->group("Look");
-  cmd->footer(
-    "Examples:\n"
-    "  leasehold list --store sqlite:///var/lib/l.db\n"
-    "  leasehold list shard- --state held,lapsed --sort left\n"
-    "  leasehold list shard- -o json -c leasehold.yaml | jq\n"
-    "  leasehold list -0 -c leasehold.yaml | xargs -0 -n 1 echo\n\n"
-    "held: in use. lapsed: the holder crashed or was cut off. free:\n"
-    "released. retired: permanently done. quarantined: held, but given up\n"
-    "after too many failures. paused: kept from starting. late: overdue.\n\n"
-    "A HOLDER in parentheses has released the lease. LAST EXIT is how the\n"
-    "last holder ended; for a held lease, how the previous holder ended.\n"
-    "Narrow terminals omit the less important columns first.\n"
-    "PROGRESS and NOTE appear if there is any.");
+  cmd->footer(R"(Examples:
+  leasehold list --store sqlite:///var/lib/l.db
+  leasehold list shard- --state held,lapsed --sort left
+  leasehold list shard- -o json -c leasehold.yaml | jq
+  leasehold list -0 -c leasehold.yaml | xargs -0 -n 1 echo
+
+held: in use. lapsed: the holder crashed or was cut off. free: released.
+retired: permanently done. quarantined: held, but given up after too many
+failures. paused: kept from starting. late: overdue.
+
+A HOLDER in parentheses has released the lease. LAST EXIT is how the last
+holder ended; for a held lease, how the previous holder ended. Narrow
+terminals omit the less important columns first. PROGRESS and NOTE appear if
+there is any.)");
   auto& options = set_action(*cmd, flags, run, list);
   cmd->add_option("prefix", options.prefix, "Only work IDs with this prefix");
   cmd->add_flag("--reserved", options.with_reserved,

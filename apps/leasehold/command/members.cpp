@@ -74,9 +74,8 @@ int list_members(const globals& flags) {
       if (seen.insert(x.holder_id).second)
         print(as_name(x.holder_id) + '\n');
   } else if (wants_document(flags)) {
-    print(to_document(
-      {{"members", to_json(all.members)}, {"wishes", to_json(all.wishes)}},
-      flags.output));
+    print_document(flags, {{"members", to_json(all.members)},
+                           {"wishes", to_json(all.wishes)}});
   } else {
     print_members(flags, all);
   }
@@ -88,12 +87,12 @@ int list_members(const globals& flags) {
 void add_members(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd
     = app.add_subcommand("members", "List the running pools of all processes");
-  cmd->group("Look");
   cmd->footer(R"(Example:
   leasehold members -c leasehold.yaml
 
-The counts are about a second old. A process that has crashed is listed until
-its membership lapses. Single runs, elections and older versions are not listed.)");
+Each pool reports its counts once a second; a slow store delays them. A process
+that has crashed is listed until its membership lapses. Single runs, elections
+and older versions are not listed.)");
   set_action(*cmd, run, [&flags] { return list_members(flags); });
 }
 

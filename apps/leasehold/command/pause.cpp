@@ -2,8 +2,8 @@
 //
 // `pause` and `resume`.
 #include "leasehold/command/command.hpp"
-#include "leasehold/command/interrupt.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/process/interrupt.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
@@ -60,21 +60,18 @@ void print_running(const globals& flags, const fleet::pause_report& got) {
       running.push_back({{"work_id", x.work_id},
                          {"holder_id", x.holder_id},
                          {"is_member", x.is_member}});
-    print(to_document({{"pause", to_json(got.written)},
-                       {"stopped", got.stopped},
-                       {"running", std::move(running)}},
-                      flags.output));
+    print_document(flags, {{"pause", to_object(got.written)},
+                           {"stopped", got.stopped},
+                           {"running", std::move(running)}});
   } else if (flags.output == "name") {
     for (auto& x : got.running)
       print(as_name(x.work_id) + '\n');
   } else if (!got.running.empty()) {
-    std::vector<std::vector<std::string>> lines;
-    if (!flags.no_headers)
-      lines.push_back({"STILL RUNNING", "HOLDER", "OBEYS"});
+    text_rows lines{{"STILL RUNNING", "HOLDER", "OBEYS"}};
     for (auto& x : got.running)
       lines.push_back({shown_id(x.work_id), shown_id(x.holder_id),
                        x.is_member ? "yes" : "unknown"});
-    print_table(lines);
+    print_table(lines, !flags.no_headers);
   }
 }
 
@@ -139,9 +136,8 @@ int resume_work(const globals& flags, const resume_options& options) {
   if (!prefix.empty() && got.withdrawn.empty())
     reject_drained_holder(flags, try_view(source, *store), prefix);
   if (wants_document(flags)) {
-    print(to_document({{"withdrawn", to_json(got.withdrawn)},
-                       {"remaining", to_json(got.remaining)}},
-                      flags.output));
+    print_document(flags, {{"withdrawn", to_json(got.withdrawn)},
+                           {"remaining", to_json(got.remaining)}});
   } else if (!flags.quiet) {
     auto what = holder.empty() ? "pause of " + prefix_text(prefix)
                                : "drain of " + printable(holder);
@@ -161,7 +157,6 @@ int resume_work(const globals& flags, const resume_options& options) {
 void add_pause(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd
     = app.add_subcommand("pause", "Keep all processes from starting some work");
-  cmd->group("Act");
   cmd->footer(R"(Examples:
   leasehold pause shard- --for 2h --reason "database migration"
   leasehold pause --all --stop
@@ -189,7 +184,6 @@ A second pause of the same prefix replaces the first.)");
 void add_resume(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd
     = app.add_subcommand("resume", "End a pause, or the drain of a holder");
-  cmd->group("Act");
   cmd->footer(R"(Examples:
   leasehold resume shard-
   leasehold resume --holder node-b

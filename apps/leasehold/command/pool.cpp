@@ -6,17 +6,18 @@
 #include "leasehold/globals.hpp"
 #include "leasehold/network/options.hpp"
 #include "leasehold/pool/pool_program.hpp"
-#include "leasehold/process/blocked_signals.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/config_file.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/store/query.hpp"
+#include "leasehold/support/socket.hpp"
+#include "leasehold/support/threads.hpp"
 #include "leasehold/text/output.hpp"
 
 #include <CLI/CLI.hpp>
+#include <fmt/format.h>
 #include <unistd.h>
 
-#include <charconv>
 #include <csignal>
 #include <cstdlib>
 #include <future>
@@ -59,14 +60,14 @@ auto run_interruptibly(F call) {
     std::signal(number, [](int) { std::_Exit(exit_code::ok); });
   std::future<decltype(call())> result;
   {
-    process::blocked_signals scope;
+    internal::blocked_signals scope;
     result = std::async(std::launch::async, std::move(call));
   }
   return result.get();
 }
 
-/// What `pool` and `node` share. `read` is called again for each reload, so
-/// that command-line overrides still apply.
+/// The common part of `pool` and `node`. `read` is called again for each
+/// reload, so that command-line overrides still apply.
 int run_service(const globals& flags,
                 const std::function<config::load_result()>& read,
                 bool log_format_given) {
@@ -145,18 +146,16 @@ int run_pool_command(const globals& flags,
 
 /// A port alone, or on localhost, means this machine only.
 std::string http_address(const std::string& given) {
-  auto colon = given.rfind(':');
-  auto host = colon == given.npos ? "" : given.substr(0, colon);
-  auto port = given.substr(colon + 1);
-  std::uint16_t number = 0;
-  auto* end = port.data() + port.size();
-  if (auto got = std::from_chars(port.data(), end, number);
-      got.ec != std::errc{} || got.ptr != end || host.find('/') != host.npos)
+  auto [host, port] = internal::split_address(given);
+  if (!port)
+    port = std::exchange(host, {});
+  if (!internal::parse_number<std::uint16_t>(*port)
+      || host.find('/') != host.npos)
     fail(exit_code::usage,
          "--http " + printable(given)
            + ": expected ADDRESS:PORT, such as 127.0.0.1:9470");
-  return (host.empty() || host == "localhost" ? "127.0.0.1" : host) + ':'
-         + port;
+  return fmt::format(
+    "{}:{}", host.empty() || host == "localhost" ? "127.0.0.1" : host, *port);
 }
 
 config::load_result node_settings(const globals& flags,
@@ -199,16 +198,15 @@ config::load_result node_settings(const globals& flags,
 void add_pool(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd
     = app.add_subcommand("pool", "Run the pools in a YAML file until stopped");
-  cmd->group("Work");
-  cmd->footer(
-    "Example:\n"
-    "  leasehold pool --config leasehold.yaml\n\n"
-    "TERM, INT, QUIT or closing the terminal stops the pools gracefully:\n"
-    "commands are stopped and their leases released. Exits 69 if a release\n"
-    "fails. A second signal, at least one second later, kills the commands\n"
-    "and exits 1.\n\n"
-    "HUP reloads the file: pools and units of work are added and removed\n"
-    "without disturbing the rest.");
+  cmd->footer(R"(Example:
+  leasehold pool --config leasehold.yaml
+
+TERM, INT, QUIT or closing the terminal stops the pools gracefully: commands are
+stopped and their leases released. Exits 69 if a release fails. A second signal,
+at least one second later, kills the commands and exits 1.
+
+HUP reloads the file: pools and units of work are added and removed without
+disturbing the rest.)");
   auto holder = std::make_shared<std::string>();
   auto* option
     = cmd
@@ -229,16 +227,14 @@ void add_pool(CLI::App& app, globals& flags, chosen& run) {
 void add_node(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand(
     "node", "Serve a store to other processes, or its status page");
-  cmd->group("Work");
-  cmd->footer(
-    "Examples:\n"
-    "  leasehold node --config node.yaml\n"
-    "  leasehold node --store sqlite:///var/tmp/leases.db\n"
-    "  leasehold node --config leasehold.yaml --http 127.0.0.1:9470\n\n"
-    "Clients use the store URL leasehold://HOST:PORT and need no access to\n"
-    "the database. To serve other machines, set up mutual TLS in the file's\n"
-    "network section. Pools and elections in the file are not run; `pool`\n"
-    "does both.");
+  cmd->footer(R"(Examples:
+  leasehold node --config node.yaml
+  leasehold node --store sqlite:///var/tmp/leases.db
+  leasehold node --config leasehold.yaml --http 127.0.0.1:9470
+
+Clients use the store URL leasehold://HOST:PORT and need no access to the
+database. To serve other machines, set up mutual TLS in the file's network
+section. Pools and elections in the file are not run; `pool` does both.)");
   auto listen = std::make_shared<std::string>();
   cmd->add_option("--listen", *listen,
                   "ADDRESS:PORT to listen on (default: network.listen, or "

@@ -95,7 +95,7 @@ int show_lease(const globals& flags, const show_options& options) {
     document["state_base64"]
       = x.state ? nlohmann::ordered_json(process::encode_base64(*x.state))
                 : nlohmann::ordered_json(nullptr);
-    print(to_document(document, flags.output));
+    print_document(flags, document);
   } else if (flags.output == "name") {
     print(as_name(x.work_id) + '\n');
   } else {
@@ -108,12 +108,11 @@ int show_lease(const globals& flags, const show_options& options) {
 
 void add_show(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand("show", "Show one lease in full");
-  cmd->group("Look");
-  cmd->footer(
-    "Example:\n"
-    "  leasehold show shard-7 -c leasehold.yaml\n\n"
-    "Prints the first 200 bytes of the checkpoint by default. Exits 1 if\n"
-    "there is no such lease.");
+  cmd->footer(R"(Example:
+  leasehold show shard-7 -c leasehold.yaml
+
+Prints the first 200 bytes of the checkpoint by default. Exits 1 if there is
+no such lease.)");
   auto& options = set_action(*cmd, flags, run, show_lease);
   cmd->add_option("work", options.work_id, "The work ID")->required();
   auto* state = cmd->add_flag("--state", options.whole_state,

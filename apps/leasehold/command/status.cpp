@@ -14,7 +14,6 @@
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
-#include <nlohmann/json.hpp>
 #include <unistd.h>
 
 #include <string>
@@ -76,18 +75,12 @@ std::string text_at(const json& x, const char* key) {
            : "-";
 }
 
-std::string span_at(const json& x, const char* key) {
+std::string span_at(const json& x, const char* key,
+                    std::string (*format)(duration) = approximate) {
   if (!x.value(key, json{}).is_number())
     return "-";
-  return approximate(std::chrono::duration_cast<duration>(
+  return format(std::chrono::duration_cast<duration>(
     std::chrono::duration<double>(x.at(key).get<double>())));
-}
-
-std::string latency_of(const json& store) {
-  if (!store.at("latency_seconds").is_number())
-    return "-";
-  return short_time(std::chrono::duration_cast<duration>(
-    std::chrono::duration<double>(store.at("latency_seconds").get<double>())));
 }
 
 std::string size_at(const json& x, const char* key) {
@@ -115,9 +108,7 @@ std::string remark_of(const json& x) {
 }
 
 void print_elections(const json& all, bool headers) {
-  std::vector<std::vector<std::string>> lines;
-  if (headers)
-    lines.push_back({"ELECTION", "STATE", "TOKEN", "SINCE"});
+  text_rows lines{{"ELECTION", "STATE", "TOKEN", "SINCE"}};
   for (auto& x : all)
     lines.push_back({text_at(x, "name"),
                      x.value("leading", false)         ? "leading"
@@ -127,7 +118,7 @@ void print_elections(const json& all, bool headers) {
                      x.at("token").is_number() ? x.at("token").dump() : "-",
                      span_at(x, "in_state_seconds")});
   print("\n");
-  print_table(lines);
+  print_table(lines, headers);
 }
 
 void print_status(const json& x, bool headers) {
@@ -137,7 +128,7 @@ void print_status(const json& x, bool headers) {
                     x.value("ready", false)      ? "ready"
                     : x.value("draining", false) ? "draining"
                                                  : "NOT READY",
-                    latency_of(x.at("store"))));
+                    span_at(x.at("store"), "latency_seconds", short_time)));
   for (auto& reason : x.at("not_ready_because"))
     print(fmt::format("  {}\n", on_one_line(reason.get<std::string>())));
   // An older version has none.
@@ -159,10 +150,8 @@ void print_status(const json& x, bool headers) {
                         pool.value("members", 0), pool.value("share", 0)));
     if (pool.value("next_due_at", json{}).is_string())
       print(fmt::format("  next due at {}\n", text_at(pool, "next_due_at")));
-    std::vector<std::vector<std::string>> lines;
-    if (headers)
-      lines.push_back({"WORK", "STATE", "TOKEN", "WINDOW", "CHECKPOINT",
-                       "STATE SIZE", "SINCE", "TAKEN OVER FROM, OR PROBLEM"});
+    text_rows lines{{"WORK", "STATE", "TOKEN", "WINDOW", "CHECKPOINT",
+                     "STATE SIZE", "SINCE", "TAKEN OVER FROM, OR PROBLEM"}};
     for (auto& unit : pool.at("work"))
       lines.push_back(
         {text_at(unit, "work_id"), text_at(unit, "state"),
@@ -170,7 +159,7 @@ void print_status(const json& x, bool headers) {
          span_at(unit, "window_left_seconds"),
          span_at(unit, "checkpoint_age_seconds"), size_at(unit, "state_bytes"),
          span_at(unit, "in_state_seconds"), remark_of(unit)});
-    print_table(lines);
+    print_table(lines, headers);
   }
   if (!x.at("elections").empty())
     print_elections(x.at("elections"), headers);
@@ -190,7 +179,7 @@ void show_status(const globals& flags, const http::endpoint& where,
   try {
     auto parsed = json::parse(got.body);
     if (wants_document(flags))
-      print(to_document(parsed, flags.output));
+      print_document(flags, parsed);
     else
       print_status(parsed, !flags.no_headers);
   } catch (const json::exception&) {
@@ -246,18 +235,17 @@ int status(const globals& flags, const status_options& options) {
 
 void add_status(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand("status", "Show the status of a running pool");
-  cmd->group("Look");
-  cmd->footer(
-    "Examples:\n"
-    "  leasehold status --config leasehold.yaml\n"
-    "  leasehold status --via http://127.0.0.1:9470 -o json\n"
-    "  leasehold status --check ready --config leasehold.yaml\n\n"
-    "The pool's file must set http.listen. --check prints nothing on\n"
-    "success, and exits 1 if the check fails or the pool does not respond.");
+  cmd->footer(R"(Examples:
+  leasehold status --config leasehold.yaml
+  leasehold status --via http://127.0.0.1:9470 -o json
+  leasehold status --check ready --config leasehold.yaml
+
+The pool's file must set http.listen. --check prints nothing on success, and
+exits 1 if the check fails or the pool does not respond.)");
   auto& options = set_action(*cmd, flags, run, status);
   cmd->add_option("--via", options.via,
                   "The pool's address: http://ADDRESS:PORT");
-  auto* checks = cmd->add_option("--check", options.check, "live or ready")
+  auto* checks = cmd->add_option("--check", options.check, "Run a health check")
                    ->check(CLI::IsMember({"live", "ready"}));
   cmd
     ->add_flag("-f,--follow", options.follow,

@@ -62,7 +62,6 @@ int show_top(const globals& flags, const top_options& options) {
 
 void add_top(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand("top", "Watch the whole fleet in a terminal");
-  cmd->group("Look");
   cmd->footer(R"(Examples:
   leasehold top -c leasehold.yaml
   leasehold top shard- --once

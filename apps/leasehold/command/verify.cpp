@@ -25,8 +25,7 @@ struct verify_options {
 /// Documents need the store, as the runner does not know all their fields.
 bool is_for_runner(const globals& flags, const std::string& work_id) {
   return flags.store.empty() && flags.config.empty()
-         && (!wants_document(flags)
-             || is_exported("LEASEHOLD_OUTPUT", flags.output))
+         && !asks_for_document(flags)
          && std::getenv("LEASEHOLD_SOCKET") != nullptr
          && is_exported("LEASEHOLD_WORK_ID", work_id);
 }
@@ -74,7 +73,7 @@ int verify(const globals& flags, const verify_options& options) {
     auto document = to_json(x, now);
     document["verified_token"] = number;
     document["current"] = current;
-    print(to_document(document, flags.output));
+    print_document(flags, document);
   } else if (!current && !flags.quiet) {
     complain(fmt::format("token {} is not current: {} is {}", number,
                          printable(work_id), standing(x, now)));
@@ -87,16 +86,15 @@ int verify(const globals& flags, const verify_options& options) {
 void add_verify(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand(
     "verify", "Check whether a fencing token is still current");
-  cmd->group("Act");
-  cmd->footer(
-    "Example, before a side effect outside the store:\n"
-    "  leasehold verify \"$LEASEHOLD_WORK_ID\" \"$LEASEHOLD_TOKEN\" && "
-    "send-report\n\n"
-    "Exits 0 if the lease is held under this token, 1 if it is not or has\n"
-    "lapsed. The lease can still be lost right after the check; to be\n"
-    "safe, the receiving system must check the token itself.\n\n"
-    "A command running under the lease needs no --store: its parent\n"
-    "queries the store.");
+  cmd->footer(R"(Example, before a side effect outside the store:
+  leasehold verify "$LEASEHOLD_WORK_ID" "$LEASEHOLD_TOKEN" && send-report
+
+Exits 0 if the lease is held under this token, 1 if it is not or has lapsed. The
+lease can still be lost right after the check; to be safe, the receiving system
+must check the token itself.
+
+A command running under the lease needs no --store: its parent queries the
+store.)");
   auto& options = set_action(*cmd, flags, run, verify);
   cmd->add_option("work", options.work_id, "The work ID")->required();
   cmd->add_option("token", options.number, "The fencing token")->required();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
-#include "leasehold/command/interrupt.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/process/interrupt.hpp"
 #include "leasehold/store/change_finder.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/query.hpp"
@@ -180,15 +180,13 @@ int watch(const globals& flags, const watch_options& options) {
 
 void add_watch(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand("watch", "Show lease changes as they happen");
-  cmd->group("Look");
-  cmd->footer(
-    "Examples:\n"
-    "  leasehold watch shard- -c leasehold.yaml\n"
-    "  leasehold watch --changes-only -o ndjson | jq .work_id\n\n"
-    "Prints one line or JSON object per change: acquired, released,\n"
-    "lapsed, revived, appeared or deleted. Existing leases are first\n"
-    "reported as found. Several changes between two polls appear as one.\n"
-    "Exits 0 on TERM or Ctrl-C.");
+  cmd->footer(R"(Examples:
+  leasehold watch shard- -c leasehold.yaml
+  leasehold watch --changes-only -o ndjson | jq .work_id
+
+Prints one line or JSON object per change: acquired, released, lapsed,
+revived, appeared or deleted. Existing leases are first reported as found.
+Several changes between two polls appear as one. Exits 0 on TERM or Ctrl-C.)");
   auto& options = set_action(*cmd, flags, run, watch);
   cmd->add_option("prefix", options.prefix, "Only work IDs with this prefix");
   cmd->add_option("--interval", options.interval,

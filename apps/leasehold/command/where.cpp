@@ -32,7 +32,7 @@ int print_contact(const globals& flags, const where_options& options) {
     document["token"] = x.held() ? ordered_json(x.number) : nullptr;
     document["left_seconds"]
       = x.held() ? ordered_json(to_seconds(x.left)) : nullptr;
-    print(to_document(document, flags.output));
+    print_document(flags, document);
   } else if (!x.contact.empty()) {
     print(as_name(x.contact) + '\n');
   } else if (!flags.quiet) {
@@ -51,7 +51,6 @@ int print_contact(const globals& flags, const where_options& options) {
 void add_where(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd
     = app.add_subcommand("where", "Print the address of a lease's holder");
-  cmd->group("Look");
   cmd->footer(R"(Example:
   leasehold lead api --contact http://node-a:8080 -- ./api &
   url=$(leasehold where api) && curl "$url/jobs"

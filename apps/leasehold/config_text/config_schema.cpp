@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The JSON Schema of the configuration file.
-#include "leasehold/config/internal/strings.hpp"
 #include "leasehold/config_text/config_text.hpp"
-
-#include <nlohmann/json.hpp>
+#include "leasehold/support/text.hpp"
+#include "leasehold/text/document.hpp"
 
 #include <utility>
 
@@ -28,7 +27,7 @@ json schema_of(const config::option& decl) {
       result["type"] = {"number", "string"};
       break;
     case option_kind::choice: {
-      auto& words = result["enum"] = config::internal::split(decl.bounds, ' ');
+      auto& words = result["enum"] = internal::split(decl.bounds, ' ');
       if (decl.bounds == "true false")
         words = {true, false};
       break;
@@ -52,8 +51,7 @@ json schema_of(const config::option& decl) {
       file["required"] = {"file"};
       file["additionalProperties"] = false;
       result["anyOf"] = json::array(
-        {json{{"enum", config::internal::split(decl.bounds, ' ')}},
-         std::move(file)});
+        {json{{"enum", internal::split(decl.bounds, ' ')}}, std::move(file)});
       break;
     }
     case option_kind::text:
@@ -95,13 +93,13 @@ std::string configuration_schema() {
   closed_object(root);
   for (auto& decl : config::all_options()) {
     auto* group = &root;
-    auto keys = config::internal::split(decl.path, '.');
+    auto keys = internal::split(decl.path, '.');
     for (std::size_t i = 0; i + 1 < keys.size(); ++i)
       group = &group_schema(*group, keys[i]);
     (*group)["properties"][keys.back()] = schema_of(decl);
   }
   root["required"] = {"version", "store"};
-  return root.dump(2) + "\n";
+  return to_document(root, "json");
 }
 
 } // namespace leasehold::app

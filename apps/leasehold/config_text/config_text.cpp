@@ -2,7 +2,7 @@
 #include "leasehold/config_text/config_text.hpp"
 
 #include "leasehold/config/effective.hpp"
-#include "leasehold/config/internal/strings.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <fmt/format.h>
 
@@ -42,7 +42,7 @@ std::string_view name_of(option_kind kind) {
 }
 
 std::string bounds_of(const config::option& decl) {
-  auto words = config::internal::split(decl.bounds, ' ');
+  auto words = internal::split(decl.bounds, ' ');
   switch (decl.kind) {
     case option_kind::duration:
     case option_kind::count:
@@ -51,7 +51,7 @@ std::string bounds_of(const config::option& decl) {
     case option_kind::codes:
       return "1 to 255";
     default:
-      return config::internal::join(words);
+      return internal::join(words);
   }
 }
 

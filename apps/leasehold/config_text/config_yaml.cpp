@@ -2,9 +2,10 @@
 //
 // Writes configuration files: the effective one and the sample.
 #include "leasehold/config/effective.hpp"
-#include "leasehold/config/internal/strings.hpp"
 #include "leasehold/config_text/config_text.hpp"
+#include "leasehold/support/text.hpp"
 #include "leasehold/text/escape.hpp"
+#include "leasehold/text/table.hpp"
 
 #include <fmt/format.h>
 
@@ -46,7 +47,7 @@ public:
 
   void put(std::string_view path, std::string_view value,
            std::string_view origin = {}) {
-    auto parts = config::internal::split(path, '.');
+    auto parts = internal::split(path, '.');
     open(parts);
     text_ += fmt::format("{}{}: {}", indent(), parts.back(), value);
     text_ += origin.empty() ? "\n" : fmt::format("  # {}\n", origin);
@@ -55,7 +56,7 @@ public:
   /// Writes an option that is commented out. Its groups are not repeated, so
   /// that the options of one group can be enabled together.
   void suggest(std::string_view path, std::string_view value) {
-    auto parts = config::internal::split(path, '.');
+    auto parts = internal::split(path, '.');
     open_.resize(shared_with(parts));
     auto fresh = std::ranges::mismatch(parts, suggested_).in1;
     auto margin = spaces() + "# ";
@@ -71,21 +72,13 @@ public:
 
   /// Opens the groups that contain an option.
   void enter(std::string_view path) {
-    open(config::internal::split(path, '.'));
+    open(internal::split(path, '.'));
   }
 
   void comment(std::string_view path, std::string_view words) {
-    open_.resize(shared_with(config::internal::split(path, '.')));
+    open_.resize(shared_with(internal::split(path, '.')));
     auto margin = spaces() + "# ";
-    auto line = margin;
-    for (auto& word : config::internal::split(words, ' ')) {
-      if (line.size() + word.size() > 78) {
-        text_ += line + "\n";
-        line = margin;
-      }
-      line += (line.size() > margin.size() ? " " : "") + word;
-    }
-    text_ += line + "\n";
+    text_ += fill_lines(words, margin, margin, 79);
   }
 
   void raw(std::string_view text) {
@@ -152,23 +145,28 @@ std::string shown_value(config::pool x, std::string_view key) {
   return without_passwords(config::value_of(x, key));
 }
 
+/// "FILE:LINE" for the first of `keys` that the file has, or "default".
+std::string origin_in(const config::load_result& loaded,
+                      const std::string& name,
+                      std::initializer_list<std::string> keys) {
+  for (auto& key : keys)
+    if (auto pos = loaded.lines.find(key); pos != loaded.lines.end())
+      return fmt::format("{}:{}", name, pos->second);
+  return "default";
+}
+
 void put_items(yaml_writer& out, const config::load_result& loaded,
                const std::string& name, const std::string& list,
                const std::vector<config::pool>& items) {
-  auto& lines = loaded.lines;
-  auto origin = [&](std::size_t i, std::string_view key) {
-    auto pos = lines.find(fmt::format("{}[{}].{}", list, i, key));
-    if (pos == lines.end())
-      pos = lines.find(fmt::format("defaults.{}", key));
-    return pos == lines.end() ? std::string{"default"}
-                              : fmt::format("{}:{}", name, pos->second);
-  };
   for (std::size_t i = 0; i < items.size(); ++i) {
     out.begin_item(list);
     for_each_of(list + "[].", [&](const config::option& decl) {
       auto key = config::key_of(decl.path);
       if (auto value = shown_value(items[i], key); !value.empty())
-        out.put(key, value, origin(i, key));
+        out.put(key, value,
+                origin_in(loaded, name,
+                          {fmt::format("{}[{}].{}", list, i, key),
+                           fmt::format("defaults.{}", key)}));
     });
   }
   out.end_list();
@@ -216,10 +214,7 @@ effective_yaml(const config::load_result& loaded, const std::string& name,
       auto [value, origin] = override(decl.path);
       if (value.empty()) {
         value = config::value_of(loaded.value, decl.path);
-        auto pos = loaded.lines.find(std::string{decl.path});
-        origin = pos == loaded.lines.end()
-                   ? "default"
-                   : fmt::format("{}:{}", name, pos->second);
+        origin = origin_in(loaded, name, {std::string{decl.path}});
       }
       if (!value.empty())
         out.put(decl.path, value, origin);

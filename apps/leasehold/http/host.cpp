@@ -1,24 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/host.hpp"
 
+#include "leasehold/support/text.hpp"
+
 #include <arpa/inet.h>
 #include <netdb.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
+#include <memory>
 
 namespace leasehold::app::http {
 
 namespace {
-
-std::string in_small_letters(std::string_view text) {
-  std::string result{text};
-  for (auto& c : result)
-    if (c >= 'A' && c <= 'Z')
-      c = static_cast<char>(c - 'A' + 'a');
-  return result;
-}
 
 bool is_address(const std::string& name) {
   in6_addr ignored{};
@@ -30,11 +25,11 @@ bool is_address(const std::string& name) {
 
 std::string name_in_host(std::string_view host) {
   if (host.starts_with('['))
-    return in_small_letters(host.substr(1, host.find(']') - 1));
+    return internal::to_lower(host.substr(1, host.find(']') - 1));
   auto name = host.substr(0, host.find(':'));
   if (name.ends_with('.'))
     name.remove_suffix(1);
-  return in_small_letters(name);
+  return internal::to_lower(name);
 }
 
 bool may_answer_to(const std::string& name, const std::string& own,
@@ -45,14 +40,14 @@ bool may_answer_to(const std::string& name, const std::string& own,
          || std::any_of(private_endings.begin(), private_endings.end(),
                         [&](auto ending) { return name.ends_with(ending); })
          || std::any_of(more.begin(), more.end(), [&](auto& each) {
-              return name == in_small_letters(each);
+              return name == internal::to_lower(each);
             });
 }
 
 std::string machine_name() {
   std::array<char, 256> name{};
   return gethostname(name.data(), name.size() - 1) == 0
-           ? in_small_letters(name.data())
+           ? internal::to_lower(name.data())
            : "";
 }
 
@@ -62,9 +57,10 @@ std::string full_machine_name() {
   addrinfo* found = nullptr;
   if (getaddrinfo(machine_name().c_str(), nullptr, &wish, &found) != 0)
     return {};
-  address_list owner{found, freeaddrinfo};
-  return found->ai_canonname != nullptr ? in_small_letters(found->ai_canonname)
-                                        : "";
+  std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owner{found, freeaddrinfo};
+  return found->ai_canonname != nullptr
+           ? internal::to_lower(found->ai_canonname)
+           : "";
 }
 
 } // namespace leasehold::app::http

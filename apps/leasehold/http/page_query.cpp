@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/page_query.hpp"
 
-#include "leasehold/url/url.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -19,35 +19,15 @@ void each_query_text(Query& x, F&& f) {
   f("failure", x.failure);
 }
 
-/// As browsers send the fields of a form.
-std::string decode_form_value(std::string_view text) {
-  std::string result;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    unsigned char byte
-      = text[i] == '+' ? ' ' : static_cast<unsigned char>(text[i]);
-    auto hex = text.substr(i + 1, 2);
-    if (unsigned char value = 0;
-        byte == '%' && hex.size() == 2
-        && std::from_chars(hex.data(), hex.data() + 2, value, 16).ptr
-             == hex.data() + 2) {
-      byte = value;
-      i += 2;
-    }
-    result += static_cast<char>(byte);
-  }
-  return result;
-}
-
 } // namespace
 
 page_query page_query::parse(std::string_view query) {
   page_query result;
-  while (!query.empty()) {
-    auto item = query.substr(0, query.find('&'));
-    query.remove_prefix(std::min(item.size() + 1, query.size()));
+  for (auto& item : internal::split(query, '&')) {
     auto key = item.substr(0, item.find('='));
-    auto value
-      = decode_form_value(item.substr(std::min(key.size() + 1, item.size())));
+    // Browsers send a space in a form field as a plus.
+    auto value = internal::percent_decode(internal::replace_all(
+      item.substr(std::min(key.size() + 1, item.size())), "+", " "));
     each_query_text(result, [&](std::string_view name, std::string& field) {
       if (name == key)
         field = value;

@@ -9,8 +9,7 @@
 
 namespace leasehold::app::http {
 
-/// What the address of a fleet page asks for. Whatever cannot be read counts as
-/// not given.
+/// The query parameters of a fleet page. Invalid values are ignored.
 struct page_query {
   /// The unit of /unit.
   std::string id = {};
@@ -28,7 +27,7 @@ struct page_query {
   /// Counts from 1.
   std::size_t page = 1;
 
-  /// Shows the search field, and does not refresh while somebody types.
+  /// Shows the search field, and does not refresh while the user types.
   bool is_searching = false;
 
   static page_query parse(std::string_view query);

@@ -3,9 +3,9 @@
 
 #include "leasehold/http/host.hpp"
 #include "leasehold/identifier.hpp"
-#include "leasehold/process/blocked_signals.hpp"
 #include "leasehold/process/descriptor.hpp"
 #include "leasehold/process/task_thread.hpp"
+#include "leasehold/support/threads.hpp"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -116,26 +116,21 @@ public:
   impl(server_options options, handler answer)
     : options_(std::move(options)), answer_(std::move(answer)) {
     auto& listen = options_.listen;
-    auto colon = listen.rfind(':');
-    auto host = listen.substr(0, colon);
-    auto is_v6 = host.starts_with('[');
-    addrinfo wish{};
-    wish.ai_flags = AI_NUMERICHOST;
-    addrinfo* found = nullptr;
+    auto place = internal::split_address(listen);
+    auto is_v6 = place.is_bracketed();
+    auto found = internal::resolve_host(
+      place.bare_host(), place.port_number().value_or(0), AI_NUMERICHOST);
     errno = EINVAL;
-    if (::getaddrinfo((is_v6 ? host.substr(1, host.size() - 2) : host).c_str(),
-                      listen.substr(colon + 1).c_str(), &wish, &found)
-        == 0) {
-      process::blocked_signals scope;
+    if (place.port_number() && found.error == 0) {
+      internal::blocked_signals scope;
       daemon_ = MHD_start_daemon(
         MHD_USE_EPOLL_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME
           | MHD_USE_SUPPRESS_DATE_NO_CLOCK | (is_v6 ? MHD_USE_DUAL_STACK : 0),
         0, nullptr, nullptr, on_call, this, MHD_OPTION_SOCK_ADDR,
-        found->ai_addr, MHD_OPTION_CONNECTION_LIMIT,
+        found.addresses.front().get(), MHD_OPTION_CONNECTION_LIMIT,
         max_connections + spare_connections, MHD_OPTION_CONNECTION_TIMEOUT,
         patience_in_seconds, MHD_OPTION_NOTIFY_CONNECTION, on_connection, this,
         MHD_OPTION_URI_LOG_CALLBACK, on_target, this, MHD_OPTION_END);
-      ::freeaddrinfo(found);
     }
     if (daemon_ == nullptr)
       throw std::runtime_error(
@@ -143,7 +138,7 @@ public:
                     "here, use port 0 to pick a free port",
                     listen, std::strerror(errno)));
     address_ = fmt::format(
-      "{}:{}", host,
+      "{}:{}", place.host,
       MHD_get_daemon_info(daemon_, MHD_DAEMON_INFO_BIND_PORT)->port);
   }
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/overview/reader.hpp"
 
-#include "leasehold/process/blocked_signals.hpp"
 #include "leasehold/store/query.hpp"
+#include "leasehold/support/threads.hpp"
 
 #include <fmt/format.h>
 
@@ -168,8 +168,7 @@ fleet_snapshot overview_reader::get(duration max_age, duration patience) {
   std::unique_lock guard{x.mtx};
   auto now = shared::clock::now();
   if (!x.began) {
-    process::blocked_signals scope;
-    std::thread{&shared::run, shared_}.detach();
+    internal::start_thread(&shared::run, shared_).detach();
   }
   auto began = x.began.value_or(now);
   if (!x.is_reading && now >= x.allowed

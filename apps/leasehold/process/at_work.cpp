@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/process/at_work.hpp"
 
-#include <filesystem>
+#include "leasehold/process/descriptor.hpp"
+
 #include <fstream>
 #include <iterator>
-#include <system_error>
 
 using namespace std::string_literals;
 
@@ -12,9 +12,10 @@ namespace leasehold::process {
 
 namespace {
 
-/// What the process was started with, each variable with a NUL on both sides.
-std::string environment_of(const std::filesystem::path& process) {
-  std::ifstream in{process / "environ", std::ios::binary};
+/// The initial environment, with a NUL on both sides of each variable.
+std::string environment_of(pid_t pid) {
+  std::ifstream in{"/proc/" + std::to_string(pid) + "/environ",
+                   std::ios::binary};
   return "\0"s + std::string{std::istreambuf_iterator<char>{in}, {}};
 }
 
@@ -32,19 +33,14 @@ std::vector<pid_t> find_at_work(const std::string& work_id,
   auto holder = variable("LEASEHOLD_HOLDER_ID", holder_id);
   auto token = variable("LEASEHOLD_TOKEN", std::to_string(number));
   std::vector<pid_t> result;
-  std::error_code ignored;
-  for (std::filesystem::directory_iterator at{"/proc", ignored}, end; at != end;
-       at.increment(ignored)) {
-    auto name = at->path().filename().string();
-    if (name.find_first_not_of("0123456789") != std::string::npos)
-      continue;
-    auto all = environment_of(at->path());
-    // The last one is not set for a hook that tells of the loss.
+  for (auto pid : numbered_entries("/proc")) {
+    auto all = environment_of(pid);
+    // The --on-lost hook has no LEASEHOLD_PRIOR_EXIT.
     if (all.find(work) != std::string::npos
         && all.find(holder) != std::string::npos
         && all.find(token) != std::string::npos
         && all.find("\0LEASEHOLD_PRIOR_EXIT="s) != std::string::npos)
-      result.push_back(static_cast<pid_t>(std::stol(name)));
+      result.push_back(pid);
   }
   return result;
 }

@@ -9,8 +9,8 @@
 
 namespace leasehold::process {
 
-/// Processes of this machine that a command under this lease has started, or
-/// is, as far as we may look: those of other users only root sees.
+/// The local processes of a command under this lease, found by their
+/// environment. Only root finds those of other users.
 std::vector<pid_t> find_at_work(const std::string& work_id,
                                 const std::string& holder_id,
                                 std::int64_t number);

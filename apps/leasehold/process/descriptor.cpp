@@ -2,36 +2,33 @@
 #include "leasehold/process/descriptor.hpp"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
-#include <charconv>
 #include <filesystem>
 #include <system_error>
 
 namespace leasehold::process {
 
-descriptor above_stdio(descriptor fd) noexcept {
-  if (fd.get() < 0 || fd.get() > STDERR_FILENO)
-    return fd;
-  return descriptor{::fcntl(fd.get(), F_DUPFD_CLOEXEC, STDERR_FILENO + 1)};
+std::vector<int> numbered_entries(const char* folder) {
+  std::vector<int> result;
+  std::error_code ignored;
+  for (std::filesystem::directory_iterator at{folder, ignored}, end; at != end;
+       at.increment(ignored))
+    if (auto x = internal::parse_number<int>(at->path().filename().native()))
+      result.push_back(*x);
+  return result;
 }
 
 std::vector<descriptor> take_inherited() {
-  namespace fs = std::filesystem;
   std::vector<descriptor> result;
-  std::error_code ignored;
-  for (fs::directory_iterator at{"/proc/self/fd", ignored}, end; at != end;
-       at.increment(ignored)) {
-    auto name = at->path().filename().string();
-    auto fd = -1;
-    std::from_chars(name.data(), name.data() + name.size(), fd);
-    // That of the folder is our own.
+  for (auto fd : numbered_entries("/proc/self/fd"))
     if (fd > STDERR_FILENO && ::fcntl(fd, F_GETFD) == 0
         && ::fcntl(fd, F_SETFD, FD_CLOEXEC) == 0)
       result.emplace_back(fd);
-  }
   return result;
 }
 
@@ -55,6 +52,27 @@ std::optional<line_ends> make_line() noexcept {
   if (!result.ours || !result.theirs)
     return std::nullopt;
   return result;
+}
+
+read_result read_all(int fd, std::size_t limit, std::string& into,
+                     internal::socket_deadline end,
+                     std::optional<char> delimiter) {
+  std::array<char, 65536> block;
+  while (into.size() <= limit) {
+    auto n = ::read(fd, block.data(), block.size());
+    if (n >= 0) {
+      std::string_view bytes{block.data(), static_cast<std::size_t>(n)};
+      into += bytes;
+      if (n == 0 || (delimiter && bytes.find(*delimiter) != bytes.npos))
+        return read_result::complete;
+    } else if ((errno != EAGAIN && errno != EINTR)
+               || internal::wait_for_socket(fd, POLLIN, end)
+                    != internal::readiness::ready) {
+      return read_result::failed;
+    }
+  }
+  errno = EMSGSIZE;
+  return read_result::over_limit;
 }
 
 int write_all(const descriptor& fd, std::string_view bytes) noexcept {

@@ -44,8 +44,7 @@ int shell_code(int status) {
 
 /// The relay ends with the pool, so the program writes to the file itself.
 void bypass_relay() {
-  auto* value = std::getenv(relay_variable);
-  std::string relay = value != nullptr ? value : "";
+  auto relay = internal::environment_value(relay_variable);
   for (auto fd : {STDOUT_FILENO, STDERR_FILENO}) {
     auto prefix = fmt::format("{}:", file_id::of(fd).number);
     if (!relay.starts_with(prefix))
@@ -56,8 +55,9 @@ void bypass_relay() {
   ::unsetenv(relay_variable);
 }
 
-/// Stays for as long as anything lives that the program has started.
-[[noreturn]] void run_keeper(const std::vector<std::string>& argv, int result) {
+/// Lives as long as the program or any of its descendants.
+[[noreturn]] void run_subreaper(const std::vector<std::string>& argv,
+                                int result) {
   ::setsid();
   leave_own_cgroup();
   bypass_relay();
@@ -71,7 +71,7 @@ void bypass_relay() {
   auto program = ::fork();
   if (program == 0)
     execute(argv);
-  // Whoever reads our output must not wait for us.
+  // Readers of our output must not wait for this process.
   auto nothing = ::open("/dev/null", O_RDWR);
   for (auto fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
     ::dup2(nothing, fd);
@@ -90,14 +90,14 @@ void bypass_relay() {
 
 int run_detached(const std::vector<std::string>& argv) {
   constexpr auto failed = 126;
-  // Whoever waits here keeps no run waiting.
+  // Under this name, the waiting process does not delay the end of the run.
   ::prctl(PR_SET_NAME, detached_name);
   auto result = make_pipe();
-  auto keeper = result ? ::fork() : -1;
-  if (keeper < 0)
+  auto subreaper = result ? ::fork() : -1;
+  if (subreaper < 0)
     return failed;
-  if (keeper == 0)
-    run_keeper(argv, result->write.get());
+  if (subreaper == 0)
+    run_subreaper(argv, result->write.get());
   result->write.reset();
   auto code = failed;
   while (::read(result->read.get(), &code, sizeof(code)) < 0

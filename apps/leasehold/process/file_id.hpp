@@ -8,9 +8,23 @@
 
 namespace leasehold::process {
 
-/// Which file a name stands for. As long as the file is open, or a socket that
-/// listens, no other one has its ID: so one can tell whether a name still leads
-/// to it.
+using file_status = struct stat;
+
+/// All zero, with errno set, on failure.
+inline file_status status_of(int fd) noexcept {
+  file_status result{};
+  return ::fstat(fd, &result) == 0 ? result : file_status{};
+}
+
+/// The same for a path. `flags` are those of fstatat.
+inline file_status status_of(const std::string& path, int flags = 0) noexcept {
+  file_status result{};
+  return ::fstatat(AT_FDCWD, path.c_str(), &result, flags) == 0 ? result
+                                                                : file_status{};
+}
+
+/// Device and inode. They are not reused while the file is open, so they show
+/// whether a path still leads to it.
 struct file_id {
   dev_t device = 0;
   ino_t number = 0;
@@ -21,25 +35,20 @@ struct file_id {
     return number != 0;
   }
 
-  /// Of the name itself, not of what a link points to; none if there is no such
-  /// name.
+  /// Does not follow a symbolic link. False if the path does not exist.
   static file_id of(const std::string& path) noexcept {
-    struct stat info {};
-
-    return ::lstat(path.c_str(), &info) == 0 ? file_id{info.st_dev, info.st_ino}
-                                             : file_id{};
+    auto info = status_of(path, AT_SYMLINK_NOFOLLOW);
+    return {info.st_dev, info.st_ino};
   }
 
   static file_id of(int fd) noexcept {
-    struct stat info {};
-
-    return ::fstat(fd, &info) == 0 ? file_id{info.st_dev, info.st_ino}
-                                   : file_id{};
+    auto info = status_of(fd);
+    return {info.st_dev, info.st_ino};
   }
 };
 
-/// Cleaners of /tmp remove what was not used for some days.
-inline void look_used(const std::string& path) noexcept {
+/// Keeps cleaners of /tmp from removing the file as unused.
+inline void touch(const std::string& path) noexcept {
   ::utimensat(AT_FDCWD, path.c_str(), nullptr, AT_SYMLINK_NOFOLLOW);
 }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/process/identity.hpp"
 
+#include "leasehold/support/text.hpp"
+
 #include <grp.h>
 #include <pwd.h>
 #include <sys/syscall.h>
@@ -8,7 +10,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <cstdlib>
 
 namespace leasehold::process {
@@ -17,12 +18,8 @@ namespace {
 
 // As "0" to "4294967294"; the greatest one means "leave it" to the kernel.
 std::optional<uid_t> number_of(const std::string& name) {
-  uid_t result = 0;
-  auto* end = name.data() + name.size();
-  auto [stop, error] = std::from_chars(name.data(), end, result);
-  if (error != std::errc{} || stop != end || result == static_cast<uid_t>(-1))
-    return std::nullopt;
-  return result;
+  auto result = internal::parse_number<uid_t>(name);
+  return result == static_cast<uid_t>(-1) ? std::nullopt : result;
 }
 
 // Calls again with more room for as long as that is what is missing.

@@ -2,6 +2,7 @@
 #include "leasehold/process/runtime_folder.hpp"
 
 #include "leasehold/process/file_id.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -48,9 +49,7 @@ constexpr auto longest_base = sizeof(sockaddr_un::sun_path) - 1
 std::vector<std::string> default_bases() {
   // systemd separates several folders by colons.
   auto named_by = [](const char* variable) {
-    auto* value = std::getenv(variable);
-    std::string path{value != nullptr ? value : ""};
-    return path.substr(0, path.find(':'));
+    return internal::split(internal::environment_value(variable), ':').front();
   };
   std::vector<std::string> result;
   // Containers with a read-only root often have /dev/shm. What is in the last
@@ -65,22 +64,12 @@ std::vector<std::string> default_bases() {
 
 namespace {
 
-bool is_letter(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
-         || (c >= '0' && c <= '9');
-}
-
 bool is_folder_name(std::string_view name) {
   if (!name.starts_with(name_prefix))
     return false;
   name.remove_prefix(name_prefix.size());
   return name.size() == random_letters
-         && std::all_of(name.begin(), name.end(), is_letter);
-}
-
-bool is_number(std::string_view text) {
-  return !text.empty()
-         && text.find_first_not_of("0123456789") == std::string_view::npos;
+         && std::all_of(name.begin(), name.end(), internal::is_alphanumeric);
 }
 
 /// Whether a file of that name and kind is one that we make: `7.sock`,
@@ -89,10 +78,10 @@ bool is_made_by_us(std::string_view name, mode_t mode) {
   constexpr std::string_view list = "work-";
   auto dot = std::min(name.find('.'), name.size());
   if (name.substr(dot) == ".sock")
-    return is_number(name.substr(0, dot)) && S_ISSOCK(mode);
+    return internal::is_digits(name.substr(0, dot)) && S_ISSOCK(mode);
   if (name.substr(dot) == ".state")
-    return is_number(name.substr(0, dot)) && S_ISREG(mode);
-  return name.starts_with(list) && is_number(name.substr(list.size()))
+    return internal::is_digits(name.substr(0, dot)) && S_ISREG(mode);
+  return name.starts_with(list) && internal::is_digits(name.substr(list.size()))
          && S_ISREG(mode);
 }
 

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/process/shortage.hpp"
 
+#include "leasehold/process/descriptor.hpp"
+
 #include <fmt/format.h>
 #include <sys/resource.h>
 
 #include <cerrno>
 #include <chrono>
 #include <cstring>
-#include <filesystem>
 #include <latch>
 #include <stdexcept>
 #include <system_error>
@@ -25,18 +26,6 @@ std::string limit_of(__rlimit_resource which) {
   return ::getrlimit(which, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY
            ? "unlimited"
            : std::to_string(limit.rlim_cur);
-}
-
-/// One that has ended counts until the kernel has forgotten it.
-void await_last_thread() {
-  namespace fs = std::filesystem;
-  for (auto looks = 0; looks < 1000; ++looks) {
-    std::error_code unknown;
-    fs::directory_iterator all{"/proc/self/task", unknown};
-    if (unknown || std::distance(begin(all), end(all)) <= 1)
-      return;
-    std::this_thread::sleep_for(1ms);
-  }
 }
 
 } // namespace
@@ -66,7 +55,10 @@ void need_threads(std::size_t count) {
     }
     enough.count_down();
   }
-  await_last_thread();
+  // A joined thread counts toward the limit until the kernel has released it.
+  for (auto i = 0; i < 1000 && numbered_entries("/proc/self/task").size() > 1;
+       ++i)
+    std::this_thread::sleep_for(1ms);
 }
 
 } // namespace leasehold::process

@@ -6,12 +6,11 @@
 
 namespace leasehold::process {
 
-/// What the system says of an errno value, and the limit that is behind it if
-/// it is one of this process or its user.
+/// The text of an errno value, with the resource limit that caused it, if any.
 std::string explain_shortage(int code);
 
-/// Finds out whether so many threads can be started: half of them would be
-/// worse than none. Call it before there are others.
+/// Checks that `count` threads can be started, so that the program does not
+/// fail halfway through its start. Call it before any other thread exists.
 /// @throws std::system_error which names the limit.
 void need_threads(std::size_t count);
 

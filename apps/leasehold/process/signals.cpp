@@ -36,6 +36,19 @@ std::vector<int> deadly_signals() {
   return result;
 }
 
+sigset_t signal_set(const std::vector<int>& signals) noexcept {
+  sigset_t result;
+  sigemptyset(&result);
+  for (auto number : signals)
+    sigaddset(&result, number);
+  return result;
+}
+
+process::descriptor open_signalfd(const sigset_t& signals) noexcept {
+  return process::above_stdio(
+    process::descriptor{signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK)});
+}
+
 std::string signal_name(int number) {
   auto* name = sigabbrev_np(number);
   return name != nullptr ? name : "RTMIN+" + std::to_string(number - SIGRTMIN);
@@ -55,12 +68,8 @@ bool is_signal_ignored(int number) {
 
 signal_loop::signal_loop(const std::vector<int>& signals,
                          std::function<void(int)> on_signal) {
-  sigset_t set;
-  sigemptyset(&set);
-  for (auto number : signals)
-    sigaddset(&set, number);
-  signals_ = process::above_stdio(
-    process::descriptor{signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK)});
+  auto set = signal_set(signals);
+  signals_ = open_signalfd(set);
   auto on_readable = [this, on_signal = std::move(on_signal)](auto) {
     signalfd_siginfo info{};
     if (read(signals_.get(), &info, sizeof(info)) > 0)
@@ -81,7 +90,7 @@ hangup_watch::hangup_watch()
 }
 
 bool hangup_watch::is_gone() const {
-  for (auto looks = 0; is_watched_ && looks < 10; ++looks) {
+  for (auto attempts = 0; is_watched_ && attempts < 10; ++attempts) {
     if (!has_terminal())
       return true;
     std::this_thread::sleep_for(50ms);

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Signal handling shared by `run` and `pool`.
+// Signal handling for commands that run until they are stopped.
 #pragma once
 
-#include "leasehold/process/event_loop.hpp"
+#include "leasehold/process/descriptor.hpp"
 
+#include <csignal>
 #include <functional>
 #include <string>
 #include <utility>
@@ -16,11 +17,17 @@ namespace leasehold::app {
 /// Excludes faults such as SEGV, and signals that `run` or `pool` handle.
 std::vector<int> deadly_signals();
 
+sigset_t signal_set(const std::vector<int>& signals) noexcept;
+
+/// A non-blocking signalfd; empty with errno set on failure. The caller blocks
+/// the signals.
+process::descriptor open_signalfd(const sigset_t& signals) noexcept;
+
 /// TERM, or RTMIN+3.
 std::string signal_name(int number);
 
-/// Output that nobody reads, or that is too long for `ulimit -f`, is an error
-/// of write(), not a death.
+/// Turns a closed pipe and `ulimit -f` into errors of write() instead of
+/// signals.
 void ignore_failed_writes();
 
 /// Whether our parent left the signal ignored, as nohup does.

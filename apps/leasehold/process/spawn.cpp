@@ -260,14 +260,9 @@ find_program(const std::string& name,
   for (std::string_view x : environment)
     if (name_of(x) == "PATH")
       path = x.substr(5);
-  for (;;) {
-    auto end = path.find(':');
-    std::string folder{path.substr(0, end)};
+  for (auto& folder : internal::split(path, ':'))
     result.push_back((folder.empty() ? "." : folder) + '/' + name);
-    if (end == std::string_view::npos)
-      return result;
-    path.remove_prefix(end + 1);
-  }
+  return result;
 }
 
 void allow_many_descriptors() noexcept {

@@ -2,11 +2,10 @@
 #include "leasehold/process/start_failure.hpp"
 
 #include "leasehold/identifier.hpp"
+#include "leasehold/process/file_id.hpp"
 #include "leasehold/process/shortage.hpp"
 
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -59,18 +58,13 @@ std::string explain_name(const std::string& name,
        "type", "ulimit", "umask", "unset", "until", "wait",  "while",  "{"};
   if (name.find(' ') != std::string::npos)
     return "; a shell command line needs --shell, or sh -c";
-  if (std::find(std::begin(shell_words), std::end(shell_words), name)
-      != std::end(shell_words))
+  if (internal::is_one_of(name, shell_words))
     return "; it is a shell builtin or keyword and needs --shell, or sh -c";
   if (auto equals = name.find('=');
       equals != std::string::npos && equals > 0 && equals < name.find('/'))
     return "; to set a variable, write env in front of it";
   auto here = (directory.empty() ? "." : directory) + '/' + name;
-
-  struct stat info {};
-
-  if (name.find('/') == std::string::npos && ::stat(here.c_str(), &info) == 0
-      && S_ISREG(info.st_mode))
+  if (name.find('/') == std::string::npos && S_ISREG(status_of(here).st_mode))
     return fmt::format("; to run the file in {}, write ./{}",
                        directory.empty() ? "the current directory" : directory,
                        name);
@@ -82,11 +76,7 @@ std::string explain_execution(int code, const launch_plan& plan) {
     auto path = program.starts_with('/') || plan.directory.empty()
                   ? program
                   : plan.directory + '/' + program;
-
-    struct stat info {};
-
-    if (::stat(path.c_str(), &info) != 0)
-      continue;
+    auto info = status_of(path);
     if (S_ISREG(info.st_mode))
       return explain_execution(code, path);
     if (S_ISDIR(info.st_mode) && program == plan.arguments.front())

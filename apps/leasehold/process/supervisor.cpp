@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/process/supervisor.hpp"
 
-#include "leasehold/process/blocked_signals.hpp"
 #include "leasehold/process/child.hpp"
 #include "leasehold/process/guard/descendants.hpp"
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/signals.hpp"
+#include "leasehold/support/threads.hpp"
 
 #include <sys/epoll.h>
 #include <sys/signalfd.h>
@@ -47,8 +47,7 @@ public:
     adopt_orphans();
     if (options_.owns_all_children)
       watch_children();
-    blocked_signals scope;
-    thread_ = std::thread{[this] { loop_.run(); }};
+    thread_ = internal::start_thread([this] { loop_.run(); });
   }
 
   ~impl() {
@@ -92,11 +91,7 @@ private:
   }
 
   void watch_children() {
-    sigset_t one;
-    sigemptyset(&one);
-    sigaddset(&one, SIGCHLD);
-    ended_
-      = above_stdio(descriptor{signalfd(-1, &one, SFD_CLOEXEC | SFD_NONBLOCK)});
+    ended_ = app::open_signalfd(app::signal_set({SIGCHLD}));
     ended_watch_ = loop_.add(ended_.get(), EPOLLIN, [this](auto) {
       signalfd_siginfo info;
       while (::read(ended_.get(), &info, sizeof(info)) > 0) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/process/blocked_signals.hpp"
-#include "leasehold/process/checkpoint/turnstile.hpp"
+#include "leasehold/process/checkpoint/admission_queue.hpp"
+#include "leasehold/support/threads.hpp"
 
 #include <condition_variable>
 #include <deque>
@@ -21,8 +21,7 @@ public:
   using task = std::function<void()>;
 
   task_thread() {
-    blocked_signals scope;
-    thread_ = std::thread{[this] { run(); }};
+    thread_ = internal::start_thread([this] { run(); });
   }
 
   /// Drops what has not begun and waits for what has.
@@ -43,9 +42,9 @@ public:
     lock.unlock();
   }
 
-  /// For those who bring much work at once. Belongs to the loop's thread.
-  turnstile& gate() noexcept {
-    return gate_;
+  /// Limits the large tasks in progress. Belongs to the loop's thread.
+  admission_queue& admission() noexcept {
+    return admission_;
   }
 
   void stop() {
@@ -85,7 +84,7 @@ private:
   std::map<const void*, std::deque<task>> tasks_;
   /// Each owner that has tasks, once.
   std::deque<const void*> turns_;
-  turnstile gate_;
+  admission_queue admission_;
   bool stopped_ = false;
   std::thread thread_;
 };

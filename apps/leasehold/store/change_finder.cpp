@@ -16,9 +16,9 @@ constexpr std::size_t blocks_per_statement = 256;
 } // namespace
 
 change_finder::change_finder(backend::store& from, std::string prefix,
-                             on_record tell)
+                             on_record report)
   : from_(from), digests_(dynamic_cast<internal::digest_source*>(&from)),
-    prefix_(std::move(prefix)), tell_(std::move(tell)) {
+    prefix_(std::move(prefix)), report_(std::move(report)) {
   // nop
 }
 
@@ -87,7 +87,7 @@ void change_finder::replace(const id_range& range,
   auto next = rows.begin();
   auto take_next = [&](const seen_row* before) {
     result.push_back({std::move(*next++), now_us_});
-    tell_(before, &result.back());
+    report_(before, &result.back());
   };
   std::vector<seen_row> known;
   auto pos = blocks_.upper_bound(range.after);
@@ -108,7 +108,7 @@ void change_finder::replace(const id_range& range,
       else if (id <= range.after || is_past(id))
         result.push_back(std::move(old));
       else
-        tell_(&old, nullptr);
+        report_(&old, nullptr);
     }
   }
   while (next != rows.end())

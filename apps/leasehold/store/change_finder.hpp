@@ -12,7 +12,7 @@
 
 namespace leasehold::app {
 
-/// Compares the records of a store with what it saw last. It remembers them in
+/// Compares the records of a store with its last snapshot. It remembers them in
 /// packed blocks, and reads a block again only if the store's digest of it
 /// differs or the store has none.
 class change_finder {
@@ -22,7 +22,7 @@ public:
   using on_record
     = std::function<void(const seen_row* before, const seen_row* after)>;
 
-  change_finder(backend::store& from, std::string prefix, on_record tell);
+  change_finder(backend::store& from, std::string prefix, on_record report);
 
   /// Returns the first failure, or else a listing without rows. The next call
   /// makes up for a failed one, and repeats nothing.
@@ -57,7 +57,7 @@ private:
   /// Null if the store has none.
   internal::digest_source* digests_;
   const std::string prefix_;
-  const on_record tell_;
+  const on_record report_;
   /// By their last work ID.
   std::map<std::string, block> blocks_;
   std::int64_t now_us_ = 0;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a fleet needs of a store, and blocking calls for its records.
+// A fleet's requirements of a store, and blocking calls for its records.
 #pragma once
 
 #include "leasehold/fleet/control.hpp"
@@ -15,7 +15,7 @@
 
 namespace leasehold::app {
 
-/// Fails if the store has plain locks only. `what` needs more.
+/// Fails if the store has plain locks only. `what` names the feature.
 void require_leases(const backend::store_source& source, std::string_view what);
 
 /// Fails if a check of the schema has `found` a table of an older version.

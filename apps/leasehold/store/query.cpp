@@ -121,10 +121,10 @@ int report(const backend::store_source& source, ec code, ec also,
   return exit_code_of(code, also);
 }
 
-finding find_lease(const globals& flags, const std::string& work_id,
-                   bool with_state) {
+found_lease find_lease(const globals& flags, const std::string& work_id,
+                       bool with_state) {
   require_work_id(work_id);
-  finding result{choose_store(flags), {}, {}};
+  found_lease result{choose_store(flags), {}, {}};
   result.session = result.source.open();
   result.got = list_one(*result.session, work_id, with_state);
   require_ok(result.source, result.got);
@@ -136,7 +136,7 @@ finding find_lease(const globals& flags, const std::string& work_id,
   return result;
 }
 
-void require_token(const globals& flags, const finding& found,
+void require_token(const globals& flags, const found_lease& found,
                    std::int64_t expected, const std::string& holder) {
   auto& x = found.lease();
   if (x.number == expected && (holder.empty() || x.holder_id == holder))
@@ -149,7 +149,7 @@ void require_token(const globals& flags, const finding& found,
                    store_flags(flags)));
 }
 
-void execute(finding& on, backend::operation op) {
+void execute(found_lease& on, backend::operation op) {
   op.work_id = on.lease().work_id;
   op.holder_id = on.lease().holder_id;
   op.number = on.lease().number;

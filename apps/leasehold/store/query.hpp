@@ -14,7 +14,7 @@
 namespace leasehold::app {
 
 /// A lease as it was found, with the session that found it.
-struct finding {
+struct found_lease {
   backend::store_source source;
   backend::store_ptr session;
   backend::listing got;
@@ -71,15 +71,15 @@ void require_ok(const backend::store_source& source, const Result& got) {
 }
 
 /// Fails if there is no such lease.
-finding find_lease(const globals& flags, const std::string& work_id,
-                   bool with_state = false);
+found_lease find_lease(const globals& flags, const std::string& work_id,
+                       bool with_state = false);
 
 /// Fails unless the lease has this token and, if one is given, this holder.
-void require_token(const globals& flags, const finding& found,
+void require_token(const globals& flags, const found_lease& found,
                    std::int64_t expected, const std::string& holder = {});
 
 /// Runs an operation with the token that was found, so it has no effect if the
 /// lease has changed since. Fails on any error.
-void execute(finding& on, backend::operation op);
+void execute(found_lease& on, backend::operation op);
 
 } // namespace leasehold::app

@@ -1,26 +1,40 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Documents for programs, in the format that was asked for.
+// JSON and YAML: the one writer of both, and documents in the format of
+// `--output`.
 #pragma once
 
 #include "leasehold/globals.hpp"
 
 #include <nlohmann/json.hpp>
 
+#include <array>
+#include <charconv>
+#include <chrono>
+#include <concepts>
+#include <cstdint>
+#include <functional>
 #include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
 
 namespace leasehold::app {
 
 /// Whether `--output` asks for a document: json, ndjson or yaml.
 bool wants_document(const globals& flags);
 
+/// The same, but ignores LEASEHOLD_OUTPUT: for commands whose plain output
+/// other programs read.
+bool asks_for_document(const globals& flags);
+
 /// The text of one document, with a newline at its end. Bytes that are not
 /// UTF-8 are replaced.
 std::string to_document(const nlohmann::ordered_json& what,
                         const std::string& output);
 
-/// Block style; strings are those of JSON, which YAML reads as well.
-std::string to_yaml(const nlohmann::ordered_json& what);
+/// Prints it in the format of `--output`.
+void print_document(const globals& flags, const nlohmann::ordered_json& what);
 
 /// JSON that is safe for a terminal; on one line if `indent` is -1.
 std::string to_json_text(const nlohmann::ordered_json& what, int indent);
@@ -29,5 +43,138 @@ nlohmann::ordered_json text_or_null(const std::string& text);
 
 /// RFC 3339; null for 0.
 nlohmann::ordered_json time_or_null(std::int64_t time_us);
+
+/// Writes JSON or YAML field by field, so that a long list needs no memory.
+/// YAML is in block style, with the strings of JSON. Keys must need no
+/// escaping; in a list they are empty.
+class document_writer {
+public:
+  /// `output` is json, ndjson or yaml.
+  explicit document_writer(std::string_view output, std::size_t indent = 2);
+
+  void begin_object(std::string_view key = {}) {
+    begin(key, false);
+  }
+
+  void begin_list(std::string_view key) {
+    begin(key, true);
+  }
+
+  /// Ends the innermost object or list.
+  void end();
+
+  /// A value of any type. The keys inside of it are escaped.
+  void tree(std::string_view key, const nlohmann::ordered_json& x);
+
+  void null(std::string_view key);
+
+  void flag(std::string_view key, bool value) {
+    literal(key, value ? "true" : "false");
+  }
+
+  void text(std::string_view key, std::string_view value);
+
+  /// Null if it is empty.
+  void text_or_null(std::string_view key, std::string_view value);
+
+  template <std::integral Number>
+  void number(std::string_view key, Number value, bool is_known = true) {
+    if (!is_known)
+      return null(key);
+    constexpr std::size_t room = 20;
+    auto* to = start_value(key, room);
+    keep(std::to_chars(to, to + room, value).ptr);
+  }
+
+  void seconds(std::string_view key, std::int64_t microseconds);
+
+  /// RFC 3339.
+  void time(std::string_view key, std::int64_t time_us);
+
+  /// Null for 0.
+  void time_or_null(std::string_view key, std::int64_t time_us);
+
+  std::string_view written() const noexcept {
+    return {buffer_.data(), size_};
+  }
+
+  /// Prints what is written, and forgets it.
+  void print();
+
+  /// The same, if that is worth a system call; returns whether it was.
+  bool print_if_full();
+
+private:
+  struct level {
+    bool is_list = false;
+    bool is_empty = true;
+  };
+
+  void begin(std::string_view key, bool is_list);
+
+  /// Returns where to write up to `bytes`; `keep` takes the end.
+  char* make_room(std::size_t bytes) {
+    // And for indentation and punctuation.
+    auto needed = size_ + bytes + indent_ * levels_.size() + 16;
+    if (buffer_.size() < needed) [[unlikely]]
+      buffer_.resize(2 * needed);
+    return buffer_.data() + size_;
+  }
+
+  /// The same after the key and all else that goes before a value; `bytes` is 0
+  /// for an object or a list.
+  char* start_value(std::string_view key, std::size_t bytes);
+
+  void keep(const char* end) {
+    size_ = static_cast<std::size_t>(end - buffer_.data());
+  }
+
+  void literal(std::string_view key, std::string_view value);
+
+  void quoted(std::string_view key, std::string_view value);
+
+  const bool is_yaml_;
+  const bool is_one_line_;
+  const std::size_t indent_;
+  std::vector<level> levels_;
+  /// A record has most of its times twice.
+  std::array<std::pair<std::chrono::milliseconds, std::string>, 7> times_;
+  std::string buffer_;
+  std::size_t size_ = 0;
+};
+
+/// An object with the fields that `write` writes.
+nlohmann::ordered_json
+make_object(const std::function<void(document_writer&)>& write);
+
+/// An object with the fields that `write_fields` has for these arguments.
+template <class... Ts>
+nlohmann::ordered_json to_object(const Ts&... xs) {
+  return make_object([&](document_writer& out) { write_fields(out, xs...); });
+}
+
+/// Prints a list item by item: as `{KEY: [...]}`, or one object a line.
+class list_printer {
+public:
+  list_printer(std::string_view output, std::string_view key);
+
+  template <class... Ts>
+  void add(const Ts&... xs) {
+    out_.begin_object();
+    write_fields(out_, xs...);
+    out_.end();
+    has_printed_ |= out_.print_if_full();
+  }
+
+  void finish();
+
+  /// After an error: ends the line, but not the document.
+  void break_off() const;
+
+private:
+  document_writer out_;
+  const bool is_one_document_;
+  bool has_printed_ = false;
+};
 
 } // namespace leasehold::app

@@ -2,7 +2,6 @@
 #include "leasehold/text/fleet.hpp"
 
 #include "leasehold/identifier.hpp"
-#include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/text/runs.hpp"
@@ -68,14 +67,10 @@ void write_fields(document_writer& out, const fleet::wish& x) {
   out.text("text", wish_text(x));
 }
 
-ordered_json to_json(const fleet::wish& x) {
-  return to_object(x);
-}
-
 ordered_json to_json(const std::vector<fleet::wish>& all) {
   auto result = ordered_json::array();
   for (auto& x : all)
-    result.push_back(to_json(x));
+    result.push_back(to_object(x));
   return result;
 }
 

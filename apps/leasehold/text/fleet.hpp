@@ -4,9 +4,7 @@
 #pragma once
 
 #include "leasehold/fleet/overview.hpp"
-#include "leasehold/text/document_writer.hpp"
-
-#include <nlohmann/json.hpp>
+#include "leasehold/text/document.hpp"
 
 #include <string>
 #include <string_view>
@@ -30,8 +28,6 @@ std::string subject_of(const fleet::wish& x);
 std::string wish_note(const fleet::view& all, std::string_view work_id);
 
 void write_fields(document_writer& out, const fleet::wish& x);
-
-nlohmann::ordered_json to_json(const fleet::wish& x);
 
 nlohmann::ordered_json to_json(const std::vector<fleet::wish>& all);
 

@@ -3,7 +3,6 @@
 
 #include "leasehold/duration.hpp"
 #include "leasehold/identifier.hpp"
-#include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/output.hpp"

@@ -5,10 +5,8 @@
 
 #include "leasehold/backend/store.hpp"
 #include "leasehold/fleet/overview.hpp"
-#include "leasehold/text/document_writer.hpp"
+#include "leasehold/text/document.hpp"
 #include "leasehold/text/table.hpp"
-
-#include <nlohmann/json.hpp>
 
 #include <cstdint>
 #include <string>

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // How runs and the condition of a unit are shown, to people and to programs.
-// Sentences contain what other processes have stored: escape them.
+// Sentences contain text that other processes have stored: escape them.
 #pragma once
 
 #include "leasehold/fleet/overview.hpp"
-#include "leasehold/text/document_writer.hpp"
+#include "leasehold/text/document.hpp"
 #include "leasehold/text/table.hpp"
 
 #include <cstdint>
@@ -47,14 +47,14 @@ std::optional<unsigned> percent_of(const run_progress& x);
 /// "40/5000 (0%)", or "40"; empty without progress.
 std::string progress_text(const std::optional<run_progress>& x);
 
-/// What explains the condition of a unit; empty if nothing needs explaining.
+/// The reason for the condition of a unit; empty if it needs none.
 std::string condition_text(const fleet::unit_report& x, const fleet::view& all);
 
-/// The heart of that, for a narrow column.
+/// A short form of that, for a narrow column.
 std::string brief_text(const fleet::unit_report& x, const fleet::view& all);
 
-/// The last failure of a unit, if that is of the last seven days and not what
-/// its condition tells anyway; else null.
+/// The last failure of a unit, if it is at most seven days old and its
+/// condition does not show it already; else null.
 const run_record* past_failure(const fleet::unit_report& x,
                                std::int64_t now_us);
 

@@ -10,8 +10,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
-#include <cstdlib>
 
 namespace leasehold::app {
 
@@ -21,14 +19,9 @@ namespace {
 constexpr std::size_t narrowest_column = 8;
 constexpr std::size_t gap = 2;
 
-std::string_view environment(const char* name) {
-  auto* value = std::getenv(name);
-  return value == nullptr ? std::string_view{} : std::string_view{value};
-}
-
 bool shows_utf8() {
   for (auto name : {"LC_ALL", "LC_CTYPE", "LANG"})
-    if (auto value = environment(name); !value.empty())
+    if (auto value = internal::environment_value(name); !value.empty())
       return value.find("UTF-8") != value.npos
              || value.find("utf8") != value.npos
              || value.find("utf-8") != value.npos;
@@ -38,17 +31,15 @@ bool shows_utf8() {
 bool wants_colors(const globals& flags, bool is_terminal) {
   if (flags.color != "auto")
     return flags.color == "always";
-  return is_terminal && environment("NO_COLOR").empty()
-         && environment("TERM") != "dumb";
+  return is_terminal && internal::environment_value("NO_COLOR").empty()
+         && internal::environment_value("TERM") != "dumb";
 }
 
 std::size_t columns() {
-  std::size_t result = 0;
-  auto text = environment("COLUMNS");
-  auto end = text.data() + text.size();
-  if (auto got = std::from_chars(text.data(), end, result);
-      got.ec == std::errc{} && got.ptr == end && result > 0)
-    return result;
+  if (auto given = internal::parse_number<std::size_t>(
+        internal::environment_value("COLUMNS"));
+      given > 0u)
+    return *given;
   winsize size{};
   return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 ? size.ws_col : 0;
 }
@@ -260,11 +251,25 @@ std::vector<std::string> wrap_text(std::string_view text, std::size_t width) {
   return result;
 }
 
-void print_table(const std::vector<std::vector<std::string>>& lines) {
-  std::vector<std::vector<cell>> cells(lines.size());
-  for (std::size_t i = 0; i < lines.size(); ++i)
-    for (auto& text : lines[i])
-      cells[i].push_back({text});
+std::string fill_lines(std::string_view text, std::string_view head,
+                       std::string_view margin, std::size_t width) {
+  std::string result;
+  // Each part ends with a space, which takes no column.
+  for (auto& part :
+       wrap_text(std::string{text} + ' ', width + 1 - margin.size())) {
+    result.append(result.empty() ? head : margin).append(part);
+    result.erase(result.find_last_not_of(' ') + 1) += '\n';
+  }
+  return result;
+}
+
+void print_table(const text_rows& rows, bool with_header) {
+  std::vector<std::vector<cell>> cells;
+  for (auto& row : std::span{rows}.subspan(with_header ? 0 : 1)) {
+    cells.emplace_back();
+    for (auto& text : row)
+      cells.back().push_back({text});
+  }
   print(to_table(cells, {}, {}, {}));
 }
 

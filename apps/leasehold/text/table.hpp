@@ -18,7 +18,7 @@ namespace leasehold::app {
 /// A cell's color, which only ever repeats what a symbol says.
 enum class tone : std::uint8_t { plain, good, quiet, attention, bad };
 
-/// What standard output can show.
+/// The capabilities of standard output.
 struct canvas {
   /// States get a symbol only on a terminal.
   bool is_terminal = false;
@@ -42,7 +42,7 @@ struct cell {
 /// The text, colored if colors are on.
 std::string to_text(const cell& x, const canvas& on);
 
-/// What else a table that is too wide may do, so that no name is cut.
+/// Further ways to narrow a table that is too wide, so that no name is cut.
 struct table_fallback {
   /// A column whose quiet cells can go to lines of their own, below their row.
   std::optional<std::size_t> below = {};
@@ -68,7 +68,14 @@ std::string to_table(const std::vector<std::vector<cell>>& lines,
 /// Breaks text into lines of at most `width` columns, between words if it can.
 std::vector<std::string> wrap_text(std::string_view text, std::size_t width);
 
-/// Prints a table without colors or a width limit.
-void print_table(const std::vector<std::vector<std::string>>& lines);
+/// Lines of at most `width` columns, each with its newline. The first starts
+/// with `head`, the others with `margin`, which is as wide.
+std::string fill_lines(std::string_view text, std::string_view head = {},
+                       std::string_view margin = {}, std::size_t width = 80);
+
+using text_rows = std::vector<std::vector<std::string>>;
+
+/// Prints a table without colors or a width limit. The first row is the header.
+void print_table(const text_rows& rows, bool with_header = true);
 
 } // namespace leasehold::app

@@ -10,7 +10,6 @@
 
 #include <algorithm>
 #include <array>
-#include <sstream>
 #include <utility>
 
 namespace leasehold::app::top {
@@ -41,27 +40,17 @@ Conditions
   late                 Periodic work that is overdue
   paused               A pause keeps it from starting)";
 
-bool is_key(const std::string& key,
-            std::initializer_list<std::string_view> names) {
-  return std::ranges::count(names, key) > 0;
-}
+using internal::is_one_of;
 
 void add_lines(std::vector<std::string>& to, std::string_view text) {
-  std::istringstream in{std::string{text}};
-  for (std::string line; std::getline(in, line);)
-    to.push_back(line);
+  for (auto& line : internal::split_list(text, '\n'))
+    to.push_back(std::move(line));
 }
 
 /// One line of text that is fit for a terminal, cut to the width.
 void add_line(std::vector<std::string>& to, const std::string& text, tone color,
               const canvas& on) {
   add_lines(to, to_table({{{text, color}}}, {}, {}, on));
-}
-
-std::vector<std::string> help_lines() {
-  std::vector<std::string> result;
-  add_lines(result, key_help);
-  return result;
 }
 
 /// A name and a text that goes on in further lines.
@@ -74,7 +63,7 @@ void add_fact(std::vector<std::string>& to, std::string_view name,
              tone::plain, on);
 }
 
-/// The progress of a unit, and what is wrong with it or has been.
+/// The progress of a unit, and its current or last problem.
 std::string top_note(const unit_report& x, const fleet::view& all) {
   auto text = brief_text(x, all);
   if (auto* run = past_failure(x, all.now_us))
@@ -126,17 +115,17 @@ void screen::select() {
 
 bool screen::move(const std::string& key, std::size_t& position,
                   std::size_t count) const {
-  if (is_key(key, {"up", "k"}))
+  if (is_one_of(key, {"up", "k"}))
     position -= std::min<std::size_t>(position, 1);
-  else if (is_key(key, {"down", "j"}))
+  else if (is_one_of(key, {"down", "j"}))
     ++position;
-  else if (is_key(key, {"page-up", "ctrl-b"}))
+  else if (is_one_of(key, {"page-up", "ctrl-b"}))
     position -= std::min(position, page_rows_);
-  else if (is_key(key, {"page-down", "ctrl-f", " "}))
+  else if (is_one_of(key, {"page-down", "ctrl-f", " "}))
     position += page_rows_;
-  else if (is_key(key, {"home", "g"}))
+  else if (is_one_of(key, {"home", "g"}))
     position = 0;
-  else if (is_key(key, {"end", "G"}))
+  else if (is_one_of(key, {"end", "G"}))
     position = count;
   else
     return false;
@@ -157,20 +146,20 @@ void screen::type(const std::string& key) {
 }
 
 bool screen::press(const std::string& key) {
-  if (mode_ == mode::typing && !is_key(key, {"up", "down", "f10"})) {
+  if (mode_ == mode::typing && !is_one_of(key, {"up", "down", "f10"})) {
     type(key);
-  } else if (is_key(key, {"q", "f10"})) {
+  } else if (is_one_of(key, {"q", "f10"})) {
     return false;
-  } else if (is_key(key, {"?", "h", "f1"})) {
+  } else if (is_one_of(key, {"?", "h", "f1"})) {
     mode_ = mode_ == mode::help ? mode::units : mode::help;
     first_line_ = 0;
   } else if (mode_ == mode::unit || mode_ == mode::help) {
-    if (is_key(key, {"escape", "left", "backspace", "enter"}))
+    if (is_one_of(key, {"escape", "left", "backspace", "enter"}))
       mode_ = mode::units;
     move(key, first_line_, SIZE_MAX / 2);
-  } else if (is_key(key, {"/", "f3", "f4", "\\"})) {
+  } else if (is_one_of(key, {"/", "f3", "f4", "\\"})) {
     mode_ = mode::typing;
-  } else if (is_key(key, {"s", "f6", ">", "p", "escape"})) {
+  } else if (is_one_of(key, {"s", "f6", ">", "p", "escape"})) {
     if (key == "escape")
       filter_.clear();
     else if (key != "p")
@@ -180,7 +169,7 @@ bool screen::press(const std::string& key) {
     chosen_.clear();
     select();
   } else if (!units_.empty()) {
-    if (is_key(key, {"enter", "right"}))
+    if (is_one_of(key, {"enter", "right"}))
       mode_ = mode::unit;
     else if (!move(key, cursor_, units_.size()))
       return true;
@@ -210,7 +199,7 @@ screen::lines screen::heading(const canvas& on) const {
     auto part = fmt::format("{} {}", counts.at(i), to_string(condition));
     if (counts.at(i) == 0)
       continue;
-    // What needs no attention comes last, and is left out first.
+    // Healthy conditions come last, and are left out first.
     size += separator.size() + part.size();
     if (on.width == 0 || size <= on.width)
       text.append(std::exchange(separator, ", "))
@@ -372,7 +361,7 @@ screen::lines screen::draw(const canvas& on, std::size_t rows) {
     if (mode_ == mode::unit)
       text = unit_lines(on);
     else
-      for (auto& line : help_lines())
+      for (auto& line : internal::split_list(key_help, '\n'))
         add_line(text, line, tone::plain, on);
     result.emplace_back();
     page_rows_ = std::max(rows, result.size() + 2) - result.size() - 1;

@@ -12,7 +12,7 @@
 
 namespace leasehold::app::top {
 
-/// What `top` shows, and what keys do to it. Knows no terminal.
+/// The content of `top`, and its reactions to keys. Does no terminal I/O.
 class screen {
 public:
   explicit screen(std::string store_name) : store_name_(std::move(store_name)) {
@@ -45,7 +45,7 @@ private:
 
   void add_members(lines& to, const canvas& on, std::size_t most) const;
 
-  /// The wishes, and the last failure that no condition tells.
+  /// The wishes, and the last failure that no condition shows.
   void add_news(lines& to, const canvas& on, std::size_t most) const;
 
   void add_units(lines& to, const canvas& on, std::size_t rows);

@@ -27,7 +27,7 @@ namespace {
 constexpr std::string_view enter_screen = "\x1b[?1049h\x1b[?25l\x1b[?7l";
 constexpr std::string_view leave_screen = "\x1b[0m\x1b[?7h\x1b[?25h\x1b[?1049l";
 
-// What follows ESC [ or ESC O, in xterm, tmux, rxvt and the Linux console.
+// The bytes after ESC [ or ESC O, in xterm, tmux, rxvt and the Linux console.
 constexpr std::array<std::pair<std::string_view, std::string_view>, 22>
   key_sequences{
     {{"A", "up"},   {"B", "down"},  {"C", "right"},    {"D", "left"},
@@ -73,14 +73,11 @@ std::string take_key(std::string_view& input) {
 }
 
 full_screen::full_screen() {
-  sigset_t caught;
-  sigemptyset(&caught);
   auto all = deadly_signals();
   all.insert(all.end(), {SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR1, SIGUSR2,
                          SIGTSTP, SIGCONT, SIGWINCH});
-  for (auto number : all)
-    sigaddset(&caught, number);
-  signals_ = process::descriptor{::signalfd(-1, &caught, SFD_CLOEXEC)};
+  auto caught = signal_set(all);
+  signals_ = open_signalfd(caught);
   // In the background, this is where the process waits for its turn.
   if (!signals_ || ::tcdrain(STDIN_FILENO) != 0
       || ::tcgetattr(STDIN_FILENO, &saved_) != 0)
@@ -134,9 +131,7 @@ bool full_screen::on_signal() {
   if (info.ssi_signo == SIGTSTP) {
     leave();
     // Stops as Ctrl-Z does, unless no shell could continue this process.
-    sigset_t stop;
-    sigemptyset(&stop);
-    sigaddset(&stop, SIGTSTP);
+    auto stop = signal_set({SIGTSTP});
     ::raise(SIGTSTP);
     ::pthread_sigmask(SIG_UNBLOCK, &stop, nullptr);
     ::pthread_sigmask(SIG_BLOCK, &stop, nullptr);

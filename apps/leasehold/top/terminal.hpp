@@ -14,7 +14,7 @@
 
 namespace leasehold::app::top {
 
-/// Takes the first key off what a terminal has sent: a character, or a name
+/// Takes the first key off the input of a terminal: a character, or a name
 /// such as "up", "enter", "f10" or "ctrl-l". Empty for one that has no name.
 std::string take_key(std::string_view& input);
 

@@ -3,6 +3,7 @@
 // Reads mysql:// URLs.
 #include "leasehold/identifier.hpp"
 #include "leasehold/mysql/mysql_store.hpp"
+#include "leasehold/support/socket.hpp"
 #include "leasehold/transaction/routines.hpp"
 #include "leasehold/url/url_reader.hpp"
 
@@ -23,16 +24,10 @@ std::string soci_parameter(std::string_view key, std::string_view value) {
 }
 
 /// SOCI's name for a URL parameter; empty if it is unknown.
-std::string_view soci_key(std::string_view key) {
-  if (key == "socket")
-    return "unix_socket";
-  if (key == "ssl-ca")
-    return "sslca";
-  if (key == "ssl-cert")
-    return "sslcert";
-  if (key == "ssl-key")
-    return "sslkey";
-  return {};
+std::string soci_key(std::string_view key) {
+  if (is_one_of(key, {"ssl-ca", "ssl-cert", "ssl-key"}))
+    return replace_all(key, "-", "");
+  return key == "socket" ? "unix_socket" : "";
 }
 
 void add_address(const url_reader& in, mysql_connection_options& connection) {
@@ -126,11 +121,8 @@ std::string mysql_url_of(soci::session& sql) {
   if (auto password = encoded(conn.passwd); !password.empty())
     result += ":" + password;
   result += "@";
-  if (encoded(conn.unix_socket).empty()) {
-    std::string host = conn.host;
-    result += host.find(':') == std::string::npos ? host : "[" + host + "]";
-    result += ":" + std::to_string(conn.port);
-  }
+  if (encoded(conn.unix_socket).empty())
+    result += url_host(conn.host) + ":" + std::to_string(conn.port);
   result += "/" + percent_encode(database) + "?";
   if (mysql_get_ssl_cipher(&conn) != nullptr && conn.options.ssl_ca == nullptr)
     throw invalid_url{"the SOCI session is encrypted, but names no CA; open it "

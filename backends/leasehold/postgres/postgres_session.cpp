@@ -3,13 +3,14 @@
 // Chooses one of a URL's servers, and logs in.
 #include "leasehold/postgres/postgres_session.hpp"
 
-#include <netdb.h>
+#include "leasehold/support/socket.hpp"
+#include "leasehold/support/text.hpp"
+
 #include <poll.h>
 
 #include <algorithm>
 #include <array>
 #include <new>
-#include <sstream>
 #include <stdexcept>
 
 namespace leasehold::internal {
@@ -45,21 +46,6 @@ struct server_list {
   }
 };
 
-std::vector<std::string> split(const std::string& text) {
-  std::vector<std::string> result;
-  std::istringstream items{text};
-  for (std::string item; std::getline(items, item, ',');)
-    result.push_back(item);
-  return result;
-}
-
-std::string join(const std::vector<std::string>& items) {
-  std::string result;
-  for (auto& item : items)
-    result += (&item == &items.front() ? "" : ",") + item;
-  return result;
-}
-
 server_list servers_of(const std::string& uri) {
   options_ptr given{PQconninfoParse(uri.c_str(), nullptr), PQconninfoFree};
   options_ptr defaults{PQconndefaults(), PQconninfoFree};
@@ -70,28 +56,19 @@ server_list servers_of(const std::string& uri) {
         ? defaults
         : given;
   auto ports = value_of(given, "port");
-  return {split(value_of(where, "host")), split(value_of(where, "hostaddr")),
-          split(ports.empty() ? value_of(defaults, "port") : ports)};
+  return {split_list(value_of(where, "host"), ','),
+          split_list(value_of(where, "hostaddr"), ','),
+          split_list(ports.empty() ? value_of(defaults, "port") : ports, ',')};
 }
 
 /// A name may resolve to several servers.
 void add_addresses(server_list& all) {
-  addrinfo wanted{};
-  wanted.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
   auto name = all.hosts.front();
-  if (name.empty() || name.front() == '/' || name.front() == '@'
-      || ::getaddrinfo(name.c_str(), nullptr, &wanted, &found) != 0)
+  if (name.empty() || name.front() == '/' || name.front() == '@')
     return;
-  for (auto pos = found; pos != nullptr; pos = pos->ai_next) {
-    std::array<char, NI_MAXHOST> text{};
-    if (::getnameinfo(pos->ai_addr, pos->ai_addrlen, text.data(), text.size(),
-                      nullptr, 0, NI_NUMERICHOST)
-        == 0)
-      all.addresses.emplace_back(text.data());
-  }
-  ::freeaddrinfo(found);
-  all.hosts.assign(all.addresses.size(), name);
+  for (auto& address : resolve_host(name, 0).addresses)
+    all.addresses.push_back(address.host());
+  all.hosts.assign(std::max<std::size_t>(all.addresses.size(), 1), name);
 }
 
 /// Starts with a different server than the `others` attempts in progress.
@@ -109,8 +86,8 @@ PGconn* start_at_another(const std::string& uri, int others) {
                   list->end());
   // The last value of a duplicate key wins.
   const char* keys[] = {"dbname", "host", "hostaddr", "port", nullptr};
-  const std::string values[]
-    = {uri, join(all.hosts), join(all.addresses), join(all.ports)};
+  const std::string values[] = {uri, join(all.hosts, ","),
+                                join(all.addresses, ","), join(all.ports, ",")};
   const char* texts[] = {values[0].c_str(), values[1].c_str(),
                          values[2].c_str(), values[3].c_str(), nullptr};
   return PQconnectStartParams(keys, texts, 1);

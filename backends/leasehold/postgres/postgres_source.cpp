@@ -3,12 +3,11 @@
 // Reads postgresql:// URLs.
 #include "leasehold/identifier.hpp"
 #include "leasehold/postgres/postgres_store.hpp"
+#include "leasehold/support/text.hpp"
 #include "leasehold/url/url_reader.hpp"
 
-#include <algorithm>
 #include <array>
 #include <chrono>
-#include <sstream>
 
 namespace leasehold::internal {
 
@@ -32,8 +31,7 @@ void check_password(const url_reader& in) {
   auto follows_secret = false;
   for (auto& [key, value] : in.query) {
     follows_secret = follows_secret || is_secret_parameter(key);
-    if (follows_secret && !is_libpq_key(key)
-        && std::find(ours.begin(), ours.end(), key) == ours.end())
+    if (follows_secret && !is_libpq_key(key) && !is_one_of(key, ours))
       in.refuse("has an & in its password, or an unknown parameter after it; "
                 "inside a password write %26 for &");
   }
@@ -70,22 +68,15 @@ void check_parameter(const url_reader& in, const std::string& key,
   for (auto& known : known_words) {
     if (known.key != key)
       continue;
-    std::istringstream words{std::string{known.words}};
-    for (std::string word; words >> word;)
-      if (word == value)
-        return;
+    if (is_one_of(value, split(known.words, ' ')))
+      return;
     in.refuse(label + "; use one of " + std::string{known.words});
   }
-  if (std::find(known_numbers.begin(), known_numbers.end(), key)
-        != known_numbers.end()
-      && (value.empty() || value.size() > 9
-          || value.find_first_not_of("0123456789") != std::string::npos))
+  if (is_one_of(key, known_numbers) && (!is_digits(value) || value.size() > 9))
     in.refuse(label + "; it takes a whole number");
-  if (key == "port") {
-    std::istringstream ports{value};
-    for (std::string port; std::getline(ports, port, ',');)
+  if (key == "port")
+    for (auto& port : split_list(value, ','))
       in.check_port(port);
-  }
 }
 
 /// Passes the remaining parameters on to libpq, with our defaults.

@@ -151,12 +151,9 @@ std::int64_t redis_view::integer() const noexcept {
 namespace {
 
 backend::failure classify(std::string_view code, std::string_view message) {
-  auto is_one_of = [&](std::initializer_list<std::string_view> all) {
-    return std::find(all.begin(), all.end(), code) != all.end();
-  };
   failure result{ec::store_failed, ec::none, "Redis: " + std::string{message}};
-  if (is_one_of({"LOADING", "BUSY", "MASTERDOWN", "NOREPLICAS", "MISCONF",
-                 "OOM", "READONLY", "UNKILLABLE"})) {
+  if (is_one_of(code, {"LOADING", "BUSY", "MASTERDOWN", "NOREPLICAS", "MISCONF",
+                       "OOM", "READONLY", "UNKILLABLE"})) {
     result.code = ec::unavailable;
     if (code == "READONLY")
       result.detail += " It may be behind: name its primary in the URL";
@@ -170,7 +167,7 @@ backend::failure classify(std::string_view code, std::string_view message) {
     result.detail = "Redis:" + std::string{message.substr(unfit.size())};
   } else if (code == "WRONGTYPE")
     result.also = ec::not_a_store;
-  else if (is_one_of({"NOAUTH", "WRONGPASS"}))
+  else if (is_one_of(code, {"NOAUTH", "WRONGPASS"}))
     result.detail += "; check the user and password in the URL; a password "
                      "without a user goes after a colon, as in "
                      "redis://:PASSWORD@HOST";
@@ -399,18 +396,9 @@ redis_answer redis_connection::exchange(const redis_words& command,
   std::string bytes;
   add_size(bytes, '*', command.count());
   bytes += command.bytes();
-  std::string_view rest{bytes};
-  auto fd = session_->context->fd;
-  // As long as something is left to send, the server does nothing about it.
-  while (!rest.empty()) {
-    auto n = ::send(fd, rest.data(), rest.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
-    if (n >= 0)
-      rest.remove_prefix(static_cast<std::size_t>(n));
-    else if (errno != EAGAIN && errno != EINTR)
-      return lost(false, std::strerror(errno));
-    else if (wait_for_socket(fd, POLLOUT, end) != readiness::ready)
-      return lost(false, too_late);
-  }
+  // The server does not act on a command that is incomplete.
+  if (!send_all(session_->context->fd, bytes, end))
+    return lost(false, errno == ETIMEDOUT ? too_late : std::strerror(errno));
   return receive(end);
 }
 

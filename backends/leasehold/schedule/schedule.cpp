@@ -4,13 +4,13 @@
 #include "leasehold/identifier.hpp"
 #include "leasehold/nearest.hpp"
 #include "leasehold/support/digest.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <date/tz.h>
 
 #include <algorithm>
 #include <array>
 #include <bitset>
-#include <charconv>
 #include <limits>
 #include <sstream>
 #include <stdexcept>
@@ -46,16 +46,13 @@ unsigned read_value(std::string_view text, const cron_field& field) {
   for (std::size_t i = 0; i < field.names.size(); i += 3)
     if (field.names.substr(i, 3) == text)
       return field.low + static_cast<unsigned>(i / 3);
-  unsigned value = 0;
-  auto* end = text.data() + text.size();
-  auto got = std::from_chars(text.data(), end, value);
-  if (got.ec != std::errc{} || got.ptr != end || value < field.low
-      || value > field.high)
+  auto value = internal::parse_number<unsigned>(text);
+  if (!value || *value < field.low || *value > field.high)
     throw std::invalid_argument{
       printable(text) + " is not a valid " + field.title + "; use "
       + std::to_string(field.low) + " to " + std::to_string(field.high)
       + (field.names.empty() ? "" : " or a three-letter name")};
-  return value;
+  return *value;
 }
 
 void read_item(std::string_view item, const cron_field& field, value_set& to) {
@@ -87,13 +84,9 @@ void read_item(std::string_view item, const cron_field& field, value_set& to) {
 
 value_set read_field(std::string_view text, const cron_field& field) {
   value_set result;
-  for (;;) {
-    auto comma = text.find(',');
-    read_item(text.substr(0, comma), field, result);
-    if (comma == text.npos)
-      return result;
-    text.remove_prefix(comma + 1);
-  }
+  for (auto& item : internal::split(text, ','))
+    read_item(item, field, result);
+  return result;
 }
 
 std::vector<std::string> split_fields(std::string text) {
@@ -102,9 +95,7 @@ std::vector<std::string> split_fields(std::string text) {
        {"@midnight", "0 0 * * *"}, {"@weekly", "0 0 * * 0"},
        {"@monthly", "0 0 1 * *"},  {"@yearly", "0 0 1 1 *"},
        {"@annually", "0 0 1 1 *"}};
-  for (auto& c : text)
-    if (c >= 'A' && c <= 'Z')
-      c = static_cast<char>(c - 'A' + 'a');
+  text = internal::to_lower(text);
   std::vector<std::string> words;
   std::istringstream in{text};
   for (std::string word; in >> word;)

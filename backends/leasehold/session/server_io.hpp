@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/session/store_call.hpp"
+#include "leasehold/support/socket.hpp"
 
 #include <cstdint>
 #include <span>
@@ -54,11 +55,5 @@ Reply ok_reply() {
 /// The first line of a server's message, with `secrets` replaced by ***.
 std::string safe_message(std::string_view text,
                          std::span<const std::string> secrets);
-
-enum class readiness : std::uint8_t { ready, late, stopped, broken };
-
-/// Waits for `events` on `fd`, until `end` or until `stop` is readable.
-readiness wait_for_socket(int fd, short events, limit_clock::time_point end,
-                          int stop = -1);
 
 } // namespace leasehold::internal

@@ -179,8 +179,8 @@ private:
   bool start() {
     last_problem_.clear();
     try {
-      start_store_thread(attempt, state_, open_, ++state_->newest,
-                         opening{state_->running, state_->stop.get_token()})
+      start_thread(attempt, state_, open_, ++state_->newest,
+                   opening{state_->running, state_->stop.get_token()})
         .detach();
       ++state_->running;
       return true;

@@ -14,7 +14,7 @@ public:
   explicit threaded_listener(std::function<bool(listener_stop)> listen)
     : listen_(std::move(listen)), stop_{::eventfd(0, EFD_CLOEXEC)} {
     if (stop_.fd >= 0)
-      thread_ = start_store_thread([this] {
+      thread_ = start_thread([this] {
         for (auto pause_ms = 0; !stop_.is_requested(pause_ms);)
           pause_ms = listen_(stop_) ? 0 : 500;
       });

@@ -1,38 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The threads that stores start.
+// The thread on which a store listens for releases.
 #pragma once
 
 #include "leasehold/backend/store.hpp"
-
-#include <pthread.h>
+#include "leasehold/support/threads.hpp"
 
 #include <chrono>
-#include <csignal>
 #include <functional>
 #include <memory>
-#include <thread>
-#include <utility>
 
 namespace leasehold::internal {
-
-/// Starts a thread that blocks all signals from its first instruction, so that
-/// it never receives one that the program waits for elsewhere.
-template <class... Arguments>
-std::thread start_store_thread(Arguments&&... arguments) {
-  struct mask_guard {
-    sigset_t before{};
-
-    ~mask_guard() {
-      ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
-    }
-  } guard;
-
-  sigset_t all;
-  ::sigfillset(&all);
-  ::pthread_sigmask(SIG_SETMASK, &all, &guard.before);
-  return std::thread{std::forward<Arguments>(arguments)...};
-}
 
 /// After this much silence a listener checks its connection, which may have
 /// been cut without notice.

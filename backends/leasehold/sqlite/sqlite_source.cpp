@@ -4,7 +4,6 @@
 // a second holder of every lease, so likely typos are refused.
 #include "leasehold/identifier.hpp"
 #include "leasehold/sqlite/sqlite_store.hpp"
-#include "leasehold/support/text.hpp"
 #include "leasehold/transaction/routines.hpp"
 #include "leasehold/url/url_reader.hpp"
 
@@ -79,9 +78,8 @@ source_parts configure_file(const std::string& text,
     in.refuse("has a double quote in its path, which is not supported");
   options.timeout = given.timeout;
   options.clock = given.clock;
-  options.display
-    = in.display((in.has_authority ? "sqlite://" : "sqlite:")
-                 + replace_all(percent_encode(in.path), "%2F", "/"));
+  options.display = in.display((in.has_authority ? "sqlite://" : "sqlite:")
+                               + percent_encode(in.path, "/"));
   if (locks)
     return sqlite_locks(options, *locks);
   return {options.display,
@@ -99,7 +97,7 @@ source_parts configure_sqlite(const std::string& text,
   if (has_variable(text) && !names_a_file(text))
     refuse_path("has an unexpanded variable as its file name; write the path "
                 "itself (or %24 for a literal $)");
-  auto file = without_slips(text);
+  auto file = strip_typos(text);
   if (file.url == text || text.size() >= PATH_MAX || names_a_file(text))
     return configure_file(text, given);
   auto corrected = configure_sqlite(tidy_url(file.url), given);
@@ -121,7 +119,7 @@ std::string sqlite_url_of(soci::session& sql) {
     throw invalid_url{"the SOCI session is on a SQLite database without a "
                       "file, which no other session can reach; open a file, or "
                       "use the store URL memory:"};
-  return "sqlite://" + replace_all(percent_encode(path), "%2F", "/") + "?";
+  return "sqlite://" + percent_encode(path, "/") + "?";
 }
 
 } // namespace

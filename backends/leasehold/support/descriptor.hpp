@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -57,5 +58,14 @@ public:
 private:
   int fd_ = -1;
 };
+
+/// Moves a descriptor out of the range 0 to 2, where a program that was
+/// started with closed standard streams gets its first descriptors. The result
+/// is close-on-exec; empty with errno set when there is no number left.
+inline descriptor above_stdio(descriptor fd) noexcept {
+  if (fd.get() < 0 || fd.get() > STDERR_FILENO)
+    return fd;
+  return descriptor{::fcntl(fd.get(), F_DUPFD_CLOEXEC, STDERR_FILENO + 1)};
+}
 
 } // namespace leasehold::internal

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/support/text.hpp"
 
+#include <cstdlib>
+
 namespace leasehold::internal {
 
 namespace {
@@ -10,6 +12,53 @@ bool is_continuation(char byte) noexcept {
 }
 
 } // namespace
+
+bool is_digits(std::string_view text) noexcept {
+  return !text.empty() && std::all_of(text.begin(), text.end(), is_digit);
+}
+
+std::string to_lower(std::string_view text) {
+  std::string result{text};
+  for (auto& c : result)
+    if (c >= 'A' && c <= 'Z')
+      c = static_cast<char>(c - 'A' + 'a');
+  return result;
+}
+
+std::string to_upper(std::string_view text) {
+  std::string result{text};
+  for (auto& c : result)
+    if (c >= 'a' && c <= 'z')
+      c = static_cast<char>(c - 'a' + 'A');
+  return result;
+}
+
+std::string environment_value(const char* name) {
+  auto* value = std::getenv(name);
+  return value != nullptr ? value : "";
+}
+
+std::vector<std::string> split(std::string_view text, char separator) {
+  std::vector<std::string> result;
+  for (std::size_t at = 0; at <= text.size(); at += result.back().size() + 1)
+    result.emplace_back(text.substr(at, text.find(separator, at) - at));
+  return result;
+}
+
+std::vector<std::string> split_list(std::string_view text, char separator) {
+  auto result = split(text, separator);
+  if (result.back().empty())
+    result.pop_back();
+  return result;
+}
+
+std::string join(const std::vector<std::string>& parts,
+                 std::string_view separator) {
+  std::string result;
+  for (auto& part : parts)
+    result.append(&part == parts.data() ? "" : separator).append(part);
+  return result;
+}
 
 void append_hex(std::string& to, std::string_view bytes) {
   constexpr std::string_view digits = "0123456789abcdef";
@@ -36,10 +85,29 @@ std::string hex_digits(std::uint64_t value) {
 }
 
 std::string percent_escape(char byte) {
-  auto result = '%' + to_hex({&byte, 1});
-  for (auto& digit : result)
-    if (digit >= 'a')
-      digit = static_cast<char>(digit - 'a' + 'A');
+  return '%' + to_upper(to_hex({&byte, 1}));
+}
+
+std::string percent_encode(std::string_view text, std::string_view kept) {
+  std::string result;
+  for (auto c : text)
+    if (is_alphanumeric(c) || is_one_of(c, std::string_view{"-._~"})
+        || is_one_of(c, kept))
+      result += c;
+    else
+      result += percent_escape(c);
+  return result;
+}
+
+std::string percent_decode(std::string_view text) {
+  std::string result;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    auto byte = text[i] == '%' && i + 2 < text.size()
+                  ? parse_number<unsigned char>(text.substr(i + 1, 2), 16)
+                  : std::nullopt;
+    result += byte ? static_cast<char>(*byte) : text[i];
+    i += byte ? 2 : 0;
+  }
   return result;
 }
 
@@ -58,6 +126,35 @@ std::string replace_all(std::string_view text, std::string_view from,
   }
   result += text;
   return result;
+}
+
+std::string without_secret(std::string text, std::string_view secret) {
+  if (secret.empty())
+    return text;
+  // What could be a word, or a number, is one where it stands alone.
+  auto is_word
+    = std::all_of(secret.begin(), secret.end(), is_letter) || is_digits(secret);
+  auto is_part = [](char c) { return is_alphanumeric(c) || c == '_'; };
+  for (auto& form : {std::string{secret}, percent_encode(secret)}) {
+    for (std::size_t pos = 0;
+         (pos = text.find(form, pos)) != std::string::npos;) {
+      auto before = std::string_view{text}.substr(0, pos);
+      auto after = std::string_view{text}.substr(pos + form.size());
+      auto is_alone = (before.empty() || !is_part(before.back()))
+                      && (after.empty() || !is_part(after.front()));
+      auto is_in_url = (before.ends_with(':') || before.ends_with('/'))
+                       && after.starts_with('@');
+      auto is_value
+        = before.ends_with("password=") || before.ends_with("password='");
+      if (is_in_url || is_value || (is_alone && !is_word)) {
+        text.replace(pos, form.size(), "***");
+        pos += 3;
+      } else {
+        ++pos;
+      }
+    }
+  }
+  return text;
 }
 
 utf8_character decode_utf8(std::string_view text) noexcept {

@@ -3,54 +3,21 @@
 
 #include "leasehold/identifier.hpp"
 #include "leasehold/nearest.hpp"
-#include "leasehold/support/text.hpp"
 #include "leasehold/url/drivers.hpp"
 
 #include <algorithm>
 #include <array>
 #include <cstddef>
-#include <cstdlib>
 
 namespace leasehold::internal {
 
 namespace {
 
-// Independent of the locale, unlike <cctype>.
-bool is_letter(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-}
-
-bool is_digit(char c) {
-  return c >= '0' && c <= '9';
-}
-
-int hex_value(char c) {
-  if (is_digit(c))
-    return c - '0';
-  if (c >= 'a' && c <= 'f')
-    return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F')
-    return c - 'A' + 10;
-  return -1;
-}
-
+/// Fails for a malformed escape and for %00.
 bool decode(std::string_view text, std::string& out) {
-  out.clear();
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (text[i] != '%') {
-      out += text[i];
-      continue;
-    }
-    if (i + 2 >= text.size())
-      return false;
-    auto high = hex_value(text[i + 1]);
-    auto low = hex_value(text[i + 2]);
-    if (high < 0 || low < 0 || (high == 0 && low == 0))
-      return false;
-    out += static_cast<char>(high * 16 + low);
-    i += 2;
-  }
-  return true;
+  out = percent_decode(text);
+  auto escapes = static_cast<std::size_t>(std::ranges::count(text, '%'));
+  return out.size() + 2 * escapes == text.size() && out.find('\0') == out.npos;
 }
 
 bool take_prefix(std::string_view& text, std::string_view start) {
@@ -105,14 +72,12 @@ std::string tidy_path(std::string_view text) {
   if (is_hidden)
     return tidy_path(std::string{path}.append(
       text.substr(std::min(text.find('?'), text.size()))));
-  auto* home = std::getenv("HOME");
-  if ((!text.starts_with("~/") && !text.starts_with("///~/")) || home == nullptr
-      || *home != '/')
+  auto home = environment_value("HOME");
+  if ((!text.starts_with("~/") && !text.starts_with("///~/"))
+      || !home.starts_with('/'))
     return std::string{text};
-  std::string result{"//"};
-  for (std::string_view rest{home}; !rest.empty(); rest.remove_prefix(1))
-    result += rest[0] == '/' ? "/" : percent_encode(rest.substr(0, 1));
-  return result.append(text.substr(text.find('~') + 1));
+  return "//"
+         + percent_encode(home, "/").append(text.substr(text.find('~') + 1));
 }
 
 /// Without the key that it was copied with, as in `url: sqlite:x.db`.
@@ -174,7 +139,7 @@ std::string tidy_url(std::string_view text) {
          + (scheme == "sqlite" ? tidy_path(text) : std::string{text});
 }
 
-meant_file without_slips(std::string_view url) {
+corrected_url strip_typos(std::string_view url) {
   constexpr auto none = std::string_view::npos;
   constexpr std::string_view scheme = "sqlite:";
   // A comment, or the options that follow. Folders may have names like those.
@@ -278,13 +243,10 @@ std::string url_scheme(std::string_view text) {
   auto colon = text.find(':');
   if (colon == std::string_view::npos || colon == 0 || !is_letter(text[0]))
     return {};
-  std::string result;
-  for (auto c : text.substr(0, colon)) {
-    if (!is_letter(c) && !is_digit(c) && c != '+' && c != '-' && c != '.')
+  for (auto c : text.substr(0, colon))
+    if (!is_alphanumeric(c) && c != '+' && c != '-' && c != '.')
       return {};
-    result += c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  }
-  return result;
+  return to_lower(text.substr(0, colon));
 }
 
 std::optional<url> parse_url(std::string_view text, std::string& problem) {
@@ -330,7 +292,7 @@ std::optional<url> parse_url(std::string_view text, std::string& problem) {
         return fail(bad_percent);
     }
     for (auto c : authority)
-      if (!is_letter(c) && !is_digit(c)
+      if (!is_alphanumeric(c)
           && std::string_view{"-._,:[]%"}.find(c) == std::string_view::npos)
         return fail(
           "contains a character that cannot be part of a host; percent-encode "
@@ -343,11 +305,7 @@ std::optional<url> parse_url(std::string_view text, std::string& problem) {
   }
   if (!decode(text, result.path))
     return fail(bad_percent);
-  while (!query.empty()) {
-    auto end = query.find('&');
-    auto item = query.substr(0, end);
-    query = end == std::string_view::npos ? std::string_view{}
-                                          : query.substr(end + 1);
+  for (std::string_view item : split(query, '&')) {
     if (item.empty())
       continue;
     auto equals = item.find('=');
@@ -359,48 +317,6 @@ std::optional<url> parse_url(std::string_view text, std::string& problem) {
       return fail(bad_percent);
   }
   return result;
-}
-
-std::string percent_encode(std::string_view text) {
-  std::string result;
-  for (auto c : text) {
-    if (is_letter(c) || is_digit(c)
-        || std::string_view{"-._~"}.find(c) != std::string_view::npos) {
-      result += c;
-    } else {
-      result += percent_escape(c);
-    }
-  }
-  return result;
-}
-
-std::string without_secret(std::string text, std::string_view secret) {
-  if (secret.empty())
-    return text;
-  // What could be a word, or a number, is one where it stands alone.
-  auto is_word = std::all_of(secret.begin(), secret.end(), is_letter)
-                 || std::all_of(secret.begin(), secret.end(), is_digit);
-  auto is_part = [](char c) { return is_letter(c) || is_digit(c) || c == '_'; };
-  for (auto& form : {std::string{secret}, percent_encode(secret)}) {
-    for (std::size_t pos = 0;
-         (pos = text.find(form, pos)) != std::string::npos;) {
-      auto before = std::string_view{text}.substr(0, pos);
-      auto after = std::string_view{text}.substr(pos + form.size());
-      auto is_alone = (before.empty() || !is_part(before.back()))
-                      && (after.empty() || !is_part(after.front()));
-      auto is_in_url = (before.ends_with(':') || before.ends_with('/'))
-                       && after.starts_with('@');
-      auto is_value
-        = before.ends_with("password=") || before.ends_with("password='");
-      if (is_in_url || is_value || (is_alone && !is_word)) {
-        text.replace(pos, form.size(), "***");
-        pos += 3;
-      } else {
-        ++pos;
-      }
-    }
-  }
-  return text;
 }
 
 } // namespace leasehold::internal

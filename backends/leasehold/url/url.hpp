@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/support/text.hpp"
+
 #include <optional>
 #include <string>
 #include <string_view>
@@ -34,7 +36,7 @@ struct url {
 std::string tidy_url(std::string_view text);
 
 /// The URL of a file of SQLite.
-struct meant_file {
+struct corrected_url {
   std::string url;
 
   /// Whether what was given can mean nothing else.
@@ -43,7 +45,7 @@ struct meant_file {
 
 /// A tidy URL of SQLite without what is hardly a part of the file's name, such
 /// as a semicolon at its end. What is percent-encoded is meant.
-meant_file without_slips(std::string_view url);
+corrected_url strip_typos(std::string_view url);
 
 /// What is wrong with a URL whose scheme is missing or unknown, and the right
 /// line if that can be told. Holds no password.
@@ -56,13 +58,5 @@ std::string url_scheme(std::string_view text);
 /// Takes a URL apart. On failure returns nothing and sets `problem` to a
 /// sentence that holds no part of the URL behind the scheme.
 std::optional<url> parse_url(std::string_view text, std::string& problem);
-
-/// Encodes all but letters, digits and `-._~`.
-std::string percent_encode(std::string_view text);
-
-/// Replaces a password in a message by ***: wherever it is a part of a URL or
-/// the value of a parameter, and where it stands alone, unless it could be a
-/// word of the message then. Names that contain its letters stay.
-std::string without_secret(std::string text, std::string_view secret);
 
 } // namespace leasehold::internal

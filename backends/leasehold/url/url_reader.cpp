@@ -2,25 +2,14 @@
 #include "leasehold/url/url_reader.hpp"
 
 #include "leasehold/identifier.hpp"
+#include "leasehold/support/socket.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <set>
-#include <sstream>
-#include <system_error>
 #include <utility>
 
 namespace leasehold::internal {
-
-namespace {
-
-/// The position of the colon before the port, if there is one.
-std::size_t port_colon(std::string_view host) {
-  auto bracket = host.rfind(']');
-  return host.find(':', bracket == std::string_view::npos ? 0 : bracket);
-}
-
-} // namespace
 
 bool is_secret_parameter(std::string_view key) {
   return key == "password" || key == "sslpassword"
@@ -130,16 +119,13 @@ std::uint32_t url_reader::take_history() {
   auto value = take("history", "on");
   if (value == "on")
     return backend::default_history_runs;
-  std::uint32_t runs = 0;
-  auto* end = value.data() + value.size();
-  auto got = std::from_chars(value.data(), end, runs);
-  if (value != "off"
-      && (got.ec != std::errc{} || got.ptr != end || runs > most))
+  auto runs = parse_number<std::uint32_t>(value == "off" ? "0" : value);
+  if (!runs || *runs > most)
     refuse("has history=" + printable(value)
            + "; use off, or the number of runs to keep for each unit, up to "
            + std::to_string(most));
   show("history", value);
-  return runs;
+  return *runs;
 }
 
 void url_reader::take_table(dialect kind, table_options& out) {
@@ -163,25 +149,21 @@ void url_reader::take_table(dialect kind, table_options& out) {
 }
 
 void url_reader::check_port(std::string_view port) const {
-  int number = 0;
-  auto [end, error]
-    = std::from_chars(port.data(), port.data() + port.size(), number);
   // The value is not shown: it may be part of a password.
-  if (port.empty() || end != port.data() + port.size()
-      || (error != std::errc{} && error != std::errc::result_out_of_range))
+  if (!is_digits(port.substr(port.starts_with('-') ? 1 : 0)))
     refuse("has a port that is not a number; percent-encode reserved "
            "characters in the user and password");
-  if (error != std::errc{} || number < 1 || number > 65535)
+  if (parse_number<std::uint16_t>(port).value_or(0) == 0)
     refuse("has a port that is not between 1 and 65535");
 }
 
 std::string url_reader::database(const std::string& example) const {
   if (!has_authority)
     refuse("needs two slashes, as in " + example);
-  std::istringstream all{hosts};
-  for (std::string host; std::getline(all, host, ',');)
-    if (auto colon = port_colon(host); colon != std::string::npos)
-      check_port(host.substr(colon + 1));
+  for (auto& each : split(hosts, ','))
+    if (auto [host, port] = split_address(each); port)
+      // After a second colon, the port is no number.
+      check_port(split_address(host).port ? "" : *port);
   auto name = path.substr(path.empty() ? 0 : 1);
   if (name.ends_with('/'))
     name.pop_back();
@@ -196,11 +178,8 @@ url_reader::address url_reader::single_host() const {
   if (hosts.find('%') != std::string::npos)
     refuse(
       "has a % in its host; for a Unix socket write ?socket=/path/to/socket");
-  auto colon = port_colon(hosts);
-  auto host = hosts.substr(0, colon);
-  if (host.starts_with('[') && host.ends_with(']'))
-    host = host.substr(1, host.size() - 2);
-  return {host, colon == std::string::npos ? "" : hosts.substr(colon + 1)};
+  auto place = split_address(hosts);
+  return {place.bare_host(), std::string{place.port.value_or("")}};
 }
 
 void url_reader::show(const std::string& key, std::string_view value) {

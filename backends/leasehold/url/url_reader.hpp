@@ -33,7 +33,7 @@ public:
   url_reader(std::string_view text, const backend::store_options& options,
              bool allows_secret_parameters = false);
 
-  /// `what` continues "store URL SCHEME: ".
+  /// The text continues "store URL SCHEME: ".
   [[noreturn]] void refuse(const std::string& what) const;
 
   bool has(std::string_view key) const;

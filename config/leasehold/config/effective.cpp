@@ -22,9 +22,8 @@ bool is_plain(std::string_view text) {
   if (is_one_of(text, {"null", "Null", "NULL", "~", ""}))
     return false;
   auto simple = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
-           || (c >= '0' && c <= '9') || c == '_' || c == '.' || c == '/'
-           || c == '-' || c == '+' || c == '=' || c == '@';
+    return leasehold::internal::is_alphanumeric(c)
+           || internal::contains("_./-+=@", c);
   };
   return text.front() != '-' && text.front() != '@' && text.front() != '='
          && std::all_of(text.begin(), text.end(), simple);

@@ -239,6 +239,11 @@ pools: [{{name: p, work: {{list: [w]}}, run: {{command: ["true"]}}}}]
             env={"LEASEHOLD_YES": "1"}).code, 0)
 
 
+# How CLI11 describes types and rules. INT alone is also the name of a signal.
+PARSER_WORDS = (r"\b(TEXT|UINT|REQUIRED|SUBCOMMAND)\b|INT:|--[\w-]+ INT\b"
+                r"|\b(Excludes|Needs|Env|Positionals):")
+
+
 class Descriptions(worlds.ProgramTest):
     """Help, completion and the manual say what the program understands."""
 
@@ -246,7 +251,7 @@ class Descriptions(worlds.ProgramTest):
         """All commands that help lists, as tuples."""
         text = self.world.run(*path, "--help", store=False).out
         found = []
-        for group in re.findall(r"(?m)^(?:Work|Look|Act|Set up|Subcommands):\n"
+        for group in re.findall(r"(?m)^(?:Work|Look|Act|Set up|Commands):\n"
                                 r"((?:  .*\n)+)", text):
             for name in re.findall(r"(?m)^  (\S+) ", group):
                 found.append((*path, name))
@@ -266,12 +271,11 @@ class Descriptions(worlds.ProgramTest):
         self.assertIn(("schema", "apply"), found)
         for command in found:
             text = self.world.run(*command, "--help", store=False).out
-            self.assertRegex(text, r"^Examples?\b.*:\n  ", command)
             self.assertTrue(text.endswith("Manual: man leasehold\n"), command)
             self.assertIn("leasehold " + command[0], text)
             # Nothing of it is left out by completion, ...
             self.assertIn(command[-1], self.complete(*command[:-1], ""))
-            flags = set(re.findall(r"(?m)^  (?:-\w,)?(--[a-z0-9-]+)", text))
+            flags = set(re.findall(r"(?m)^  (?:-\w, )?(--[a-z0-9-]+)", text))
             self.assertGreaterEqual(set(self.complete(*command, "-")), flags)
             # ... and what is no flag or command is named.
             got = self.world.run(*command, "--frobnicate", store=False)
@@ -288,15 +292,38 @@ class Descriptions(worlds.ProgramTest):
             self.assertEqual((got.code, got.out), (64, ""), command)
             self.assertIn("did you mean", got.err)
 
+    def test_help_starts_with_what_the_command_does_and_fits(self):
+        for command in (), *self.commands():
+            text = self.world.run(*command, "--help", store=False).out
+            summary, usage, examples, _ = text.split("\n\n", 3)
+            if command:
+                above = self.world.run(*command[:-1], "--help", store=False).out
+                self.assertIn(" ".join([command[-1], *summary[:-1].split()]),
+                              " ".join(above.split()))
+            self.assertRegex(usage, " ".join(["^Usage: leasehold", *command]))
+            self.assertRegex(examples, r"\AExamples?\b.*:\n  ", command)
+            for line in text.splitlines():
+                self.assertEqual(line, line[:80].rstrip(), command)
+            self.assertNotRegex(text, PARSER_WORDS, command)
+
+    def test_help_gives_values_defaults_and_conflicts_in_words(self):
+        text = " ".join(self.world.run("run", "--help").out.split())
+        for words in ("leasehold run [OPTIONS] WORK -- COMMAND...",
+                      "--ttl DURATION", "(default: 30s)", "--wait [DURATION]",
+                      "(0 to 255; default: 75)", "not with --no-wait",
+                      "environment: LEASEHOLD_HOLDER"):
+            self.assertIn(words, text)
+        self.assertIn("(one of bash, zsh, fish)",
+                      self.world.run("completion", "--help").out)
+
     def test_the_main_help(self):
         text = self.world.run("--help", store=False).out
-        self.assertTrue(text.startswith("Examples:\n  leasehold "))
         for name in ("STORE", "CONFIG", "OUTPUT", "TIMEOUT", "COLOR",
                      "LOG_FORMAT", "NO_HEADERS", "YES", "VERBOSE", "QUIET"):
             self.assertIn("LEASEHOLD_" + name, text)
         self.assertGreaterEqual(
             set(self.complete("--")),
-            set(re.findall(r"(?m)^  (?:-\w,)?(--[a-z-]+)", text)))
+            set(re.findall(r"(?m)^  (?:-\w, )?(--[a-z-]+)", text)))
         bare = self.world.run(store=False).out
         self.assertLess(bare.count("\n"), 12)
 
@@ -355,6 +382,7 @@ _leasehold; printf '%s\\n' "${{COMPREPLY[@]}}"
 
     def test_the_manual(self):
         text = self.manual("__manual")
+        self.assertNotRegex(text, PARSER_WORDS)
         for command in self.commands():
             self.assertIn(f"\n   {' '.join(command)}\n", text)
         for word in ("EXIT STATUS", "LEASEHOLD_STORE", "--expect-token",

@@ -3,7 +3,7 @@
 
 #include "leasehold/compat/network/inbox.hpp"
 #include "leasehold/messages.hpp"
-#include "leasehold/session/store_threads.hpp"
+#include "leasehold/support/threads.hpp"
 
 #include <caf/io/basp/instance.hpp>
 #include <caf/io/basp_broker.hpp>
@@ -111,7 +111,7 @@ struct wire_system {
     static auto* const shared = [] {
       std::packaged_task<wire_system*()> make{[] { return new wire_system; }};
       auto result = make.get_future();
-      internal::start_store_thread(std::move(make)).join();
+      internal::start_thread(std::move(make)).join();
       return result.get();
     }();
     return *shared;

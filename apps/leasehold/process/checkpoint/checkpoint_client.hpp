@@ -3,20 +3,15 @@
 
 #include "leasehold/duration.hpp"
 #include "leasehold/process/checkpoint/checkpoint_protocol.hpp"
+#include "leasehold/process/descriptor.hpp"
 
-#include <cstddef>
-#include <cstdint>
 #include <string>
 
 namespace leasehold::process {
 
-/// How far a state was read.
-enum class read_result : std::uint8_t { complete, over_limit, failed };
-
-/// Appends what `fd` holds to `into`, to its end or until `into` has more than
-/// `limit` bytes. A failure leaves its reason in errno; what was read before it
-/// is not the state.
-read_result read_state(int fd, std::size_t limit, std::string& into);
+inline read_result read_state(int fd, std::size_t limit, std::string& into) {
+  return read_all(fd, limit, into);
+}
 
 /// The child's side of the checkpoint socket. Blocks; every call opens a
 /// connection of its own, takes at most `timeout`, and reports all failures in

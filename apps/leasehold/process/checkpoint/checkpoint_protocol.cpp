@@ -2,6 +2,7 @@
 #include "leasehold/process/checkpoint/checkpoint_protocol.hpp"
 
 #include "leasehold/backend/store.hpp"
+#include "leasehold/exit_code.hpp"
 #include "leasehold/process/base64.hpp"
 #include "leasehold/support/text.hpp"
 
@@ -16,13 +17,7 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-constexpr int exit_usage = 64;
-constexpr int exit_data = 65;
-constexpr int exit_unavailable = 69;
-constexpr int exit_software = 70;
-constexpr int exit_refused = 77;
-constexpr int exit_config = 78;
-constexpr int exit_lost = 79;
+namespace exits = app::exit_code;
 
 // Takes a flat object of strings and nothing else. Nesting is refused at its
 // first bracket, so a hostile line costs no more memory than its own length.
@@ -125,28 +120,30 @@ parsed_request refused(int exit_code, std::string_view message,
 
 parsed_request parse_put(request_reader& members, std::size_t max_state_bytes) {
   if (members.state.has_value() == members.state_base64.has_value())
-    return refused(exit_usage, "put needs either state or state_base64");
+    return refused(exits::usage, "put needs either state or state_base64");
   auto state = std::move(members.state);
   if (!state)
     state = decode_base64(*members.state_base64);
   if (!state)
-    return refused(exit_data, "state_base64 is not standard, padded base64");
+    return refused(exits::bad_data,
+                   "state_base64 is not standard, padded base64");
   if (state->size() > max_state_bytes)
-    return refused(exit_data,
+    return refused(exits::bad_data,
                    fmt::format("the state is {} bytes; the limit is {}",
                                state->size(), max_state_bytes),
                    ec::state_too_large);
   auto progress = parse_progress(members.progress.value_or(""));
   if (members.progress && !progress)
-    return refused(exit_usage, R"(progress must look like "40/5000" or "40")");
-  // A state this large is not read by those who watch.
+    return refused(exits::usage,
+                   R"(progress must look like "40/5000" or "40")");
+  // A state this large is not read by `list` and `top`.
   if (!progress && state->size() > backend::small_state_bytes)
     progress = progress_in(*state);
   return {child_request{checkpoint_op::put, std::move(state), progress}, {}};
 }
 
 std::string line_of(const json& document) {
-  // `detail` may come from anywhere; a bad byte must not cost us the answer.
+  // `detail` may come from anywhere; invalid UTF-8 must not prevent the reply.
   return document.dump(-1, ' ', false, json::error_handler_t::replace) + '\n';
 }
 
@@ -167,11 +164,11 @@ T member(const nlohmann::json& document, const char* name, T otherwise) {
 
 int checkpoint_exit_code(ec code, ec also) noexcept {
   if (also == ec::schema_missing || also == ec::not_a_store)
-    return exit_data;
+    return exits::bad_data;
   if (also == ec::unavailable)
-    return exit_unavailable;
+    return exits::store_unavailable;
   if (also == ec::config_invalid)
-    return exit_config;
+    return exits::bad_config;
   switch (code) {
     case ec::none:
       return 0;
@@ -179,22 +176,22 @@ int checkpoint_exit_code(ec code, ec also) noexcept {
     case ec::lease_held:
     case ec::lease_expired:
     case ec::lease_window_exhausted:
-      return exit_lost;
+      return exits::lost;
     case ec::unavailable:
     case ec::unknown_outcome:
     case ec::deadline_exceeded:
     case ec::cancelled:
-      return exit_unavailable;
+      return exits::store_unavailable;
     case ec::state_too_large:
     case ec::state_unreadable:
     case ec::invalid_argument:
     case ec::schema_missing:
     case ec::not_a_store:
-      return exit_data;
+      return exits::bad_data;
     case ec::store_failed:
-      return exit_refused;
+      return exits::refused;
     default:
-      return exit_software;
+      return exits::bug;
   }
 }
 
@@ -202,16 +199,16 @@ parsed_request parse_request(std::string_view line,
                              std::size_t max_state_bytes) {
   request_reader members;
   if (!nlohmann::json::sax_parse(line, &members))
-    return refused(exit_usage, members.problem);
+    return refused(exits::usage, members.problem);
   if (!members.op)
-    return refused(exit_usage, "op is missing");
+    return refused(exits::usage, "op is missing");
   if (*members.op == "put")
     return parse_put(members, max_state_bytes);
   if (*members.op != "get" && *members.op != "window")
-    return refused(exit_usage,
+    return refused(exits::usage,
                    "unknown op; the valid ops are put, get and window");
   if (members.state || members.state_base64 || members.progress)
-    return refused(exit_usage, "only put takes a state or progress");
+    return refused(exits::usage, "only put takes a state or progress");
   auto op = *members.op == "get" ? checkpoint_op::get : checkpoint_op::window;
   return {child_request{op, std::nullopt}, {}};
 }
@@ -244,7 +241,7 @@ std::string format_reply(checkpoint_op op, const child_reply& reply) {
       result["state"] = nullptr;
       result["state_base64"] = nullptr;
       if (reply.state) {
-        // NULs would be six times as long, and nobody's text.
+        // NULs would be six times as long, and indicate binary data.
         if (internal::is_utf8(*reply.state)
             && reply.state->find('\0') == std::string::npos)
           result["state"] = *reply.state;
@@ -283,8 +280,8 @@ std::optional<checkpoint_result> parse_reply(std::string_view line) {
   result.stop_requested = member(document, "stop_requested", false);
   result.stop_reason = member(document, "stop_reason", std::string{});
   if (!document["ok"].get<bool>()) {
-    auto code = member(document, "exit_code", exit_software);
-    result.exit_code = code > 0 && code < 256 ? code : exit_software;
+    auto code = member(document, "exit_code", exits::bug);
+    result.exit_code = code > 0 && code < 256 ? code : exits::bug;
     result.error = member(document, "error", std::string{"unavailable"});
     result.message = member(document, "message", std::string{});
     return result;

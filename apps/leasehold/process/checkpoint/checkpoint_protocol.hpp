@@ -11,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-/// What a child and its runner say to each other over the socket that
+/// The protocol between a child and its runner, on the socket that
 /// LEASEHOLD_SOCKET names: one JSON object a line, each answered by one line.
 ///
 ///     {"op":"put","state":"text"}         {"ok":true,"stop_requested":false}
@@ -31,16 +31,14 @@ namespace leasehold::process {
 
 enum class checkpoint_op : std::uint8_t { put, get, window };
 
-/// What a child asks for.
 struct child_request {
   checkpoint_op op = checkpoint_op::get;
   /// The bytes to store; set for `put` only.
   std::optional<std::string> state;
-  /// For those who watch; `put` only.
+  /// For `list`, `top` and the status page; `put` only.
   std::optional<run_progress> progress = {};
 };
 
-/// What a child is told.
 struct child_reply {
   /// `none` for success.
   ec code = ec::none;
@@ -83,20 +81,20 @@ std::string format_request(const child_request& request);
 /// One line with its newline.
 std::string format_reply(checkpoint_op op, const child_reply& reply);
 
-/// One line with its newline, for requests that reach nobody.
+/// One line with its newline, for requests that the server refuses itself.
 std::string format_error(std::string_view error, int exit_code,
                          std::string_view message);
 
 /// An answer as the child's side reads it.
 struct checkpoint_result {
-  /// 0, or what the calling program should exit with.
+  /// The exit code for the calling program; 0 on success.
   int exit_code = 0;
   /// Name of the error, as in `to_string(ec)`; empty on success.
   std::string error;
   std::string message;
   std::optional<std::string> state;
   duration window_left{0};
-  /// The runner refuses more; 0 if it does not say.
+  /// The runner's limit; 0 if it reports none.
   std::size_t max_state_bytes = 0;
   bool stop_requested = false;
   std::string stop_reason = {};

@@ -5,14 +5,12 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
 #include <atomic>
 #include <cerrno>
-#include <cstring>
 
 using namespace std::chrono_literals;
 
@@ -20,28 +18,27 @@ namespace leasehold::process {
 
 namespace {
 
-// What the connections of one child may hold together, in longest lines. The 64
-// of them could otherwise hold 64 full states at once.
+// The buffer limit for all connections of one child, in lines of maximum
+// length. Its 64 connections could otherwise hold 64 full states at once.
 constexpr std::size_t budget_lines = 2;
 constexpr std::size_t smallest_budget = 32u << 20;
 
-// While the children of the process hold more together, who has something big
-// to say waits.
+// Large requests wait while the buffers of all children exceed this.
 constexpr std::size_t process_budget_lines = 3;
 constexpr std::size_t smallest_process_budget = 64u << 20;
 
-// What is longer needs a turn.
+// Longer requests go through the admission queue.
 constexpr std::size_t long_line = 131072;
 
-// Who has a turn must send as much between two looks, if there is no memory for
-// others.
-constexpr std::size_t slowest_pace = 65536;
+// The bytes that an admitted request must send between two checks, while others
+// wait for memory.
+constexpr std::size_t min_progress_bytes = 65536;
 
 constexpr auto accept_retry = 100ms;
 
-// Between looks whether somebody has removed the socket. A client waits longer
-// before it takes the run for over.
-constexpr window_time look_pause = 1s;
+// How often a server checks whether its socket was removed. A client waits
+// longer before it concludes that the run is over.
+constexpr window_time check_interval = 1s;
 
 std::size_t budget(std::size_t longest_line) {
   return std::max(smallest_budget, budget_lines * longest_line);
@@ -54,7 +51,7 @@ std::string too_long(std::size_t max_state_bytes) {
                                   max_state_bytes));
 }
 
-std::string too_much() {
+std::string too_much_pending() {
   return format_error("unavailable", 69,
                       "this command has too much data pending; try again");
 }
@@ -88,20 +85,13 @@ bool socket_file::is_there() const noexcept {
 
 socket_file socket_file::listen(std::string path) {
   socket_file result;
-  sockaddr_un address{};
-  address.sun_family = AF_UNIX;
-  if (path.size() >= sizeof(address.sun_path)) {
-    errno = ENAMETOOLONG;
+  auto address = internal::socket_address::of_file(path);
+  if (!address)
     return result;
-  }
-  std::memcpy(address.sun_path, path.c_str(), path.size() + 1);
-  auto fd = above_stdio(descriptor{
-    ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)});
+  auto fd = above_stdio(address->open());
   // The file gets the mode of the socket.
   if (!fd || ::fchmod(fd.get(), 0600) != 0
-      || ::bind(fd.get(), reinterpret_cast<sockaddr*>(&address),
-                sizeof(address))
-           != 0)
+      || ::bind(fd.get(), address->get(), address->size) != 0)
     return result;
   result.id_ = file_id::of(path);
   result.path_ = std::move(path);
@@ -124,13 +114,13 @@ socket_file socket_file::renewed() const {
 // -- connections --------------------------------------------------------------
 
 struct checkpoint_server::connection {
-  explicit connection(turnstile& gate) noexcept : load(gate) {
+  explicit connection(admission_queue& queue) noexcept : load(queue) {
     // nop
   }
 
-  turnstile::load load;
-  turnstile::pass turn;
-  std::size_t received = 0; // since the last look
+  admission_queue::load load;
+  admission_queue::ticket ticket;
+  std::size_t received = 0; // since the last check
   std::uint64_t id = 0;
   descriptor fd;
   event_loop::watch watch;
@@ -165,9 +155,9 @@ public:
   reply_slot& operator=(const reply_slot&) = delete;
 
   ~reply_slot() {
-    child_reply nobody;
-    nobody.code = ec::unknown_outcome;
-    answer(nobody);
+    child_reply unanswered;
+    unanswered.code = ec::unknown_outcome;
+    answer(unanswered);
   }
 
   void answer(const child_reply& what) {
@@ -206,7 +196,7 @@ checkpoint_server::~checkpoint_server() = default;
 
 void checkpoint_server::start() {
   listen();
-  await_look();
+  schedule_check();
 }
 
 void checkpoint_server::listen() {
@@ -214,19 +204,20 @@ void checkpoint_server::listen() {
                      [this](std::uint32_t) { accept_next(); });
 }
 
-void checkpoint_server::await_look() {
-  // All servers look in the same round, so that many of them wake us only once.
+void checkpoint_server::schedule_check() {
+  // All servers check in the same round, so that the loop wakes only once.
   auto now = loop_.now();
-  loop_.arm(look_, now - now % look_pause + look_pause, [this] { look(); });
+  loop_.arm(check_, now - now % check_interval + check_interval,
+            [this] { check(); });
 }
 
-void checkpoint_server::look() {
-  await_look();
-  look_at_turns();
+void checkpoint_server::check() {
+  schedule_check();
+  refuse_stalled();
   auto fresh = socket_.renewed();
   if (!fresh)
     return;
-  // Who has found the old one in time is served.
+  // Serves the clients that have already connected to the old socket.
   while (accept_next())
     ;
   retry_.reset();
@@ -235,12 +226,12 @@ void checkpoint_server::look() {
   listen();
 }
 
-// Whoever has a turn without using it keeps memory from others.
-void checkpoint_server::look_at_turns() {
+// An admitted request that stalls keeps memory from the others.
+void checkpoint_server::refuse_stalled() {
   for (auto& [id, peer] : connections_) {
     auto pace = std::exchange(peer->received, 0);
-    if (peer->turn.is_inside() && !peer->waiting && pace < slowest_pace
-        && codec_.gate().is_full())
+    if (codec_.admission().is_admitted(peer->ticket) && !peer->waiting
+        && pace < min_progress_bytes && codec_.admission().is_full())
       refuse(*peer, too_slow());
   }
 }
@@ -262,7 +253,7 @@ bool checkpoint_server::accept_next() {
     return true;
   }
   auto id = ++last_id_;
-  auto peer = std::make_unique<connection>(codec_.gate());
+  auto peer = std::make_unique<connection>(codec_.admission());
   peer->id = id;
   peer->fd = std::move(fd);
   peer->watch
@@ -286,7 +277,7 @@ void checkpoint_server::on_event(std::uint64_t id, std::uint32_t events) {
   else if (!peer.waiting)
     read_some(peer);
   else if ((events & (EPOLLHUP | EPOLLERR)) != 0)
-    drop(peer); // Nobody is left to read the answer.
+    drop(peer); // The client has gone.
 }
 
 void checkpoint_server::read_some(connection& peer) {
@@ -310,7 +301,7 @@ void checkpoint_server::read_some(connection& peer) {
   proceed(peer);
 }
 
-// Answers the next line if there is one, else waits for what is missing.
+// Handles the next complete line, or waits for more input.
 void checkpoint_server::proceed(connection& peer) {
   if (auto end = peer.in.find('\n', peer.searched); end != std::string::npos) {
     peer.searched = end;
@@ -330,28 +321,28 @@ void checkpoint_server::proceed(connection& peer) {
   if (peer.in.size() > limit)
     refuse(peer, too_long(max_state_bytes_));
   else if (peer.in.size() > limit / 8 && held_bytes() > budget(limit))
-    refuse(peer, too_much());
-  else if (peer.in.size() > long_line && !peer.turn)
-    peer.turn = codec_.gate().enter(
+    refuse(peer, too_much_pending());
+  else if (peer.in.size() > long_line && !peer.ticket)
+    peer.ticket = codec_.admission().enter(
       this, std::max(smallest_process_budget, process_budget_lines * limit),
       [&peer] {
-        peer.received = slowest_pace;
+        peer.received = min_progress_bytes;
         peer.watch.change(EPOLLIN);
       });
-  if (peer.turn && !peer.turn.is_inside())
+  if (peer.ticket && !codec_.admission().is_admitted(peer.ticket))
     peer.watch.change(0);
   else
     peer.watch.change(EPOLLIN);
 }
 
-// The rest of the line is read all the same, and forgotten.
+// The rest of the line is still read, and discarded.
 void checkpoint_server::refuse(connection& peer, std::string line) {
   peer.refusal = std::move(line);
   peer.skipping = true;
   peer.in = {};
   peer.searched = 0;
   peer.count();
-  peer.turn.reset();
+  peer.ticket.reset();
 }
 
 // `searched` is where the line ends.
@@ -359,7 +350,7 @@ void checkpoint_server::take_line(connection& peer) {
   peer.waiting = true;
   peer.watch.change(0);
   std::string line;
-  // Mostly there is nothing behind it, and it may be long.
+  // Avoids a copy in the usual case that the buffer holds only this line.
   if (peer.searched + 1 >= peer.in.size()) {
     line = std::exchange(peer.in, {});
     line.resize(peer.searched);
@@ -378,7 +369,7 @@ void checkpoint_server::take_line(connection& peer) {
   peer.in_work = line.size();
   if (peer.in.empty())
     peer.in.shrink_to_fit();
-  // A big state takes long enough to read that windows would notice.
+  // Parsing a large state on the loop would delay its deadlines.
   codec_.post(
     [weak = weak_from_this(), inbox = loop_.inbox(), id = peer.id,
      limit = max_state_bytes_, line = std::move(line)] {
@@ -401,7 +392,7 @@ void checkpoint_server::on_parsed(std::uint64_t id, parsed_request parsed) {
   auto at = connections_.find(id);
   if (at == connections_.end())
     return;
-  at->second->turn.reset();
+  at->second->ticket.reset();
   if (!parsed.request) {
     reply_refusal(id, std::move(parsed.refusal));
     return;
@@ -420,9 +411,9 @@ void checkpoint_server::reply(std::uint64_t id, std::string line) {
   peer.waiting = false;
   peer.in_work = 0;
   if (held_bytes() + line.size() > budget(max_request_bytes(max_state_bytes_)))
-    line = too_much();
+    line = too_much_pending();
   peer.out = std::move(line);
-  peer.turn.reset();
+  peer.ticket.reset();
   peer.count();
   write_some(peer);
 }

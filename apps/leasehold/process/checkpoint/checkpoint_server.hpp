@@ -2,7 +2,7 @@
 #pragma once
 
 #include "leasehold/process/checkpoint/checkpoint_protocol.hpp"
-#include "leasehold/process/event_loop.hpp"
+#include "leasehold/process/descriptor.hpp"
 #include "leasehold/process/file_id.hpp"
 #include "leasehold/process/task_thread.hpp"
 
@@ -22,8 +22,8 @@ inline constexpr std::size_t max_connections = 64;
 /// system with the object.
 class socket_file {
 public:
-  /// Makes a socket again whose name is gone, and with it whatever else was
-  /// removed; empty if there is nothing to do, or if it cannot be done.
+  /// Recreates a removed socket and the other files of its child. Returns an
+  /// empty socket if the old one is still there, or on failure.
   using renewal = std::function<socket_file(bool is_there)>;
 
   socket_file() noexcept = default;
@@ -34,12 +34,12 @@ public:
   /// Any thread. Empty with errno set on failure.
   static socket_file listen(std::string path);
 
-  /// Who serves the socket asks for this now and then.
+  /// Sets the function that `renewed` calls.
   void renew_by(renewal how) {
     renew_ = std::move(how);
   }
 
-  /// The socket that takes the place of this one; empty if none has to.
+  /// The replacement for this socket; empty if it needs none.
   socket_file renewed() const;
 
   int fd() const noexcept {
@@ -59,10 +59,9 @@ private:
   renewal renew_;
 };
 
-/// Serves one child's socket. A connection has one request under way and one
-/// answer to be read, not more: it is not read from meanwhile, so what a child
-/// can make us keep is bounded. Belongs to the loop's thread, as a shared
-/// object, because answers may come when it is gone.
+/// Serves one child's socket. A connection is not read while it has a request
+/// in progress or an unread reply, which bounds the memory for each child.
+/// Belongs to the loop's thread. Shared, because replies may outlive it.
 class checkpoint_server
   : public std::enable_shared_from_this<checkpoint_server> {
 public:
@@ -88,10 +87,10 @@ private:
   class reply_slot;
 
   void listen();
-  void await_look();
-  void look();
-  void look_at_turns();
-  /// Returns whether there was somebody.
+  void schedule_check();
+  void check();
+  void refuse_stalled();
+  /// Returns whether a connection was waiting.
   bool accept_next();
   void on_event(std::uint64_t id, std::uint32_t events);
   void read_some(connection& peer);
@@ -115,7 +114,7 @@ private:
   std::map<std::uint64_t, std::unique_ptr<connection>> connections_;
   event_loop::watch watch_;
   event_loop::timer retry_;
-  event_loop::timer look_;
+  event_loop::timer check_;
 };
 
 } // namespace leasehold::process

@@ -13,12 +13,12 @@
 
 namespace leasehold::process {
 
-/// What a child finds in the runtime folder: its socket, and the state that it
-/// goes on from. Made before it starts, and again, under the same names, when
-/// somebody has removed them while it runs. Belongs to one thread at a time.
+/// A child's files in the runtime folder: its socket and its initial state.
+/// They are recreated under the same names if they are removed while it runs.
+/// Belongs to one thread at a time.
 class child_files {
 public:
-  /// @param user Gets the files; absent: they are ours.
+  /// @param user The owner of the files; absent: our own user.
   child_files(const runtime_folder& folder, std::uint64_t number,
               const std::optional<identity>& user);
 
@@ -47,15 +47,15 @@ public:
 
 private:
   bool has_state() const noexcept;
-  bool hand_over(const std::string& path) const;
-  void look_used_now();
+  bool give_to_user(const std::string& path) const;
+  void touch_if_due();
 
   const runtime_folder& folder_;
   std::optional<identity> user_;
   std::string home_;
   std::string socket_path_;
   std::string state_path_;
-  /// Has the bytes also when the name is gone.
+  /// Keeps the content readable after the file is removed.
   descriptor state_;
   std::size_t state_limit_ = 0;
   std::chrono::steady_clock::time_point next_touch_;

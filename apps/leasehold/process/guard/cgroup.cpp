@@ -49,7 +49,7 @@ std::string own_cgroup() {
   return {};
 }
 
-/// Our own cgroup, if we may make others in it and kill what is there.
+/// Our own cgroup, if we may create and kill cgroups in it.
 std::string find_delegated() {
   if (::geteuid() == 0)
     return {};

@@ -6,8 +6,8 @@
 #include <string>
 
 /// Where a service manager has delegated a cgroup to us, each command gets one
-/// below it: that ends steps, too, that have become another user and that we
-/// may not kill. Root may kill anybody and needs none.
+/// below it: killing it also ends processes that have changed their user, which
+/// we may not signal. Root may signal any process and needs none.
 namespace leasehold::process {
 
 /// The path of a cgroup that is not there yet; empty where we may not make
@@ -18,8 +18,7 @@ std::string next_cgroup();
 /// there is none, or if it was not possible. Async-signal-safe.
 pid_t fork_into(const char*& path) noexcept;
 
-/// Moves this process to where its leasehold is, if it is in a cgroup as made
-/// here.
+/// Moves this process from a command's cgroup to the parent cgroup.
 void leave_own_cgroup();
 
 } // namespace leasehold::process

@@ -154,19 +154,19 @@ bool pid_list::add_listed(const char* path) noexcept {
 }
 
 void pid_list::add_children(pid_t parent) noexcept {
-  // Of another PID namespace the numbers would mean others.
+  // The PIDs of another namespace would name other processes.
   if (!has_proc())
     return;
   short_path tasks;
-  auto told = false;
+  auto is_listed = false;
   for_each_number(tasks.add("/proc/").add(parent).add("/task").get(),
                   [&](pid_t thread, int) {
                     auto path = tasks;
                     path.add("/").add(thread).add("/children");
-                    told = add_listed(path.get()) || told;
+                    is_listed = add_listed(path.get()) || is_listed;
                   });
   // Kernels without CONFIG_PROC_CHILDREN.
-  if (!told && ::access("/proc/thread-self/children", F_OK) != 0)
+  if (!is_listed && ::access("/proc/thread-self/children", F_OK) != 0)
     for_each_number("/proc", [&](pid_t pid, int) {
       if (read_parent(pid) == parent)
         add(pid);

@@ -5,11 +5,11 @@
 
 #include <cstddef>
 
-/// Who is whose child, by /proc. Everything here may be used between fork and
+/// The process tree, from /proc. Everything here may be used between fork and
 /// exec: it neither allocates nor locks, and needs no C++ library.
 namespace leasehold::process {
 
-/// Whether there is a /proc that tells of the processes that we see.
+/// Whether /proc is mounted, and for our PID namespace.
 bool has_proc() noexcept;
 
 /// Any number of processes. Grows by mapping pages, not on the heap.
@@ -22,8 +22,8 @@ public:
 
   void add(pid_t pid) noexcept;
 
-  /// Zombies count. Of a process whose threads come and go some may be missing:
-  /// look again.
+  /// Includes zombies. May miss children while the parent starts or ends
+  /// threads, so callers repeat it.
   void add_children(pid_t parent) noexcept;
 
   void add_all() noexcept;
@@ -66,7 +66,7 @@ pid_t read_parent(pid_t pid) noexcept;
 bool read_proc(pid_t pid, const char* name, char* into,
                std::size_t room) noexcept;
 
-/// What the process calls itself, at most 15 bytes, in `into`; empty if it is
+/// The name of the process, at most 15 bytes, in `into`; empty if it is
 /// gone.
 void read_name(pid_t pid, char (&into)[16]) noexcept;
 

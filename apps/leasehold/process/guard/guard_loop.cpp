@@ -26,12 +26,12 @@ namespace {
 
 constexpr std::int64_t millisecond = 1'000'000;
 
-// Between two looks at what does not want to die.
+// The interval between rounds of killing.
 constexpr auto first_pause = millisecond;
 constexpr auto longest_pause = 1000 * millisecond;
 
-// Who has not ended by then, and may not be killed, is out of reach.
-constexpr auto patience = 50 * millisecond;
+// A process that we may not signal is reported as out of reach after this time.
+constexpr auto kill_timeout = 50 * millisecond;
 
 constexpr auto longest_stop = 1000 * millisecond * longest_stop_seconds;
 
@@ -42,7 +42,7 @@ std::int64_t now() noexcept {
   return time.tv_sec * 1'000'000'000 + time.tv_nsec;
 }
 
-/// The signal that tells of it.
+/// The parent-death signal.
 int owner_died() noexcept {
   return SIGRTMAX;
 }
@@ -73,15 +73,15 @@ public:
     auto signals = ::signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK);
     // Counts the time in which the machine sleeps, too.
     auto alarm = ::timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
-    // The line may have other ends: a command that has not been executed yet.
+    // A command that has not called exec yet may keep the control socket open.
     ::prctl(PR_SET_PDEATHSIG, owner_died());
     if (::getppid() != task_.owner)
       lose_owner();
     for (;;) {
-      // What was said comes first: who was given more time must not be killed.
-      hear_owner();
-      hear_signals(signals);
-      collect();
+      // Messages come first, because one of them may extend the deadline.
+      read_messages();
+      read_signals(signals);
+      reap();
       if (!is_killing_ && task_.kill_at != 0 && task_.kill_at <= now())
         kill_all();
       if (is_killing_ && next_round_ <= now())
@@ -94,17 +94,17 @@ public:
 private:
   // -- the owner --------------------------------------------------------------
 
-  void tell(guard_message what) const noexcept {
-    // Nobody may be there to hear it, or to read.
+  void report(guard_message what) const noexcept {
+    // The owner may be dead, or not reading.
     ::send(task_.line, &what, sizeof(what), MSG_NOSIGNAL | MSG_DONTWAIT);
   }
 
-  void tell_of(guard_message::kind what, pid_t pid) const noexcept {
+  void report_process(guard_message::kind what, pid_t pid) const noexcept {
     guard_message message;
     message.what = what;
     message.pid = pid;
     read_name(pid, message.name);
-    tell(message);
+    report(message);
   }
 
   bool has_owner() const noexcept {
@@ -117,12 +117,12 @@ private:
     kill_all();
   }
 
-  void hear_owner() noexcept {
-    guard_message heard;
+  void read_messages() noexcept {
+    guard_message received;
     while (has_owner()) {
-      auto n = ::recv(task_.line, &heard, sizeof(heard), MSG_DONTWAIT);
-      if (n == sizeof(heard))
-        obey(heard);
+      auto n = ::recv(task_.line, &received, sizeof(received), MSG_DONTWAIT);
+      if (n == sizeof(received))
+        handle(received);
       else if (n < 0 && errno == EINTR)
         continue;
       else if (n < 0 && errno == EAGAIN)
@@ -132,20 +132,20 @@ private:
     }
   }
 
-  void obey(const guard_message& heard) noexcept {
-    if (heard.name[0] != '\0')
-      std::memcpy(reason_, heard.name, sizeof(reason_) - 1);
-    switch (heard.what) {
+  void handle(const guard_message& received) noexcept {
+    if (received.name[0] != '\0')
+      std::memcpy(reason_, received.name, sizeof(reason_) - 1);
+    switch (received.what) {
       case guard_message::pass_signal:
-        signal_group(heard.number);
+        signal_group(received.number);
         break;
       case guard_message::ask_all:
         is_stopping_ = true;
-        name_rest();
-        ask_all(heard.number);
+        report_leftovers();
+        ask_all(received.number);
         break;
       case guard_message::kill_at:
-        task_.kill_at = heard.time;
+        task_.kill_at = received.time;
         break;
       default:
         kill_all();
@@ -155,7 +155,7 @@ private:
 
   // -- signals ----------------------------------------------------------------
 
-  void hear_signals(int from) noexcept {
+  void read_signals(int from) noexcept {
     signalfd_siginfo info;
     while (::read(from, &info, sizeof(info)) == sizeof(info)) {
       auto number = static_cast<int>(info.ssi_signo);
@@ -164,7 +164,7 @@ private:
           lose_owner();
       } else if (number != SIGCHLD && has_owner()
                  && is_from_command(static_cast<pid_t>(info.ssi_pid))) {
-        // For a command its parent is leasehold.
+        // A command that signals its parent means leasehold.
         ::kill(task_.owner, number);
       }
     }
@@ -177,7 +177,7 @@ private:
 
   /// To the command's process group.
   bool signal_group(int number) const noexcept {
-    // Once the command is collected its number may be somebody else's.
+    // Once the command is reaped, its PID may be reused.
     if (has_ended_)
       return true;
     // It may not have made its group yet.
@@ -186,44 +186,44 @@ private:
   }
 
   /// A stopped process would not see the signal before it goes on.
-  static void ask(pid_t whom, int number) noexcept {
-    ::kill(whom, SIGCONT);
-    ::kill(whom, number);
+  static void ask(pid_t target, int number) noexcept {
+    ::kill(target, SIGCONT);
+    ::kill(target, number);
   }
 
   void ask_all(int number) const noexcept {
-    // First, because those whose parent obeys would move while we look.
+    // List them first: the children of a process that exits are reparented.
     pid_list others;
     find_outside_of_group(others);
     signal_group(SIGCONT);
     signal_group(number);
-    for (auto whom : others)
-      if (whom != 0)
-        ask(whom, number);
+    for (auto target : others)
+      if (target != 0)
+        ask(target, number);
   }
 
-  /// Whether one word reaches all members of the group: its leader is there.
-  bool is_told(pid_t group) const noexcept {
+  /// Whether the group is signalled as a whole, because its leader is alive.
+  bool is_group_signalled(pid_t group) const noexcept {
     return group == task_.command ? !has_ended_ : ::getpgid(group) == group;
   }
 
-  /// For each descendant, whom to signal for it: its group, itself, or 0. From
-  /// the top down, so that nobody goes on to its next step first.
+  /// For each descendant, the target to signal: its group, itself, or 0.
+  /// Parents come first, so that no shell starts its next step.
   void find_outside_of_group(pid_list& all) const noexcept {
     all.add_children(::getpid());
     for (std::size_t i = 0; i < all.size(); ++i) {
       auto pid = all.begin()[i];
-      pid_t whom = 0;
-      // Who has a guard has a leasehold as well, which passes it on.
+      pid_t target = 0;
+      // A nested guard has its own leasehold, which forwards the signal.
       if (!is_detached(pid) && pid != stopper_ && !is_guard(pid)) {
         auto group = ::getpgid(pid);
         if (group == pid && pid != task_.command)
-          whom = -pid;
-        else if (!is_told(group))
-          whom = pid;
+          target = -pid;
+        else if (!is_group_signalled(group))
+          target = pid;
         all.add_children(pid);
       }
-      all.begin()[i] = whom;
+      all.begin()[i] = target;
     }
   }
 
@@ -243,17 +243,17 @@ private:
     return message;
   }
 
-  /// Tells the owner whom a command that has ended by itself has left behind.
-  void name_rest() const noexcept {
-    if (!is_resting_)
+  /// Reports the processes that a command has left behind after its own exit.
+  void report_leftovers() const noexcept {
+    if (!has_exited_itself_)
       return;
     pid_list children;
     children.add_children(::getpid());
-    // More could fill the line, and our last words would be lost.
+    // More could fill the socket, and the final message would be lost.
     std::size_t named = 0;
     for (auto pid : children)
       if (named < max_names && !is_detached(pid)) {
-        tell_of(guard_message::left_over, pid);
+        report_process(guard_message::left_over, pid);
         ++named;
       }
   }
@@ -263,30 +263,30 @@ private:
   void kill_round() noexcept {
     if (task_.cgroup != nullptr)
       write_file(task_.cgroup, "cgroup.kill", "1");
-    name_rest();
+    report_leftovers();
     signal_group(SIGKILL);
     pid_list children;
     children.add_children(::getpid());
     // Then only the command's own group can be reached.
-    if (children.size() == 0 && beyond_ == 0
-        && killing_since_ + patience < now() && !has_proc()) {
-      beyond_ = -1;
-      tell(unknown_rest());
+    if (children.size() == 0 && unreachable_ == 0
+        && killing_since_ + kill_timeout < now() && !has_proc()) {
+      unreachable_ = -1;
+      report(unknown_rest());
     }
     for (auto pid : children) {
       if (pid == stopper_ || is_detached(pid))
         continue;
       // The cgroup may need a moment for it.
-      if (::kill(pid, SIGKILL) != 0 && errno == EPERM && pid != beyond_
-          && killing_since_ + patience < now())
-        tell_of(guard_message::out_of_reach, beyond_ = pid);
+      if (::kill(pid, SIGKILL) != 0 && errno == EPERM && pid != unreachable_
+          && killing_since_ + kill_timeout < now())
+        report_process(guard_message::out_of_reach, unreachable_ = pid);
     }
     pause_ = pause_ * 2 < longest_pause ? pause_ * 2 : longest_pause;
     next_round_ = now() + pause_;
   }
 
-  /// Takes the exit statuses of who has ended.
-  void collect() noexcept {
+  /// Reaps the children that have ended.
+  void reap() noexcept {
     for (;;) {
       siginfo_t info{};
       if (::waitid(P_ALL, 0, &info, WEXITED | WSTOPPED | WNOHANG) != 0) {
@@ -297,7 +297,7 @@ private:
       if (info.si_pid == 0)
         return;
       if (info.si_pid == task_.command)
-        tell_of_command(info);
+        report_command(info);
       else if (info.si_pid == stopper_ && info.si_code != CLD_STOPPED)
         end_stopper(info);
       // Its children are ours now.
@@ -306,7 +306,7 @@ private:
     }
   }
 
-  void tell_of_command(const siginfo_t& info) noexcept {
+  void report_command(const siginfo_t& info) noexcept {
     guard_message message;
     message.number = info.si_status;
     message.code = info.si_code;
@@ -314,16 +314,16 @@ private:
                                                : guard_message::ended;
     if (message.what == guard_message::ended) {
       has_ended_ = true;
-      is_resting_ = !is_stopping_ && !is_killing_;
+      has_exited_itself_ = !is_stopping_ && !is_killing_;
       // The last two are how docker and ssh say that they have lost their work.
-      is_done_ = is_resting_ && info.si_code == CLD_EXITED
+      is_done_ = has_exited_itself_ && info.si_code == CLD_EXITED
                  && info.si_status != 125 && info.si_status != 255;
       pid_list children;
       children.add_children(::getpid());
       message.pid = find_other(children);
       message.time = is_killing_ ? 1 : 0;
     }
-    tell(message);
+    report(message);
   }
 
   /// A process that the command has left behind; 0 if there is none, -1 if that
@@ -356,25 +356,25 @@ private:
   void end_if_done() noexcept {
     if (stopper_ != 0 && !is_stopper_late_ && end_of_stopper() <= now()) {
       is_stopper_late_ = true;
-      tell_of_stopper(0, 0);
+      report_stopper(0, 0);
       ::kill(-stopper_, SIGKILL);
     }
     if (!is_alone())
       return;
-    // What is still in the group is about to detach.
+    // Processes that are still in the group are about to detach.
     aim_tripwire(tripwire_ends, 0);
     if (task_.stop_command != nullptr && !is_done_) {
       start_stopper();
       task_.stop_command = nullptr;
       if (stopper_ > 0)
         return;
-      tell_of_stopper(CLD_EXITED, 126);
+      report_stopper(CLD_EXITED, 126);
     }
     if (task_.cgroup != nullptr)
       ::rmdir(task_.cgroup);
     guard_message message;
     message.what = guard_message::all_gone;
-    tell(message);
+    report(message);
     ::_exit(0);
   }
 
@@ -405,19 +405,20 @@ private:
     sigset_t none;
     ::sigemptyset(&none);
     ::sigprocmask(SIG_SETMASK, &none, nullptr);
-    // Whose PATH counts.
+    // execvp searches the PATH of this environment.
     environ = const_cast<char**>(task_.environment);
-    ::setenv("LEASEHOLD_STOP_REASON", is_resting_ ? "failed" : reason_, 1);
+    ::setenv("LEASEHOLD_STOP_REASON", has_exited_itself_ ? "failed" : reason_,
+             1);
     ::execvp(task_.stop_command[0], task_.stop_command);
     ::_exit(127);
   }
 
-  void tell_of_stopper(int code, int status) const noexcept {
+  void report_stopper(int code, int status) const noexcept {
     guard_message message;
     message.what = guard_message::stop_failed;
     message.code = code;
     message.number = status;
-    tell(message);
+    report(message);
   }
 
   /// Later it would meet the work of the next holder.
@@ -429,8 +430,8 @@ private:
   void end_stopper(const siginfo_t& info) noexcept {
     stopper_ = 0;
     if (info.si_status != 0 && !is_stopper_late_)
-      tell_of_stopper(info.si_code, info.si_status);
-    // What it has left behind is nobody's work.
+      report_stopper(info.si_code, info.si_status);
+    // Processes that the stop command has left behind are killed too.
     kill_all();
   }
 
@@ -461,15 +462,15 @@ private:
   /// It has ended by itself, and so has its work elsewhere.
   bool is_done_ = false;
   /// The command has ended by itself and has left something behind.
-  bool is_resting_ = false;
+  bool has_exited_itself_ = false;
   bool has_children_ = true;
   bool is_stopping_ = false;
   bool is_killing_ = false;
   std::int64_t killing_since_ = 0;
   std::int64_t next_round_ = 0;
   std::int64_t pause_ = first_pause;
-  /// The process that the owner was told of last as out of reach.
-  pid_t beyond_ = 0;
+  /// The process last reported as out of reach.
+  pid_t unreachable_ = 0;
   /// The stop command; 0: it does not run.
   pid_t stopper_ = 0;
   std::int64_t stop_by_ = 0;

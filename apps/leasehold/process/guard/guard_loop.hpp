@@ -6,18 +6,18 @@
 #include <cstddef>
 #include <cstdint>
 
-/// What the guard of a command does, and what it says. Needs no C++ library, so
+/// The guard of a command, and its protocol. Needs no C++ library, so
 /// that its program is small; may run in a fork as well.
 namespace leasehold::process {
 
-/// One write on the line between a guard and its owner.
+/// One message on the control socket between a guard and its owner.
 struct guard_message {
   enum kind : char {
     // To the guard. `name`: why the command is being stopped, if it is.
     /// `number`: a signal for the command's process group.
     pass_signal = 's',
-    /// `number`: a signal for all that the command has started; they are
-    /// stopping now.
+    /// `number`: a signal for all descendants of the command, which are
+    /// stopping from then on.
     ask_all = 'a',
     /// `time`: kill everything then, on the window clock; 0 = never.
     kill_at = 'e',
@@ -33,12 +33,12 @@ struct guard_message {
     /// `pid`, `name`: has to end, as the command has ended by itself.
     left_over = 'l',
     /// `pid`, `name`: it has to be killed, and we may not do that; 0 if there
-    /// is no /proc, so that nobody knows who it is.
+    /// is no /proc, so that the process is unknown.
     out_of_reach = 'o',
     /// The stop command has failed: `code` and `number` as above, 0 if it has
     /// taken too long.
     stop_failed = 'f',
-    /// The last words: nothing is left.
+    /// The final message: no descendant is left.
     all_gone = 'g',
   };
 
@@ -62,8 +62,8 @@ struct numeric_identity {
 /// may do it. The parent-death signal has to be set again afterwards.
 bool become(const numeric_identity& who) noexcept;
 
-/// What a process calls itself that is left alone, with all below it: a command
-/// has started it on purpose to outlive the run.
+/// The name of a process that guards spare, with its descendants: a command has
+/// started it to outlive the run.
 inline constexpr char detached_name[] = "lease-detached";
 
 bool is_detached(pid_t pid) noexcept;
@@ -77,16 +77,16 @@ inline constexpr std::size_t max_names = 16;
 
 inline constexpr int longest_stop_seconds = 30;
 
-/// Where a guard keeps both ends of its tripwire, a pipe that nobody else has
-/// and nobody uses. When the guard dies the kernel closes one end and signals
+/// Where a guard keeps both ends of its tripwire, a private pipe that carries
+/// no data. When the guard dies the kernel closes one end and signals
 /// the owner of the other.
 inline constexpr int tripwire_ends[] = {3, 4};
 
-/// Makes that signal a SIGKILL for a process group; 0: for nobody.
+/// Makes that signal a SIGKILL for a process group; 0 disarms it.
 void aim_tripwire(const int (&ends)[2], pid_t group) noexcept;
 
 struct guard_task {
-  /// A socket that the owner's end of ends when the owner does.
+  /// The control socket. Its other end closes when the owner dies.
   int line = 0;
   /// The command: a child of ours, and leader of a process group.
   pid_t command = 0;
@@ -102,12 +102,12 @@ struct guard_task {
   char* const* stop_command = nullptr;
   /// For the stop command, which runs where we are.
   char* const* environment = nullptr;
-  /// Whom it runs as; null: as we do.
+  /// The user of the stop command; null: our own.
   const numeric_identity* user = nullptr;
 };
 
-/// Makes this process the parent of all that the command starts, whatever
-/// process group or session it is in: who loses its parent gets this one.
+/// Makes this process a subreaper: the parent of every orphan below it, in any
+/// process group or session.
 void adopt_orphans() noexcept;
 
 /// Passes signals on to the command, and ends when no descendant is left. Kills

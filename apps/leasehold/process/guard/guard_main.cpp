@@ -3,9 +3,10 @@
 // lease-guard COMMAND OWNER KILL-AT RESERVE CGROUP USER [STOP-COMMAND...]
 //
 // The parent process of one command; see guard_loop.hpp. leasehold starts it,
-// with the line on descriptor 0. A program of its own only because there may be
-// thousands: it takes a small part of what a fork of leasehold would keep.
-// CGROUP and USER (numbers: user:group:more groups) are "-" if there are none.
+// with the control socket on descriptor 0. It is a separate program because
+// there may be thousands, and it needs far less memory than a fork of
+// leasehold. CGROUP and USER (numbers: user:group:more groups) are "-" if there
+// are none.
 //
 // lease-guard --end-service
 //
@@ -27,8 +28,9 @@ const char* unless_dash(const char* text) {
   return std::strcmp(text, "-") == 0 ? nullptr : text;
 }
 
-/// Whoever looks for the command by its words, to kill it, must not find us.
-void hide_words(int argc, char** argv) {
+/// A search for the command's arguments, as by pkill -f, must not match the
+/// guard.
+void hide_arguments(int argc, char** argv) {
   for (auto i = 1; i < argc; ++i) {
     auto size = std::strlen(argv[i]);
     auto* copy = static_cast<char*>(std::malloc(size + 1));
@@ -73,7 +75,7 @@ int main(int argc, char** argv, char** environment) {
   task.owner = std::atoi(argv[2]);
   task.kill_at = std::atoll(argv[3]);
   task.reserve = std::atoll(argv[4]);
-  hide_words(argc, argv);
+  hide_arguments(argc, argv);
   task.cgroup = unless_dash(argv[5]);
   static gid_t groups[most_groups];
   numeric_identity user;

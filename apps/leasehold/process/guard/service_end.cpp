@@ -18,17 +18,17 @@ namespace leasehold::process {
 
 namespace {
 
-// After that a guard waits for something that it cannot kill.
-constexpr time_t patience_seconds = longest_stop_seconds + 10;
+// A guard that takes longer is waiting for a process that it cannot kill.
+constexpr time_t guard_timeout_seconds = longest_stop_seconds + 10;
 
-constexpr time_t last_seconds = 5;
+constexpr time_t kill_timeout_seconds = 5;
 
 constexpr useconds_t round_pause = 50'000;
 
 using cgroup_text = std::array<char, 16384>;
 
 /// A cgroup, and how its line in /proc/PID/cgroup begins.
-struct place {
+struct cgroup_place {
   const char* hierarchy;
   const char* path;
 };
@@ -51,7 +51,7 @@ char* find_end(char* text, const char* end) {
 }
 
 /// The path is null if this process is in no service.
-place find_service(cgroup_text& text) {
+cgroup_place find_service(cgroup_text& text) {
   for (const auto* hierarchy : {"\n0::", ":name=systemd:"}) {
     auto* path = cgroup_of(::getpid(), hierarchy, text);
     // With Delegate=yes.
@@ -63,7 +63,7 @@ place find_service(cgroup_text& text) {
   return {};
 }
 
-bool is_within(const place& service, pid_t pid) {
+bool is_within(const cgroup_place& service, pid_t pid) {
   cgroup_text text;
   auto* path = cgroup_of(pid, service.hierarchy, text);
   auto size = std::strlen(service.path);
@@ -72,7 +72,7 @@ bool is_within(const place& service, pid_t pid) {
 }
 
 /// A guard of the service, or below one.
-bool is_guarded(const place& service, pid_t pid) {
+bool is_guarded(const cgroup_place& service, pid_t pid) {
   for (; is_within(service, pid); pid = read_parent(pid))
     if (is_guard(pid))
       return true;
@@ -87,7 +87,7 @@ bool is_zombie(pid_t pid) {
 }
 
 /// Returns whether anything was still alive.
-bool kill_rest(const place& service, bool spares_guards) {
+bool kill_rest(const cgroup_place& service, bool spares_guards) {
   pid_list all;
   all.add_all();
   auto found = !all.is_complete();
@@ -140,11 +140,11 @@ int end_service() noexcept {
     return refuse("lease-guard: --end-service kills the processes of its own "
                   "systemd service; use it only in ExecStopPost=\n",
                   64);
-  auto spare_until = uptime_seconds() + patience_seconds;
+  auto spare_until = uptime_seconds() + guard_timeout_seconds;
   // Twice, because a process may fork and end while the list is read.
   for (auto empty_rounds = 0; empty_rounds < 2;) {
     auto now = uptime_seconds();
-    if (now > spare_until + last_seconds)
+    if (now > spare_until + kill_timeout_seconds)
       return refuse("lease-guard: some processes of this service cannot be "
                     "killed; systemctl status names them\n",
                     1);

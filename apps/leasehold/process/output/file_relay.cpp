@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/process/output/file_relay.hpp"
 
-#include "leasehold/process/blocked_signals.hpp"
+#include "leasehold/process/file_id.hpp"
 #include "leasehold/process/output/user_file.hpp"
+#include "leasehold/support/threads.hpp"
 
 #include <fmt/format.h>
 #include <sys/epoll.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <array>
@@ -17,15 +17,12 @@
 namespace leasehold::process {
 
 bool is_rotatable(const descriptor& file) {
-  struct stat info {};
-
-  return ::fstat(file.get(), &info) == 0 && S_ISREG(info.st_mode);
+  return S_ISREG(status_of(file.get()).st_mode);
 }
 
 file_relay::file_relay(std::function<void(const std::string&)> on_error)
   : on_error_(std::move(on_error)) {
-  blocked_signals scope;
-  thread_ = std::thread{[this] { loop_.run(); }};
+  thread_ = internal::start_thread([this] { loop_.run(); });
 }
 
 file_relay::~file_relay() {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/process/event_loop.hpp"
+#include "leasehold/process/descriptor.hpp"
 #include "leasehold/process/identity.hpp"
 
 #include <functional>

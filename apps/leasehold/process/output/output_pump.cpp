@@ -16,15 +16,15 @@ namespace {
 
 constexpr std::size_t block_bytes = 64 * 1024;
 
-// Whoever escaped from the group can go on writing for ever; nobody else can
-// have left more than a pipe holds (1 MiB unless root raised the limit).
+// A detached process may write forever. The others cannot have left more than a
+// pipe holds (1 MiB unless root raised the limit).
 constexpr int last_blocks = 16;
 
-// For the end of a line; whoever writes one in pieces is done with it by then.
+// How long a partial line waits for its end before it is shown.
 constexpr auto partial_line_delay = std::chrono::seconds{1};
 
-/// What a terminal shows of it in the end: a progress bar begins anew with each
-/// carriage return, and would write over the prefix.
+/// The text after the last carriage return. A progress bar returns to the start
+/// of the line, and would overwrite the prefix.
 std::string_view last_shown(std::string_view piece) {
   piece = piece.substr(0, piece.find_last_not_of('\r') + 1);
   return piece.substr(piece.rfind('\r') + 1);
@@ -114,7 +114,8 @@ void output_pump::resume() {
 }
 
 void output_pump::on_readable() {
-  // One block a round while the child lives: its neighbours wait too.
+  // One block per round while the child lives, so that other children get a
+  // turn.
   auto more = true;
   for (auto blocks = draining_ ? last_blocks : 1; blocks > 0 && more;
        --blocks) {
@@ -154,7 +155,7 @@ bool output_pump::read_block() {
 }
 
 void output_pump::put(std::string_view line) {
-  // The rest of one that was shown already may be its end alone.
+  // The rest of a line that was partly shown may be empty.
   if (std::exchange(is_begun_, false) && (line = last_shown(line)).empty())
     return;
   sink_.put(prefix_, line);

@@ -21,10 +21,10 @@ public:
   /// Calls `consume` for every line that `bytes` completes.
   void feed(std::string_view bytes, const consumer& consume);
 
-  /// Passes on what came after the last newline.
+  /// Passes on the partial line, if there is one.
   void finish(const consumer& consume);
 
-  /// Whether there is anything after it.
+  /// Whether there is a partial line.
   bool has_piece() const noexcept {
     return !partial_.empty();
   }
@@ -38,8 +38,8 @@ private:
 /// of six colours, always the same for the same label.
 std::string line_prefix(std::string_view label, bool coloured = false);
 
-/// Copies the lines of one pipe to a sink, each behind a prefix; what stays
-/// without a line end for a second, as a progress bar does, counts as a line.
+/// Copies the lines of one pipe to a sink, each behind a prefix; text that has
+/// no line end after a second, such as a progress bar, counts as a line.
 /// Stops reading while the sink is full. Belongs to the loop's thread.
 class output_pump {
 public:
@@ -51,8 +51,8 @@ public:
 
   ~output_pump();
 
-  /// Takes what is in the pipe now and ends, even if somebody still holds the
-  /// other end. Ends later, when there is room, if the sink is full.
+  /// Copies the content of the pipe and ends, even if a writer still has it
+  /// open. Ends later, when there is room, if the sink is full.
   void drain();
 
   /// Nothing more will come.
@@ -77,7 +77,7 @@ private:
   event_loop::timer piece_timer_;
   std::uint64_t ticket_ = 0;
   bool draining_ = false;
-  /// The beginning of the line that comes has been shown.
+  /// The start of the current line has been shown.
   bool is_begun_ = false;
 };
 

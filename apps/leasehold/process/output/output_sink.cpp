@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/process/output/output_sink.hpp"
 
-#include <fcntl.h>
+#include "leasehold/process/file_id.hpp"
+
 #include <fmt/format.h>
 #include <poll.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -27,9 +27,8 @@ output_sink::output_sink(event_loop& loop, int fd, std::size_t limit,
                          std::function<void(int)> on_failure)
   : loop_(loop), fd_(fd), limit_(std::max(limit, std::size_t{1})),
     on_failure_(std::move(on_failure)) {
-  struct stat info {};
-
-  if (::fstat(fd, &info) != 0) {
+  auto info = status_of(fd);
+  if (info.st_mode == 0) {
     failed_ = true;
     return;
   }
@@ -43,9 +42,9 @@ output_sink::output_sink(event_loop& loop, int fd, std::size_t limit,
   }
   if (S_ISFIFO(info.st_mode))
     kind_ = kind::pipe;
-  // O_NONBLOCK belongs to the open file, which we share with whoever started
-  // us. A second open file of the same pipe or terminal is ours alone. Where
-  // that is not allowed, small writes after a poll have to do.
+  // O_NONBLOCK belongs to the open file, which our parent shares. Reopening
+  // the pipe or terminal gives a private one. If that is not allowed, the sink
+  // polls before each small write.
   auto again = above_stdio(
     descriptor{::open(fmt::format("/proc/self/fd/{}", fd).c_str(),
                       O_WRONLY | O_NONBLOCK | O_CLOEXEC | O_NOCTTY)});
@@ -57,8 +56,7 @@ output_sink::output_sink(event_loop& loop, int fd, std::size_t limit,
 
 bool output_sink::coloured() const {
   auto* terminal = std::getenv("TERM");
-  auto* unwanted = std::getenv("NO_COLOR");
-  return ::isatty(fd_) == 1 && (unwanted == nullptr || *unwanted == '\0')
+  return ::isatty(fd_) == 1 && internal::environment_value("NO_COLOR").empty()
          && terminal != nullptr && std::strcmp(terminal, "dumb") != 0;
 }
 
@@ -80,7 +78,7 @@ void output_sink::flush() {
     if (pending() == 0)
       watch_.reset();
     if (pending() <= limit_ / 2)
-      tell_waiting();
+      resume_producers();
   });
   if (!watch_)
     fail(errno);
@@ -105,7 +103,7 @@ void output_sink::write_some() {
     } else if (errno == ENOSPC || errno == EDQUOT) {
       // A disk may have room again when the next lines come.
       written_ = buffer_.size();
-      tell_of_failure(ENOSPC);
+      report_failure(ENOSPC);
     } else if (errno != EINTR) {
       fail(errno);
       return;
@@ -154,16 +152,16 @@ void output_sink::fail(int code) {
   buffer_.clear();
   buffer_.shrink_to_fit();
   written_ = 0;
-  tell_waiting();
-  tell_of_failure(code);
+  resume_producers();
+  report_failure(code);
 }
 
-void output_sink::tell_of_failure(int code) {
-  if (auto tell = std::exchange(on_failure_, nullptr))
-    tell(code);
+void output_sink::report_failure(int code) {
+  if (auto report = std::exchange(on_failure_, nullptr))
+    report(code);
 }
 
-void output_sink::tell_waiting() {
+void output_sink::resume_producers() {
   for (auto& [ticket, resume] : std::exchange(waiting_, {}))
     resume();
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/process/event_loop.hpp"
+#include "leasehold/process/descriptor.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -14,7 +14,7 @@ namespace leasehold::process {
 
 /// Writes whole lines to our own output and never blocks the loop.
 ///
-/// Lines wait in a buffer; once it is full, those who produce lines wait for
+/// Lines wait in a buffer; once it is full, producers wait for
 /// room, which is how a slow reader of our output slows down the children
 /// instead of filling our memory. In a pipe, lines of up to PIPE_BUF bytes are
 /// written in one piece, so they stay whole even if others write to the same
@@ -31,13 +31,14 @@ public:
               std::function<void(int)> on_failure);
 
   /// Queues one line; adds the newline. Takes it even when full, so that a
-  /// producer who has just read a block need not keep the rest.
+  /// producer that has just read a block need not keep the rest.
   void put(std::string_view prefix, std::string_view line);
 
-  /// Writes what can be written at once and leaves the rest to the loop.
+  /// Writes as much as possible without blocking, and leaves the rest to the
+  /// loop.
   void flush();
 
-  /// It is a terminal, and nobody said that colours are not wanted there.
+  /// Whether it is a terminal, and neither NO_COLOR nor TERM forbids colours.
   bool coloured() const;
 
   bool full() const noexcept {
@@ -61,8 +62,8 @@ private:
   std::size_t next_piece() const noexcept;
   long write_piece(std::size_t size) noexcept;
   void fail(int code);
-  void tell_of_failure(int code);
-  void tell_waiting();
+  void report_failure(int code);
+  void resume_producers();
 
   event_loop& loop_;
   int fd_;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/process/output/user_file.hpp"
 
-#include <fcntl.h>
-#include <sys/stat.h>
+#include "leasehold/process/file_id.hpp"
+
 #include <unistd.h>
 
 #include <algorithm>
@@ -18,7 +18,7 @@ namespace {
 constexpr auto permissions = 0640;
 
 descriptor open_at(int folder, const char* name, int flags) {
-  // Without O_NONBLOCK a FIFO that nobody reads would hold us up.
+  // Without O_NONBLOCK, opening a FIFO that has no reader would block.
   auto result = above_stdio(descriptor{
     ::openat(folder, name,
              O_WRONLY | O_APPEND | O_CLOEXEC | O_NOCTTY | O_NONBLOCK | flags,
@@ -28,30 +28,23 @@ descriptor open_at(int folder, const char* name, int flags) {
   return result;
 }
 
-struct stat info_of(const descriptor& file) {
-  struct stat result {};
-
-  ::fstat(file.get(), &result);
-  return result;
-}
-
 bool is_writable_for_others(const descriptor& folder) {
-  return (info_of(folder).st_mode & 022) != 0;
+  return (status_of(folder.get()).st_mode & 022) != 0;
 }
 
-/// Whether nobody but root can replace a folder of root's in it. In a sticky
-/// one, such as /tmp, others only have names of their own.
-bool is_safe_way(const descriptor& folder) {
-  return info_of(folder).st_uid == 0
+/// Whether only root can replace root's entries in it. In a sticky folder, such
+/// as /tmp, other users can replace only their own.
+bool is_protected(const descriptor& folder) {
+  return status_of(folder.get()).st_uid == 0
          && (!is_writable_for_others(folder)
-             || (info_of(folder).st_mode & S_ISVTX) != 0);
+             || (status_of(folder.get()).st_mode & S_ISVTX) != 0);
 }
 
-/// The folder of an absolute path, if nobody but root can change what stands on
-/// the way to it. Links are not followed.
+/// The folder of an absolute path, if only root can change the components of
+/// that path. Links are not followed.
 descriptor open_safe_folder(std::string_view path) {
   descriptor result{::open("/", O_PATH | O_DIRECTORY | O_CLOEXEC)};
-  while (result && is_safe_way(result)) {
+  while (result && is_protected(result)) {
     path.remove_prefix(std::min(path.find_first_not_of('/'), path.size()));
     auto end = path.find('/');
     if (end == std::string_view::npos)
@@ -64,14 +57,14 @@ descriptor open_safe_folder(std::string_view path) {
   return {};
 }
 
-/// By us, for a user who may not do it.
+/// Opens the file with our rights, for a user who lacks the permission.
 descriptor open_for(const identity& user, const std::string& path) {
   auto slash = path.rfind('/');
   auto name = path.substr(slash + 1);
   if (auto folder = open_safe_folder(path)) {
     auto result
       = open_at(folder.get(), name.c_str(), O_CREAT | O_EXCL | O_NOFOLLOW);
-    // New, and the user's to read.
+    // A new file belongs to the user.
     if (!result)
       return errno == EEXIST ? open_at(folder.get(), name.c_str(), O_NOFOLLOW)
                              : descriptor{};
@@ -81,11 +74,11 @@ descriptor open_for(const identity& user, const std::string& path) {
   }
   descriptor folder{::open(path.substr(0, slash + 1).c_str(),
                            O_PATH | O_DIRECTORY | O_CLOEXEC)};
-  if (!folder || info_of(folder).st_uid != user.user)
+  if (!folder || status_of(folder.get()).st_uid != user.user)
     return {};
   auto result = open_at(folder.get(), name.c_str(), O_NOFOLLOW);
-  auto info = result ? info_of(result) : info_of(folder);
-  // A second name may be one that the user could not replace.
+  auto info = result ? status_of(result.get()) : status_of(folder.get());
+  // Another hard link may be in a folder that the user cannot change.
   return S_ISREG(info.st_mode) && info.st_nlink == 1 ? std::move(result)
                                                      : descriptor{};
 }

@@ -13,10 +13,10 @@ namespace leasehold::process {
 /// 0640, if it is not there. Empty with errno set on failure.
 ///
 /// For a child that runs as another user it is opened with that user's rights:
-/// a link leads nowhere that the user could not go. What the user may not open
-/// is opened by us in two cases, in which there is nothing to be gained by it:
-/// if nobody but root can change where the path leads, and for a file that is
-/// there in a folder of the user, who could replace it anyway.
+/// a symbolic link cannot extend them. If the user lacks the permission, it is
+/// opened with our rights in two safe cases: only root can change where the
+/// path leads, or the file exists in a folder of the user, who could replace it
+/// anyway.
 descriptor open_to_append(const std::string& path,
                           const std::optional<identity>& user);
 

@@ -3,6 +3,7 @@
 // The sections that open a port: `http` and `network`.
 #include "leasehold/config/internal/check.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/support/socket.hpp"
 
 #include <arpa/inet.h>
 #include <unistd.h>
@@ -16,20 +17,14 @@ namespace leasehold::config::internal {
 
 namespace {
 
-bool is_port(std::string_view text) {
-  return parse_number<std::uint16_t>(text).has_value();
-}
-
 /// "IPv4:PORT" or "[IPv6]:PORT".
 bool is_endpoint(const std::string& text) {
-  auto colon = text.rfind(':');
-  if (colon == npos || !is_port(text.substr(colon + 1)))
-    return false;
-  auto host = text.substr(0, colon);
+  auto address = leasehold::internal::split_address(text);
   in6_addr parsed{};
-  if (host.starts_with('[') && host.ends_with(']'))
-    return inet_pton(AF_INET6, host.substr(1, colon - 2).c_str(), &parsed) == 1;
-  return inet_pton(AF_INET, host.c_str(), &parsed) == 1;
+  return address.port_number()
+         && inet_pton(address.is_bracketed() ? AF_INET6 : AF_INET,
+                      address.bare_host().c_str(), &parsed)
+              == 1;
 }
 
 /// "127.0.0.1:9470" for "http://localhost:9470/".
@@ -52,7 +47,8 @@ bool check_listen(const scope& root, std::string_view key, std::string& listen,
     return false;
   auto typed = printable(std::exchange(listen, plain_address(listen)));
   // Programs disagree on what a bare port means, so do not guess.
-  if (auto port = listen.substr(skip(listen, "*:")); is_port(port))
+  if (auto port = listen.substr(skip(listen, "*:"));
+      parse_number<std::uint16_t>(port))
     root.error(
       key, key, " ", typed, ": the address is missing; write 127.0.0.1:", port,
       " for this machine only, or 0.0.0.0:", port, " for all interfaces");

@@ -9,7 +9,6 @@
 #include <cstddef>
 #include <filesystem>
 #include <set>
-#include <sstream>
 
 namespace leasehold::config::internal {
 
@@ -45,8 +44,8 @@ std::string program_problem(const std::string& program,
   if (contains(program, "{work}"))
     return {};
   if (!contains(program, '/')) {
-    std::istringstream path{env("PATH").value_or("/usr/bin:/bin")};
-    for (std::string each; std::getline(path, each, ':');)
+    auto path = env("PATH").value_or("/usr/bin:/bin");
+    for (auto& each : leasehold::internal::split_list(path, ':'))
       if (access((std::filesystem::path{each} / program).c_str(), X_OK) == 0)
         return {};
     return printable(program) + " is not in the PATH";

@@ -86,10 +86,8 @@ std::string_view last_key(std::string_view path) {
 }
 
 std::string folded(std::string_view key) {
-  std::string result;
-  for (auto c : trimmed(key))
-    if (c != '-' && c != '_' && c != ' ')
-      result += c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  auto result = leasehold::internal::to_lower(trimmed(key));
+  std::erase_if(result, [](char c) { return contains("-_ ", c); });
   return result;
 }
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "leasehold/clock.hpp"
-#include "leasehold/process/descriptor.hpp"
+#include "leasehold/support/descriptor.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -12,7 +12,7 @@
 #include <unordered_map>
 #include <vector>
 
-namespace leasehold::process {
+namespace leasehold::internal {
 
 /// The way into a loop from other threads. Shared, so that it outlives the
 /// loop: what is posted after the loop has ended is dropped.
@@ -58,11 +58,6 @@ public:
   /// descriptor is closed.
   class watch {
   public:
-    watch() noexcept = default;
-    watch(watch&& other) noexcept;
-    watch& operator=(watch&& other) noexcept;
-    ~watch();
-
     explicit operator bool() const noexcept {
       return loop_ != nullptr;
     }
@@ -70,13 +65,21 @@ public:
     /// Waits for other events. EPOLLHUP and EPOLLERR come in any case.
     void change(std::uint32_t events);
 
-    void reset() noexcept;
+    void reset() noexcept {
+      loop_.reset();
+    }
 
   private:
     friend class event_loop;
-    event_loop* loop_ = nullptr;
-    std::uint64_t key_ = 0;
-    int fd_ = -1;
+
+    struct remover {
+      std::uint64_t key;
+      int fd;
+
+      void operator()(event_loop* loop) const noexcept;
+    };
+
+    std::unique_ptr<event_loop, remover> loop_;
     std::uint32_t events_ = 0;
   };
 
@@ -110,7 +113,13 @@ public:
   /// in the next round.
   void arm(timer& which, window_time when, std::function<void()> on_due);
 
-  void run();
+  /// Waits for the next events or deadlines, and handles them.
+  void run_round();
+
+  void run() {
+    while (!stopped_)
+      run_round();
+  }
 
   /// Makes `run` return after the current round.
   void stop() noexcept {
@@ -126,6 +135,8 @@ public:
   }
 
 private:
+  bool control(int operation, int fd, std::uint32_t events,
+               std::uint64_t key) const noexcept;
   void set_alarm();
   void run_due();
 
@@ -147,4 +158,4 @@ private:
   bool stopped_ = false;
 };
 
-} // namespace leasehold::process
+} // namespace leasehold::internal

@@ -3,9 +3,10 @@
 // Lets a command finish its current step after TERM, INT or HUP.
 #pragma once
 
+#include "leasehold/process/signals.hpp"
+
 #include <atomic>
 #include <chrono>
-#include <csignal>
 #include <thread>
 
 namespace leasehold::app {
@@ -19,13 +20,10 @@ inline sigset_t catch_interrupts() {
 
   action.sa_handler = [](int) { interrupted = true; };
   action.sa_flags = static_cast<int>(SA_RESETHAND | SA_RESTART);
-  sigset_t caught;
-  sigemptyset(&caught);
-  for (auto number : {SIGTERM, SIGINT, SIGHUP}) {
+  const std::vector signals{SIGTERM, SIGINT, SIGHUP};
+  for (auto number : signals)
     sigaction(number, &action, nullptr);
-    sigaddset(&caught, number);
-  }
-  return caught;
+  return signal_set(signals);
 }
 
 /// As a shell reports Ctrl-C.

@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/network/guard.hpp"
+#include "leasehold/network/request_filter.hpp"
 
 #include "leasehold/compat/network/inbox.hpp"
-#include "leasehold/network/socket.hpp"
 #include "leasehold/session/store_call.hpp"
-
-#include <sys/eventfd.h>
 
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
-#include <mutex>
+#include <stdexcept>
 #include <utility>
 
 namespace leasehold::network {
@@ -34,32 +31,11 @@ actor_time relative_only(actor_time limit) {
 
 } // namespace
 
-/// Filled by the store's threads, which may outlive the guard.
-struct guard::mail {
-  descriptor event{or_errno(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK))};
-  std::mutex mtx;
-  std::vector<std::pair<std::uint64_t, caf::message>> items;
-
-  void push(std::uint64_t id, caf::message what) {
-    std::unique_lock lock{mtx};
-    items.emplace_back(id, std::move(what));
-    lock.unlock();
-    ::eventfd_write(event.get(), 1);
-  }
-
-  auto take() {
-    eventfd_t ignored = 0;
-    ::eventfd_read(event.get(), &ignored);
-    std::lock_guard lock{mtx};
-    return std::exchange(items, {});
-  }
-};
-
 /// A list that is put together from the prefixes that the client may see, and
 /// then from the fleet's records.
-struct guard::partial_list {
+struct request_filter::partial_list {
   list_request request;
-  /// What is still to be read.
+  /// The parts that are still to be read.
   std::vector<std::string> prefixes;
   std::optional<backend::list_query> fleet;
   on_reply reply;
@@ -104,22 +80,27 @@ struct guard::partial_list {
   }
 };
 
-guard::guard(caf::actor_system& sys, const backend_actor& store,
-             const node_options& options,
-             std::function<void(const freed&)> announce)
+request_filter::request_filter(caf::actor_system& sys,
+                               const backend_actor& store,
+                               const node_options& options,
+                               const std::shared_ptr<internal::mailbox>& thread,
+                               std::function<void(const freed&)> announce)
   : rules_(options.rights), max_state_bytes_(options.max_state_bytes),
     on_store_(options.on_store), announce_(std::move(announce)),
-    mail_(std::make_shared<mail>()),
     store_(caf::actor_cast<caf::strong_actor_ptr>(store)),
-    self_(inbox::make(sys, std::bind_front(&mail::push, mail_))) {
+    self_(inbox::make(sys, [this, thread](std::uint64_t id, caf::message x) {
+      thread->post([this, id, what = std::move(x)]() mutable {
+        deliver(id, std::move(what));
+      });
+    })) {
   if (!store)
     throw std::runtime_error{std::string{explain(ec::nil_backend)}};
   if (rules_.hides_work())
     screen_.emplace(rules_);
 }
 
-caf::message guard::refusal(caf::message& request, ec code,
-                            const std::string& detail) {
+caf::message request_filter::refusal(caf::message& request, ec code,
+                                     const std::string& detail) {
   backend::failure why{code, code == ec::store_failed ? not_allowed : ec::none,
                        detail};
   if (request.match_elements<list_request>())
@@ -135,7 +116,7 @@ caf::message guard::refusal(caf::message& request, ec code,
   return caf::make_message(std::move(reply));
 }
 
-void guard::handle(packet request, const on_reply& reply) {
+void request_filter::handle(packet request, const on_reply& reply) {
   auto& content = request.content;
   auto refuse = [&](ec code, const std::string& detail) {
     reply(refusal(content, code, detail));
@@ -171,7 +152,7 @@ void guard::handle(packet request, const on_reply& reply) {
   }
 }
 
-void guard::execute(store_request request, const on_reply& reply) {
+void request_filter::execute(store_request request, const on_reply& reply) {
   store_request allowed{{}, relative_only(request.not_after)};
   auto result = std::make_shared<store_reply>();
 
@@ -186,7 +167,7 @@ void guard::execute(store_request request, const on_reply& reply) {
   std::vector<place> places;
   for (auto& op : request.ops) {
     auto verdict = backend::check(op, max_state_bytes_);
-    auto why = rules_.objection(op);
+    auto why = rules_.refusal_of(op);
     auto is_screened = screen_ && op.work_id.starts_with(reserved_prefix);
     if (why.empty() && screen_)
       why = screen_->admit(op);
@@ -224,7 +205,7 @@ void guard::execute(store_request request, const on_reply& reply) {
       });
 }
 
-void guard::list(list_request request, const on_reply& reply) {
+void request_filter::list(list_request request, const on_reply& reply) {
   auto& query = request.query;
   auto prefixes = rules_.visible_parts(query.prefix);
   auto fleet = screen_ ? fleet_screen::source_for(query) : std::nullopt;
@@ -242,7 +223,7 @@ void guard::list(list_request request, const on_reply& reply) {
     std::move(request), std::move(prefixes), std::move(fleet), reply}));
 }
 
-void guard::list_next(const std::shared_ptr<partial_list>& job) {
+void request_filter::list_next(const std::shared_ptr<partial_list>& job) {
   ask(caf::make_message(job->next_part()), [this, job](caf::message got) {
     auto* answer = content_as<listing>(got);
     auto result = answer != nullptr ? std::move(*answer)
@@ -270,24 +251,20 @@ void guard::list_next(const std::shared_ptr<partial_list>& job) {
   });
 }
 
-void guard::ask(caf::message request, on_reply then) {
+void request_filter::ask(caf::message request, on_reply then) {
   waiting_.emplace(++last_id_, std::move(then));
   inbox::send(self_, store_, last_id_, std::move(request));
 }
 
-void guard::watch_releases() {
+void request_filter::watch_releases() {
   if (!std::exchange(is_watching_, true))
     inbox::send(
       nullptr, store_, 0,
       caf::make_message(watch_freed{caf::actor_cast<freed_sink>(self_)}));
 }
 
-int guard::fd() const noexcept {
-  return mail_->event.get();
-}
-
 template <class Answer>
-void guard::note_health(std::span<Answer> answers) {
+void request_filter::note_health(std::span<Answer> answers) {
   if (answers.empty())
     return;
   auto is_fault = [](auto& x) { return is_store_fault(x.code, x.also); };
@@ -300,25 +277,23 @@ void guard::note_health(std::span<Answer> answers) {
       x.detail.insert(0, "its database: ");
 }
 
-void guard::deliver() {
-  for (auto& [id, what] : mail_->take()) {
-    if (auto entry = waiting_.extract(id)) {
-      if (auto* reply = content_as<store_reply>(what))
-        note_health(std::span{reply->outcomes});
-      else if (auto* rows = content_as<listing>(what))
-        note_health(std::span{rows, 1});
-      entry.mapped()(std::move(what));
-    } else if (auto* notice = content_as<freed>(what)) {
-      store_announces_ = true;
-      auto hidden = std::erase_if(notice->work_ids, [this](auto& x) {
-        return !x.starts_with(reserved_prefix) && !rules_.may_see(x);
-      });
-      for (auto& x : notice->work_ids)
-        if (screen_ && x.starts_with(reserved_prefix))
-          fleet_screen::conceal(x);
-      if (hidden == 0 || !notice->work_ids.empty())
-        announce_(*notice);
-    }
+void request_filter::deliver(std::uint64_t id, caf::message what) {
+  if (auto entry = waiting_.extract(id)) {
+    if (auto* reply = content_as<store_reply>(what))
+      note_health(std::span{reply->outcomes});
+    else if (auto* rows = content_as<listing>(what))
+      note_health(std::span{rows, 1});
+    entry.mapped()(std::move(what));
+  } else if (auto* notice = content_as<freed>(what)) {
+    store_announces_ = true;
+    auto hidden = std::erase_if(notice->work_ids, [this](auto& x) {
+      return !x.starts_with(reserved_prefix) && !rules_.may_see(x);
+    });
+    for (auto& x : notice->work_ids)
+      if (screen_ && x.starts_with(reserved_prefix))
+        fleet_screen::conceal(x);
+    if (hidden == 0 || !notice->work_ids.empty())
+      announce_(*notice);
   }
 }
 

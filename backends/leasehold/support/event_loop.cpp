@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/process/event_loop.hpp"
+#include "leasehold/support/event_loop.hpp"
 
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
@@ -11,7 +11,7 @@
 #include <cerrno>
 #include <system_error>
 
-namespace leasehold::process {
+namespace leasehold::internal {
 
 namespace {
 
@@ -67,40 +67,16 @@ void mailbox::close() {
   // `dropped` is destroyed after the lock: declared before it.
 }
 
-event_loop::watch::watch(watch&& other) noexcept {
-  *this = std::move(other);
-}
-
-event_loop::watch& event_loop::watch::operator=(watch&& other) noexcept {
-  if (this != &other) {
-    reset();
-    loop_ = std::exchange(other.loop_, nullptr);
-    key_ = other.key_;
-    fd_ = other.fd_;
-    events_ = other.events_;
-  }
-  return *this;
-}
-
-event_loop::watch::~watch() {
-  reset();
-}
-
 void event_loop::watch::change(std::uint32_t events) {
-  if (!loop_ || events == events_)
-    return;
-  events_ = events;
-  epoll_event event{};
-  event.events = events;
-  event.data.u64 = key_;
-  ::epoll_ctl(loop_->epoll_.get(), EPOLL_CTL_MOD, fd_, &event);
+  auto [key, fd] = loop_.get_deleter();
+  if (loop_ && std::exchange(events_, events) != events)
+    loop_->control(EPOLL_CTL_MOD, fd, events, key);
 }
 
-void event_loop::watch::reset() noexcept {
-  if (auto* loop = std::exchange(loop_, nullptr)) {
-    ::epoll_ctl(loop->epoll_.get(), EPOLL_CTL_DEL, fd_, nullptr);
-    loop->handlers_.erase(key_);
-  }
+void event_loop::watch::remover::operator()(event_loop* loop) const noexcept {
+  loop->control(EPOLL_CTL_DEL, fd, 0, key);
+  // The handler may own the watch, so it is destroyed last.
+  auto removed = loop->handlers_.extract(key);
 }
 
 event_loop::timer::~timer() {
@@ -117,28 +93,24 @@ event_loop::event_loop()
     alarm_(need(::timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK),
                 "timerfd_create")),
     inbox_(std::make_shared<mailbox>()), last_key_(alarm_key) {
-  for (auto [fd, key] : {std::pair{inbox_->fd(), inbox_key},
-                         std::pair{alarm_.get(), alarm_key}}) {
-    epoll_event event{};
-    event.events = EPOLLIN;
-    event.data.u64 = key;
-    if (::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, fd, &event) != 0)
-      throw std::system_error(errno, std::generic_category(), "epoll_ctl");
-  }
+  if (!control(EPOLL_CTL_ADD, inbox_->fd(), EPOLLIN, inbox_key)
+      || !control(EPOLL_CTL_ADD, alarm_.get(), EPOLLIN, alarm_key))
+    throw std::system_error(errno, std::generic_category(), "epoll_ctl");
+}
+
+bool event_loop::control(int operation, int fd, std::uint32_t events,
+                         std::uint64_t key) const noexcept {
+  epoll_event event{events, {.u64 = key}};
+  return ::epoll_ctl(epoll_.get(), operation, fd, &event) == 0;
 }
 
 event_loop::watch event_loop::add(int fd, std::uint32_t events,
                                   handler on_event) {
   watch result;
-  epoll_event event{};
-  event.events = events;
-  event.data.u64 = ++last_key_;
-  if (::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, fd, &event) != 0)
+  if (!control(EPOLL_CTL_ADD, fd, events, ++last_key_))
     return result;
   handlers_.emplace(last_key_, std::make_shared<handler>(std::move(on_event)));
-  result.loop_ = this;
-  result.key_ = last_key_;
-  result.fd_ = fd;
+  result.loop_ = {this, {last_key_, fd}};
   result.events_ = events;
   return result;
 }
@@ -153,30 +125,28 @@ void event_loop::arm(timer& which, window_time when,
   deadlines_.emplace(which.key_, due{&which, std::move(on_due)});
 }
 
-void event_loop::run() {
+void event_loop::run_round() {
   std::array<epoll_event, 128> events;
-  while (!stopped_) {
-    set_alarm();
-    auto n = ::epoll_wait(epoll_.get(), events.data(),
-                          static_cast<int>(events.size()), -1);
-    run_due();
-    for (auto i = 0; i < n; ++i) {
-      auto& event = events[static_cast<std::size_t>(i)];
-      if (event.data.u64 == inbox_key) {
-        // Thousands may come at once, and each may take a moment.
-        for (auto& task : inbox_->take()) {
-          task();
-          run_due();
-        }
-      } else if (event.data.u64 == alarm_key) {
-        clear_counter(alarm_.get());
-        alarm_at_ = window_time::max();
-      } else if (auto at = handlers_.find(event.data.u64);
-                 at != handlers_.end()) {
-        // A copy: the handler may destroy its own watch.
-        auto run = at->second;
-        (*run)(event.events);
+  set_alarm();
+  auto n = ::epoll_wait(epoll_.get(), events.data(),
+                        static_cast<int>(events.size()), -1);
+  run_due();
+  for (auto i = 0; i < n; ++i) {
+    auto& event = events[static_cast<std::size_t>(i)];
+    if (event.data.u64 == inbox_key) {
+      // Thousands may come at once, and each may take a moment.
+      for (auto& task : inbox_->take()) {
+        task();
+        run_due();
       }
+    } else if (event.data.u64 == alarm_key) {
+      clear_counter(alarm_.get());
+      alarm_at_ = window_time::max();
+    } else if (auto at = handlers_.find(event.data.u64);
+               at != handlers_.end()) {
+      // A copy: the handler may destroy its own watch.
+      auto handle = at->second;
+      (*handle)(event.events);
     }
   }
 }
@@ -205,4 +175,4 @@ void event_loop::run_due() {
   }
 }
 
-} // namespace leasehold::process
+} // namespace leasehold::internal

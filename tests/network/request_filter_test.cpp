@@ -129,7 +129,7 @@ struct io_config : config_base<caf::id_block::leasehold> {
   }
 };
 
-struct guard_fixture {
+struct filter_fixture {
   std::unique_ptr<node> serve(node_options options = {}, bool is_gated = true) {
     options.listen = "127.0.0.1:0";
     backend::store_ptr store = root.share();
@@ -205,7 +205,7 @@ struct guard_fixture {
 
 } // namespace
 
-BOOST_FIXTURE_TEST_SUITE(node_guard_suite, guard_fixture)
+BOOST_FIXTURE_TEST_SUITE(request_filter_suite, filter_fixture)
 
 BOOST_AUTO_TEST_CASE(a_plain_caf_program_can_use_the_published_actor) {
   auto server = serve();

@@ -5,6 +5,7 @@
 #include "leasehold/messages.hpp"
 #include "leasehold/network/fleet_screen.hpp"
 #include "leasehold/network/rules.hpp"
+#include "leasehold/support/event_loop.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -17,16 +18,19 @@
 namespace leasehold::network {
 
 /// Stands between a node's clients and its backend_actor: checks each request,
-/// passes on what is allowed, and filters what comes back. Used by one thread.
-class guard {
+/// forwards the allowed ones, and filters the replies. Used by one thread.
+class request_filter {
 public:
   using on_reply = std::function<void(caf::message)>;
 
-  guard(caf::actor_system& sys, const backend_actor& store,
-        const node_options& options,
-        std::function<void(const freed&)> announce);
+  /// The store's messages are handled as tasks of `thread`, which must be
+  /// closed before the filter is destroyed.
+  request_filter(caf::actor_system& sys, const backend_actor& store,
+                 const node_options& options,
+                 const std::shared_ptr<internal::mailbox>& thread,
+                 std::function<void(const freed&)> announce);
 
-  /// Calls `reply` exactly once, now or from `deliver`.
+  /// Calls `reply` exactly once, at once or when the store has answered.
   void handle(packet request, const on_reply& reply);
 
   /// The reply that fails all of `request`, whatever its type.
@@ -36,19 +40,15 @@ public:
   /// Asks the store for release notifications, once.
   void watch_releases();
 
-  /// Readable when `deliver` has something to do.
-  int fd() const noexcept;
-
-  /// Handles what the store has sent.
-  void deliver();
-
   bool is_idle() const noexcept {
     return waiting_.empty();
   }
 
 private:
-  struct mail;
   struct partial_list;
+
+  /// Handles a message from the store: the reply to request `id`, or a notice.
+  void deliver(std::uint64_t id, caf::message what);
 
   void ask(caf::message request, on_reply then);
 
@@ -68,7 +68,6 @@ private:
   std::size_t max_state_bytes_;
   decltype(node_options::on_store) on_store_;
   std::function<void(const freed&)> announce_;
-  std::shared_ptr<mail> mail_;
   caf::strong_actor_ptr store_;
   caf::strong_actor_ptr self_;
   std::uint64_t last_id_ = 0;

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+
+namespace leasehold::process {
+
+/// Admits large requests a few at a time, round-robin by owner, so that no
+/// command exhausts the memory of the process or starves the others. Belongs to
+/// one thread.
+class admission_queue {
+public:
+  struct releaser {
+    std::uint64_t key;
+
+    void operator()(admission_queue* queue) const noexcept;
+  };
+
+  /// The place of one request, admitted or waiting. Destroying it frees that.
+  using ticket = std::unique_ptr<admission_queue, releaser>;
+
+  /// Counts the buffers of one connection toward the memory in use.
+  class load {
+  public:
+    explicit load(admission_queue& queue) noexcept : queue_(queue) {
+      // nop
+    }
+
+    load(const load&) = delete;
+    load& operator=(const load&) = delete;
+
+    ~load() {
+      set(0);
+    }
+
+    void set(std::size_t bytes);
+
+  private:
+    admission_queue& queue_;
+    std::size_t bytes_ = 0;
+  };
+
+  /// If the request has to wait, `on_admitted` is called once, after this has
+  /// returned. The owner that was admitted least recently comes first.
+  /// @param limit The request waits while more memory than this is in use.
+  ticket enter(const void* owner, std::size_t limit,
+               std::function<void()> on_admitted);
+
+  bool is_admitted(const ticket& x) const {
+    return x && admitted_.contains(x.get_deleter().key);
+  }
+
+  /// Whether an owner without an admitted request waits, for lack of memory.
+  bool is_full() const;
+
+private:
+  struct request {
+    const void* owner;
+    std::size_t limit;
+    std::function<void()> on_admitted;
+  };
+
+  bool has_admitted(const void* owner) const;
+  bool may_enter(const void* owner, std::size_t limit) const;
+  void admit_waiting();
+
+  std::uint64_t last_key_ = 0;
+  std::map<std::uint64_t, const void*> admitted_;
+  std::map<std::uint64_t, request> waiting_;
+  /// Each owner's last admission, as a key. Cleared when no request waits.
+  std::map<const void*, std::uint64_t> last_turns_;
+  std::size_t bytes_ = 0;
+};
+
+} // namespace leasehold::process

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Network addresses, and calls on non-blocking sockets that end at a deadline.
+#pragma once
+
+#include "leasehold/support/descriptor.hpp"
+#include "leasehold/support/text.hpp"
+
+#include <sys/socket.h>
+
+#include <chrono>
+
+namespace leasehold::internal {
+
+/// The parts of "HOST", "HOST:PORT" or "[IPv6]:PORT", as written.
+struct host_and_port {
+  std::string_view host;
+  std::optional<std::string_view> port;
+
+  bool is_bracketed() const noexcept {
+    return host.starts_with('[') && host.ends_with(']');
+  }
+
+  std::string bare_host() const {
+    return std::string{is_bracketed() ? host.substr(1, host.size() - 2) : host};
+  }
+
+  std::optional<std::uint16_t> port_number() const noexcept {
+    return parse_number<std::uint16_t>(port.value_or(""));
+  }
+};
+
+/// Splits at the last colon that no closing bracket follows. Validates nothing.
+host_and_port split_address(std::string_view text) noexcept;
+
+/// Puts an IPv6 address in brackets.
+std::string url_host(const std::string& host);
+
+struct socket_address {
+  sockaddr_storage storage{};
+  socklen_t size = sizeof storage;
+
+  /// Nothing with errno set if the path is too long for a Unix socket.
+  static std::optional<socket_address> of_file(const std::string& path);
+
+  sockaddr* get() noexcept {
+    return reinterpret_cast<sockaddr*>(&storage);
+  }
+
+  /// In numeric form.
+  std::string host();
+
+  std::uint16_t port() const noexcept;
+
+  /// A non-blocking stream socket of this family; empty with errno set on
+  /// failure.
+  descriptor open() const noexcept;
+};
+
+struct resolved_host {
+  std::vector<socket_address> addresses;
+  /// For gai_strerror, if there are no addresses.
+  int error = 0;
+};
+
+/// Calls getaddrinfo with `flags`, and blocks for as long as that does.
+resolved_host resolve_host(const std::string& host, std::uint16_t port,
+                           int flags = 0);
+
+using socket_deadline = std::chrono::steady_clock::time_point;
+
+enum class readiness : std::uint8_t { ready, late, stopped, broken };
+
+/// Waits for `events` on `fd`, until `end` or until `stop` is readable. In
+/// these two cases errno is ETIMEDOUT.
+readiness wait_for_socket(int fd, short events, socket_deadline end,
+                          int stop = -1) noexcept;
+
+/// Empty with errno set on failure. `end` and `stop` are as above.
+descriptor connect_to(socket_address to, socket_deadline end,
+                      int stop = -1) noexcept;
+
+/// False with errno set on failure. Raises no SIGPIPE.
+bool send_all(int fd, std::string_view bytes, socket_deadline end) noexcept;
+
+} // namespace leasehold::internal
