@@ -37,6 +37,18 @@ leasehold_add_component(json
   HEADERS leasehold/codec/json.hpp
   PUBLIC leasehold::backends nlohmann_json::nlohmann_json)
 
+# The SQL templates are compiled in.
+foreach(dialect mysql postgres sqlite)
+  file(GLOB files CONFIGURE_DEPENDS sql/templates/${dialect}/*.sql.in)
+  set(${dialect} "")
+  foreach(file "${CMAKE_CURRENT_SOURCE_DIR}/sql/templates/common.sql.in" ${files})
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${file}")
+    file(READ "${file}" text)
+    string(APPEND ${dialect} "${text}")
+  endforeach()
+endforeach()
+configure_file(leasehold/sql/templates.cpp.in templates.cpp @ONLY)
+
 leasehold_sources(shared_sources leasehold/locks leasehold/session leasehold/sql
   leasehold/transaction leasehold/url)
 leasehold_add_component(stores
@@ -44,22 +56,13 @@ leasehold_add_component(stores
   HEADERS
     leasehold/backend/open.hpp
     leasehold/transaction.hpp
-  SOURCES ${shared_sources}
+  SOURCES ${shared_sources} "${CMAKE_CURRENT_BINARY_DIR}/templates.cpp"
   PUBLIC leasehold::backends
   PRIVATE SOCI::core Threads::Threads)
 
 set(built_stores leasehold::stores)
 function(leasehold_add_store name folder)
   leasehold_sources(sources leasehold/${folder})
-  # The schema is compiled in, so that a program carries it.
-  set(file "${CMAKE_CURRENT_SOURCE_DIR}/schema/${folder}.sql")
-  if(EXISTS "${file}")
-    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${file}")
-    set(dialect ${folder})
-    file(READ "${file}" schema)
-    configure_file(leasehold/sql/schema_text.cpp.in ${folder}_text.cpp @ONLY)
-    list(APPEND sources "${CMAKE_CURRENT_BINARY_DIR}/${folder}_text.cpp")
-  endif()
   leasehold_add_component(${name} STORE
     ABOUT "The ${name} store"
     SOURCES ${sources}

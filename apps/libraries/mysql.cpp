@@ -12,6 +12,7 @@ extern "C" const soci::backend_factory* factory_mysql();
 LEASEHOLD_FORWARD(factory_mysql, 0)
 LEASEHOLD_FORWARD(mysql_errno, 1)
 LEASEHOLD_FORWARD(mysql_error, 1)
+LEASEHOLD_FORWARD(mysql_fetch_field, 1)
 LEASEHOLD_FORWARD(mysql_fetch_lengths, 1)
 LEASEHOLD_FORWARD(mysql_fetch_row, 1)
 LEASEHOLD_FORWARD(mysql_free_result, 1)

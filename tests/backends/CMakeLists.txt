@@ -28,6 +28,27 @@ if(LEASEHOLD_SANITIZE MATCHES thread)
   set_source_files_properties(allocation_test.cpp PROPERTIES HEADER_FILE_ONLY ON)
 endif()
 
+leasehold_add_test(sql_files
+  SOURCES sql_files_test.cpp
+  LINK leasehold::sql SOCI::postgresql
+  LABELS sql unit)
+target_compile_definitions(sql_files_test PRIVATE
+  LEASEHOLD_SQL_FOLDER="${PROJECT_SOURCE_DIR}/backends/sql")
+
+set(paste "${CMAKE_CURRENT_SOURCE_DIR}/paste_sql")
+add_test(NAME sql_files.paste.sqlite COMMAND "${paste}" sqlite)
+add_test(NAME sql_files.paste.postgres
+  COMMAND "${PROJECT_SOURCE_DIR}/tests/support/postgres_server" run
+          "${paste}" postgres)
+foreach(server mariadb mysql)
+  add_test(NAME sql_files.paste.${server}
+    COMMAND "${PROJECT_SOURCE_DIR}/tests/support/${server}_server" run
+            "${paste}" mysql)
+endforeach()
+set_tests_properties(sql_files.paste.sqlite sql_files.paste.postgres
+  sql_files.paste.mariadb sql_files.paste.mysql
+  PROPERTIES LABELS sql TIMEOUT 600 SKIP_RETURN_CODE 77)
+
 leasehold_add_test(sql_postgres
   SOURCES postgres_test.cpp
   LINK leasehold::sql SOCI::postgresql

@@ -157,19 +157,18 @@ int print_guard(const globals& flags, const guard_options& options) {
            options.work_column));
   auto kind = guard_dialect(flags, options.dialect_name);
   auto table = require_table(options.table, kind);
-  print_statements(flags,
-                   guard_statements(kind, table, options.work_column,
-                                    options.token_column, options.keep_token),
+  auto sql = guard_sql(kind, table, options.work_column, options.token_column,
+                       options.keep_token);
+  print_statements(flags, sql.render_all("create_guard"),
                    kind == dialect::mysql);
+  auto check = sql.render("check_token", {{"arguments", ":work_id, :token"}});
   if (!wants_document(flags))
     print(fmt::format(
       "-- Use tokens=clock in the store's URL.\n"
       "-- Set {} to the lease token in every INSERT and UPDATE.\n"
       "-- Run this when a run starts, and in each transaction that deletes:\n"
       "--   {};\n",
-      options.token_column,
-      internal::replace_all(guard_call(kind, table, ":work_id, :token"), "\n",
-                            "\n-- ")));
+      options.token_column, internal::replace_all(check, "\n", "\n--   ")));
   return exit_code::ok;
 }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/backend/rules.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/store/query.hpp"
@@ -21,24 +22,21 @@ struct sweep_options {
   bool dry_run = false;
 };
 
-/// Mirrors the condition of store::sweep.
-bool is_swept(const backend::row& x, std::int64_t now_us, duration retention,
-              bool include_expired) {
-  auto state = state_of(x, now_us);
-  return now_us - x.updated_us > retention.count()
-         && (state == "retired" || (include_expired && state == "lapsed"));
-}
-
 int show_swept(const globals& flags, const backend::store_source& source,
-               duration retention, bool include_expired) {
+               const backend::sweep_query& sweep) {
   backend::list_query query{.limit = backend::history_page_rows,
                             .with_details = true};
   std::vector<backend::row> rows;
   auto got = list_pages(*source.open(), query, [&](backend::listing& page) {
     hide_reserved(page.rows, {});
-    for (auto& x : page.rows)
-      if (is_swept(x, page.now_us, retention, include_expired))
+    backend::record rec;
+    for (auto& x : page.rows) {
+      rec.exit = x.exit;
+      rec.expires_us = x.expires_us;
+      rec.updated_us = x.updated_us;
+      if (is_swept(x.work_id, rec, sweep, page.now_us))
         rows.push_back(std::move(x));
+    }
     return true;
   });
   require_ok(source, got);
@@ -90,14 +88,15 @@ int sweep(const globals& flags, const sweep_options& options) {
                      options.older.empty() ? "\"\"" : options.older,
                      duration_hint));
   auto source = choose_store(flags);
+  const backend::sweep_query query{*retention, options.include_expired};
   if (options.dry_run)
-    return show_swept(flags, source, *retention, options.include_expired);
+    return show_swept(flags, source, query);
   auto what = fmt::format(
     "sweeping {} will delete leases that have been retired{} for more than {}",
     source.display(), options.include_expired ? " or lapsed" : "",
     options.older);
   confirm(flags, what);
-  auto got = sweep_all(flags, source, {*retention, options.include_expired});
+  auto got = sweep_all(flags, source, query);
   if (got.code != ec::none) {
     if (got.deleted > 0)
       complain(

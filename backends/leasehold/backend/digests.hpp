@@ -22,7 +22,7 @@ struct digest {
   std::int64_t rows = 0;
   std::int64_t sum = 0;
 
-  /// As digests_sql in postgres_sql.cpp does.
+  /// As the statement `digests` in backends/sql/postgres/read.sql.
   void add(const backend::row& x, std::int64_t now_us) noexcept {
     auto state = x.exit == exit_mode::retired ? 4
                  : x.exit != exit_mode::none  ? 3

@@ -7,7 +7,8 @@
 //
 // EXIT is an exit mode, "lost" or "broken". Times are milliseconds; EXPIRES is
 // empty after a release. A newline in HOLDER is written as byte 1. The SQL
-// stores write the same in history_sql.cpp, and Redis in its scripts.
+// stores write the same in the fragment `line` of their history.sql.in, and
+// Redis in its scripts.
 #pragma once
 
 #include "leasehold/backend/store.hpp"

@@ -74,13 +74,21 @@ std::string lacking_for(const operation& op) {
 
 } // namespace
 
-std::string with_names(std::string_view sql, const table_name& table,
-                       const lock_layout& names, char mark) {
-  auto quoted = [mark](const std::string& name) { return mark + name + mark; };
-  return substitute(sql, {{"<table>", table.quoted(mark)},
-                          {"<key>", quoted(names.key)},
-                          {"<owner>", quoted(names.owner)},
-                          {"<expires>", quoted(names.expires)}});
+sql_text lock_sql(dialect kind, const table_name& table,
+                  const lock_layout& names) {
+  sql_text sql{kind, table};
+  auto mark = quote_of(kind);
+  sql.set("key", mark + names.key + mark);
+  sql.set("owner", mark + names.owner + mark);
+  sql.set("expires", mark + names.expires + mark);
+  return sql;
+}
+
+std::string_view statement_of(lock_verb verb) {
+  return verb == lock_verb::claim    ? "claim_locks"
+         : verb == lock_verb::extend ? "extend_locks"
+         : verb == lock_verb::remove ? "remove_locks"
+                                     : "remove_locks old";
 }
 
 source_parts lock_source(const table_options& options,

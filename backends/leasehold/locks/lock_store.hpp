@@ -7,8 +7,8 @@
 
 #include "leasehold/backend/store.hpp"
 #include "leasehold/random.hpp"
-#include "leasehold/sql/schema.hpp"
-#include "leasehold/url/drivers.hpp"
+#include "leasehold/session/source_parts.hpp"
+#include "leasehold/sql/sql_text.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -27,17 +27,9 @@ struct lock_layout {
   std::string prefix = "distributed_lock:";
 };
 
-/// Puts the names into a statement that has <table>, <key>, <owner> and
-/// <expires> in their places.
-std::string with_names(std::string_view sql, const table_name& table,
-                       const lock_layout& names, char mark = '"');
-
-/// The table, for databases that can use `text` as a key.
-inline constexpr std::string_view create_locks_sql
-  = "create table if not exists <table> (\n"
-    "  <key> text not null primary key,\n"
-    "  <owner> text not null,\n"
-    "  <expires> bigint not null)";
+/// The statements for a table of locks.
+sql_text lock_sql(dialect kind, const table_name& table,
+                  const lock_layout& names);
 
 /// A source of plain locks. `create` runs `statements` if the table is missing.
 source_parts lock_source(const table_options& options,
@@ -65,6 +57,9 @@ enum class lock_verb : std::uint8_t {
   /// ago.
   sweep,
 };
+
+/// The call of the statement for `verb`.
+std::string_view statement_of(lock_verb verb);
 
 struct lock_call {
   std::string name;

@@ -87,7 +87,8 @@ void mysql_rows::deleter::operator()(st_mysql_res* ptr) const noexcept {
 }
 
 mysql_rows::mysql_rows(st_mysql_res* res) : res_(res) {
-  // nop
+  for (auto i = 0; auto* field = mysql_fetch_field(res); ++i)
+    positions_.add(field->name, i);
 }
 
 bool mysql_rows::next() {
@@ -102,21 +103,21 @@ std::uint64_t mysql_rows::size() const noexcept {
   return res_ ? mysql_num_rows(res_.get()) : 0;
 }
 
-bool mysql_rows::is_null(unsigned column) const noexcept {
-  return row_[column] == nullptr;
+bool mysql_rows::is_null(column name) const noexcept {
+  return positions_[name] < 0 || row_[positions_[name]] == nullptr;
 }
 
-std::int64_t mysql_rows::integer(unsigned column) const noexcept {
+std::int64_t mysql_rows::integer(column name) const noexcept {
   std::int64_t result = 0;
-  auto text = bytes(column);
+  auto text = bytes(name);
   std::from_chars(text.data(), text.data() + text.size(), result);
   return result;
 }
 
-std::string_view mysql_rows::bytes(unsigned column) const noexcept {
-  if (is_null(column))
+std::string_view mysql_rows::bytes(column name) const noexcept {
+  if (is_null(name))
     return {};
-  return {row_[column], lengths_[column]};
+  return {row_[positions_[name]], lengths_[positions_[name]]};
 }
 
 /// A SOCI session whose connection is ours to use.
@@ -300,12 +301,12 @@ mysql_reply mysql_connection::look_at_server(limit_clock::time_point end,
   is_galera_ = false;
   version_.clear();
   while (result.ok() && result.rows().next()) {
-    auto name = result.rows().bytes(0);
-    std::string value{result.rows().bytes(1)};
+    auto name = result.rows().bytes("Variable_name");
+    std::string value{result.rows().bytes("Value")};
     if (name == "version") {
       version_ = value;
     } else if (name == "max_allowed_packet") {
-      max_packet_ = static_cast<std::uint64_t>(result.rows().integer(1));
+      max_packet_ = static_cast<std::uint64_t>(result.rows().integer("Value"));
     } else if (name == "max_statement_time") {
       auto thousandths = std::to_string(limit.count() % 1000 + 1000).substr(1);
       limits += ", max_statement_time = " + std::to_string(limit.count() / 1000)

@@ -3,6 +3,7 @@
 
 #include "leasehold/session/server_io.hpp"
 #include "leasehold/session/session_opener.hpp"
+#include "leasehold/sql/columns.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -29,18 +30,18 @@ public:
 
   std::uint64_t size() const noexcept;
 
-  bool is_null(unsigned column) const noexcept;
+  bool is_null(column name) const noexcept;
 
   /// 0 for null.
-  std::int64_t integer(unsigned column) const noexcept;
+  std::int64_t integer(column name) const noexcept;
 
   /// Times are stored as microseconds since the Unix epoch.
-  std::int64_t timestamp(unsigned column) const noexcept {
-    return integer(column);
+  std::int64_t timestamp(column name) const noexcept {
+    return integer(name);
   }
 
   /// Empty for null.
-  std::string_view bytes(unsigned column) const noexcept;
+  std::string_view bytes(column name) const noexcept;
 
 private:
   struct deleter {
@@ -48,6 +49,7 @@ private:
   };
 
   std::unique_ptr<st_mysql_res, deleter> res_;
+  column_positions positions_;
   char** row_ = nullptr;
   unsigned long* lengths_ = nullptr;
 };
@@ -67,6 +69,12 @@ struct mysql_reply : server_reply {
   /// The last result; only where a statement of the packet has one.
   mysql_rows& rows() {
     return results.back();
+  }
+
+  /// The only row of the first result.
+  const mysql_rows& first_row() {
+    results.front().next();
+    return results.front();
   }
 };
 

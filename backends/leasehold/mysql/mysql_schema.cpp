@@ -11,12 +11,7 @@
 
 namespace leasehold::internal {
 
-extern const std::string_view mysql_schema;
-
 namespace {
-
-// All processes that apply a schema agree on this name.
-constexpr std::string_view apply_lock = "leasehold schema";
 
 constexpr std::array<expected_column, 13> lease_columns{{
   {"work_id", "varbinary(512)"},
@@ -39,19 +34,14 @@ constexpr std::array<expected_column, 2> counter_columns{{
   {"last_number", "bigint"},
 }};
 
-/// As SQL. Names contain neither quotes nor backslashes.
-std::string database_of(const table_name& table) {
-  return table.schema.empty() ? "database()" : "'" + table.schema + "'";
-}
-
 /// Compares a database with what the store needs.
 class schema_check {
 public:
   schema_check(mysql_connection& connection, const mysql_options& options,
                limit_clock::time_point end)
-    : connection_(connection), options_(options), end_(end),
-      report_(options), counter_{options.table.schema,
-                                 options.table.sequence_base()} {
+    : connection_(connection), options_(options), end_(end), report_(options),
+      sql_(schema_sql(dialect::mysql, options.table)),
+      counter_{options.table.schema, options.table.sequence_base()} {
     // nop
   }
 
@@ -61,8 +51,10 @@ public:
       check_table(counter_, counter_columns);
     if (report_.is_clean())
       check_counter();
-    if (report_.is_clean())
-      check_privileges();
+    if (report_.is_clean()) {
+      check_privileges(options_.table, "check_table_privileges");
+      check_privileges(counter_, "check_counter_privileges");
+    }
     return report_;
   }
 
@@ -76,31 +68,22 @@ private:
   /// The first column is the key. Returns whether the server answered.
   bool check_table(const table_name& table,
                    std::span<const expected_column> expected) {
-    auto where = " where c.table_schema = " + database_of(table)
-                 + " and c.table_name = '" + table.base + "'";
     auto res = connection_.run(
-      "select c.column_name, lower(c.column_type), c.column_key, t.engine,"
-      " (select count(*) from information_schema.statistics s"
-      "  where s.table_schema = c.table_schema"
-      "  and s.table_name = c.table_name and s.index_name = 'PRIMARY')"
-      " from information_schema.columns c join information_schema.tables t"
-      " on t.table_schema = c.table_schema and t.table_name = c.table_name"
-        + where,
-      end_);
+      sql_.render("check_columns", {{"checked_table", table.base}}), end_);
     if (!succeeded(res))
       return false;
     found_columns found;
     std::string engine = "InnoDB";
     for (auto& row = res.rows(); row.next();) {
-      auto& [type, flaw] = found[std::string{row.bytes(0)}];
-      type = row.bytes(1);
+      auto& [type, flaw] = found[std::string{row.bytes("name")}];
+      type = row.bytes("type");
       // Older servers add a display width.
       if (auto pos = type.find("int("); pos != std::string::npos)
         type.erase(pos + 3, type.find(')') - pos - 2);
-      if (row.bytes(0) == expected.front().name
-          && (row.bytes(2) != "PRI" || row.integer(4) != 1))
+      if (row.bytes("name") == expected.front().name
+          && row.integer("is_key") == 0)
         flaw = "is not the key";
-      engine = row.bytes(3);
+      engine = row.bytes("engine");
     }
     if (engine != "InnoDB")
       report_.add_difference("table " + table.plain() + " uses " + engine
@@ -111,55 +94,36 @@ private:
     return true;
   }
 
-  /// Reads counter and tokens in one statement, and so from one snapshot.
   void check_counter() {
-    auto highest = [this](const char* comparison) {
-      return ", (select coalesce(max(fencing_token), 0) from "
-             + options_.table.quoted(mysql_quote) + " where fencing_token "
-             + comparison + std::to_string(implausible_token) + ")";
-    };
-    auto res = connection_.run(
-      "select (select last_number from " + counter_.quoted(mysql_quote)
-        + " where id = 1)" + highest("< ") + highest(">= "),
-      end_);
+    auto res = connection_.run(sql_.render("check_counter"), end_);
     if (!succeeded(res))
       return;
-    auto& row = res.rows();
-    row.next();
-    if (row.is_null(0))
-      report_.add_difference("table " + counter_.plain() + " has no row");
-    else if (row.integer(0) < row.integer(1))
-      report_.add_counter_behind("table " + counter_.plain(), row.bytes(1),
-                                 true);
-    else if (row.integer(0) < row.integer(2))
-      report_.add_implausible_token(row.bytes(2));
+    auto& row = res.first_row();
+    auto counter = "table " + counter_.plain();
+    if (row.is_null("last_number"))
+      report_.add_difference(counter + " has no row");
+    else if (row.integer("last_number") < row.integer("highest"))
+      report_.add_counter_behind(counter, row.bytes("highest"), true);
+    else if (row.integer("last_number") < row.integer("implausible"))
+      report_.add_implausible_token(row.bytes("implausible"));
   }
 
-  /// No query covers all sources of privileges, so this runs statements that
-  /// match no row.
-  void check_privileges() {
-    auto probe = [this](const table_name& table, std::string_view sql) {
-      auto res = connection_.run(
-        substitute(sql, {{"<table>", table.quoted(mysql_quote)}}), end_);
+  void check_privileges(const table_name& table, std::string_view call) {
+    for (auto& stmt : sql_.render_all(call)) {
+      auto res = connection_.run(stmt, end_);
       if (res.state == mysql_reply::status::lost)
         succeeded(res);
       else if (res.number == 1142 || res.number == 1143)
         report_.add_denial("table " + table.plain() + ": this user may not "
-                           + std::string{sql.substr(0, sql.find(' '))});
-    };
-    probe(options_.table,
-          "insert into <table> (work_id, holder_id, fencing_token, expires_at,"
-          " acquired_at, updated_at) select '', '', 0, 0, 0, 0 from dual"
-          " where false");
-    probe(options_.table, "update <table> set fencing_token = 0 where false");
-    probe(options_.table, "delete from <table> where false");
-    probe(counter_, "update <table> set last_number = 0 where false");
+                           + stmt.substr(0, stmt.find(' ')));
+    }
   }
 
   mysql_connection& connection_;
   const mysql_options& options_;
   limit_clock::time_point end_;
   schema_report report_;
+  const sql_text sql_;
   const table_name counter_;
 };
 
@@ -173,9 +137,9 @@ failure add_details(mysql_connection& connection, const mysql_options& options,
   // attempts are as short as the server allows, with pauses.
   constexpr auto pause = std::chrono::seconds{1};
   auto sql = "set session lock_wait_timeout = 1; alter table "
-             + options.table.quoted(mysql_quote);
-  for (auto& column : report.additions())
-    sql.append(" add column ").append(column).append(",");
+             + options.table.quoted(quote_of(dialect::mysql));
+  for (auto& addition : report.additions())
+    sql.append(" add column ").append(addition).append(",");
   sql.pop_back();
   for (;;) {
     auto res = connection.run(sql, end);
@@ -202,27 +166,17 @@ failure upgrade(mysql_connection& connection, const mysql_options& options,
         why.also != ec::none)
       return why;
   auto& table = options.table;
-  auto all = routine_statements(dialect::mysql, table);
-  auto res = connection.run(
-    "select instr(routine_definition, '" + std::string{alone_text}
-      + "') = 0"
-        " from information_schema.routines where routine_schema = "
-      + database_of(table) + " and routine_name in ('"
-      + named_after(table, "checkpoint").base + "', '"
-      + named_after(table, "verify").base + "')",
-    end);
+  auto sql = schema_sql(dialect::mysql, table);
+  auto res = connection.run(sql.render("check_routines"), end);
   // MySQL could only drop them, with their grants, and calls would fail.
   auto replaces = false;
   if (res.ok() && connection.version().find("MariaDB") != std::string::npos)
     while (res.rows().next())
-      replaces = replaces || res.rows().integer(0) != 0;
+      replaces = replaces || res.rows().integer("is_outdated") != 0;
+  auto all = routine_statements(sql, replaces);
   if (res.ok() && res.rows().size() == all.size() && !replaces)
     return {};
   for (auto& stmt : all) {
-    if (replaces)
-      stmt
-        = substitute(stmt, {{"create procedure", "create or replace procedure"},
-                            {"/*M! if not exists */", ""}});
     res = connection.run(stmt, end);
     // A user without rights to procedures does not see that they exist.
     if (is_denied(res) && !is_old && !are_new)
@@ -252,10 +206,8 @@ mysql_reply check_version(mysql_connection& connection,
                   : std::array{8, 0, 21};
   if (!result.ok() || !is_known || number >= needed)
     return result;
-  // Some only warn here, but would fail in an update.
-  result = connection.run("select unhex(j.o) from json_table('[null]', '$[*]'"
-                          " columns (o varchar(9) path '$')) j; show warnings",
-                          end);
+  result = connection.run(
+    sql_text{dialect::mysql, {}}.render("check_json_table"), end);
   if (result.state == mysql_reply::status::lost
       || (result.ok() && result.rows().size() == 0))
     return result;
@@ -266,10 +218,6 @@ mysql_reply check_version(mysql_connection& connection,
                      "MariaDB 10.6 or later; plain locks (?layout=locks) do "
                      "not";
   return result;
-}
-
-std::vector<std::string> mysql_schema_statements(const table_name& table) {
-  return schema_statements(mysql_schema, table, mysql_quote);
 }
 
 failure check_mysql_schema(const mysql_options& options) {
@@ -290,17 +238,18 @@ failure apply_mysql_schema(mysql_options options) {
     return found;
   auto seconds = std::chrono::duration_cast<std::chrono::seconds>(
     options.connection.timeout * 7 / 10);
-  auto locked
-    = connection.run("select get_lock('" + std::string{apply_lock} + "', "
-                       + std::to_string(seconds.count()) + ")",
-                     end);
+  auto sql = schema_sql(dialect::mysql, options.table);
+  auto locked = connection.run(
+    sql.render("lock_schema", {{"seconds", std::to_string(seconds.count())}}),
+    end);
   if (locked.state == mysql_reply::status::lost)
     return explain_fault(locked, options, false).why;
   // A cluster may forbid the lock. Concurrent callers then repeat each other.
-  if (locked.ok() && (!locked.rows().next() || locked.rows().integer(0) != 1))
+  if (locked.ok()
+      && (!locked.rows().next() || locked.rows().integer("answer") != 1))
     return {ec::unavailable, ec::none,
             "MySQL: another process has been changing the schema for too long"};
-  for (auto& step : mysql_schema_statements(options.table)) {
+  for (auto& step : sql.render_all("create_tables")) {
     auto res = call_deadline{end}.run(
       [&] { return connection.run(step, end); },
       [&](auto& refusal) {
@@ -319,8 +268,7 @@ failure apply_mysql_schema(mysql_options options) {
     }
   }
   if (locked.ok())
-    connection.run("select release_lock('" + std::string{apply_lock} + "')",
-                   end);
+    connection.run(sql.render("unlock_schema"), end);
   auto after = schema_check{connection, options, end}.run();
   return after.is_clean() ? upgrade(connection, options, after, true, end)
                           : after.result_after_apply();

@@ -103,8 +103,7 @@ source_parts configure_mysql(const std::string& text,
           [options] { return make_mysql_store(options); },
           [options] { return check_mysql_schema(options); },
           [options] { return apply_mysql_schema(options); },
-          with_routines(mysql_schema_statements(options.table), dialect::mysql,
-                        options.table)};
+          schema_statements(dialect::mysql, options.table)};
 }
 
 std::string libmariadb_version() {

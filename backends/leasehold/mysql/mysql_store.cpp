@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/mysql/mysql_store.hpp"
 
-#include "leasehold/mysql/mysql_sql.hpp"
 #include "leasehold/sql/batch_store.hpp"
 #include "leasehold/support/text.hpp"
 
@@ -59,22 +58,20 @@ private:
   std::string text_;
 };
 
-/// Moves to the row that starts most replies: the time, and in some
-/// @@read_only.
-const mysql_rows& header_of(mysql_reply& res) {
-  res.results.front().next();
-  return res.results.front();
-}
-
-/// Only administrators may ask whether a server replicates, so a read-only one
-/// counts as a replica.
-bool is_replica(const mysql_rows& header) {
-  auto read_only = header.bytes(1);
-  return read_only != "0" && read_only != "OFF";
+bool is_replica(const mysql_rows& row) {
+  return row.bytes("is_replica") != "0" && row.bytes("is_replica") != "OFF";
 }
 
 std::size_t index_at(const mysql_rows& row) {
-  return static_cast<std::size_t>(row.integer(0));
+  return static_cast<std::size_t>(row.integer("ord"));
+}
+
+/// The position of the commit among the statements of a packet.
+std::optional<std::size_t> find_commit(std::string_view packet) {
+  auto pos = packet.find("\ncommit;");
+  if (pos == std::string_view::npos)
+    return std::nullopt;
+  return std::ranges::count(packet.substr(0, pos), ';');
 }
 
 class mysql_store : public batch_store {
@@ -83,7 +80,7 @@ public:
     : batch_store("MySQL", limits, options.connection.timeout,
                   options.max_state_bytes),
       options_(options), connection_(options.connection),
-      sql_(options, format_) {
+      sql_(lease_sql(dialect::mysql, options, format_)) {
     // nop
   }
 
@@ -106,38 +103,40 @@ private:
     if (!result.ok())
       return result;
     checked_session_ = connection_.sessions();
-    auto send = [&](const mysql_packet& sql) {
-      return connection_.run(replace_all(sql.text, "<number>", issued()), end);
+    auto send = [&](std::string_view call) {
+      return connection_.run(sql_.render(call, {{"token", issued()}}), end);
     };
     // If this fails, the first claim will report it.
     if (options_.issued.get() != 0)
-      if (auto found = send(sql_.behind); found.ok() && found.rows().size() > 0)
-        send(sql_.catch_up);
+      if (auto found = send("is_behind"); found.ok() && found.rows().size() > 0)
+        send("catch_up");
     return result;
   }
 
-  /// The packet finds `state` in @lh_state.
-  mysql_reply run(const mysql_packet& sql, substitutions values,
+  /// Sends a statement of backends/sql/mysql, which finds `state` in @lh_state.
+  mysql_reply run(std::string_view call, substitutions values,
                   const std::string* state = nullptr) {
+    packet_.clear();
     if (auto res = deadline_.run([this] { return start_session(); }); !res.ok())
       return res;
     return deadline_.run(
       [&] {
-        return connection_.run(substitute(sql.text, values), deadline_.end(),
-                               state);
+        packet_ = sql_.render(call, values);
+        return connection_.run(packet_, deadline_.end(), state);
       },
-      [&](const mysql_reply& res) { return recover(res, sql); });
+      [this](const mysql_reply& res) { return recover(res); });
   }
 
   /// Ends the transaction of a refused packet. Returns whether to send it
   /// again.
-  bool recover(const mysql_reply& res, const mysql_packet& sql) {
-    auto fault = fault_of(res, sql);
+  bool recover(const mysql_reply& res) {
+    auto fault = fault_of(res);
     if (fault.reconnect
-        || (sql.commit && !connection_.run("rollback", deadline_.end()).ok()))
+        || (find_commit(packet_)
+            && !connection_.run("rollback", deadline_.end()).ok()))
       connection_.drop();
     if (res.number == 1054 && format_.note_missing(res.message)) {
-      sql_ = {options_, format_}; // also changes `sql`
+      sql_ = lease_sql(dialect::mysql, options_, format_);
       return true;
     }
     if (!fault.retry || (fault.locked_row && can_isolate_))
@@ -149,12 +148,17 @@ private:
   }
 
   void look_for_upgrade() override {
-    auto had_details = format_.has_details;
-    format_.has_details = had_details || run(sql_.probe_details, {}).ok();
+    auto has_all = [this](const std::vector<expected_column>& wanted) {
+      std::string names;
+      for (auto& each : wanted)
+        names.append(names.empty() ? "" : ", ").append(each.name);
+      return run("has_columns", {{"columns", names}}).ok();
+    };
+    format_.has_details
+      = format_.has_details || has_all(detail_columns(dialect::mysql));
     format_.has_history
-      = format_.has_details && run(sql_.probe_history, {}).ok();
-    if (format_.has_details != had_details || format_.has_history)
-      sql_ = {options_, format_};
+      = format_.has_details && has_all(history_columns(dialect::mysql));
+    sql_ = lease_sql(dialect::mysql, options_, format_);
   }
 
   failure outdated() const override {
@@ -168,17 +172,18 @@ private:
     return rows.finish();
   }
 
-  statement_fault fault_of(const mysql_reply& res,
-                           const mysql_packet& sql) const {
+  /// For the reply to the last packet.
+  statement_fault fault_of(const mysql_reply& res) const {
     auto fault = explain_fault(res, options_, false);
-    if (!sql.commit)
+    auto commit = find_commit(packet_);
+    if (!commit)
       return fault;
     // Nothing takes effect before the commit. A commit that asks for a retry,
     // as on a cluster, was rolled back.
-    auto uncertain = res.state == mysql_reply::status::lost
-                       ? res.sent
-                       : res.position > *sql.commit
-                           || (res.position == *sql.commit && !fault.retry);
+    auto uncertain
+      = res.state == mysql_reply::status::lost
+          ? res.sent
+          : res.position > *commit || (res.position == *commit && !fault.retry);
     return uncertain ? explain_fault(res, options_, true) : fault;
   }
 
@@ -207,9 +212,9 @@ private:
   }
 
   statement_fault read_pasts(const indexes& chunk) override {
-    auto res = run(sql_.pasts, {{"<rows>", work_id_rows(chunk)}});
+    auto res = run("past_runs", {{"rows", work_id_rows(chunk)}});
     if (!res.ok())
-      return fault_of(res, sql_.pasts);
+      return fault_of(res);
     for (auto& found = res.rows(); found.next();)
       decide_due(index_at(found), found);
     return {};
@@ -219,7 +224,7 @@ private:
   /// timeout can be set for one transaction, so this ends one that is overdue,
   /// if the user may.
   void refuse_open_transactions(const indexes& lapsed) {
-    auto res = run(sql_.transactions, {{"<rows>", work_id_rows(lapsed)}});
+    auto res = run("open_transactions", {{"rows", work_id_rows(lapsed)}});
     // The isolation level may still be pending.
     if (!res.ok())
       return connection_.drop();
@@ -232,12 +237,13 @@ private:
                   .ok();
     };
     for (auto& found = res.rows(); found.next();) {
-      if (found.integer(2) != 0 && end_connection(found.integer(1)))
+      if (found.integer("is_overdue") != 0
+          && end_connection(found.integer("connection_id")))
         continue;
       auto& result = results_[index_at(found)];
       result.code = ec::lease_held;
-      result.number = found.integer(3);
-      result.holder_id = found.bytes(4);
+      result.number = found.integer("fencing_token");
+      result.holder_id = found.bytes("holder_id");
       result.expires_us = result.now_us + open_transaction_us;
     }
   }
@@ -249,31 +255,28 @@ private:
     constexpr int released = 2;
     constexpr int expired = 3;
     indexes lapsed;
-    auto res = run(sql_.look, {{"<rows>", acquire_rows(chunk)}});
+    auto res = run("look", {{"rows", acquire_rows(chunk)}});
     if (!res.ok())
-      return fault_of(res, sql_.look);
-    auto now = header_of(res).integer(0);
+      return fault_of(res);
+    auto now = res.first_row().integer("now");
     for (auto i : chunk)
       results_[i].now_us = now;
     for (auto& found = res.rows(); found.next();) {
-      if (found.integer(1) == expired)
+      if (found.integer("answer") == expired)
         lapsed.push_back(index_at(found));
-      if (found.integer(1) >= released)
+      if (found.integer("answer") >= released)
         continue;
       auto& result = results_[index_at(found)];
-      result.now_us = found.integer(8);
-      result.number = found.integer(2);
-      result.expires_us = found.integer(3);
-      if (found.integer(1) == held) {
+      result.now_us = found.integer("now");
+      result.number = found.integer("fencing_token");
+      result.expires_us = found.integer("expires_at");
+      if (found.integer("answer") == held) {
         result.code = ec::lease_held;
-        result.holder_id = found.bytes(4);
+        result.holder_id = found.bytes("holder_id");
         continue;
       }
       repeats_.push_back(index_at(found));
-      result.previous.exit = exit_mode_from_store(found.bytes(5));
-      result.previous.holder_id = found.bytes(6);
-      result.previous.reason = reason_from_store(found.bytes(9));
-      if (found.integer(7) > 0)
+      if (!read_prior(found, result.previous))
         incomplete.push_back(index_at(found));
     }
     if (!lapsed.empty() && format_.has_details)
@@ -283,22 +286,21 @@ private:
   }
 
   statement_fault claim_vacant(const indexes& chunk, indexes& incomplete) {
-    auto res = run(sql_.claim,
-                   {{"<given>", issued()}, {"<rows>", acquire_rows(chunk)}});
+    auto res = run("claim",
+                   {{"highest_seen", issued()}, {"rows", acquire_rows(chunk)}});
     if (!res.ok())
-      return fault_of(res, sql_.claim);
+      return fault_of(res);
     for (auto& granted = res.rows(); granted.next();) {
       auto& result = results_[index_at(granted)];
-      result.now_us = granted.integer(1);
-      result.number = granted.integer(2);
+      result.now_us = granted.integer("now");
+      result.number = granted.integer("fencing_token");
       if (result.number < implausible_token)
         options_.issued.note(result.number);
-      result.expires_us = granted.integer(3);
-      result.free_since_us = granted.integer(8);
-      result.previous.reason = reason_from_store(granted.bytes(9));
+      result.expires_us = granted.integer("expires_at");
+      result.free_since_us = granted.integer("free_since");
       // The state is also omitted if the lease has already been taken over,
       // which fetching it will report.
-      if (!read_prior(granted, 4u, result.previous))
+      if (!read_prior(granted, result.previous))
         incomplete.push_back(index_at(granted));
     }
     return {};
@@ -313,44 +315,40 @@ private:
       case op_kind::checkpoint:
         return is_large(ops_[chunk.front()], limits)
                  ? large_checkpoint(chunk)
-                 : apply(sql_.checkpoint, chunk);
+                 : apply("checkpoint", chunk);
       case op_kind::release:
-        return apply(sql_.release, chunk);
+        return apply("release", chunk);
       case op_kind::fence:
-        return apply(sql_.fence, chunk);
+        return apply("fence", chunk);
       default:
-        return apply(sql_.forget, chunk);
+        return apply("forget", chunk);
     }
   }
 
   statement_fault renew(const indexes& chunk) {
     auto& first = ops_[chunk.front()];
     if (!are_alike(chunk))
-      return apply(sql_.renew, chunk);
-    std::string tokens = "(work_id, fencing_token) in (";
+      return apply("renew", chunk);
+    std::string tokens;
     for (auto i : chunk) {
-      tokens += "(x'";
+      tokens += tokens.empty() ? "(x'" : ",(x'";
       append_hex(tokens, ops_[i].work_id);
-      tokens.append("',").append(std::to_string(ops_[i].number)).append("),");
+      tokens.append("',").append(std::to_string(ops_[i].number)).append(")");
     }
-    tokens.back() = ')';
-    // MariaDB uses the index for several pairs, but not for a single one.
-    if (chunk.size() == 1)
-      tokens += " and work_id = x'" + to_hex(first.work_id) + '\'';
     auto res
-      = run(sql_.renew_alike, {{"<ttl>", std::to_string(first.ttl.count())},
-                               {"<holder>", to_hex(first.holder_id)},
-                               {"<tokens>", tokens}});
+      = run("renew_alike",
+            {{"ttl", std::to_string(first.ttl.count())},
+             {"holder", to_hex(first.holder_id)},
+             {"tokens", tokens},
+             {"only_work", chunk.size() == 1 ? to_hex(first.work_id) : ""}});
     if (!res.ok())
-      return fault_of(res, sql_.renew_alike);
-    auto& row = res.rows();
-    row.next();
-    auto now = row.integer(0);
-    auto found = static_cast<std::size_t>(row.integer(1));
+      return fault_of(res);
+    auto& row = res.first_row();
+    auto found = static_cast<std::size_t>(row.integer("found"));
     if (found == chunk.size())
-      confirm_renewals(chunk, now);
+      confirm_renewals(chunk, row.integer("now"));
     else
-      finish_renewals(chunk, found, apply(sql_.renew, chunk));
+      finish_renewals(chunk, found, apply("renew", chunk));
     return {};
   }
 
@@ -358,13 +356,13 @@ private:
     auto res
       = deadline_.run([this] { return connection_.connect(deadline_.end()); });
     if (!res.ok())
-      return fault_of(res, sql_.large_checkpoint);
+      return explain_fault(res, options_, false);
     auto& state = *ops_[chunk.front()].state;
     if (auto most = connection_.max_packet(); most != 0 && state.size() > most)
       return {{ec::state_too_large, ec::none,
                "the state is larger than the server's max_allowed_packet of "
                  + std::to_string(most) + " bytes; raise it, or store less"}};
-    return apply(sql_.large_checkpoint, chunk, &state);
+    return apply("checkpoint large", chunk, &state);
   }
 
   std::string change_rows(const indexes& chunk) const {
@@ -397,26 +395,26 @@ private:
     return rows.finish();
   }
 
-  statement_fault apply(const mysql_packet& sql, const indexes& chunk,
+  statement_fault apply(std::string_view call, const indexes& chunk,
                         const std::string* state = nullptr) {
     constexpr int expired = 1;
     constexpr int found_again = 2;
     constexpr int counter_behind = 3;
-    auto res = run(sql, {{"<given>", issued()}, {"<rows>", change_rows(chunk)}},
-                   state);
+    auto res = run(
+      call, {{"highest_seen", issued()}, {"rows", change_rows(chunk)}}, state);
     if (!res.ok())
-      return fault_of(res, sql);
-    assume_fenced(chunk, header_of(res).integer(0));
+      return fault_of(res);
+    assume_fenced(chunk, res.first_row().integer("now"));
     indexes kept;
     for (auto& found = res.rows(); found.next();) {
       auto i = index_at(found);
       results_[i].code
-        = found.integer(1) == expired ? ec::lease_expired : ec::none;
+        = found.integer("answer") == expired ? ec::lease_expired : ec::none;
       results_[i].number = ops_[i].number;
-      results_[i].expires_us = found.integer(2);
-      if (found.integer(1) == found_again)
+      results_[i].expires_us = found.integer("expires_at");
+      if (found.integer("answer") == found_again)
         repeats_.push_back(i);
-      if (found.integer(1) == counter_behind)
+      if (found.integer("answer") == counter_behind)
         kept.push_back(i);
     }
     if (!kept.empty())
@@ -430,16 +428,16 @@ private:
       add_token(rows, i);
       rows.add(ops_[i].kind == op_kind::release ? 1 : 0);
     }
-    auto res = run(sql_.rewrite, {{"<rows>", rows.finish()}});
+    auto res = run("rewrite", {{"rows", rows.finish()}});
     if (!res.ok())
-      return fault_of(res, sql_.rewrite);
-    found = static_cast<std::size_t>(header_of(res).integer(0));
+      return fault_of(res);
+    found = static_cast<std::size_t>(res.first_row().integer("found"));
     return {};
   }
 
   statement_fault annotate(const indexes& chunk) override {
-    auto res = run(sql_.annotate, {{"<rows>", change_rows(chunk)}});
-    return res.ok() ? statement_fault{} : fault_of(res, sql_.annotate);
+    auto res = run("annotate", {{"rows", change_rows(chunk)}});
+    return res.ok() ? statement_fault{} : fault_of(res);
   }
 
   /// Deletes rows whose tokens the counter had not reached.
@@ -447,24 +445,23 @@ private:
     std::int64_t most = 0;
     for (auto i : chunk)
       most = std::max(most, ops_[i].number);
-    auto res = run(sql_.catch_up, {{"<number>", std::to_string(most)}});
-    return res.ok() ? apply(sql_.forget, chunk) : fault_of(res, sql_.catch_up);
+    auto res = run("catch_up", {{"token", std::to_string(most)}});
+    return res.ok() ? apply("forget", chunk) : fault_of(res);
   }
 
   failure sweep_page(const sweep_query& query,
                      sweep_progress& progress) override {
-    auto res = run(sql_.sweep,
-                   {{"<start>", to_hex(progress.cursor)},
-                    {"<retention>", std::to_string(query.retention.count())},
-                    {"<expired>", query.include_expired ? "1" : "0"},
-                    {"<limit>", std::to_string(sweep_page_rows)}});
+    auto res
+      = run("sweep", {{"start", to_hex(progress.cursor)},
+                      {"retention", std::to_string(query.retention.count())},
+                      {"include_expired", query.include_expired ? "1" : "0"},
+                      {"limit", std::to_string(sweep_page_rows)}});
     if (!res.ok())
-      return fault_of(res, sql_.sweep).why;
-    auto& found = res.rows();
-    found.next();
-    progress.is_done = found.integer(0) < sweep_page_rows;
-    progress.deleted += static_cast<std::uint64_t>(found.integer(1));
-    progress.cursor = found.bytes(2);
+      return fault_of(res).why;
+    auto& found = res.first_row();
+    progress.is_done = found.integer("found") < sweep_page_rows;
+    progress.deleted += static_cast<std::uint64_t>(found.integer("deleted"));
+    progress.cursor = found.bytes("work_id");
     return {};
   }
 
@@ -475,28 +472,27 @@ private:
     for (auto i : chunk)
       add_token(rows, i);
     matches result;
-    auto res = run(sql_.read, {{"<inline>", std::to_string(inline_limit)},
-                               {"<rows>", rows.finish()}});
+    auto res = run("read", {{"state_limit", std::to_string(inline_limit)},
+                            {"rows", rows.finish()}});
     if (!res.ok()) {
-      result.fault = fault_of(res, sql_.read);
+      result.fault = fault_of(res);
       return result;
     }
-    auto& header = header_of(res);
-    result.now_us = header.integer(0);
+    auto& header = res.first_row();
+    result.now_us = header.integer("now");
     result.is_replica = is_replica(header);
     result.rows.reserve(chunk.size());
     for (auto& found = res.rows(); found.next();) {
       auto& row = result.rows.emplace_back();
       row.index = index_at(found);
-      row.expires_us = found.integer(1);
-      row.is_complete = read_prior(found, 2u, row.previous);
-      row.previous.reason = reason_from_store(found.bytes(6));
+      row.expires_us = found.integer("expires_at");
+      row.is_complete = read_prior(found, row.previous);
     }
     return result;
   }
 
   std::optional<indexes> find_locked(const indexes& chunk) override {
-    auto res = run(sql_.locked, {{"<rows>", work_id_rows(chunk)}});
+    auto res = run("locked", {{"rows", work_id_rows(chunk)}});
     if (!res.ok())
       return std::nullopt;
     indexes locked;
@@ -515,32 +511,29 @@ private:
   listing list_page(const list_query& query, const std::string& from,
                     bool inclusive, std::size_t limit,
                     std::int64_t inline_limit) override {
-    auto state = inline_limit == no_states
-                   ? "null"
-                   : "if(checkpoint_bytes <= " + std::to_string(inline_limit)
-                       + ", checkpoint, null)";
-    auto& sql = sql_.list[extras_of(query)];
-    auto res = run(sql, {{"<prefix>", to_hex(start_of(query))},
-                         {"<compare>", inclusive ? ">=" : ">"},
-                         {"<start>", to_hex(from)},
-                         {"<limit>", std::to_string(limit)},
-                         {"<state>", state}});
+    auto state_limit
+      = inline_limit == no_states ? "" : std::to_string(inline_limit);
+    auto res = run(list_call(query), {{"prefix", to_hex(start_of(query))},
+                                      {"comparison", inclusive ? ">=" : ">"},
+                                      {"start", to_hex(from)},
+                                      {"limit", std::to_string(limit)},
+                                      {"state_limit", state_limit}});
     if (!res.ok())
-      return result_of<listing>(fault_of(res, sql).why);
+      return result_of<listing>(fault_of(res).why);
     listing result;
-    auto& header = header_of(res);
-    result.now_us = header.integer(0);
+    auto& header = res.first_row();
+    result.now_us = header.integer("now");
     result.is_replica = is_replica(header);
-    while (res.rows().next()) {
-      result.rows.push_back(read_row(res.rows(), 0u));
-      read_extras(res.rows(), 11u, query, result.rows.back());
-    }
+    while (res.rows().next())
+      result.rows.push_back(read_row(res.rows(), query));
     return result;
   }
 
   const mysql_options options_;
   mysql_connection connection_;
-  mysql_packets sql_;
+  sql_text sql_;
+  /// The last one that `run` has sent.
+  std::string packet_;
   std::size_t checked_session_ = 0;
 };
 

@@ -10,11 +10,8 @@
 #include "leasehold/url/drivers.hpp"
 
 #include <string>
-#include <vector>
 
 namespace leasehold::internal {
-
-inline constexpr char mysql_quote = quote_of(dialect::mysql);
 
 struct mysql_options : table_options {
   mysql_connection_options connection;
@@ -22,8 +19,6 @@ struct mysql_options : table_options {
 };
 
 backend::store_ptr make_mysql_store(const mysql_options& options);
-
-std::vector<std::string> mysql_schema_statements(const table_name& table);
 
 /// Connects, and refuses a server that is too old for leases.
 mysql_reply check_version(mysql_connection& connection,

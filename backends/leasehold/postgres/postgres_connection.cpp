@@ -21,29 +21,32 @@ std::string field(const PGresult* res, int code) {
 
 } // namespace
 
-std::int64_t result_view::integer(int row, int column) const noexcept {
-  return read_integer(PQgetvalue(res_, row, column),
-                      static_cast<std::size_t>(PQgetlength(res_, row, column)));
+postgres_rows::postgres_rows(const PGresult* res) noexcept
+  : res_(res), size_(PQntuples(res)) {
+  for (auto i = PQnfields(res); i-- > 0;)
+    positions_.add(PQfname(res, i), i);
 }
 
-std::int64_t result_view::timestamp(int row, int column) const noexcept {
-  return is_null(row, column)
-           ? 0
-           : within_calendar(read_timestamp(PQgetvalue(res_, row, column)));
+bool postgres_rows::is_null(column name) const noexcept {
+  return positions_[name] < 0 || PQgetisnull(res_, row_, positions_[name]) != 0;
 }
 
-std::string_view result_view::bytes(int row, int column) const noexcept {
-  return {PQgetvalue(res_, row, column),
-          static_cast<std::size_t>(PQgetlength(res_, row, column))};
+std::int64_t postgres_rows::integer(column name) const noexcept {
+  auto value = bytes(name);
+  return read_integer(value.data(), value.size());
 }
 
-std::string oid_of(const table_name& table) {
-  // Names hold neither quotes nor backslashes.
-  return table.schema.empty()
-           ? "to_regclass('" + table.quoted() + "')::oid"
-           : "(select c.oid from pg_class c join pg_namespace n"
-             " on n.oid = c.relnamespace where n.nspname = '"
-               + table.schema + "' and c.relname = '" + table.base + "')";
+std::int64_t postgres_rows::timestamp(column name) const noexcept {
+  auto value = bytes(name);
+  return value.empty() ? 0 : within_calendar(read_timestamp(value.data()));
+}
+
+std::string_view postgres_rows::bytes(column name) const noexcept {
+  auto pos = positions_[name];
+  if (pos < 0)
+    return {};
+  return {PQgetvalue(res_, row_, pos),
+          static_cast<std::size_t>(PQgetlength(res_, row_, pos))};
 }
 
 postgres_connection::postgres_connection(connection_options options)
@@ -202,39 +205,30 @@ reply postgres_connection::begin_call(limit_clock::time_point end) {
 // users, with a setting that older programs leave alone. Row level security
 // without a policy hides all rows and says nothing.
 reply postgres_connection::look_at_server(limit_clock::time_point end) {
-  auto sql
-    = "select pg_backend_pid(), current_setting('fsync', true),"
-      " current_setting('leasehold.durability', true),"
-      " (select quote_ident(current_user) from (select "
-      + oid_of(options_.table)
-      + " as oid) t where row_security_active(t.oid) and exists (select"
-        "  from unnest('{r,a,w,d}'::\"char\"[]) as x(command)"
-        "  where not exists (select from pg_policy p where p.polrelid = t.oid"
-        "   and p.polpermissive and p.polcmd in ('*', x.command)"
-        "   and exists (select from unnest(p.polroles) r"
-        "    where r = 0 or pg_has_role(r, 'usage')))))";
-  auto result = exchange(sql, end);
+  auto result = exchange(
+    sql_text{dialect::postgres, options_.table}.render("server"), end);
   if (!result.ok())
     return result;
-  result_view found{result.result.get()};
-  is_pooled_ = found.bytes(0, 0) != std::to_string(PQbackendPID(conn()));
-  if (options_.durable && found.bytes(0, 1) == "off"
-      && found.bytes(0, 2) != "none")
+  auto found = result.first_row();
+  is_pooled_ = found.bytes("pid") != std::to_string(PQbackendPID(conn()));
+  if (options_.durable && found.bytes("fsync") == "off"
+      && found.bytes("durability") != "none")
     return refuse(
       unfit_state,
       "the server has fsync = off: if its machine crashes, it loses leases "
       "and issues the same token twice; run `alter system set "
       "fsync = on` and `select pg_reload_conf()` on it, or accept that with "
       "?durability=none in the URL");
-  if (!found.is_null(0, 3)) {
+  if (!found.is_null("denied_user")) {
     auto table = options_.table.quoted();
-    return refuse(
-      hidden_state,
-      "row level security hides the rows of table " + options_.table.plain()
-        + " from this user; run `alter table " + table
-        + " disable row level security` as its owner, or `create "
-          "policy leasehold on "
-        + table + " to " + std::string{found.bytes(0, 3)} + " using (true)`");
+    return refuse(hidden_state,
+                  "row level security hides the rows of table "
+                    + options_.table.plain()
+                    + " from this user; run `alter table " + table
+                    + " disable row level security` as its owner, or `create "
+                      "policy leasehold on "
+                    + table + " to " + std::string{found.bytes("denied_user")}
+                    + " using (true)`");
   }
   return result;
 }

@@ -4,7 +4,7 @@
 #include "leasehold/postgres/binary.hpp"
 #include "leasehold/session/server_io.hpp"
 #include "leasehold/session/session_opener.hpp"
-#include "leasehold/sql/schema.hpp"
+#include "leasehold/sql/columns.hpp"
 
 #include <libpq-fe.h>
 
@@ -75,11 +75,54 @@ private:
   bool is_single_ = false;
 };
 
-/// How a statement went.
+/// A cursor on the rows of a result, which must outlive it.
+class postgres_rows {
+public:
+  /// Null counts as a result without rows.
+  explicit postgres_rows(const PGresult* res) noexcept;
+
+  /// Moves to the next row, or to the first; false at the end.
+  bool next() noexcept {
+    return ++row_ < size_;
+  }
+
+  std::size_t size() const noexcept {
+    return static_cast<std::size_t>(size_);
+  }
+
+  bool is_null(column name) const noexcept;
+
+  /// A binary integer of any width; 0 for null.
+  std::int64_t integer(column name) const noexcept;
+
+  /// Microseconds since the Unix epoch; 0 for null.
+  std::int64_t timestamp(column name) const noexcept;
+
+  /// Empty for null.
+  std::string_view bytes(column name) const noexcept;
+
+private:
+  const PGresult* res_;
+  int size_;
+  int row_ = -1;
+  column_positions positions_;
+};
+
+/// The server's response to a statement.
 struct reply : server_reply {
   result_ptr result;
 
   std::string sqlstate;
+
+  postgres_rows rows() const noexcept {
+    return postgres_rows{result.get()};
+  }
+
+  postgres_rows first_row() const noexcept {
+    auto row = rows();
+    row.next();
+    return row;
+  }
 };
 
 /// Stands in place of an SQLSTATE where the server works, but would lose
@@ -88,59 +131,6 @@ inline constexpr std::string_view unfit_state = "unfit";
 
 /// The same where it hides our rows.
 inline constexpr std::string_view hidden_state = "hidden";
-
-/// SQL for the OID of a table, or null; needs no rights to it or its schema.
-std::string oid_of(const table_name& table);
-
-/// Typed access to the rows of a binary result.
-class result_view {
-public:
-  explicit result_view(const PGresult* res) : res_(res) {
-    // nop
-  }
-
-  int rows() const noexcept {
-    return PQntuples(res_);
-  }
-
-  bool is_null(int row, int column) const noexcept {
-    return PQgetisnull(res_, row, column) != 0;
-  }
-
-  /// An integer of any width; 0 for null.
-  std::int64_t integer(int row, int column) const noexcept;
-
-  /// Microseconds since the Unix epoch.
-  std::int64_t timestamp(int row, int column) const noexcept;
-
-  /// Empty for null.
-  std::string_view bytes(int row, int column) const noexcept;
-
-private:
-  const PGresult* res_;
-};
-
-/// One row of a result.
-struct result_row {
-  result_view view;
-  int row;
-
-  bool is_null(int column) const {
-    return view.is_null(row, column);
-  }
-
-  std::int64_t integer(int column) const {
-    return view.integer(row, column);
-  }
-
-  std::int64_t timestamp(int column) const {
-    return view.timestamp(row, column);
-  }
-
-  std::string_view bytes(int column) const {
-    return view.bytes(row, column);
-  }
-};
 
 struct connection_options {
   /// As libpq takes it.

@@ -279,8 +279,11 @@ function run.checkpoint(key, expires, exit, owner, ttl, sequence, state)
   return store(key, later(expires, ttl), '', owner)
 end
 
-function run.renew(key, expires, exit, owner)
-  return {'expired', owner, expires}
+function run.renew(key, expires, exit, owner, ttl)
+  if exit ~= '' or tonumber(expires) <= now then
+    return {'expired', owner, expires}
+  end
+  return store(key, later(expires, ttl), '', owner)
 end
 
 function run.release(key, expires, exit, owner, mode, again, reason, note)
@@ -331,14 +334,6 @@ function run.fence(key, expires, exit, owner, ttl, why)
   return store(key, text(math.min(expires, now + ttl)), '', owner)
 end
 
--- The fast path for a renewal that succeeds; nil otherwise.
-local function renew(key, who, ttl)
-  local expires, owner = string.match(records[key] or '', '^(%d+) %d+  (.*)$')
-  if owner == who and tonumber(expires) > now then
-    return store(key, later(expires, ttl), '', owner)
-  end
-end
-
 local function apply(key, kind, who, ...)
   local expires, updated, exit, owner = parts(records[key])
   if records[key] and not expires then return {'damaged'} end
@@ -355,11 +350,7 @@ local words = {acquire = 6, read = 2, checkpoint = 5, renew = 3, release = 6,
 local first = 3
 for i = 4, #KEYS do
   local last = first + words[ARGV[first]] - 1
-  local done, result = true, ARGV[first] == 'renew'
-    and renew(KEYS[i], ARGV[first + 1], ARGV[first + 2])
-  if not result then
-    done, result = pcall(apply, KEYS[i], unpack(ARGV, first, last))
-  end
+  local done, result = pcall(apply, KEYS[i], unpack(ARGV, first, last))
   out[i - 2] = done and result or failure(result, KEYS[i])
   first = last + 1
 end
@@ -377,27 +368,33 @@ end
 return out
 )";
 
-// The fast path for renewals with one ttl. It renews all of them, or none if
-// any needs a decision, which execute_lua then makes. KEYS: the last token, the
-// records. ARGV from 2: the ttl, the leases, then what each record must end
-// with. Replies with the time and, if it renewed them, their expiry.
+// The fast path for renewals. It renews all of them, or none if any needs a
+// decision, which execute_lua then makes. KEYS: the last token, the records.
+// ARGV from 2: "COUNT:TTL " for each group of leases, with the longest ttl
+// last; the leases; then the expected end of each record. Replies with the time
+// and, if it renewed them, 1.
 constexpr std::string_view renew_lua = R"(
 local refused, full = refusal(KEYS[1])
 if refused then return refused end
-local count, till = (#ARGV - 2) / 2, text(now + ARGV[2])
+local count = (#ARGV - 2) / 2
 local all = redis.pcall('HMGET', KEYS[2], unpack(ARGV, 3, count + 2))
 if full or all.err then return {at} end
-local argv, match, start, writes = ARGV, string.match, till .. ' ' .. at, {}
-for i = 1, count do
-  local expires, rest = match(all[i] or '', '^(%d+) %d+(.*)$')
-  if rest ~= argv[count + 2 + i] or #expires ~= #at or #till ~= #at
-      or expires <= at or expires > till then
-    return {at}
+local argv, match, writes, last = ARGV, string.match, {}, 0
+for size, ttl in string.gmatch(ARGV[2], '(%d+):(%d+)') do
+  local till = text(now + ttl)
+  local start = till .. ' ' .. at
+  for i = last + 1, last + size do
+    local expires, rest = match(all[i] or '', '^(%d+) %d+(.*)$')
+    if rest ~= argv[count + 2 + i] or #expires ~= #at or #till ~= #at
+        or expires <= at or expires > till then
+      return {at}
+    end
+    writes[2 * i - 1], writes[2 * i] = argv[2 + i], start .. rest
   end
-  writes[2 * i - 1], writes[2 * i] = argv[2 + i], start .. rest
+  last = last + size
 end
 local written = redis.pcall('HSET', KEYS[2], unpack(writes))
-return {at, type(written) == 'number' and till or nil}
+return {at, type(written) == 'number' and 1 or nil}
 )";
 
 // KEYS: the names, the records. ARGV from 2: the start, whether to exclude it,

@@ -70,7 +70,7 @@ public:
     }
     // The given order is all that operations on one work ID need.
     for_each_chunk(ops, all, limits, [&](const indexes& chunk) {
-      if (!renew_alike(ops, chunk, results))
+      if (!renew_all(ops, chunk, results))
         run_chunk(ops, chunk, max_inline_state, results);
     });
     return results;
@@ -130,16 +130,25 @@ private:
     return {};
   }
 
-  /// Returns whether the chunk has its answers.
-  bool renew_alike(std::span<const operation> ops, const indexes& chunk,
-                   std::vector<outcome>& results) {
-    auto ttl = ops[chunk.front()].ttl;
+  /// The fast path. Returns whether the chunk has its answers.
+  bool renew_all(std::span<const operation> ops, indexes chunk,
+                 std::vector<outcome>& results) {
     if (chunk.size() < least_alike || !std::ranges::all_of(chunk, [&](auto i) {
-          return ops[i].kind == op_kind::renew && ops[i].ttl == ttl;
+          return ops[i].kind == op_kind::renew;
         }))
       return false;
+    // Of two renewals of one lease, the longer must be written last.
+    auto ttl_of = [&](std::size_t i) { return ops[i].ttl.count(); };
+    std::ranges::sort(chunk, {}, ttl_of);
+    std::string groups;
+    for (auto first = chunk.begin(); first != chunk.end();) {
+      auto last = std::ranges::upper_bound(chunk, ttl_of(*first), {}, ttl_of);
+      groups += std::to_string(last - first) + ':'
+                + std::to_string(ttl_of(*first)) + ' ';
+      first = last;
+    }
     redis_words words;
-    words.add(ttl.count());
+    words.add(groups);
     for (auto i : chunk)
       words.add(keys_(ops[i].work_id));
     std::string rest;
@@ -153,10 +162,10 @@ private:
       return false;
     auto answer = got.ok() ? outcome{} : result_of(explain(got, true));
     answer.now_us = got.view()[0].integer();
-    answer.expires_us = got.view()[1].integer();
     for (auto i : chunk) {
       results[i] = answer;
       results[i].number = got.ok() ? ops[i].number : 0;
+      results[i].expires_us = got.ok() ? answer.now_us + ttl_of(i) : 0;
     }
     return true;
   }

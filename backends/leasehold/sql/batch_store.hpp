@@ -3,7 +3,7 @@
 
 #include "leasehold/backend/chunks.hpp"
 #include "leasehold/session/store_call.hpp"
-#include "leasehold/sql/details.hpp"
+#include "leasehold/sql/columns.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -177,75 +177,29 @@ protected:
   bool is_acquired_next(const operation& op) const;
 
   /// Refuses acquire `i`, or notes the version of the record that it may claim.
-  /// The columns from 1 on are the time, %version, expiry, holder, %began,
-  /// %ended, %attempted, %schedule and exit.
+  /// `row` is from the statement `past_runs`.
   template <class Row>
   void decide_due(std::size_t i, const Row& row) {
     auto& result = results_[i];
-    result.now_us = row.timestamp(1);
-    auto is_held = row.integer(2) > 0 && row.timestamp(3) >= result.now_us;
-    versions_[i] = is_held ? 0 : row.integer(2);
+    result.now_us = row.timestamp("now");
+    auto version = row.integer("version");
+    auto is_held = version > 0 && row.timestamp("expires_at") >= result.now_us;
+    versions_[i] = is_held ? 0 : version;
     if (!is_held) {
-      past_runs past{row.timestamp(5), row.timestamp(6), row.timestamp(7),
-                     row.integer(8), row.bytes(9) == "retired"};
+      past_runs past{row.timestamp("success_began_at"),
+                     row.timestamp("success_ended_at"),
+                     row.timestamp("attempted_at"), row.integer("schedule"),
+                     row.bytes("exit_mode") == "retired"};
       if (auto answer = refuse_unless_due(ops_[i].due, past, result.now_us))
         result = std::move(*answer);
-    } else if (!row.is_null(4) && row.bytes(4) != ops_[i].holder_id) {
+    } else if (!row.is_null("holder_id")
+               && row.bytes("holder_id") != ops_[i].holder_id) {
       // Its own holder may be repeating a request, which the claim finds out.
       result.code = ec::lease_held;
-      result.number = row.integer(2);
-      result.expires_us = row.timestamp(3);
-      result.holder_id = row.bytes(4);
+      result.number = version;
+      result.expires_us = row.timestamp("expires_at");
+      result.holder_id = row.bytes("holder_id");
     }
-  }
-
-  /// Reads what `query` asks for of `listed_extras`, from `first` on.
-  template <class Row, class Column>
-  static void read_extras(const Row& row, Column first, const list_query& query,
-                          backend::row& to) {
-    if (query.with_details)
-      to.details = {std::string{row.bytes(first)},
-                    reason_from_store(row.bytes(first + 1)),
-                    row.timestamp(first + 2), row.timestamp(first + 3)};
-    if (query.with_history && !row.is_null(first + 4))
-      to.history.emplace(row.bytes(first + 4));
-  }
-
-  /// Reads the four columns from `first` on: previous exit, previous holder,
-  /// size and bytes of the state. Returns false if the bytes were omitted.
-  template <class Row, class Column>
-  static bool read_prior(const Row& row, Column first, prior& out) {
-    out.exit = exit_mode_from_store(row.bytes(first));
-    out.holder_id = row.bytes(first + 1);
-    out.state.reset();
-    // Other programs may store an empty state, which means the same as none.
-    if (row.integer(first + 2) == 0)
-      return true;
-    if (!row.is_null(first + 3))
-      out.state.emplace(row.bytes(first + 3));
-    return out.state.has_value();
-  }
-
-  /// Reads the eleven columns of a listing, from `first` on.
-  template <class Row, class Column>
-  static backend::row read_row(const Row& row, Column first) {
-    backend::row result;
-    result.work_id = row.bytes(first);
-    result.holder_id = row.bytes(first + 1);
-    result.number = row.integer(first + 2);
-    result.expires_us = row.timestamp(first + 3);
-    result.acquired_us = row.timestamp(first + 4);
-    result.updated_us = row.timestamp(first + 5);
-    if (!row.is_null(first + 6))
-      result.exit = exit_mode_from_store(row.bytes(first + 6));
-    result.previous_exit = exit_mode_from_store(row.bytes(first + 7));
-    result.previous_holder_id = row.bytes(first + 8);
-    if (auto size = row.integer(first + 9); size > 0) {
-      result.state_bytes = static_cast<std::uint64_t>(size);
-      if (!row.is_null(first + 10))
-        result.state.emplace(row.bytes(first + 10));
-    }
-    return result;
   }
 
   table_format format_;
@@ -255,7 +209,7 @@ protected:
   std::span<const operation> ops_;
   std::vector<outcome> results_;
   /// An acquire with a due rule claims an existing record only if it still has
-  /// this %version.
+  /// this version.
   std::vector<std::int64_t> versions_;
   /// The hooks add operations that found the effect of their earlier attempt,
   /// and so wrote nothing.

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/sql/details.hpp"
 
-#include "leasehold/sql/history_sql.hpp"
-
 #include <algorithm>
 #include <chrono>
 
@@ -29,57 +27,16 @@ std::vector<expected_column> detail_columns(dialect kind) {
   return result;
 }
 
-std::string keep_marked(std::string sql, std::string_view open,
-                        std::string_view close, bool kept) {
-  for (auto pos = sql.rfind(open); pos != std::string::npos;
-       pos = sql.rfind(open, pos)) {
-    auto end = sql.find(close, pos);
-    sql.erase(end, close.size());
-    sql.erase(pos, kept ? open.size() : end - pos);
-  }
-  return sql;
-}
-
-std::string expand_details(std::string_view sql, bool has_details) {
-  auto value
-    = [=](std::string_view text) { return has_details ? text : "null"; };
-  auto result = substitute(
-    sql,
-    {
-      // What the next grant finds. An unused one hands on what it found.
-      {"%next_exit", "[[case when %unused then l.prev_exit_mode else ]]"
-                     "coalesce(l.exit_mode, 'expired')[[ end]]"},
-      {"%next_holder", "[[case when %unused then l.prev_holder_id else ]]"
-                       "l.holder_id[[ end]]"},
-      {"%next_reason",
-       value("case when %unused then %prior_reason else %reason end")},
-      {"%unused",
-       "l.exit_reason = 'unused' and l.exit_token = l.fencing_token"},
-      // The last success. Older programs leave it in the row itself.
-      {"%began", value("case when %succeeded then l.acquired_at else "
-                       "l.success_began_at end")},
-      {"%ended",
-       value(
-         "case when %succeeded then l.updated_at else l.success_ended_at end")},
-      {"%succeeded",
-       "l.exit_mode in ('finished', 'retired') and %reason is null"},
-      // See past_runs::attempted_us.
-      {"%attempted",
-       "[[case when %reason = 'handover' then l.updated_at else ]]"
-       "l.acquired_at[[ end]]"},
-      {"%reason",
-       value(
-         "case when l.exit_token = l.fencing_token then l.exit_reason end")},
-      {"%prior_reason",
-       value("case when %current then l.prev_exit_reason end")},
-      {"%contact", value("case when %current then l.grant_contact end")},
-      {"%schedule", value("l.grant_schedule")},
-      {"%current", "l.grant_token = l.fencing_token"},
-      // Changes with every grant and every release.
-      {"%version", "case when l.exit_mode is null then l.fencing_token else "
-                   "-l.fencing_token end"},
-    });
-  return keep_marked(std::move(result), "[[", "]]", has_details);
+std::vector<expected_column> history_columns(dialect kind) {
+  auto is_mysql = kind == dialect::mysql;
+  return {
+    {"run_note_token", "bigint"},
+    {"run_note", is_mysql ? "varbinary(768)" : "text"},
+    {"past_runs", is_mysql                    ? "mediumblob"
+                  : kind == dialect::postgres ? "text[]"
+                                              : "text"},
+    {"last_failed_run", is_mysql ? "varbinary(2560)" : "text"},
+  };
 }
 
 std::string stored_reason(release_reason reason) {
@@ -146,6 +103,23 @@ bool table_format::note_missing(std::string_view message) {
     return false;
   has_history = false;
   return true;
+}
+
+sql_text lease_sql(dialect kind, const table_options& options,
+                   const table_format& format) {
+  sql_text sql{kind, options.table};
+  sql.set_flag("details", format.has_details);
+  sql.set_flag("history", format.has_history);
+  sql.set_flag("clock_tokens", options.clock_tokens);
+  auto runs = format.has_history ? options.history_runs : 0;
+  auto runs_without = [runs](std::uint32_t newest) {
+    return runs > 0 && runs >= newest ? std::to_string(runs - newest) : "";
+  };
+  // The row itself is the newest run, and a claim adds the line of the next.
+  sql.set("runs", runs_without(0));
+  sql.set("past_run_count", runs_without(1));
+  sql.set("older_runs", runs_without(2));
+  return sql;
 }
 
 } // namespace leasehold::internal

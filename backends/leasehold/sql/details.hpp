@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The columns of format version 2, as all SQL stores use them (ADR 37).
+// The columns that format versions 2 and 3 add: the details (ADR 37) and the
+// history (ADR 42).
 #pragma once
 
 #include "leasehold/backend/due.hpp"
 #include "leasehold/sql/schema_report.hpp"
+#include "leasehold/sql/sql_text.hpp"
 
 #include <array>
 #include <span>
@@ -16,24 +18,18 @@ namespace leasehold::internal {
 
 std::vector<expected_column> detail_columns(dialect kind);
 
-/// Removes the marks around parts of a statement, and unless they are `kept`
-/// the parts too.
-std::string keep_marked(std::string sql, std::string_view open,
-                        std::string_view close, bool kept);
+std::vector<expected_column> history_columns(dialect kind);
 
-/// Keeps the [[text]] of a statement only for a table that has those columns,
-/// and fills in the %names of details.cpp, which describe the row `l`.
-std::string expand_details(std::string_view sql, bool has_details);
-
-/// The further columns of a listing: none, the details, or those and the
-/// history.
-inline constexpr std::array<std::string_view, 3> listed_extras{
-  "", ", %contact, %reason, %began, %ended",
-  ", %contact, %reason, %began, %ended, $history"};
-
-/// The index into `listed_extras`.
+/// The columns that a listing adds: none (0), the details (1), or those and the
+/// history (2).
 inline std::size_t extras_of(const list_query& query) noexcept {
   return query.with_history ? 2 : query.with_details ? 1 : 0;
+}
+
+/// The call of the statement that lists them.
+inline std::string list_call(const list_query& query) {
+  return std::array{"list", "list with_details",
+                    "list with_details with_history"}[extras_of(query)];
 }
 
 /// Empty for `none`.
@@ -67,5 +63,9 @@ struct table_format {
   /// that was news.
   bool note_missing(std::string_view message);
 };
+
+/// The statements of a lease store whose table has this format.
+sql_text lease_sql(dialect kind, const table_options& options,
+                   const table_format& format);
 
 } // namespace leasehold::internal

@@ -156,35 +156,4 @@ std::string parse_table_name(std::string_view text, dialect kind,
   return {};
 }
 
-std::vector<std::string> schema_statements(std::string_view text,
-                                           const table_name& table, char mark) {
-  std::vector<std::string> result;
-  std::string current;
-  auto finish = [&] {
-    // The marker keeps a table name that contains the default one from being
-    // replaced twice.
-    result.push_back(
-      substitute(current, {{"leasehold_leases_seq", "\x01"},
-                           {"leasehold_leases", table.quoted(mark)},
-                           {"\x01", table.quoted_sequence(mark)}}));
-    current.clear();
-  };
-  while (!text.empty()) {
-    auto end = text.find('\n');
-    auto line = text.substr(0, end);
-    text = end == std::string_view::npos ? std::string_view{}
-                                         : text.substr(end + 1);
-    if (line.empty() || line.starts_with("--"))
-      continue;
-    if (!current.empty())
-      current += '\n';
-    current += line;
-    if (current.ends_with(';')) {
-      current.pop_back();
-      finish();
-    }
-  }
-  return result;
-}
-
 } // namespace leasehold::internal

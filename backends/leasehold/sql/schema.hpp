@@ -96,10 +96,4 @@ using substitutions
 /// later placeholders.
 std::string substitute(std::string_view sql, substitutions values);
 
-/// The statements of a schema file for `table`: no comments, no semicolons,
-/// names quoted with `mark`.
-std::vector<std::string> schema_statements(std::string_view text,
-                                           const table_name& table,
-                                           char mark = '"');
-
 } // namespace leasehold::internal

@@ -2,7 +2,6 @@
 #include "leasehold/sql/schema_report.hpp"
 
 #include "leasehold/sql/details.hpp"
-#include "leasehold/sql/history_sql.hpp"
 
 #include <utility>
 

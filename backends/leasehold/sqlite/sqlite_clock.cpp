@@ -4,53 +4,27 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>
-#include <utility>
 
 namespace leasehold::internal {
 
 namespace {
 
-bool has_time_bases(soci::session& sql) {
-  auto count = 0;
-  sql << "select count(*) from sqlite_master where type = 'table'"
-         " and name = 'leasehold_clock'",
-    soci::into(count);
-  return count != 0;
-}
-
-/// The wall clock was set while the machine ran: shifts the leases by the same
-/// step. Rows outside the bounds predate the boot, or an older release wrote
-/// them with the new time. Released records only matter to sweeps, so they
-/// move only with large steps.
-void move_with_clock(soci::session& sql, const table_name& table,
+/// The wall clock was set while the machine ran.
+void move_with_clock(soci::session& session, const sql_text& sql,
                      long long old_start, const machine_time& now) {
   constexpr long long hour_us = 3'600'000'000;
   long long step = now.started_us() - old_start;
   long long before = now.wall_us - step;
   auto since
     = step < 0 ? std::max<long long>(old_start, now.wall_us) : old_start;
-  auto all = step > hour_us ? 1 : 0;
-  using soci::use;
-  sql << "update " + table.quoted()
-           + " set expires_at = expires_at + :step,"
-             " acquired_at = acquired_at + :step,"
-             " updated_at = updated_at + :step"
-             " where updated_at > :since and updated_at <= :before"
-             " and (exit_mode is null or :all)",
-    use(step, "step"), use(since, "since"), use(before, "before"),
-    use(all, "all");
-}
-
-/// The machine has rebooted, perhaps with a clock that is behind. Moves leases
-/// from the future to now; a possible holder keeps its whole ttl.
-void move_out_of_the_future(soci::session& sql, const table_name& table,
-                            const machine_time& now) {
-  long long wall = now.wall_us;
-  sql << "update " + table.quoted()
-           + " set expires_at = expires_at - updated_at + :now,"
-             " acquired_at = acquired_at - updated_at + :now,"
-             " updated_at = :now where updated_at > :now and exit_mode is null",
-    soci::use(wall, "now");
+  long long is_large = step > hour_us ? 1 : 0;
+  sqlite_statement{session,
+                   sql.render("move_with_clock"),
+                   {{":step", &step},
+                    {":since", &since},
+                    {":before", &before},
+                    {":is_large_step", &is_large}}}
+    .run();
 }
 
 } // namespace
@@ -61,14 +35,11 @@ bool sqlite_clock::time_base::fits(const machine_time& now) const noexcept {
          && std::abs(started_us - now.started_us()) < tolerated_us;
 }
 
-sqlite_clock::select_time_base::select_time_base(soci::session& sql,
-                                                 std::string name)
-  : table(std::move(name)),
-    query((sql.prepare << "select run, started_at from leasehold_clock"
-                          " where lease_table = :name",
-           soci::into(out.run), soci::into(out.started_us),
-           soci::use(table, "name"))) {
-  // nop
+sqlite_statement sqlite_clock::select_base(soci::session& session,
+                                           time_base& out) const {
+  return {session,
+          sql_.render("select_time_base"),
+          {{"boot_id", &out.run}, {"started_at", &out.started_us}}};
 }
 
 std::int64_t sqlite_clock::now() {
@@ -76,10 +47,10 @@ std::int64_t sqlite_clock::now() {
     return options_.clock();
   auto time = options_.machine();
   // The base may belong to another machine, or to an earlier boot.
-  if (time.run.empty() || !select_ || !select_->query.run()
-      || select_->out.run != time.run)
+  if (time.run.empty() || !select_ || !select_->run()
+      || selected_.run != time.run)
     return time.wall_us;
-  return select_->out.started_us + time.running_us;
+  return selected_.started_us + time.running_us;
 }
 
 void sqlite_clock::synchronize(sqlite_connection& connection,
@@ -108,27 +79,25 @@ void sqlite_clock::synchronize(sqlite_connection& connection,
   connection.limit(end);
 }
 
-void sqlite_clock::rebase(soci::session& sql) const {
+void sqlite_clock::rebase(soci::session& session) const {
   if (!uses_uptime_)
     return;
-  auto& table = options_.table;
-  sql << "create table if not exists leasehold_clock ("
-         " lease_table text not null collate nocase primary key,"
-         " run text not null, started_at bigint not null) without rowid";
-  select_time_base found{sql, table.base};
-  auto old = found.query.run() ? found.out : time_base{};
+  session << sql_.render("create_time_bases");
+  time_base old;
+  select_base(session, old).run();
   auto now = options_.machine();
   if (old.fits(now))
     return;
+  time_base base{std::string{now.run}, now.started_us()};
+  long long wall_us = now.wall_us;
+  const sqlite_statement::variables all{{":now", &wall_us},
+                                        {":boot_id", &base.run},
+                                        {":started_at", &base.started_us}};
   if (old.run == now.run)
-    move_with_clock(sql, table, old.started_us, now);
+    move_with_clock(session, sql_, old.started_us, now);
   else
-    move_out_of_the_future(sql, table, now);
-  std::string run{now.run};
-  long long started = now.started_us();
-  sql << "insert or replace into leasehold_clock values (:name, :run, :start)",
-    soci::use(table.base, "name"), soci::use(run, "run"),
-    soci::use(started, "start");
+    sqlite_statement{session, sql_.render("move_out_of_the_future"), all}.run();
+  sqlite_statement{session, sql_.render("store_time_base"), all}.run();
 }
 
 void sqlite_clock::reset() noexcept {
@@ -136,12 +105,15 @@ void sqlite_clock::reset() noexcept {
   last_base_ = {};
 }
 
-bool sqlite_clock::read_base(soci::session& sql) {
-  if (!select_ && has_time_bases(sql))
-    select_.emplace(sql, options_.table.base);
-  if (!select_ || !select_->query.run())
+bool sqlite_clock::read_base(soci::session& session) {
+  auto tables = 0;
+  if (!select_)
+    session << sql_.render("has_time_bases"), soci::into(tables);
+  if (tables != 0)
+    select_.emplace(select_base(session, selected_));
+  if (!select_ || !select_->run())
     return false;
-  last_base_ = select_->out;
+  last_base_ = selected_;
   return last_base_.fits(options_.machine());
 }
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "leasehold/sqlite/sqlite_connection.hpp"
-#include "leasehold/sqlite/sqlite_sql.hpp"
+#include "leasehold/sqlite/sqlite_statements.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -16,7 +16,8 @@ class sqlite_clock {
 public:
   /// `options` must outlive the clock.
   explicit sqlite_clock(const sqlite_options& options)
-    : options_(options), uses_uptime_(is_system_store_clock(options.clock)) {
+    : options_(options), sql_(dialect::sqlite, options.table),
+      uses_uptime_(is_system_store_clock(options.clock)) {
     // nop
   }
 
@@ -29,7 +30,7 @@ public:
                    limit_clock::time_point end) noexcept;
 
   /// Inside a write transaction: aligns the table with the wall clock again.
-  void rebase(soci::session& sql) const;
+  void rebase(soci::session& session) const;
 
   /// Call this before the connection closes.
   void reset() noexcept;
@@ -43,22 +44,18 @@ private:
     bool fits(const machine_time& now) const noexcept;
   };
 
-  struct select_time_base {
-    std::string table;
-    time_base out;
-    sqlite_sql::prepared query;
-
-    select_time_base(soci::session& sql, std::string name);
-  };
+  sqlite_statement select_base(soci::session& session, time_base& out) const;
 
   /// Returns whether the stored base fits the wall clock.
-  bool read_base(soci::session& sql);
+  bool read_base(soci::session& session);
 
   const sqlite_options& options_;
+  const sql_text sql_;
   const bool uses_uptime_;
 
   /// Absent while the file has no table leasehold_clock.
-  std::optional<select_time_base> select_;
+  std::optional<sqlite_statement> select_;
+  time_base selected_;
   time_base last_base_;
   limit_clock::time_point next_attempt_;
 };

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/sqlite/sqlite_connection.hpp"
+#include "leasehold/sqlite/sqlite_statements.hpp"
 
 #include <soci/soci.h>
 
@@ -46,27 +47,9 @@ private:
 class sqlite_lock_store : public lock_store {
 public:
   sqlite_lock_store(const sqlite_options& options, const lock_layout& names)
-    : lock_store(options.timeout), clock_(options.clock), file_(options) {
-    auto make = [&](std::string_view sql) {
-      return with_names(sql, options.table, names);
-    };
-    claim_ = make("insert into <table> (<key>, <owner>, <expires>)"
-                  " values (:name, :owner, :expires)"
-                  " on conflict (<key>) do update"
-                  " set <owner> = excluded.<owner>,"
-                  " <expires> = excluded.<expires>"
-                  " where <table>.<expires> <= :now"
-                  " or <table>.<owner> = excluded.<owner>");
-    extend_ = make("update <table> set <expires> = max(<expires>, :expires)"
-                   " where <key> = :name and <owner> = :owner"
-                   " and <expires> > :now");
-    remove_ = make("delete from <table> where <key> = :name"
-                   " and <owner> = :owner");
-    sweep_ = remove_ + make(" and <expires> < :expires");
-    // Without its table, SQLite would take an unknown column for a string.
-    look_ = make("select <table>.<key>, <table>.<owner>, <table>.<expires>"
-                 " from <table>");
-    where_ = make(" where <key> = :name");
+    : lock_store(options.timeout), clock_(options.clock), file_(options),
+      sql_(lock_sql(dialect::sqlite, options.table, names)) {
+    // nop
   }
 
 protected:
@@ -91,36 +74,26 @@ protected:
     }
     result.why = file_.run(true, end, [&](soci::session& sql) {
       auto deletes = verb == lock_verb::remove || verb == lock_verb::sweep;
-      long long now = clock_();
-      long long expires
-        = verb == lock_verb::sweep ? now - ttl.count() : now + ttl.count();
+      now_us_ = clock_();
+      expires_us_ = now_us_ + (verb == lock_verb::sweep ? -ttl : ttl).count();
       if (deletes) {
         take_records(sql, calls, result);
         std::erase_if(result.records, [&](auto& record) {
-          return (verb == lock_verb::sweep && record.expires_us >= expires)
+          return (verb == lock_verb::sweep && record.expires_us >= expires_us_)
                  || std::none_of(calls.begin(), calls.end(), [&](auto& call) {
                       return record.name == call.name
                              && record.owner == call.owner;
                     });
         });
       }
+      auto stmt = prepare(sql, statement_of(verb));
       for (auto& call : calls) {
-        using soci::use;
-        if (verb == lock_verb::claim)
-          sql << claim_, use(call.name, "name"), use(call.owner, "owner"),
-            use(expires, "expires"), use(now, "now");
-        else if (verb == lock_verb::extend)
-          sql << extend_, use(expires, "expires"), use(call.name, "name"),
-            use(call.owner, "owner"), use(now, "now");
-        else if (verb == lock_verb::remove)
-          sql << remove_, use(call.name, "name"), use(call.owner, "owner");
-        else
-          sql << sweep_, use(call.name, "name"), use(call.owner, "owner"),
-            use(expires, "expires");
+        call_ = call;
+        stmt.run();
       }
       if (!deletes)
         take_records(sql, calls, result);
-      result.now_us = now;
+      result.now_us = now_us_;
     });
     return result;
   }
@@ -130,50 +103,58 @@ protected:
     lock_answer result;
     result.why = file_.run(false, end, [&](soci::session& sql) {
       result.now_us = clock_();
-      lock_record next;
-      long long expires = 0;
-      soci::statement stmt = (sql.prepare << look_, soci::into(next.name),
-                              soci::into(next.owner), soci::into(expires));
-      for (auto more = stmt.execute(true); more; more = stmt.fetch()) {
-        next.expires_us = expires;
-        if (name.empty() || next.name == name)
-          result.records.push_back(next);
-      }
+      auto stmt = prepare(sql, "read_locks");
+      for (auto more = stmt.first(); more; more = stmt.next())
+        if (name.empty() || found_.name == name)
+          result.records.push_back(
+            {found_.name, found_.owner, found_expires_us_});
     });
     return result;
   }
 
 private:
+  sqlite_statement prepare(soci::session& session, std::string_view call) {
+    return {session,
+            sql_.render(call),
+            {{":name", &call_.name},
+             {":owner", &call_.owner},
+             {":now", &now_us_},
+             {":expires_at", &expires_us_},
+             {"name", &found_.name},
+             {"owner", &found_.owner},
+             {"expires_at", &found_expires_us_}}};
+  }
+
   void take_records(soci::session& sql, std::span<const lock_call> calls,
                     lock_answer& into) {
     into.records.clear();
     into.now_us = clock_();
+    auto stmt = prepare(sql, "read_locks named");
     for (auto& call : calls) {
-      lock_record found;
-      long long expires = 0;
-      sql << look_ + where_, soci::into(found.name), soci::into(found.owner),
-        soci::into(expires), soci::use(call.name, "name");
-      found.expires_us = expires;
-      if (sql.got_data())
-        into.records.push_back(std::move(found));
+      call_ = call;
+      if (stmt.run())
+        into.records.push_back({found_.name, found_.owner, found_expires_us_});
     }
   }
 
   const store_clock clock_;
   sqlite_file file_;
-  std::string claim_;
-  std::string extend_;
-  std::string remove_;
-  std::string sweep_;
-  std::string look_;
-  std::string where_;
+  const sql_text sql_;
+
+  // The parameters and the result of a statement.
+  lock_call call_;
+  long long now_us_ = 0;
+  long long expires_us_ = 0;
+  lock_call found_;
+  long long found_expires_us_ = 0;
 };
 
 } // namespace
 
 source_parts sqlite_locks(const sqlite_options& options,
                           const lock_layout& names) {
-  auto create = with_names(create_locks_sql, options.table, names);
+  auto create
+    = lock_sql(dialect::sqlite, options.table, names).render("create_locks");
   auto migrate = [=] {
     return sqlite_file{options}.run(
       true, limit_clock::now() + apply_timeout(options.timeout),

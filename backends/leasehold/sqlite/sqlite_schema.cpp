@@ -31,20 +31,16 @@ constexpr std::array<expected_column, 2> counter_columns{{
   {"last_number", "bigint"},
 }};
 
-found_columns columns_of(soci::session& sql, std::string name) {
+found_columns columns_of(soci::session& session, std::string table) {
   found_columns found;
-  std::string column;
+  std::string name;
   std::string type;
-  soci::statement stmt
-    = (sql.prepare << "select name, lower(type) from pragma_table_info(:table)",
-       soci::into(column), soci::into(type), soci::use(name, "table"));
-  for (auto more = stmt.execute(true); more; more = stmt.fetch())
-    found[column].type = type;
+  sqlite_statement stmt{session,
+                        sql_text{dialect::sqlite, {}}.render("check_columns"),
+                        {{":table", &table}, {"name", &name}, {"type", &type}}};
+  for (auto more = stmt.first(); more; more = stmt.next())
+    found[name].type = type;
   return found;
-}
-
-std::string highest_token_sql(const table_name& table) {
-  return "(select coalesce(max(fencing_token), 0) from " + table.quoted() + ")";
 }
 
 schema_report check_tables(soci::session& sql, const sqlite_options& options) {
@@ -59,9 +55,10 @@ schema_report check_tables(soci::session& sql, const sqlite_options& options) {
     return report;
   long long last = 0;
   long long highest = 0;
-  sql << "select coalesce((select last_number from " + table.quoted_sequence()
-           + " where id = 1), -1), " + highest_token_sql(table),
-    soci::into(last), soci::into(highest);
+  sqlite_statement{sql,
+                   sql_text{dialect::sqlite, table}.render("check_counter"),
+                   {{"last_number", &last}, {"highest", &highest}}}
+    .run();
   if (last < highest)
     report.add_counter_behind("table " + counter, std::to_string(highest),
                               false);
@@ -76,12 +73,7 @@ schema_report check_details(soci::session& sql, const sqlite_options& options) {
 
 bool has_routines(soci::session& sql, const table_name& table) {
   auto count = 0;
-  // An outdated one does not look at the type of the state.
-  sql << "select count(*) from sqlite_master where type = 'trigger' and (name "
-         "collate nocase = '"
-           + named_after(table, "checkpoint").base
-           + "' and instr(sql, 'typeof(new.state)') or name collate nocase = '"
-           + named_after(table, "verify").base + "')",
+  sql << schema_sql(dialect::sqlite, table).render("check_routines"),
     soci::into(count);
   return count == 2;
 }
@@ -89,11 +81,10 @@ bool has_routines(soci::session& sql, const table_name& table) {
 /// A table of the user's may have one of their names.
 failure create_routines(soci::session& sql, const sqlite_options& options) {
   try {
-    // Triggers follow a table that is renamed.
-    for (auto* name : {"checkpoint", "verify"})
-      sql << "drop trigger if exists "
-          << named_after(options.table, name).quoted();
-    for (auto& stmt : routine_statements(dialect::sqlite, options.table))
+    auto text = schema_sql(dialect::sqlite, options.table);
+    for (auto& stmt : text.render_all("drop_routines"))
+      sql << stmt;
+    for (auto& stmt : routine_statements(text))
       sql << stmt;
     return {};
   } catch (const soci::soci_error& e) {
@@ -132,16 +123,15 @@ failure apply_sqlite_schema(const sqlite_options& options) {
         && (!found.ok() || has_routines(sql, options.table)))
       return found;
     sql << "begin immediate";
-    for (auto& stmt : schema_statements(sqlite_schema, options.table))
+    const sql_text text{dialect::sqlite, options.table};
+    for (auto& stmt : text.render_all("create_tables"))
       sql << stmt;
     auto missing = check_details(sql, options);
     for (auto& column : missing.additions())
       sql << "alter table " << options.table.quoted() << " add column "
           << column;
     auto warning = create_routines(sql, options);
-    sql << "update " + options.table.quoted_sequence()
-             + " set last_number = max(last_number, "
-             + highest_token_sql(options.table) + ")";
+    sql << text.render("repair_counter");
     sqlite_clock{options}.rebase(sql);
     sql << "commit";
     auto left = check_tables(sql, options).result_after_apply();

@@ -87,8 +87,7 @@ source_parts configure_file(const std::string& text,
           [options] { return make_sqlite_store(options); },
           [options] { return check_sqlite_schema(options); },
           [options] { return apply_sqlite_schema(options); },
-          with_routines(schema_statements(sqlite_schema, options.table),
-                        dialect::sqlite, options.table)};
+          schema_statements(dialect::sqlite, options.table)};
 }
 
 source_parts configure_sqlite(const std::string& text,

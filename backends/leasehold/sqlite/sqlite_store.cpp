@@ -3,9 +3,10 @@
 
 #include "leasehold/sqlite/sqlite_clock.hpp"
 #include "leasehold/sqlite/sqlite_connection.hpp"
-#include "leasehold/sqlite/sqlite_sql.hpp"
+#include "leasehold/sqlite/sqlite_statements.hpp"
 
 #include <algorithm>
+#include <limits>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -14,8 +15,7 @@ namespace leasehold::internal {
 
 namespace {
 
-using sqlite_sql::fields;
-using sqlite_sql::largest_number;
+constexpr auto largest_number = std::numeric_limits<std::int64_t>::max();
 
 // A transaction holds the file's only write lock, so it must be short.
 constexpr std::size_t max_rows = 1024;
@@ -84,8 +84,8 @@ private:
     connection_->limit(end_);
     if (std::exchange(looks_for_upgrade_, false) || !sql_)
       read_format(connection_->sql(), options_, format_);
-    if (!sql_ || sql_->has_details != format_.has_details
-        || sql_->has_history != format_.has_history)
+    if (!sql_ || sql_->format.has_details != format_.has_details
+        || sql_->format.has_history != format_.has_history)
       sql_.emplace(connection_->sql(), options_, format_);
     clock_.synchronize(*connection_, end_);
   }
@@ -229,43 +229,44 @@ private:
     sql_->now_us = now;
   }
 
-  const fields* find() {
+  const sqlite_row* find() {
     if (!sql_->select_row.run())
       return nullptr;
-    sql_->out.expires_us = within_calendar(sql_->out.expires_us);
-    return &sql_->out;
+    sql_->row.expires_us = within_calendar(sql_->row.expires_us);
+    return &sql_->row;
   }
 
   std::optional<std::string> read_state() {
     if (!sql_->select_state.run())
       return std::nullopt;
-    return std::exchange(sql_->state, {});
+    return std::exchange(sql_->row.state, {});
   }
 
-  outcome read(const fields& row, std::int64_t now) {
+  outcome read(const sqlite_row& row, std::int64_t now) {
     auto result = answer(ec::none, now, row.number, row.expires_us);
     result.previous.exit = exit_mode_from_store(row.previous_exit);
     result.previous.holder_id = row.previous_holder_id;
     sql_->select_reason.run();
-    result.previous.reason = reason_from_store(sql_->reason);
+    result.previous.reason = reason_from_store(sql_->row.previous_reason);
     result.previous.state = read_state();
     return result;
   }
 
-  std::optional<outcome> refusal_of_free(const operation& op, const fields* row,
+  std::optional<outcome> refusal_of_free(const operation& op,
+                                         const sqlite_row* row,
                                          std::int64_t now) {
     if (!has_due_rule(op))
       return std::nullopt;
     past_runs past;
-    if (auto& next = sql_->next; row != nullptr && sql_->select_next.run())
-      past = {within_calendar(next.began_us), within_calendar(next.ended_us),
-              next.attempted_us, next.schedule, row->exit == "retired"};
+    if (row != nullptr && sql_->select_next.run())
+      past = {within_calendar(row->began_us), within_calendar(row->ended_us),
+              row->attempted_us, row->schedule, row->exit == "retired"};
     return refuse_unless_due(op.due, past, now);
   }
 
   /// The answer to an acquire that needs no write; nothing if the lease is
   /// free and due.
-  std::optional<outcome> refusal(const operation& op, const fields* row,
+  std::optional<outcome> refusal(const operation& op, const sqlite_row* row,
                                  std::int64_t now) {
     if (!format_.has_details && has_due_rule(op))
       return result_of(outdated_table(options_));
@@ -292,9 +293,9 @@ private:
     auto result = answer(ec::none, now, sql_->number, now + op.ttl.count());
     if (row != nullptr) {
       sql_->select_next.run();
-      result.previous.exit = exit_mode_from_store(sql_->next.exit);
-      result.previous.holder_id = sql_->next.holder_id;
-      result.previous.reason = reason_from_store(sql_->next.reason);
+      result.previous.exit = exit_mode_from_store(row->next_exit);
+      result.previous.holder_id = row->next_holder_id;
+      result.previous.reason = reason_from_store(row->next_reason);
       result.previous.state = read_state();
       result.free_since_us = row->expires_us;
     }
@@ -310,13 +311,10 @@ private:
 
   /// Binds the next token as `number`. Returns false if there is none left.
   bool draw_number() {
-    if (sql_->next_number.run())
+    if (sql_->draw_token.run())
       return sql_->number != 0;
-    auto rows = 0;
-    connection_->sql() << "select count(*) from "
-                            + options_.table.quoted_sequence(),
-      soci::into(rows);
-    if (rows != 0)
+    sql_->prepare("count_counters").run();
+    if (sql_->row.count != 0)
       return false;
     throw sqlite_refusal{ec::schema_missing,
                          "table " + options_.table.quoted_sequence()
@@ -334,7 +332,8 @@ private:
                           "`table:`, or with ?table= in the URL"});
   }
 
-  outcome checkpoint(const operation& op, const fields& row, std::int64_t now) {
+  outcome checkpoint(const operation& op, const sqlite_row& row,
+                     std::int64_t now) {
     sql_->expires_us
       = std::max<std::int64_t>(row.expires_us, now + op.ttl.count());
     if (op.sequence == 0 || op.sequence > row.sequence) {
@@ -344,12 +343,13 @@ private:
       // Frees its memory.
       std::string{}.swap(sql_->state);
     } else {
-      sql_->expiry.run();
+      sql_->extend.run();
     }
     return answer(ec::none, now, op.number, sql_->expires_us);
   }
 
-  outcome release(const operation& op, const fields& row, std::int64_t now) {
+  outcome release(const operation& op, const sqlite_row& row,
+                  std::int64_t now) {
     if (op.repeat && row.exit == to_string(op.exit))
       return answer(ec::none, now, row.number, row.expires_us);
     if (row.released() || row.expires_us <= now)
@@ -361,7 +361,7 @@ private:
     return answer(ec::none, now, op.number, sql_->expires_us);
   }
 
-  outcome fence(const operation& op, const fields& row, std::int64_t now) {
+  outcome fence(const operation& op, const sqlite_row& row, std::int64_t now) {
     if (!draw_number())
       return exhausted();
     sql_->expires_us = std::min<std::int64_t>(row.expires_us,
@@ -382,8 +382,8 @@ private:
     // A renewal reads its record only to tell why it failed.
     if (op.kind == op_kind::renew) {
       sql_->expires_us = now + op.ttl.count();
-      if (sql_->renewal.run())
-        return answer(ec::none, now, op.number, sql_->extended_us);
+      if (sql_->renew.run())
+        return answer(ec::none, now, op.number, sql_->row.expires_us);
     }
     auto row = find();
     if (row == nullptr || row->number != op.number
@@ -394,7 +394,7 @@ private:
     if (op.kind == op_kind::release)
       return release(op, *row, now);
     if (op.kind == op_kind::forget) {
-      sql_->erase.run();
+      sql_->forget.run();
       return answer(ec::none, now, row->number, row->expires_us);
     }
     if (op.kind == op_kind::renew || row->released())
@@ -407,7 +407,7 @@ private:
 
   // In this order: statements must not outlive their connection.
   std::optional<sqlite_connection> connection_;
-  std::optional<sqlite_sql::statements> sql_;
+  std::optional<sqlite_statements> sql_;
   sqlite_clock clock_;
   table_format format_;
 
@@ -419,80 +419,47 @@ private:
 };
 
 void sqlite_store::read_rows(const list_query& query, listing& result) {
-  using namespace soci;
   auto& start = start_of(query);
-  auto exclusive = !query.after.empty() && query.after >= start;
-  auto from = exclusive ? query.after : start;
-  backend::row next;
-  long long number = 0;
-  long long expires = 0;
-  long long acquired = 0;
-  long long updated = 0;
-  long long size = 0;
-  std::string exit;
-  std::string previous_exit;
-  std::string state;
-  std::string history;
-  std::string reason;
-  long long began = 0;
-  long long ended = 0;
+  auto is_after = !query.after.empty() && query.after >= start;
+  sql_->start = is_after ? query.after : start;
   // No byte of UTF-8 is that high.
-  auto end = start + "\xFF\xFF";
-  auto details = query.with_details && format_.has_details;
-  auto has_history = query.with_history && format_.has_history;
-  auto state_limit = !query.with_state ? 0
-                     : query.only_small_states
-                       ? std::int64_t{backend::small_state_bytes}
-                       : largest_number;
-  auto history_column = expand_details(
-    expand_history("coalesce($history, '')", dialect::sqlite, has_history, 0),
-    true);
-  auto text
-    = "select work_id, coalesce(holder_id, ''), coalesce(fencing_token, 0),"
-      " coalesce(expires_at, 0), coalesce(acquired_at, 0),"
-      " coalesce(updated_at, 0), coalesce(exit_mode, ''),"
-      " coalesce(prev_exit_mode, 'none'), coalesce(prev_holder_id, ''),"
-      " coalesce(length(checkpoint), 0), "
-      + history_column + ", iif(length(checkpoint) <= "
-      + std::to_string(state_limit) + ", checkpoint, x'')"
-      + expand_details("[[, coalesce(%contact, ''), coalesce(%reason, ''), "
-                       "coalesce(%began, 0), coalesce(%ended, 0)]]",
-                       details)
-      + " from " + options_.table.quoted() + " l where work_id "
-      + (exclusive ? ">" : ">=")
-      + " :start and work_id < :end order by work_id";
+  sql_->end = start + "\xFF\xFF";
+  sql_->limit = !query.with_state ? 0
+                : query.only_small_states
+                  ? std::int64_t{backend::small_state_bytes}
+                  : largest_number;
   result.now_us = clock_.now();
-  auto basics = (connection_->sql().prepare << text, into(next.work_id),
-                 into(next.holder_id), into(number), into(expires),
-                 into(acquired), into(updated), into(exit), into(previous_exit),
-                 into(next.previous_holder_id), into(size), into(history),
-                 into(state), use(from, "start"), use(end, "end"));
-  statement stmt = details ? (basics, into(next.details.contact), into(reason),
-                              into(began), into(ended))
-                           : basics;
-  for (auto more = stmt.execute(true); more; more = stmt.fetch()) {
-    if (ends_listing(query, result, next.work_id))
+  auto stmt = sql_->prepare(list_call(query) + (is_after ? " after" : ""));
+  auto& found = sql_->row;
+  for (auto more = stmt.first(); more; more = stmt.next()) {
+    if (ends_listing(query, result, found.work_id))
       break;
-    auto& row = result.rows.emplace_back(next);
-    row.number = number;
-    row.expires_us = within_calendar(expires);
-    row.acquired_us = within_calendar(acquired);
-    row.updated_us = within_calendar(updated);
-    if (!exit.empty())
-      row.exit = exit_mode_from_store(exit);
-    row.previous_exit = exit_mode_from_store(previous_exit);
-    row.details.reason = reason_from_store(reason);
-    row.details.success_began_us = within_calendar(began);
-    row.details.success_ended_us = within_calendar(ended);
+    auto& row = result.rows.emplace_back();
+    row.work_id = found.work_id;
+    row.holder_id = found.holder_id;
+    row.number = found.number;
+    row.expires_us = within_calendar(found.expires_us);
+    row.acquired_us = within_calendar(found.acquired_us);
+    row.updated_us = within_calendar(found.updated_us);
+    if (found.released())
+      row.exit = exit_mode_from_store(found.exit);
+    row.previous_exit = exit_mode_from_store(found.previous_exit);
+    row.previous_holder_id = found.previous_holder_id;
+    if (query.with_details)
+      row.details
+        = {found.contact, reason_from_store(found.reason),
+           within_calendar(found.began_us), within_calendar(found.ended_us)};
     hide_stale_contact(row, result.now_us);
-    if (size > 0) {
-      row.state_bytes = static_cast<std::uint64_t>(size);
-      if (size <= state_limit)
-        row.state = state;
+    if (found.state_bytes > 0) {
+      row.state_bytes = static_cast<std::uint64_t>(found.state_bytes);
+      if (found.state_bytes <= sql_->limit)
+        row.state = std::move(found.state);
     }
-    if (has_history)
-      row.history = history;
+    if (query.with_history && format_.has_history)
+      row.history = found.history;
   }
+  // Frees its memory.
+  std::string{}.swap(found.state);
 }
 
 listing sqlite_store::list(const list_query& query) {
@@ -518,30 +485,16 @@ sweep_result sqlite_store::sweep(const sweep_query& query) {
   for (auto more = true; more;) {
     std::uint64_t deleted = 0;
     auto why = guarded([&] {
-      using namespace soci;
       sql_->begin_write.run();
-      long long before = clock_.now();
-      long long oldest = before - query.retention.count();
-      long long expired = query.include_expired ? 1 : 0;
-      auto limit = page;
-      auto wishes = std::string{wish_prefix} + '*';
-      std::string work_id;
-      auto& table = options_.table;
-      statement stmt
-        = (connection_->sql().prepare
-             << "delete from " + table.quoted()
-                  + " where work_id in (select work_id from " + table.quoted()
-                  + " where work_id > :cursor and updated_at < :oldest"
-                    " and (exit_mode = 'retired' or (:expired <> 0 and"
-                    " exit_mode is null and expires_at < :now"
-                    " and work_id not glob :wishes))"
-                    " order by work_id limit :n) returning work_id",
-           into(work_id), use(cursor, "cursor"), use(oldest, "oldest"),
-           use(expired, "expired"), use(before, "now"), use(wishes, "wishes"),
-           use(limit, "n"));
+      sql_->now_us = clock_.now();
+      sql_->oldest_us = sql_->now_us - query.retention.count();
+      sql_->include_expired = query.include_expired ? 1 : 0;
+      sql_->start = cursor;
+      sql_->limit = page;
+      auto stmt = sql_->prepare("sweep");
       auto highest = cursor;
-      for (auto found = stmt.execute(true); found; found = stmt.fetch()) {
-        highest = std::max(highest, work_id);
+      for (auto found = stmt.first(); found; found = stmt.next()) {
+        highest = std::max(highest, sql_->row.work_id);
         ++deleted;
       }
       commit();

@@ -10,11 +10,8 @@
 
 #include <functional>
 #include <string>
-#include <string_view>
 
 namespace leasehold::internal {
-
-extern const std::string_view sqlite_schema;
 
 struct sqlite_options : table_options {
   /// Absolute; contains no double quote.

@@ -3,7 +3,7 @@
 // SQL that runs in the transactions of users (ADR 38).
 #pragma once
 
-#include "leasehold/sql/schema.hpp"
+#include "leasehold/sql/sql_text.hpp"
 
 #include <optional>
 #include <string>
@@ -17,7 +17,7 @@ inline constexpr std::string_view fenced_text
   = "the lease token is superseded or released; roll back and stop this work";
 
 /// A warning. Routines on a server that lack it are outdated.
-inline constexpr std::string_view alone_text
+inline constexpr std::string_view autocommit_warning
   = "the lease token protects no earlier write; turn autocommit off, and call "
     "this last in the transaction";
 
@@ -27,14 +27,19 @@ std::optional<dialect> dialect_named(std::string_view name);
 /// TABLE_suffix. A name that would be too long is shortened, and stays unique.
 table_name named_after(const table_name& table, std::string_view suffix);
 
-/// Creates TABLE_checkpoint and TABLE_verify: functions on PostgreSQL,
-/// procedures on MySQL, views with triggers on SQLite.
-std::vector<std::string> routine_statements(dialect kind,
-                                            const table_name& table);
+/// The statements that create and check the schema, with its routines.
+sql_text schema_sql(dialect kind, const table_name& table);
 
-/// `statements`, followed by those.
-std::vector<std::string> with_routines(std::vector<std::string> statements,
-                                       dialect kind, const table_name& table);
+/// Creates TABLE_checkpoint and TABLE_verify: functions on PostgreSQL,
+/// procedures on MySQL, views with triggers on SQLite. Only MariaDB needs to be
+/// told to `replace` them.
+std::vector<std::string> routine_statements(const sql_text& sql,
+                                            bool replace = false);
+
+/// The tables, the statements that are called `extras`, and the routines.
+std::vector<std::string>
+schema_statements(dialect kind, const table_name& table,
+                  const std::vector<std::string_view>& extras = {});
 
 /// A warning, not an error: leases work without them.
 backend::failure routines_missing(const table_name& table,
@@ -44,15 +49,19 @@ backend::failure routines_missing(const table_name& table,
 std::string routine_call(dialect kind, const table_name& table,
                          std::string_view routine, std::string_view arguments);
 
-/// Makes a user's table refuse writes with a superseded token. The column names
-/// must have been checked. Unless it `keeps_token`, rows are stored with 0.
-std::vector<std::string> guard_statements(dialect kind, const table_name& table,
-                                          std::string_view work_column,
-                                          std::string_view token_column,
-                                          bool keeps_token);
-
-/// Shows a token to the guard of `table`, and fails if it is superseded.
-std::string guard_call(dialect kind, const table_name& table,
-                       std::string_view arguments);
+/// The statements that make a user's table refuse writes with a superseded
+/// token: `create_guard`, and `check_token` with its `arguments`. The column
+/// names must have been checked.
+///
+/// A guard is a table with the highest token of each work ID, which refuses to
+/// go back, and triggers that copy the token of each written row into it. Its
+/// row lock orders the transactions of two holders.
+///
+/// Unless the guard `keeps_token`, a row is stored with token 0. Otherwise an
+/// UPDATE that omits the token, as those of ORMs do if it seems unchanged,
+/// would pass with that of the row's last writer.
+sql_text guard_sql(dialect kind, const table_name& table,
+                   const std::string& work_column,
+                   const std::string& token_column, bool keeps_token);
 
 } // namespace leasehold::internal

@@ -3,27 +3,15 @@
 // The table of all kinds of store that have a URL.
 #pragma once
 
-#include "leasehold/session/store_call.hpp"
+#include "leasehold/session/source_parts.hpp"
 
 #include <atomic>
-#include <functional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 namespace leasehold::internal {
-
-/// What a driver makes of a URL: the inside of a `store_source`.
-struct source_parts {
-  /// The URL for messages, without secrets.
-  std::string display;
-  std::string table;
-  std::function<backend::store_ptr()> open;
-  std::function<failure()> check_schema;
-  std::function<failure()> apply_schema;
-  std::vector<std::string> statements = {};
-};
 
 /// The code of a store, which a program has only if it links its library.
 struct store_client {

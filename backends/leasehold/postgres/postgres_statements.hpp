@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Runs the statements of backends/sql/postgres.
+#pragma once
+
+#include "leasehold/backend/digests.hpp"
+#include "leasehold/postgres/postgres_store.hpp"
+
+#include <array>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace leasehold::internal {
+
+/// Columns that a table shared with another program may lack.
+inline constexpr std::array<std::string_view, 3> own_columns{
+  "request_id", "checkpoint_seq", "free_since"};
+
+/// `sequence` is a SQL literal, or empty if the sequence is unknown.
+sql_text postgres_lease_sql(const postgres_options& options,
+                            const table_format& format, bool is_shared,
+                            const std::string& sequence);
+
+/// Renders each statement at its first use.
+class statement_cache {
+public:
+  /// `suffix` ends the names under which a session prepares them.
+  explicit statement_cache(sql_text sql, std::string suffix = {})
+    : sql_(std::move(sql)), suffix_(std::move(suffix)) {
+    // nop
+  }
+
+  const prepared_statement& operator[](std::string_view call);
+
+private:
+  sql_text sql_;
+  std::string suffix_;
+  std::map<std::string, prepared_statement, std::less<>> rendered_;
+};
+
+/// The connection of a lease store. Retries statements, and adapts them to the
+/// columns that the table turns out to have.
+class postgres_statements {
+public:
+  /// The arguments must outlive this.
+  postgres_statements(const postgres_options& options, table_format& format,
+                      call_deadline& deadline);
+
+  reply connect();
+
+  reply run(std::string_view call, const parameters& params);
+
+  /// Adds the flag `many` unless there is a single row. Without arrays a
+  /// statement is faster, and a large state avoids the server's work memory.
+  reply run_batch(std::string_view call, const parameters& params);
+
+  statement_fault fault_of(const reply& res,
+                           op_kind kind = op_kind::read) const;
+
+  void look_for_upgrade();
+
+  void use_sequence(std::string_view literal);
+
+  postgres_connection& connection() noexcept {
+    return connection_;
+  }
+
+  /// Whether the table lacks `own_columns`.
+  bool is_shared() const noexcept {
+    return is_shared_;
+  }
+
+private:
+  statement_cache make_cache() const;
+
+  const postgres_options& options_;
+  table_format& format_;
+  call_deadline& deadline_;
+  postgres_connection connection_;
+  bool is_shared_ = false;
+  std::string sequence_;
+  statement_cache cache_;
+};
+
+/// See batch_store::list_page.
+listing read_page(postgres_statements& sql, const list_query& query,
+                  const std::string& from, bool inclusive, std::size_t limit,
+                  std::int64_t inline_limit);
+
+/// See digest_source::digests.
+std::optional<std::vector<digest>>
+read_digests(postgres_statements& sql, std::span<const std::string> bounds);
+
+} // namespace leasehold::internal

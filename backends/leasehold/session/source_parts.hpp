@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/session/store_call.hpp"
+
+#include <functional>
+#include <string>
+#include <vector>
+
+namespace leasehold::internal {
+
+/// The contents of a `store_source`, which a driver makes from a URL.
+struct source_parts {
+  /// The URL for messages, without secrets.
+  std::string display;
+  std::string table;
+  std::function<backend::store_ptr()> open;
+  std::function<failure()> check_schema;
+  std::function<failure()> apply_schema;
+  std::vector<std::string> statements = {};
+};
+
+} // namespace leasehold::internal

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Binds the statements of backends/sql/sqlite to variables.
+#pragma once
+
+#include "leasehold/sql/details.hpp"
+
+#include <soci/soci.h>
+
+#include <map>
+#include <string>
+#include <string_view>
+#include <variant>
+
+namespace leasehold::internal {
+
+/// A prepared statement. Must be destroyed before its session and variables.
+class sqlite_statement {
+public:
+  /// By the name of a result column, or of a parameter with its colon.
+  using variables
+    = std::map<std::string_view, std::variant<std::string*, long long*>>;
+
+  /// Binds those of `all` that the statement names.
+  sqlite_statement(soci::session& session, const std::string& text,
+                   const variables& all);
+
+  /// Executes the statement. Returns whether there was a row.
+  bool first() {
+    return stmt_.execute(true);
+  }
+
+  bool next() {
+    return stmt_.fetch();
+  }
+
+  /// For at most one row. Reads to the end, because an unfinished statement
+  /// blocks the commit.
+  bool run();
+
+private:
+  soci::statement stmt_;
+};
+
+/// The result columns of the lease store. A statement sets only its own.
+struct sqlite_row {
+  std::string work_id, holder_id, exit, reason, contact, state, history;
+  std::string previous_exit, previous_holder_id, previous_reason;
+  std::string next_exit, next_holder_id, next_reason;
+  long long number = 0, request = 0, sequence = 0, schedule = 0;
+  long long expires_us = 0, acquired_us = 0, updated_us = 0;
+  long long began_us = 0, ended_us = 0, attempted_us = 0;
+  long long state_bytes = 0, count = 0;
+
+  /// The name of a required column that is null; usually empty.
+  std::string missing;
+
+  bool released() const noexcept {
+    return !exit.empty();
+  }
+};
+
+/// The statements of the lease store. Set the parameters of one, run it, and
+/// read `row`.
+struct sqlite_statements {
+  sqlite_statements(soci::session& given, const table_options& options,
+                    const table_format& found);
+
+  sqlite_statement prepare(std::string_view call);
+
+  soci::session& session;
+  const table_format format;
+  const sql_text text;
+
+  std::string work_id, holder_id, exit, reason, contact, state, note;
+  std::string previous_exit, previous_holder_id, start, end;
+  long long number = 0, request = 0, sequence = 0, schedule = 0;
+  long long expires_us = 0, now_us = 0, oldest_us = 0;
+  long long limit = 0, include_expired = 0;
+
+  sqlite_row row;
+
+  const sqlite_statement::variables variables;
+
+  sqlite_statement select_row = prepare("select_row");
+  sqlite_statement select_state = prepare("select_state");
+  /// Sets the parameter `number`.
+  sqlite_statement draw_token = prepare("draw_token");
+  sqlite_statement select_next = prepare("select_next");
+  sqlite_statement select_reason = prepare("select_reason");
+  sqlite_statement claim = prepare("claim");
+  sqlite_statement renew = prepare("renew");
+  sqlite_statement checkpoint = prepare("checkpoint");
+  sqlite_statement extend = prepare("extend");
+  sqlite_statement release = prepare("release");
+  sqlite_statement fence = prepare("fence");
+  sqlite_statement annotate = prepare("annotate");
+  sqlite_statement forget = prepare("forget");
+  sqlite_statement begin{session, "begin", {}};
+  sqlite_statement begin_write{session, "begin immediate", {}};
+  sqlite_statement commit{session, "commit", {}};
+};
+
+} // namespace leasehold::internal
