@@ -578,12 +578,10 @@ inline backend::store_source open_url(std::string_view url,
   return std::get<backend::store_source>(std::move(got));
 }
 
-inline store_factory prepare(const backend::store_source& source,
-                             backend::schema_policy schema) {
-  auto got = source.prepare_schema(schema);
-  if (!got.ok())
-    throw error{{got.code, got.also, got.detail}};
-  return [source] { return source.open(); };
+inline store_factory factory_of(backend::prepared_store got) {
+  if (!got.why.ok())
+    throw error{{got.why.code, got.why.also, got.why.detail}};
+  return std::move(got.open);
 }
 
 inline client_options complete(const backend::store_source& source,
@@ -602,7 +600,7 @@ inline client::client(std::string_view url, client_options options)
 
 inline client::client(const backend::store_source& source,
                       client_options options)
-  : client(internal::prepare(source, options.schema),
+  : client(internal::factory_of(prepare_store(source, options.schema)),
            internal::complete(source, options)) {
   // nop
 }

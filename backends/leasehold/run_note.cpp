@@ -98,7 +98,7 @@ void read_note_value(std::string_view text, std::int32_t& to) {
   to = internal::parse_number<std::int32_t>(text).value_or(to);
 }
 
-/// Only times that can be reckoned with.
+/// Only times that cannot overflow in arithmetic.
 void read_note_value(std::string_view text, std::int64_t& to) {
   to = internal::parse_number<std::int64_t>(text).value_or(0);
   if (to < 0 || to / 80 > max_duration.count())

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a holder says about its run, for the history and for those who watch.
+// A holder's report on its run, for the history and the status page.
 #pragma once
 
 #include "leasehold/duration.hpp"
@@ -58,14 +58,14 @@ std::optional<run_progress> parse_progress(std::string_view text);
 /// object. Nothing without "done".
 std::optional<run_progress> progress_in(std::string_view state);
 
-/// What the store cannot see for itself. Every field is optional. Whoever may
-/// read the store or its status page can read this, so it is no place for
-/// secrets.
+/// Facts about a run that its record does not show. Every field is optional.
+/// Every reader of the store or of its status page can see them, so they must
+/// contain no secrets.
 struct run_note {
   /// Set only where the store's record would mislead.
   run_ending ending = run_ending::running;
 
-  /// Of the run's command.
+  /// The result of the run's command.
   std::optional<std::int32_t> exit_code = {};
   std::int32_t signal = 0;
 

@@ -22,8 +22,8 @@ class session;
 
 namespace leasehold {
 
-/// What PostgreSQL, MariaDB and MySQL report for a token that is superseded or
-/// released.
+/// The SQLSTATE that PostgreSQL, MariaDB and MySQL report for a superseded or
+/// released token.
 inline constexpr std::string_view fenced_sqlstate = "LH079";
 
 inline constexpr std::string_view default_table = "leasehold_leases";
@@ -89,13 +89,13 @@ struct sql_statement {
   std::vector<std::string> parameters;
 };
 
-/// What `checkpoint_in` runs, for a connection without SOCI. Throws
+/// The statement of `checkpoint_in`, for a connection without SOCI. Throws
 /// transaction_error for an empty token or a bad table name.
 sql_statement checkpoint_statement(sql_dialect kind, const job_token& job,
                                    std::string_view state,
                                    std::string_view table = default_table);
 
-/// What `verify_in` runs.
+/// The statement of `verify_in`.
 sql_statement verify_statement(sql_dialect kind, const job_token& job,
                                std::string_view table = default_table);
 

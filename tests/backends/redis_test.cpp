@@ -602,6 +602,24 @@ BOOST_AUTO_TEST_CASE(a_unix_socket_will_do) {
              == ec::lease_held);
 }
 
+BOOST_AUTO_TEST_CASE(renewals_with_mixed_ttls_take_the_fast_path) {
+  std::vector<operation> ops;
+  for (int i = 0; i < 20; ++i)
+    ops.push_back(operation::renew(take("job" + std::to_string(i)),
+                                   i % 2 == 0 ? 300h : 200h));
+  // The shorter one comes last, and must not undo the longer.
+  ops.push_back(ops.front());
+  ops.back().ttl = 200h;
+  auto got = st->execute(ops);
+  for (std::size_t i = 0; i < ops.size(); ++i) {
+    BOOST_TEST_REQUIRE(got[i].ok());
+    // The general script would answer the last with the later expiry.
+    BOOST_TEST(got[i].expires_us == got[i].now_us + ops[i].ttl.count());
+    auto stored = st->list({.work_id = ops[i].work_id}).rows.at(0).expires_us;
+    BOOST_TEST(stored == got[i % 20].expires_us);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(who_listens_hears_of_releases_and_of_gaps) {
   std::mutex mtx;
   std::condition_variable changed;

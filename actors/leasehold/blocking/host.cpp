@@ -11,7 +11,7 @@ namespace {
 // Beyond the store timeout: a LEASE answers by itself within a second of it.
 constexpr auto answer_slack = std::chrono::seconds{2};
 
-// What spawn_backends opens besides those for ordinary work.
+// The sessions that spawn_backends opens for renewals and sweeps.
 constexpr std::size_t extra_sessions = 2;
 
 } // namespace

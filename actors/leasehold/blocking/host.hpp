@@ -54,8 +54,8 @@ public:
   }
 };
 
-/// An actor system with a LEASE and its store. Destroyed by whoever lets go of
-/// it last, which is never one of its own threads.
+/// An actor system with a LEASE and its store. Its last owner destroys it,
+/// never on one of its own threads.
 class host {
 public:
   /// One session, or as many as spawn_backends wants.
@@ -115,7 +115,7 @@ public:
     return random->next() | 1;
   }
 
-  /// Returns when the LEASE has done it.
+  /// Returns once the LEASE has stopped renewing.
   failure stop_renewal(const token& tok);
 
   const random_source_ptr random;

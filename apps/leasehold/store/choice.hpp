@@ -42,8 +42,8 @@ std::string explain_given_store(const globals& flags, std::string_view store);
 /// -c leasehold.yaml". Empty if none are needed or they contain a password.
 std::string store_flags(const globals& flags);
 
-/// Whether its tokens grow, so that others can tell a late write by them: those
-/// of plain locks do not.
+/// Whether the store's tokens grow, so that they reveal a late write. Those of
+/// plain locks do not.
 bool has_fencing_tokens(const backend::store_source& source);
 
 } // namespace leasehold::app

@@ -11,7 +11,7 @@
 
 namespace leasehold::internal {
 
-/// What a due rule asks of a record. All 0 if there is none.
+/// The times that a due rule reads. All 0 without a record.
 struct past_runs {
   std::int64_t success_began_us = 0;
   std::int64_t success_ended_us = 0;
@@ -19,7 +19,7 @@ struct past_runs {
   /// When the last grant began or, if it was handed over, ended.
   std::int64_t attempted_us = 0;
 
-  /// Of the last grant that had one.
+  /// The schedule of the last grant that had one.
   std::int64_t schedule = 0;
 
   /// Lifts `since_end`: pools learn of a retirement by acquiring.

@@ -40,7 +40,7 @@ row plain_row(const record& rec) {
   return result;
 }
 
-/// The run that the record shows, unless it is none or has its line.
+/// The run that the record shows, unless the history already has its line.
 std::optional<internal::run_line> newest_run(const record& rec) {
   if (rec.is_recorded || rec.details.reason == release_reason::unused)
     return std::nullopt;

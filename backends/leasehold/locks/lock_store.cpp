@@ -26,9 +26,9 @@ bool is_hex(std::string_view text) {
   return text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
 }
 
-/// An owner is 32 digits, so that it fits into any column: the number, and the
-/// holder, or what stands for it if that is no number itself. One of another
-/// program is a holder without a number.
+/// An owner is 32 hex digits, which fit any column: the token, and the holder
+/// ID or its hash. The owner of another program reads as a holder without a
+/// token.
 std::string to_owner(const std::string& holder_id, std::int64_t number) {
   if (number == 0)
     return holder_id;
@@ -58,7 +58,7 @@ lock_verb verb_of(op_kind kind) {
   }
 }
 
-/// What `op` needs that a plain lock lacks; empty if nothing.
+/// The feature that `op` needs and a plain lock lacks; empty if there is none.
 std::string lacking_for(const operation& op) {
   if (op.kind == op_kind::checkpoint)
     return "state";
@@ -130,7 +130,7 @@ std::vector<outcome> lock_store::execute(std::span<const operation> ops) {
          "a store with layout=locks keeps no " + what + "; use layout=leases"});
   }
   for (auto& part : backend::split_by_work_id(ops)) {
-    // What keeps locks alive goes first.
+    // Renewals go first.
     for (auto verb : {lock_verb::extend, lock_verb::remove, lock_verb::claim}) {
       std::map<duration, indexes> by_ttl;
       for (auto i : part) {
@@ -173,15 +173,15 @@ void lock_store::run_all(lock_verb verb, std::span<const operation> ops,
   lock_answer got;
   if (!shares_owner)
     got = run(verb, ops[chosen.front()].ttl, calls, end_);
-  // A name that is too long for the column of another program, say, or a row
-  // that somebody keeps locked.
+  // For example, a name is too long for another program's column, or a row
+  // stays locked.
   if (shares_owner || (got.by_one_row && chosen.size() > 1)) {
     for (auto& i : chosen)
       run_all(verb, ops, {&i, 1}, results);
     return;
   }
-  // By their owner, which is unique here: a table of somebody else's may not
-  // tell apart all names that we do.
+  // Matched by owner, which is unique here: the collation of another program's
+  // table may treat different names as equal.
   std::map<std::string_view, const lock_record*> mine;
   std::map<std::string_view, const lock_record*> all;
   for (auto& record : got.records) {
@@ -204,7 +204,7 @@ void lock_store::run_all(lock_verb verb, std::span<const operation> ops,
     } else if (verb == lock_verb::claim) {
       result.code = ec::lease_held;
       result.number = 0;
-      // Not there if somebody had it for an instant.
+      // The record is missing if another owner held it briefly.
       if (auto other = all.find(calls[k].name); other != all.end()) {
         std::tie(result.holder_id, result.number)
           = from_owner(other->second->owner);
@@ -216,7 +216,7 @@ void lock_store::run_all(lock_verb verb, std::span<const operation> ops,
       repeats.push_back(chosen[k]);
     }
   }
-  // No replica may have the deletion yet that an earlier attempt committed.
+  // A deletion that an earlier attempt committed may not be replicated yet.
   if (auto why = repeats.empty() ? failure{} : await_replicas(end_); !why.ok())
     for (auto i : repeats)
       results[i] = result_of({ec::unknown_outcome, why.also, why.detail});
@@ -240,7 +240,8 @@ void lock_store::read(const operation& op, outcome& result) {
 }
 
 listing lock_store::list(const list_query& query) {
-  // There are no reserved records, so a look at one name will do for the time.
+  // There are no reserved records, so reading one name is enough to get the
+  // time.
   auto is_reserved = start_of(query).starts_with(reserved_prefix);
   auto got = look(is_reserved ? start_of(query) : query.work_id,
                   limit_clock::now() + timeout_);
@@ -265,7 +266,7 @@ listing lock_store::list(const list_query& query) {
   return result;
 }
 
-// Of locks, only what crashed leaves a record.
+// Only a crashed holder leaves a record behind.
 sweep_result lock_store::sweep(const sweep_query& query) {
   sweep_result result;
   if (!query.include_expired)
@@ -281,7 +282,7 @@ sweep_result lock_store::sweep(const sweep_query& query) {
   for (std::span rest{old}; !rest.empty() && got.why.ok();) {
     auto part = rest.first(std::min(max_rows, rest.size()));
     rest = rest.subspan(part.size());
-    // A claim that was repeated may have brought it back to life.
+    // A repeated claim may have extended it meanwhile.
     got = run(lock_verb::sweep, query.retention, part, end);
     result.deleted += got.records.size();
   }

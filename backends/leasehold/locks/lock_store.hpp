@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Stores of plain locks: a record is a name, an owner and an expiry, and nobody
-// inherits anything. That is enough for LOCKs, which see them as stores of
-// leases: the fencing number is a part of the owner, drawn at random.
+// Stores of plain locks: a record has a name, an owner and an expiry, and no
+// state. LOCK actors use them as lease stores, in which the token is a random
+// part of the owner.
 #pragma once
 
 #include "leasehold/backend/store.hpp"
@@ -19,7 +19,7 @@
 
 namespace leasehold::internal {
 
-/// What the columns of a table of locks are called, and how Redis' keys begin.
+/// The column names of a table of locks, and the key prefix on Redis.
 struct lock_layout {
   std::string key = "lock_key";
   std::string owner = "owner_token";
@@ -43,10 +43,10 @@ struct lock_record {
   std::int64_t expires_us = 0;
 };
 
-/// What is done to records; one is live while its expiry is in the future.
+/// An operation on records. A record is live while its expiry is in the future.
 enum class lock_verb : std::uint8_t {
-  /// Makes the record the caller's for the ttl, unless it is live and somebody
-  /// else's.
+  /// Gives the record to the caller for the ttl, unless it is live and has
+  /// another owner.
   claim,
   /// Moves the expiry to now + ttl if that is later and the record is live and
   /// the caller's.
@@ -69,13 +69,13 @@ struct lock_call {
 struct lock_answer {
   backend::failure why;
 
-  /// The fault of one record: the others may pass without it.
+  /// One record caused the failure, so the others may succeed without it.
   bool by_one_row = false;
 
   std::int64_t now_us = 0;
 
-  /// The records of the names as they stand then; of `remove` and `sweep`,
-  /// those that were deleted.
+  /// The named records after the operation; for `remove` and `sweep`, the
+  /// deleted ones.
   std::vector<lock_record> records;
 };
 
@@ -108,8 +108,7 @@ protected:
   virtual lock_answer look(const std::string& name, limit_clock::time_point end)
     = 0;
 
-  /// Writes something that nobody sees, in order to wait for the server's
-  /// synchronous replicas.
+  /// Commits a write without visible effect, to wait for synchronous replicas.
   virtual backend::failure await_replicas(limit_clock::time_point) {
     return {};
   }

@@ -24,7 +24,7 @@ namespace {
 // A reply holds up to 256 rows of work ID, holder and a small state, in hex.
 constexpr std::string_view longest_aggregate = "67108864";
 
-/// When the call that this thread is in has to end.
+/// The deadline of this thread's current call.
 thread_local limit_clock::time_point wait_end;
 
 /// libmariadb calls this before it would block. Returns whether the socket is
@@ -38,15 +38,15 @@ int on_io_wait(my_socket fd, my_bool is_read, int) {
   return found == readiness::ready ? 1 : -1;
 }
 
-/// Whether an error number is libmariadb's own, which means that the
-/// connection is of no more use.
+/// Whether the error comes from libmariadb, which leaves the connection
+/// unusable.
 bool is_client_error(unsigned number) {
   return (number >= CR_MIN_ERROR && number <= 2999)
          || (number >= 5000 && number <= 5999);
 }
 
-/// libmariadb sets SIGPIPE to be ignored, which is not a library's to decide;
-/// its sends raise none, except those of OpenSSL.
+/// libmariadb ignores SIGPIPE for the whole process, which a library must not
+/// do. Only its writes through OpenSSL can raise the signal.
 void start_library(bool keep_ignoring) {
   static std::once_flag once;
   std::call_once(once, [keep_ignoring] {
@@ -120,7 +120,7 @@ std::string_view mysql_rows::bytes(column name) const noexcept {
   return {row_[positions_[name]], lengths_[positions_[name]]};
 }
 
-/// A SOCI session whose connection is ours to use.
+/// A SOCI session whose libmariadb handle is used directly.
 struct mysql_connection::session {
   explicit session(const std::string& parameters) {
     try {
@@ -138,13 +138,13 @@ struct mysql_connection::session {
     // A server must not be able to ask for our files.
     unsigned off = 0;
     mysql_options(conn(), MYSQL_OPT_LOCAL_INFILE, &off);
-    // Else OpenSSL would block where libmariadb cannot call us.
+    // Otherwise OpenSSL would block without calling on_io_wait.
     auto fd = mysql_get_socket(conn());
     ::fcntl(fd, F_SETFL, ::fcntl(fd, F_GETFL) | O_NONBLOCK);
   }
 
   ~session() {
-    // Says goodbye only if that does not take any time.
+    // Sends the quit command only if that does not block.
     wait_end = {};
   }
 
@@ -185,7 +185,7 @@ void mysql_connection::drop() noexcept {
   session_.reset();
 }
 
-// Two of these fit into a call, so that a lock that stays is waited for twice.
+// Two lock timeouts fit into a call, so a locked row gets two attempts.
 duration mysql_connection::lock_limit() const noexcept {
   auto seconds = std::chrono::duration_cast<std::chrono::seconds>(
     options_.timeout * 4 / 10);
@@ -210,8 +210,7 @@ mysql_reply mysql_connection::failed(std::size_t position) {
   auto number = mysql_errno(conn());
   std::string_view message = mysql_error(conn());
   if (is_client_error(number)) {
-    // What could not be written to the end is no complete packet, and the
-    // server does nothing about it.
+    // The server ignores a packet that was not sent completely.
     auto sent
       = number != CR_SERVER_GONE_ERROR && number != CR_NET_PACKET_TOO_LARGE;
     return lost(sent, limit_clock::now() >= wait_end ? too_late : message,
@@ -220,16 +219,15 @@ mysql_reply mysql_connection::failed(std::size_t position) {
   auto result = refused_reply(number, cleaned(message));
   result.sent = true;
   result.position = position;
-  // How Group Replication may say that a commit lost against that of another
-  // server: a deadlock by another name.
+  // Group Replication may report a conflict with another server's commit this
+  // way. It is handled as a deadlock.
   if (number == 1180 && result.message.find("149") != std::string::npos)
     result.number = 1213;
   return result;
 }
 
-// A server that went away while nothing was asked has left a message or an end
-// of file in the socket. Finding that before a statement is sent saves the
-// statement from an unknown outcome.
+// A server that closed an idle connection has left a message or an end of file
+// in the socket. Detecting that before sending avoids an unknown outcome.
 bool mysql_connection::is_alive() const noexcept {
   pollfd one{mysql_get_socket(conn()), POLLIN | POLLRDHUP, 0};
   return one.fd >= 0 && ::poll(&one, 1, 0) == 0;
@@ -257,7 +255,7 @@ mysql_reply mysql_connection::refuse(unsigned number, std::string why) {
   return refused_reply(number, refusal_);
 }
 
-// Whatever the server's defaults are, a session has what the statements need.
+// Sets all session variables that the statements depend on.
 mysql_reply mysql_connection::start_session(limit_clock::time_point end) {
   if (session_->refused != 0)
     return refuse(session_->refused, cleaned(session_->problem));
@@ -267,7 +265,7 @@ mysql_reply mysql_connection::start_session(limit_clock::time_point end) {
   if (mysql_set_server_option(conn(), MYSQL_OPTION_MULTI_STATEMENTS_ON) != 0)
     return failed(0);
   std::string limits;
-  if (auto looked = look_at_server(end, limits); !looked.ok())
+  if (auto looked = inspect_server(end, limits); !looked.ok())
     return looked;
   auto lock_seconds = std::to_string(
     std::chrono::duration_cast<std::chrono::seconds>(lock_limit()).count());
@@ -281,15 +279,14 @@ mysql_reply mysql_connection::start_session(limit_clock::time_point end) {
     end);
 }
 
-// What a server does not have, or does not tell, does not matter. A proxy
-// greets us with a version of its own, so that only the server's variables say
-// what it is.
-mysql_reply mysql_connection::look_at_server(limit_clock::time_point end,
+// Missing or hidden variables are ignored. A proxy reports its own version in
+// the handshake, so the version is read from the server's variables.
+mysql_reply mysql_connection::inspect_server(limit_clock::time_point end,
                                              std::string& limits) {
   using std::chrono::milliseconds;
   using std::chrono::seconds;
-  // The server gives up before we do: an answer that says so is worth more
-  // than a connection that was cut and an outcome that nobody knows.
+  // The server times out before the client. Its error has a known outcome,
+  // unlike a cut connection.
   auto limit
     = std::chrono::duration_cast<milliseconds>(options_.timeout * 8 / 10);
   auto result
@@ -312,12 +309,12 @@ mysql_reply mysql_connection::look_at_server(limit_clock::time_point end,
       limits += ", max_statement_time = " + std::to_string(limit.count() / 1000)
                 + "." + thousandths;
     } else if (name == "idle_transaction_timeout") {
-      // Only what is stopped between two packets can wait so long.
+      // Only a client that is stopped between two packets idles this long.
       limits += ", idle_transaction_timeout = "
                 + std::to_string(
                   std::chrono::ceil<seconds>(options_.timeout).count() + 1);
     } else if (name == "max_execution_time") {
-      // MySQL can only limit those that read.
+      // MySQL applies this limit only to reads.
       limits += ", max_execution_time = " + std::to_string(limit.count());
     } else if (name == "wsrep_on") {
       is_galera_ = value == "ON";
@@ -361,11 +358,11 @@ mysql_reply mysql_connection::exchange(std::string_view sql,
   return result;
 }
 
-// Galera rolls a transaction back that lost against another node's, and tells
-// the next packet, not the next statement: what is left of a packet would be
-// run by itself, and committed. A transaction that was not committed has no
-// effect, so all is as with a single packet, save that the server waits for us
-// in between. No value holds a semicolon: what may is sent in hex.
+// Galera rolls back a transaction that conflicts with another node's, and
+// reports that to the next packet, not to the next statement. The rest of a
+// packet would then run and commit alone. So each statement is its own packet
+// there, and the server waits for the client in between. No value contains a
+// semicolon, because text is sent in hex.
 mysql_reply mysql_connection::exchange_each(std::string_view sql,
                                             limit_clock::time_point end) {
   mysql_reply result;
@@ -399,7 +396,7 @@ mysql_reply mysql_connection::run(std::string_view sql,
   conversation whole{*this};
   if (auto res = connect(end); !res.ok())
     return res;
-  // A new session would not have it: from here on nothing connects again.
+  // The uploaded state belongs to the session, so nothing may reconnect below.
   if (state != nullptr)
     if (auto res = upload(*state, end); !res.ok())
       return res;
@@ -431,7 +428,7 @@ mysql_reply mysql_connection::upload(std::string_view bytes,
   bind.buffer_type = MYSQL_TYPE_LONG_BLOB;
   if (mysql_stmt_bind_param(stmt.get(), &bind) != 0)
     return problem();
-  // In pieces, as one packet must not be as large as a state may be.
+  // In pieces, because a state may exceed the size limit of a packet.
   for (auto rest = bytes; !rest.empty();) {
     auto part = rest.substr(0, piece);
     rest.remove_prefix(part.size());

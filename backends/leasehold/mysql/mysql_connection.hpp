@@ -54,8 +54,9 @@ private:
   unsigned long* lengths_ = nullptr;
 };
 
-/// How a packet went. If it was refused, the statement at `position` had no
-/// effect, later ones did not run, and the message may contain bound values.
+/// The server's response to a packet. If it was refused, the statement at
+/// `position` had no effect, later ones did not run, and the message may
+/// contain bound values.
 struct mysql_reply : server_reply {
   /// Which statement of the packet was refused, from 0.
   std::size_t position = 0;
@@ -78,19 +79,18 @@ struct mysql_reply : server_reply {
   }
 };
 
-/// Stands in place of an error number where the server works, but is no place
-/// for leases. None of theirs is below 1000.
+/// A pseudo error number: the server is too old, or its settings could lose
+/// leases. Real numbers start at 1000.
 inline constexpr unsigned unfit_number = 1;
 
-/// Whether this error of a server means that it does not let a user in, which
-/// no other attempt will change.
+/// Whether the error is a rejected login, which a retry cannot fix.
 bool is_refused_login(unsigned number) noexcept;
 
 struct mysql_connection_options {
   /// For SOCI, which passes it on to libmariadb.
   std::string parameters;
 
-  /// Cut out of every message.
+  /// Removed from every message.
   std::vector<std::string> secrets;
 
   /// Whether a connection without encryption is refused.
@@ -99,15 +99,14 @@ struct mysql_connection_options {
   /// Upper limit for a call.
   duration timeout{0};
 
-  /// Whether a server is refused that loses commits when its machine crashes.
+  /// Refuse a server that may lose commits in a crash.
   bool durable = true;
 };
 
-/// One connection to a MySQL or MariaDB server: opened by SOCI, used through
-/// libmariadb so that several statements travel in one packet and every wait
-/// ends at a time that we choose. Heals by itself: a call on a lost connection
-/// connects again, though after a failed attempt not before a short pause. Not
-/// thread-safe.
+/// One connection to a MySQL or MariaDB server. SOCI opens it. Calls go through
+/// libmariadb, so that several statements share a packet and every wait has a
+/// deadline. A call on a lost connection reconnects, with a short pause after a
+/// failed attempt. Not thread-safe.
 class mysql_connection {
 public:
   explicit mysql_connection(mysql_connection_options options);
@@ -115,30 +114,29 @@ public:
   mysql_connection(const mysql_connection&) = delete;
   mysql_connection& operator=(const mysql_connection&) = delete;
 
-  /// Waits for connection attempts that are under way, but not for ever.
+  /// Waits a limited time for connection attempts in progress.
   ~mysql_connection();
 
-  /// Makes sure that there is a live connection. Returns `ok` or `lost`, or
-  /// `refused` if the server lets this user not in, or with `unfit_number`.
+  /// Connects if needed. Returns `ok`, `lost`, or `refused` for a rejected
+  /// login or with `unfit_number`.
   mysql_reply connect(limit_clock::time_point end);
 
-  /// Runs statements that are separated by semicolons. They travel together,
-  /// so that the server never waits for us in the midst of a transaction; on a
-  /// Galera cluster each travels by itself.
-  /// `state` goes ahead, so that no lock is held while it travels: they find it
-  /// in the user variable `@lh_state`.
+  /// Runs statements that are separated by semicolons. They are sent in one
+  /// packet, so the server never waits for the client inside a transaction; on
+  /// a Galera cluster each is sent alone. `state` is uploaded first, while no
+  /// lock is held, into the user variable `@lh_state`.
   mysql_reply run(std::string_view sql, limit_clock::time_point end,
                   const std::string* state = nullptr);
 
-  /// Gives the connection up; the next call makes another one.
+  /// Closes the connection; the next call reconnects.
   void drop() noexcept;
 
-  /// How many sessions there have been, the present one included.
+  /// The number of sessions so far, including the current one.
   std::size_t sessions() const noexcept {
     return sessions_;
   }
 
-  /// Of the server itself, also behind a proxy; empty if it does not tell.
+  /// The server's own version, also behind a proxy; empty if unknown.
   const std::string& version() const noexcept {
     return version_;
   }
@@ -160,16 +158,16 @@ private:
 
   mysql_reply lost(bool sent, std::string_view what, unsigned number = 0);
 
-  /// What the connection's last error makes of the call.
+  /// The reply for the connection's last error.
   mysql_reply failed(std::size_t position);
 
   mysql_reply start_session(limit_clock::time_point end);
 
-  /// Adds to `limits` how this server is told to end statements in time.
-  mysql_reply look_at_server(limit_clock::time_point end, std::string& limits);
+  /// Reads the server's variables, and adds the timeouts that it supports to
+  /// `limits`.
+  mysql_reply inspect_server(limit_clock::time_point end, std::string& limits);
 
-  /// The server is reached, but not of use: its answer stays the same until the
-  /// next attempt.
+  /// Records a refusal, which calls return until the next connection attempt.
   mysql_reply refuse(unsigned number, std::string why);
 
   mysql_reply exchange_each(std::string_view sql, limit_clock::time_point end);
@@ -194,7 +192,7 @@ private:
 
   bool is_galera_ = false;
 
-  /// Why the last server was no place for leases.
+  /// The reason of the last refusal.
   std::string refusal_;
 
   unsigned refusal_number_ = 0;

@@ -139,7 +139,8 @@ statement_fault explain_fault(const mysql_reply& res,
           "it, or delete the record with `leasehold forget`";
   else if (!advice.empty())
     result.detail += "; " + advice;
-  // What may have been committed is not run again, neither whole nor in parts.
+  // A packet that may have committed is not retried, neither whole nor in
+  // parts.
   if (uncertain)
     return {.why = {ec::unknown_outcome, ec::none, result.detail},
             .reconnect = fault.reconnect};

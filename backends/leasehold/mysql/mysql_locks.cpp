@@ -57,7 +57,7 @@ protected:
   }
 
 private:
-  /// Zero for `change` means that nothing is changed.
+  /// `change` is the position of the statement that writes, or 0 for none.
   lock_answer ask(const std::string& packet, std::size_t change,
                   limit_clock::time_point end) {
     auto fault_of = [&](const mysql_reply& res) {
@@ -71,7 +71,7 @@ private:
       auto fault = fault_of(res);
       if (fault.reconnect)
         connection_.drop();
-      // Not again for a row that stays locked: others may wait for their turn.
+      // No retry after a lock timeout, which would delay the other calls.
       return fault.retry && !fault.locked_row;
     });
     if (!got.ok())

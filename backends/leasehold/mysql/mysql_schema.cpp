@@ -143,7 +143,7 @@ failure add_details(mysql_connection& connection, const mysql_options& options,
   sql.pop_back();
   for (;;) {
     auto res = connection.run(sql, end);
-    // A duplicate column: someone else was quicker.
+    // A duplicate column: another process has added it meanwhile.
     if (res.ok() || res.number == 1060)
       return {};
     auto fault = explain_fault(res, options, false);

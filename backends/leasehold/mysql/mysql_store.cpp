@@ -18,8 +18,8 @@ namespace {
 // alone, in binary.
 constexpr chunk_limits limits{256, std::size_t{256} * 1024, 4096};
 
-/// A JSON array with one array per operation: its index, its work ID, and what
-/// is added after that.
+/// A JSON array with one array per operation: its index, its work ID, and the
+/// values that are added.
 class json_rows {
 public:
   void begin(std::size_t index, const operation& op) {
@@ -147,7 +147,7 @@ private:
     return deadline_.has_more_than(needed);
   }
 
-  void look_for_upgrade() override {
+  void detect_format() override {
     auto has_all = [this](const std::vector<expected_column>& wanted) {
       std::string names;
       for (auto& each : wanted)
@@ -211,7 +211,7 @@ private:
     return rows.finish();
   }
 
-  statement_fault read_pasts(const indexes& chunk) override {
+  statement_fault read_past_runs(const indexes& chunk) override {
     auto res = run("past_runs", {{"rows", work_id_rows(chunk)}});
     if (!res.ok())
       return fault_of(res);
@@ -398,7 +398,7 @@ private:
   statement_fault apply(std::string_view call, const indexes& chunk,
                         const std::string* state = nullptr) {
     constexpr int expired = 1;
-    constexpr int found_again = 2;
+    constexpr int repeated = 2;
     constexpr int counter_behind = 3;
     auto res = run(
       call, {{"highest_seen", issued()}, {"rows", change_rows(chunk)}}, state);
@@ -412,7 +412,7 @@ private:
         = found.integer("answer") == expired ? ec::lease_expired : ec::none;
       results_[i].number = ops_[i].number;
       results_[i].expires_us = found.integer("expires_at");
-      if (found.integer("answer") == found_again)
+      if (found.integer("answer") == repeated)
         repeats_.push_back(i);
       if (found.integer("answer") == counter_behind)
         kept.push_back(i);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the files of this directory offer each other. README.md has the rules.
+// The interface between the files of this directory. README.md has the rules.
 #pragma once
 
 #include "leasehold/locks/lock_store.hpp"
@@ -33,7 +33,7 @@ failure apply_mysql_schema(mysql_options options);
 source_parts mysql_locks(const mysql_options& options,
                          const lock_layout& names);
 
-/// What a failed packet means; `uncertain` if it may have taken effect anyway.
+/// Classifies a failed packet; `uncertain` if it may have taken effect anyway.
 /// The only place that interprets error numbers.
 statement_fault explain_fault(const mysql_reply& res,
                               const mysql_options& options, bool uncertain);

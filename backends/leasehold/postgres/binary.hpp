@@ -37,8 +37,8 @@ public:
   /// The finished parameter; add nothing after this.
   const std::string& finish();
 
-  /// Of an array with one element: that element, as a parameter without an
-  /// array; nothing if it is null.
+  /// The only element of the array, as a scalar parameter; nothing if it is
+  /// null.
   std::optional<std::string_view> only() const noexcept;
 
 private:
@@ -54,8 +54,8 @@ std::string binary_bigint(std::int64_t value);
 /// Reads big-endian numbers of `size` bytes, 1 to 8, with their sign.
 std::int64_t read_integer(const char* data, std::size_t size);
 
-/// A timestamptz in binary format as microseconds since the Unix epoch;
-/// infinities stay far away instead of overflowing.
+/// A timestamptz in binary format as microseconds since the Unix epoch.
+/// Infinities saturate instead of overflowing.
 std::int64_t read_timestamp(const char* data);
 
 } // namespace leasehold::internal

@@ -66,7 +66,7 @@ PGconn* postgres_connection::conn() const noexcept {
 }
 
 void postgres_connection::drop() noexcept {
-  // What is prepared belongs to the connection.
+  // Prepared statements end with the session.
   prepared_.clear();
   if (session_) {
     // Nothing reaches either end after this, and no call blocks.
@@ -83,9 +83,8 @@ reply postgres_connection::lost(bool sent, std::string_view what) {
   return result;
 }
 
-// A server that went away while nothing was asked has left a message or an end
-// of file in the socket. Finding that before a statement is sent saves the
-// statement from an unknown outcome.
+// A server that closed an idle connection has left a message or an end of file
+// in the socket. Detecting that before sending avoids an unknown outcome.
 bool postgres_connection::is_alive() noexcept {
   constexpr int most_messages = 64;
   for (int i = 0; i < most_messages; ++i) {
@@ -96,20 +95,21 @@ bool postgres_connection::is_alive() noexcept {
       return true;
     if (PQconsumeInput(conn()) == 0)
       return false;
-    collect_notes();
+    collect_notifications();
   }
   return PQstatus(conn()) == CONNECTION_OK;
 }
 
-void postgres_connection::collect_notes() {
+void postgres_connection::collect_notifications() {
   while (auto note = PQnotifies(conn())) {
-    notes_.emplace_back(note->extra);
+    notifications_.emplace_back(note->extra);
     PQfreemem(note);
   }
 }
 
-bool postgres_connection::wait_notes(limit_clock::time_point end, int stop) {
-  while (session_ && notes_.empty()) {
+bool postgres_connection::await_notifications(limit_clock::time_point end,
+                                              int stop) {
+  while (session_ && notifications_.empty()) {
     auto found = wait_for_socket(PQsocket(conn()), POLLIN, end, stop);
     if (found != readiness::ready)
       return found != readiness::broken;
@@ -119,11 +119,13 @@ bool postgres_connection::wait_notes(limit_clock::time_point end, int stop) {
   return session_ != nullptr;
 }
 
-std::vector<std::string> postgres_connection::take_notes() {
-  // What is announced under two names comes twice.
-  std::sort(notes_.begin(), notes_.end());
-  notes_.erase(std::unique(notes_.begin(), notes_.end()), notes_.end());
-  return std::exchange(notes_, {});
+std::vector<std::string> postgres_connection::take_notifications() {
+  // A release that is announced on two channels arrives twice.
+  std::sort(notifications_.begin(), notifications_.end());
+  notifications_.erase(
+    std::unique(notifications_.begin(), notifications_.end()),
+    notifications_.end());
+  return std::exchange(notifications_, {});
 }
 
 reply postgres_connection::connect(limit_clock::time_point end) {
@@ -145,14 +147,13 @@ reply postgres_connection::connect(limit_clock::time_point end) {
 }
 
 std::string postgres_connection::settings(duration left) {
-  // The server gives up before we do: an answer that says so is worth more
-  // than a connection that was cut and an outcome that nobody knows, and a
-  // statement that nobody waits for must not be run later.
+  // The server times out before the client. Its error has a known outcome,
+  // unlike a cut connection, and an abandoned statement must not run later.
   auto milliseconds = [](duration x) {
     return std::to_string(std::max<long long>(
       1, std::chrono::duration_cast<std::chrono::milliseconds>(x).count()));
   };
-  told_ = left;
+  server_timeout_ = left;
   std::string result;
   auto set = [&](std::string_view name, const std::string& value) {
     result += result.empty() ? "select " : ", ";
@@ -161,8 +162,8 @@ std::string postgres_connection::settings(duration left) {
     result += "', " + value + (is_pooled_ ? ", true)" : ", false)");
   };
   set("statement_timeout", "'" + milliseconds(left * 8 / 10) + "'");
-  // Two of these fit into a call: a batch goes on without the rows that stay
-  // locked.
+  // Two lock timeouts fit into a call, so a batch can continue without its
+  // locked rows.
   set("lock_timeout", "'" + milliseconds(left * 4 / 10) + "'");
   // A plan that was made while the table was small must still be right when it
   // is large: always by the index.
@@ -170,8 +171,8 @@ std::string postgres_connection::settings(duration left) {
   for (auto name : {"enable_seqscan", "enable_hashjoin", "enable_mergejoin",
                     "enable_bitmapscan", "jit"})
     set(name, "'off'");
-  // What was confirmed, and each number that was given out, survives a crash,
-  // even where roles or databases settle for less.
+  // Commits and issued tokens must survive a crash, even if the role or the
+  // database has weaker defaults.
   set("synchronous_commit",
       "replace(current_setting('synchronous_commit'), 'off', 'on')");
   return result;
@@ -182,16 +183,16 @@ duration postgres_connection::left_until(limit_clock::time_point end) const {
   return std::clamp(left, duration{0}, options_.timeout);
 }
 
-// Most calls find the server told already: only one that has spent a part of
-// its time, and the first one after it, has to.
+// The timeouts change only for a call that has used part of its time, and for
+// the next call after it.
 reply postgres_connection::begin_call(limit_clock::time_point end) {
   if (auto state = connect(end); !state.ok() || is_pooled_)
     return state;
   auto left = left_until(end);
   auto tolerance = options_.timeout / 10;
-  auto is_too_long = left < told_ - told_ / 10;
-  auto is_too_short
-    = told_ < options_.timeout - tolerance && left > told_ + tolerance;
+  auto is_too_long = left < server_timeout_ - server_timeout_ / 10;
+  auto is_too_short = server_timeout_ < options_.timeout - tolerance
+                      && left > server_timeout_ + tolerance;
   if (!is_too_long && !is_too_short)
     return ok_reply<reply>();
   auto result = exchange(settings(left), end);
@@ -199,12 +200,12 @@ reply postgres_connection::begin_call(limit_clock::time_point end) {
   return result;
 }
 
-// A pooler may run each transaction on another session of the server. What is
-// set or prepared there would go astray, and to other clients. And a server may
-// be set up to lose what it confirmed; who runs it may accept that for all its
-// users, with a setting that older programs leave alone. Row level security
-// without a policy hides all rows and says nothing.
-reply postgres_connection::look_at_server(limit_clock::time_point end) {
+// Detects three conditions. A pooler may run each transaction on another
+// session, so settings and prepared statements would leak to other clients.
+// With fsync off, a crash loses commits; an administrator can accept that for
+// all users, with a setting that older programs ignore. Row level security
+// without a policy silently hides all rows.
+reply postgres_connection::inspect_server(limit_clock::time_point end) {
   auto result = exchange(
     sql_text{dialect::postgres, options_.table}.render("server"), end);
   if (!result.ok())
@@ -236,7 +237,7 @@ reply postgres_connection::look_at_server(limit_clock::time_point end) {
 reply postgres_connection::start_session(limit_clock::time_point end) {
   if (auto& why = session_->why_refused(); !why.sqlstate.empty())
     return refuse(why.sqlstate, safe_message(why.message, options_.secrets));
-  if (auto found = look_at_server(end); !found.ok() || is_pooled_)
+  if (auto found = inspect_server(end); !found.ok() || is_pooled_)
     return found;
   auto sql = settings(options_.timeout)
              + "; set default_transaction_isolation = 'read committed'"
@@ -257,13 +258,13 @@ reply postgres_connection::exchange(const std::string& sql,
   return finish(end);
 }
 
-// Sends what is queued and collects the results of the statement.
+// Flushes the output buffer and collects the results of the statement.
 reply postgres_connection::finish(limit_clock::time_point end) {
   auto wait = [&](short events) {
     return wait_for_socket(PQsocket(conn()), events, end) == readiness::ready;
   };
-  // As long as something is left to send, the server has no complete message
-  // and commits nothing; shutting the socket keeps it so.
+  // While output remains, the server has no complete message and commits
+  // nothing. Shutting the socket keeps it so.
   for (int left = PQflush(conn()); left != 0; left = PQflush(conn())) {
     if (left < 0)
       return lost(false, PQerrorMessage(conn()));
@@ -307,7 +308,7 @@ reply postgres_connection::finish(limit_clock::time_point end) {
   }
   if (is_pipeline)
     PQexitPipelineMode(conn());
-  collect_notes();
+  collect_notifications();
   if (PQstatus(conn()) != CONNECTION_OK) {
     auto what = result.message.empty()
                   ? std::string{"the connection was closed"}
@@ -358,8 +359,8 @@ reply postgres_connection::run(const prepared_statement& stmt,
   auto count = static_cast<int>(params.size());
   auto is_sent = false;
   if (is_pooled_)
-    // What comes before a sync is one transaction, so that the settings hold
-    // for the statement and for nobody else's.
+    // All commands before a sync form one transaction, so the settings apply to
+    // this statement alone.
     is_sent
       = PQenterPipelineMode(conn()) != 0
         && PQsendQueryParams(conn(), settings(left_until(end)).c_str(), 0,

@@ -125,40 +125,38 @@ struct reply : server_reply {
   }
 };
 
-/// Stands in place of an SQLSTATE where the server works, but would lose
-/// leases.
+/// A pseudo SQLSTATE: the server's settings could lose leases.
 inline constexpr std::string_view unfit_state = "unfit";
 
-/// The same where it hides our rows.
+/// A pseudo SQLSTATE: row level security hides the table's rows.
 inline constexpr std::string_view hidden_state = "hidden";
 
 struct connection_options {
-  /// As libpq takes it.
+  /// A libpq connection URI.
   std::string uri;
 
-  /// Cut out of every message.
+  /// Removed from every message.
   std::vector<std::string> secrets;
 
   /// Upper limit for a call.
   duration timeout{0};
 
-  /// What the connection is for.
+  /// The table whose visibility each new session checks.
   table_name table;
 
-  /// Whether a server is refused that loses commits when its machine crashes.
+  /// Refuse a server that may lose commits in a crash.
   bool durable = true;
 };
 
-/// What a server says that is there, but not for us.
+/// The server is reachable, but refused the login or the database.
 struct refusal {
   std::string sqlstate;
   std::string message;
 };
 
-/// One connection to a PostgreSQL server, used through libpq's non-blocking
-/// calls so that every wait ends at a time that we choose. Heals
-/// by itself: a call on a lost connection connects again, though after a
-/// failed attempt not before a short pause. Not thread-safe.
+/// One connection to a PostgreSQL server. It uses libpq's non-blocking calls,
+/// so that every wait has a deadline. A call on a lost connection reconnects,
+/// with a short pause after a failed attempt. Not thread-safe.
 class postgres_connection {
 public:
   explicit postgres_connection(connection_options options);
@@ -166,14 +164,14 @@ public:
   postgres_connection(const postgres_connection&) = delete;
   postgres_connection& operator=(const postgres_connection&) = delete;
 
-  /// Waits for connection attempts that are under way, but not for ever.
+  /// Waits a limited time for connection attempts in progress.
   ~postgres_connection();
 
-  /// Makes sure that there is a live connection. Returns `ok` or `lost`, or
-  /// `refused` by a server that lets this user not in, or is unfit.
+  /// Connects if needed. Returns `ok`, `lost`, or `refused` if the server
+  /// rejects the login or has unsafe settings.
   reply connect(limit_clock::time_point end);
 
-  /// Runs a kept statement with binary parameters and a binary result.
+  /// Runs a prepared statement with binary parameters and a binary result.
   reply run(const prepared_statement& stmt, std::span<const parameter> params,
             limit_clock::time_point end);
 
@@ -183,23 +181,23 @@ public:
 
   /// Waits for notifications, until `end` or until `stop` is readable. False
   /// if there is no connection any more.
-  bool wait_notes(limit_clock::time_point end, int stop);
+  bool await_notifications(limit_clock::time_point end, int stop);
 
   /// The payloads of notifications that came since the last call.
-  std::vector<std::string> take_notes();
+  std::vector<std::string> take_notifications();
 
-  /// Whether something stands between us and the server that may give each
-  /// transaction another session. Known once there was a connection.
+  /// Whether a connection pooler may give each transaction another session.
+  /// Known after the first connection.
   bool is_pooled() const noexcept {
     return is_pooled_;
   }
 
-  /// How many sessions there were so far, with this one.
+  /// The number of sessions so far, including the current one.
   int sessions() const noexcept {
     return sessions_;
   }
 
-  /// Gives the connection up; the next call makes another one.
+  /// Closes the connection; the next call reconnects.
   void drop() noexcept;
 
 private:
@@ -209,25 +207,25 @@ private:
 
   bool is_alive() noexcept;
 
-  void collect_notes();
+  void collect_notifications();
 
   reply lost(bool sent, std::string_view what);
 
-  reply look_at_server(limit_clock::time_point end);
+  reply inspect_server(limit_clock::time_point end);
 
   reply start_session(limit_clock::time_point end);
 
-  /// SQL that makes the server give up before `left` is over, and plan as our
-  /// statements need it: for the session, or behind a pooler for the
-  /// transaction.
+  /// SQL that sets the server's timeouts below `left`, and its planner options.
+  /// They hold for the session, or behind a pooler for the transaction.
   std::string settings(duration left);
 
   duration left_until(limit_clock::time_point end) const;
 
-  /// Connects, and sets them anew if what is left of the call asks for it.
+  /// Connects, and adjusts the server's timeouts to the time that the call has
+  /// left.
   reply begin_call(limit_clock::time_point end);
 
-  /// The server is unusable: this stays the answer until the next attempt.
+  /// Records a refusal, which calls return until the next connection attempt.
   reply refuse(std::string_view sqlstate, std::string why);
 
   reply exchange(const std::string& sql, limit_clock::time_point end);
@@ -246,16 +244,16 @@ private:
 
   int sessions_ = 0;
 
-  /// Why the last server let us not in, or was no place for leases.
+  /// The reason of the last refusal.
   refusal refusal_;
 
   /// Names of the statements that this session has prepared.
   std::set<std::string> prepared_;
 
-  /// The time that the server was told to keep to, see `settings`.
-  duration told_{0};
+  /// The argument of the last `settings` that the session has run.
+  duration server_timeout_{0};
 
-  std::vector<std::string> notes_;
+  std::vector<std::string> notifications_;
 };
 
 } // namespace leasehold::internal

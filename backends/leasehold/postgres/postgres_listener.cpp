@@ -38,10 +38,10 @@ bool listen_on(postgres_connection& connection, const postgres_options& options,
     return false;
   // Earlier notifications were missed.
   tell({});
-  while (
-    connection.wait_notes(limit_clock::now() + max_listener_silence, stop.fd)
-    && !stop.is_requested()) {
-    if (auto notes = connection.take_notes(); !notes.empty())
+  while (connection.await_notifications(
+           limit_clock::now() + max_listener_silence, stop.fd)
+         && !stop.is_requested()) {
+    if (auto notes = connection.take_notifications(); !notes.empty())
       tell(notes);
     else if (!connection.run_text("select 1", end()).ok())
       break;

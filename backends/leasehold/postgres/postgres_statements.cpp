@@ -68,7 +68,7 @@ reply postgres_statements::run(std::string_view call,
     }
     if (lacks_column && format_.note_missing(res.message)) {
       cache_ = make_cache();
-      look_for_upgrade(); // to find the other missing columns
+      detect_format(); // to find the other missing columns
       return true;
     }
     auto fault = fault_of(res);
@@ -100,7 +100,7 @@ statement_fault postgres_statements::fault_of(const reply& res,
   return fault;
 }
 
-void postgres_statements::look_for_upgrade() {
+void postgres_statements::detect_format() {
   auto res = run("columns", {});
   if (!res.ok())
     return;

@@ -59,7 +59,7 @@ public:
   statement_fault fault_of(const reply& res,
                            op_kind kind = op_kind::read) const;
 
-  void look_for_upgrade();
+  void detect_format();
 
   void use_sequence(std::string_view literal);
 

@@ -49,8 +49,8 @@ public:
   }
 
 private:
-  void look_for_upgrade() override {
-    sql_.look_for_upgrade();
+  void detect_format() override {
+    sql_.detect_format();
   }
 
   failure outdated() const override {
@@ -112,7 +112,7 @@ private:
     return unanswered(all);
   }
 
-  statement_fault read_pasts(const indexes& chunk) override {
+  statement_fault read_past_runs(const indexes& chunk) override {
     auto work_ids = array_of(chunk, pg_type::text, &operation::work_id);
     auto res = sql_.run_batch("past_runs", {work_ids});
     if (!res.ok())

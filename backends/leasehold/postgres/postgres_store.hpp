@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the files of this directory offer each other. README.md has the rules.
+// The interface between the files of this directory. README.md has the rules.
 #pragma once
 
 #include "leasehold/locks/lock_store.hpp"
@@ -45,7 +45,7 @@ source_parts postgres_locks(const postgres_options& options,
 /// See store_client::url_of.
 std::string postgres_url_of(soci::session& sql);
 
-/// What a failed statement means. The only place that interprets an SQLSTATE.
+/// Classifies a failed statement. The only place that interprets an SQLSTATE.
 statement_fault explain_fault(const reply& res, const postgres_options& options,
                               bool is_write);
 

@@ -10,8 +10,9 @@ namespace leasehold::internal {
 
 namespace {
 
-// See redis_connection for what scripts find. A lock is a text, its owner, that
-// expires by itself. A key of another kind is in the way of one.
+// redis_connection.hpp lists the variables of all scripts. A lock is a string
+// key with a ttl, whose value is the owner. A key of another type blocks the
+// lock.
 
 // KEYS: the locks. ARGV from 2: the verb, milliseconds, an owner for each.
 constexpr std::string_view run_lua = R"(
@@ -79,11 +80,10 @@ protected:
                   std::span<const lock_call> calls,
                   limit_clock::time_point end) override {
     using std::chrono::milliseconds;
-    // The server does that by itself.
+    // Redis deletes expired keys itself.
     if (verb == lock_verb::sweep)
       return {};
-    // Up, never down, to what Redis counts in, and one for the one that has
-    // begun.
+    // Rounded up to milliseconds, plus one for the millisecond in progress.
     auto lasts = std::max<std::int64_t>(
       1, std::chrono::ceil<milliseconds>(ttl).count() + 1);
     redis_words keys;
@@ -139,11 +139,11 @@ protected:
   }
 
 private:
-  /// Of an owner and the milliseconds left.
+  /// Makes a record from an owner and the milliseconds left.
   static lock_record to_record(redis_view from, std::string name,
                                std::int64_t now_us) {
     auto left = from[1].integer();
-    // One that does not expire was made by hand.
+    // A lock without an expiry was made by hand.
     auto expires = left == -1 ? max_duration.count() : left * 1000;
     return {std::move(name), std::string{from[0].text()}, now_us + expires};
   }

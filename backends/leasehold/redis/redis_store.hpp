@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the files of this directory offer each other. README.md has the rules.
+// The interface between the files of this directory. README.md has the rules.
 #pragma once
 
 #include "leasehold/locks/lock_store.hpp"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What one call on any store needs: its deadline, retries and failures.
+// The deadline, retries and failures of one call on any store.
 #pragma once
 
 #include "leasehold/backend/open.hpp"

@@ -30,8 +30,8 @@ void batch_store::start_call() {
 
 std::vector<outcome> batch_store::execute(std::span<const operation> ops) {
   start_call();
-  if (format_.should_look(ops))
-    look_for_upgrade();
+  if (format_.should_detect(ops))
+    detect_format();
   ops_ = ops;
   results_.clear();
   results_.reserve(ops.size());
@@ -151,7 +151,7 @@ statement_fault batch_store::refuse_undue(indexes& chunk) {
     return {};
   versions_.resize(ops_.size());
   if (format_.has_details)
-    if (auto fault = read_pasts(ruled); !fault.why.ok())
+    if (auto fault = read_past_runs(ruled); !fault.why.ok())
       return fault;
   // That statement may have been the first to find out.
   if (!format_.has_details)
@@ -262,8 +262,8 @@ bool batch_store::is_acquired_next(const operation& op) const {
 
 listing batch_store::list(const list_query& query) {
   start_call();
-  if (extras_of(query) > 0 && format_.should_look(true))
-    look_for_upgrade();
+  if (extras_of(query) > 0 && format_.should_detect(true))
+    detect_format();
   listing result;
   auto& lowest = std::max(start_of(query), query.after);
   std::string cursor{valid_prefix(lowest)};

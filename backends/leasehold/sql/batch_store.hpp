@@ -75,13 +75,13 @@ protected:
   }
 
   /// Sets `format_` if a table of an older version has been upgraded.
-  virtual void look_for_upgrade() = 0;
+  virtual void detect_format() = 0;
 
   /// Why a table of version 1 takes no due rule.
   virtual failure outdated() const = 0;
 
   /// Calls `decide_due` for each operation, with or without a record.
-  virtual statement_fault read_pasts(const indexes& chunk) = 0;
+  virtual statement_fault read_past_runs(const indexes& chunk) = 0;
 
   /// May answer acquires of held leases by a cheap read. Returns the others.
   virtual indexes without_held(indexes all) {

@@ -73,19 +73,19 @@ failure table_without_history(const table_options& options) {
           false, true};
 }
 
-bool table_format::should_look(bool is_needed) {
+bool table_format::should_detect(bool is_needed) {
   if (has_history
-      || ((has_details || !is_needed) && limit_clock::now() < next_look))
+      || ((has_details || !is_needed) && limit_clock::now() < next_detection))
     return false;
-  next_look = limit_clock::now() + std::chrono::seconds{1};
+  next_detection = limit_clock::now() + std::chrono::seconds{1};
   return true;
 }
 
-bool table_format::should_look(std::span<const operation> ops) {
+bool table_format::should_detect(std::span<const operation> ops) {
   auto is_renewal = [](auto& op) { return op.kind == op_kind::renew; };
   if (has_history || std::all_of(ops.begin(), ops.end(), is_renewal))
     return false;
-  return should_look(std::any_of(ops.begin(), ops.end(), [](auto& op) {
+  return should_detect(std::any_of(ops.begin(), ops.end(), [](auto& op) {
     return has_due_rule(op) || !op.contact.empty()
            || op.reason != release_reason::none;
   }));

@@ -40,27 +40,27 @@ release_reason reason_from_store(std::string_view name);
 /// Empties the contact of a lease that is not held.
 void hide_stale_contact(backend::row& row, std::int64_t now_us);
 
-/// What a table of version 1 cannot do, and the remedy. `is_shared` with
-/// another program, so that applying the schema leaves it alone.
+/// The error for a table of version 1, with the remedy. Applying the schema
+/// does not upgrade a table that `is_shared` with another program.
 failure outdated_table(const table_options& options, bool is_shared = false);
 
-/// What a table of version 2 cannot do, and the remedy.
+/// The warning for a table of version 2, with the remedy.
 failure table_without_history(const table_options& options);
 
-/// What a session knows about the version of its table.
+/// The format version of a table, as far as a session knows it.
 struct table_format {
   bool has_details = true;
   /// Only with details.
   bool has_history = true;
-  limit_clock::time_point next_look = {};
+  limit_clock::time_point next_detection = {};
 
   /// Whether to look for an upgrade before a call: always if the call needs
   /// details that are missing, else once a second.
-  bool should_look(bool is_needed);
-  bool should_look(std::span<const operation> ops);
+  bool should_detect(bool is_needed);
+  bool should_detect(std::span<const operation> ops);
 
-  /// Learns from a server's complaint about a missing column. Returns whether
-  /// that was news.
+  /// Lowers the version after a server's error about a missing column. Returns
+  /// whether it changed.
   bool note_missing(std::string_view message);
 };
 

@@ -21,14 +21,14 @@ struct expected_column {
 struct found_column {
   std::string type;
 
-  /// What else is wrong with it, as in "is not the key"; usually empty.
+  /// A further problem, such as "is not the key"; usually empty.
   std::string_view flaw = {};
 };
 
 /// By name. Empty if the table does not exist.
 using found_columns = std::map<std::string, found_column, std::less<>>;
 
-/// Collects how a database differs from what its store needs. Each SQL store
+/// Collects the differences between a database and the schema. Each SQL store
 /// reads its own catalog; comparison, error codes and advice are here.
 class schema_report {
 public:
@@ -79,7 +79,7 @@ public:
   /// One line per problem, and the advice to apply the schema if that may help.
   failure result() const;
 
-  /// Once the schema has been applied, doing so again is no advice.
+  /// The same without that advice, for a schema that was just applied.
   failure result_after_apply() const;
 
 private:

@@ -25,7 +25,7 @@ struct sqlite_refusal : std::runtime_error {
   ec also;
 };
 
-/// What an exception means. The only place that interprets result codes.
+/// Classifies an exception. The only place that interprets result codes.
 failure explain_fault(const std::exception& e, const sqlite_options& options,
                       bool in_commit = false);
 

@@ -57,7 +57,7 @@ protected:
                   std::span<const lock_call> calls,
                   limit_clock::time_point end) override {
     lock_answer result;
-    // Who waits for others shall not keep them from writing.
+    // A refused claim only reads, so that waiters do not block the holder.
     if (verb == lock_verb::claim) {
       result.why = file_.run(false, end, [&](soci::session& sql) {
         take_records(sql, calls, result);

@@ -44,7 +44,7 @@ public:
 
   std::vector<outcome> execute(std::span<const operation> ops) override {
     end_ = limit_clock::now() + options_.timeout;
-    looks_for_upgrade_ = format_.should_look(ops);
+    detects_format_ = format_.should_detect(ops);
     std::vector<outcome> results;
     results.reserve(ops.size());
     std::vector<std::size_t> chunk;
@@ -82,7 +82,7 @@ private:
     if (!connection_)
       connection_.emplace(options_, false, end_);
     connection_->limit(end_);
-    if (std::exchange(looks_for_upgrade_, false) || !sql_)
+    if (std::exchange(detects_format_, false) || !sql_)
       read_format(connection_->sql(), options_, format_);
     if (!sql_ || sql_->format.has_details != format_.has_details
         || sql_->format.has_history != format_.has_history)
@@ -413,7 +413,7 @@ private:
 
   // The call in progress.
   limit_clock::time_point end_;
-  bool looks_for_upgrade_ = false;
+  bool detects_format_ = false;
   bool in_commit_ = false;
   bool is_out_of_space_ = false;
 };
@@ -464,7 +464,7 @@ void sqlite_store::read_rows(const list_query& query, listing& result) {
 
 listing sqlite_store::list(const list_query& query) {
   end_ = limit_clock::now() + options_.timeout;
-  looks_for_upgrade_ = extras_of(query) > 0 && format_.should_look(true);
+  detects_format_ = extras_of(query) > 0 && format_.should_detect(true);
   listing result;
   auto why = guarded([&] {
     // One transaction, so that the rows and the time base belong together.
