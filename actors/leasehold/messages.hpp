@@ -181,10 +181,15 @@ struct stop_request {
 struct read_request {
   token tok;
 
-  /// If set, nothing is read: this becomes the note of the run, to report its
-  /// progress for example. If the store is down, it is sent again later.
+  /// If set, nothing is read: see note_request.
   std::optional<run_note> note = {};
 };
+
+/// Makes `note` the note of a run, to report its progress for example. If the
+/// store is down, it is sent again later. The reply is empty.
+inline read_request note_request(token tok, run_note note) {
+  return {std::move(tok), std::move(note)};
+}
 
 /// Stores progress and extends the lease, both or neither.
 struct checkpoint_request {

@@ -17,6 +17,7 @@ leasehold_add_test(actors
     run_end_test.cpp
     runner_test.cpp
     shared_token_test.cpp
+    unit_state_test.cpp
     vacuum_test.cpp
     worker_test.cpp
   # Virtual time of CAF 1.x.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/messages.hpp"
+#include "leasehold/slot/unit_state.hpp"
 
 #include "support/world.hpp"
 
@@ -337,12 +338,12 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   check_wire<2>(close_lock{true, true});
   check_wire<0>(internal::flush{});
   check_wire<0>(internal::wake{});
-  check_wire<2>(internal::lost{9, "w"});
+  check_wire<2>(internal::slot_recall{ec::paused, "w"});
   check_wire<2>(internal::slot_go{true, {duration{1}}});
-  check_wire<1>(internal::slot_wants{10});
-  check_wire<3>(internal::slot_is{11, internal::slot_phase::dead, true});
+  check_wire<1>(internal::slot_start{10});
+  check_wire<3>(internal::slot_is{11, internal::unit_phase::dead, true});
   check_wire<3>(internal::slot_sleeps{12, duration{13}, ec::not_due});
-  check_wire<0>(internal::slot_wake{});
+  check_wire<0>(internal::close_run{});
   check_wire<1>(internal::slot_yields{14});
   check_wire<6>(internal::run_report{tok, ec::fenced, ec::lease_expired, "x",
                                      exit_mode::retired, ec::fenced});
@@ -372,7 +373,8 @@ BOOST_AUTO_TEST_CASE(what_is_asked_of_a_fleet_arrives_whole) {
   check_wire<5>(
     handed_unit{"w", handover_result::lapsed, "a", "b", duration{1}});
   check_wire<3>(internal::slot_asks{1, 2, ec::not_due});
-  check_wire<3>(internal::slot_order{1, ec::paused, "x"});
+  check_wire<3>(internal::slot_give_back{1, ec::paused, "x"});
+  check_wire<3>(internal::slot_interrupt{1, ec::paused, "x"});
 }
 
 BOOST_AUTO_TEST_CASE(what_carries_a_window_cannot_be_written) {

@@ -39,8 +39,12 @@ PRIVATE = r"/internal/|/network/tls|^backends/leasehold/(?!backend/|codec/)\w+/"
 # Defines functions of third-party libraries, and calls none.
 STAND_INS = "apps/libraries/"
 
-# The one folder that knows CAF's version.
+# The one folder that knows CAF's version and its internals.
 COMPAT = "actors/leasehold/compat/"
+CAF_INTERNALS = (r"CAF_(MAJOR|MINOR|PATCH)?_?VERSION|LEASEHOLD_CAF_017"
+                 r"|caf(::|/)(detail|intrusive\b)|abstract_actor|ctrl\(\)"
+                 r"|actor_control_block|mailbox_element|strong_refs"
+                 r"|attachables_|_critical_section|execution_unit")
 
 # Headers for programs that know nothing of CAF: nothing that they include,
 # directly or not, includes it.
@@ -127,11 +131,9 @@ def main():
                                 and not re.search(PRIVATE, path):
                             problems.append(
                                 f"{where}: {header} stands in a public header")
-                if not path.startswith(COMPAT) and re.search(
-                        r"CAF_(MAJOR|MINOR|PATCH)?_?VERSION|LEASEHOLD_CAF_017",
-                        code):
-                    problems.append(f"{where}: only {COMPAT} may ask for the "
-                                    "version of CAF")
+                m = re.search(CAF_INTERNALS, code)
+                if m and not path.startswith(COMPAT):
+                    problems.append(f"{where}: only {COMPAT} may use {m[0]}")
                 if folder == "actors":
                     for pattern, what in FORBIDDEN_IN_ACTORS:
                         if re.search(pattern, code):

@@ -2,38 +2,69 @@
 # SPDX-License-Identifier: Apache-2.0
 """Checks the layout: rooms.py SOURCE_DIRECTORY
 
-The directories of the program do not include each other in a cycle, no
-database includes another, and no source file outgrows one job.
+The folders of a layer do not include each other in a cycle, no database
+includes another, each folder of actors/ has a README, and no source file
+outgrows one job.
 """
 
 import graphlib
 import re
 import sys
+from itertools import pairwise
 from pathlib import Path
 
 MAX_LINES = 700
 DATABASES = {"mysql", "postgres", "redis", "sqlite"}
 
+# Public headers whose released path does not say where they belong.
+HOMES = {"caf.hpp": "compat",
+         "fleet/control.hpp": "fleet_actor",
+         "blocking/result.hpp": "blocking/result.hpp",
+         "backend/open.hpp": "url"}
+
+
+def room(top, name):
+    """The folder of a file. One at the top belongs to the folder of its
+    source file, or else stands alone."""
+    if name in HOMES:
+        return HOMES[name]
+    if name.startswith("compat/network/"):
+        return "network"
+    if "/" in name:
+        return name.split("/")[0]
+    stem = name.removesuffix(".hpp").removesuffix(".cpp")
+    return next((x.parent.name for x in top.glob(f"*/{stem}.cpp")
+                 if not x.with_suffix(".hpp").exists()), f"{stem}.hpp")
+
 
 def includes(top):
-    """For each directory in `top`, the other directories that it includes."""
+    """For each room in `top`, the others that it includes, and one place."""
     graph = {}
-    for path in top.glob("*/**/*.?pp"):
-        own = path.relative_to(top).parts[0]
-        named = re.findall(r'#include "leasehold/(\w+)/',
-                           path.read_text(encoding="utf-8"))
-        graph.setdefault(own, set()).update(set(named) - {own})
+    for path in sorted(top.rglob("*.?pp")):
+        name = path.relative_to(top).as_posix()
+        own = room(top, name)
+        edges = graph.setdefault(own, {})
+        for header in re.findall(r'#\s*include "leasehold/([^"]+)"',
+                                 path.read_text(encoding="utf-8")):
+            if (top / header).exists() and room(top, header) != own:
+                edges.setdefault(room(top, header), f"{name} -> {header}")
     return graph
 
 
 def problems(root):
-    try:
-        graphlib.TopologicalSorter(includes(root / "apps/leasehold")).prepare()
-    except graphlib.CycleError as error:
-        yield "apps/leasehold: include cycle " + " <- ".join(error.args[1])
+    for layer in "backends", "actors", "apps":
+        graph = includes(root / layer / "leasehold")
+        try:
+            graphlib.TopologicalSorter(graph).prepare()
+        except graphlib.CycleError as error:
+            steps = [graph[b][a] for a, b in pairwise(error.args[1])]
+            yield f"{layer}: include cycle: " + ", ".join(reversed(steps))
+    for folder in sorted((root / "actors/leasehold").glob("*/")):
+        if folder.is_dir() and not (folder / "README.md").exists():
+            yield f"{folder.relative_to(root)} has no README.md"
     stores = includes(root / "backends/leasehold")
     for name in sorted(DATABASES):
-        for other in sorted(stores[name] & DATABASES):
+        for other in sorted(stores[name].keys() & DATABASES):
             yield f"backends/leasehold/{name} includes {other}"
     for layer in "backends", "actors", "config", "apps":
         for path in sorted((root / layer).rglob("*.?pp")):

@@ -43,20 +43,22 @@ BUGS = {
         "alarms_.set(id, x.in_flight ? (BUG ? time_point::max() : next)"),
     "retired_runs_again": (
         "actors/leasehold/pool/pool.cpp",
-        "return x.phase == slot_phase::retired ||",
-        "return (x.phase == slot_phase::retired && !BUG) ||"),
+        "auto has_crashed = !unit.state.has_ended();",
+        "if (BUG && unit.state.phase == unit_phase::retired)"
+        " unit.state.phase = unit_phase::resting;"
+        " auto has_crashed = !unit.state.has_ended();"),
     "unit_does_not_return": (
         "actors/leasehold/pool/pool.cpp",
-        "members_[pos->second].returns = true;",
-        "members_[pos->second].returns = !BUG;"),
+        "slots_[pos->second].returns = true;",
+        "slots_[pos->second].returns = !BUG;"),
     "pause_never_ends": (
         "actors/leasehold/pool/pool.cpp",
         "alarms_.set(x.index,",
         "if (!BUG) alarms_.set(x.index,"),
     "stop_waits_for_a_lease": (
-        "actors/leasehold/slot/slot.cpp",
-        "if (phase_ == slot_phase::acquiring) {",
-        "if (phase_ == slot_phase::acquiring && !BUG) {"),
+        "actors/leasehold/slot/unit_state.cpp",
+        "return effect::cancel_acquire_soon;",
+        "return BUG ? effect::none : effect::cancel_acquire_soon;"),
     "leader_hears_both": (
         "actors/leasehold/runner/leader.cpp",
         "options_.observer->on_lost(got.tok, got.lost, got.detail);",
@@ -88,8 +90,8 @@ BUGS = {
         "self_.weight = BUG ? 1u : "),
     "orphans_stay": (
         "actors/leasehold/pool/free_unit_scan.cpp",
-        "permits_.enqueue(x, true);",
-        "permits_.enqueue(x, !BUG);"),
+        "queue{.urgent = true}",
+        "queue{.urgent = !BUG}"),
     "surplus_is_kept": (
         "actors/leasehold/pool/shares.cpp",
         "if (self.held <= own.share)",

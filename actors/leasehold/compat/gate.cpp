@@ -3,7 +3,6 @@
 
 #include "leasehold/caf.hpp"
 #include "leasehold/compat/mailbox.hpp"
-#include "leasehold/errors.hpp"
 
 namespace leasehold::detail {
 
@@ -34,10 +33,12 @@ caf::invoke_message_result end_now(caf::scheduled_actor* self,
 
 std::shared_ptr<gate> gate::make(caf::strong_actor_ptr hold,
                                  lease_window_ptr window,
-                                 std::shared_ptr<std::atomic<bool>> busy) {
+                                 std::shared_ptr<std::atomic<bool>> busy,
+                                 caf::error (*to_error)(ec)) {
   auto result = std::make_shared<gate>();
   result->hold_ = std::move(hold);
   result->window_ = std::move(window);
+  result->to_error_ = to_error;
   result->busy_ = std::move(busy);
   result->busy_->store(true, std::memory_order_relaxed);
   // What is attached first is told last.
@@ -66,7 +67,7 @@ caf::error gate::why_closed() {
   if (!hold_failed_.load(std::memory_order_acquire) && window_->held())
     return {};
   std::lock_guard guard{mtx_};
-  return reason_ ? reason_ : fail(window_->why_lost());
+  return reason_ ? reason_ : to_error_(window_->why_lost());
 }
 
 gate::verdict gate::judge(caf::mailbox_element& x) {

@@ -32,10 +32,12 @@ public:
 
   /// Call it before the worker is constructed, so that the gate hears of the
   /// end of `hold` after all monitors of the worker. `busy` is true while the
-  /// constructor or a handler runs.
+  /// constructor or a handler runs. `to_error` makes the error of a lost
+  /// window.
   static std::shared_ptr<gate> make(caf::strong_actor_ptr hold,
                                     lease_window_ptr window,
-                                    std::shared_ptr<std::atomic<bool>> busy);
+                                    std::shared_ptr<std::atomic<bool>> busy,
+                                    caf::error (*to_error)(ec));
 
   ~gate();
 
@@ -72,6 +74,7 @@ private:
 
   caf::strong_actor_ptr hold_;
   lease_window_ptr window_;
+  caf::error (*to_error_)(ec) = nullptr;
   std::int64_t safe_tick_ = 0;
   std::shared_ptr<std::atomic<bool>> busy_;
   std::atomic<bool> hold_failed_{false};

@@ -58,8 +58,21 @@ public:
     caf::monitorable_actor::on_destroy();
   }
 
+  /// Whether it has more than one monitor or attached function. CAF does not
+  /// reveal whether a monitor is still alive.
+  bool has_many_monitors() {
+    return locked(
+      [this] { return attachables_head_ && attachables_head_->next; });
+  }
+
 protected:
   virtual Answer answer() const = 0;
+
+  /// Calls `fn` under the mutex of this actor.
+  template <class F>
+  auto locked(F fn) {
+    return exclusive_critical_section(fn);
+  }
 };
 #else
 template <class Question, class Answer>
@@ -96,8 +109,21 @@ public:
     // CAF calls it on every actor that it makes.
   }
 
+  /// Whether it has more than one monitor or attached function. CAF does not
+  /// reveal whether a monitor is still alive.
+  bool has_many_monitors() {
+    return locked(
+      [this] { return attachables_head_ && attachables_head_->next; });
+  }
+
 protected:
   virtual Answer answer() const = 0;
+
+  /// Calls `fn` under the mutex of this actor.
+  template <class F>
+  auto locked(F fn) {
+    return exclusive_critical_section(fn);
+  }
 
 private:
   void force_close_mailbox() override {
@@ -113,6 +139,22 @@ Handle make_passive(caf::actor_system& sys, Ts&&... xs) {
   return caf::actor_cast<Handle>(caf::make_actor<Impl, caf::strong_actor_ptr>(
     sys.next_actor_id(), sys.node(), &sys, cfg, std::forward<Ts>(xs)...));
 }
+
+namespace internal {
+
+/// The object behind a handle; null unless that is a `Class` in this process.
+template <class Class, class Handle>
+Class* object_of(const Handle& whom) {
+  return dynamic_cast<Class*>(caf::actor_cast<caf::abstract_actor*>(whom));
+}
+
+/// How many handles and messages keep an actor alive.
+template <class Handle>
+std::size_t references_to(const Handle& whom) {
+  return caf::actor_cast<caf::abstract_actor*>(whom)->ctrl()->strong_refs;
+}
+
+} // namespace internal
 
 /// Sends delayed messages to one actor without keeping it alive.
 class reminder {

@@ -2,7 +2,6 @@
 #include "leasehold/fleet/view_poller.hpp"
 
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/wishes.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -38,12 +37,11 @@ void view_poller::check(std::function<void()> then) {
   tick();
 }
 
-internal::slot_order view_poller::verdict(std::string_view work_id,
-                                          std::string_view holder_id,
-                                          std::int64_t number) const {
+veto view_poller::verdict(std::string_view work_id,
+                          std::string_view holder_id) const {
   if (is_outage(last_code_))
-    return {number, ec::unavailable, last_detail_};
-  return to_order(obstacle(seen_, work_id, holder_id), work_id, number);
+    return {ec::unavailable, last_detail_};
+  return veto_of(obstacle(seen_, work_id, holder_id), work_id);
 }
 
 void view_poller::tick() {

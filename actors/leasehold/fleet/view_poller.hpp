@@ -3,7 +3,7 @@
 
 #include "leasehold/fleet/port.hpp"
 #include "leasehold/fleet/view.hpp"
-#include "leasehold/protocol/private_messages.hpp"
+#include "leasehold/fleet/wishes.hpp"
 
 #include <functional>
 #include <vector>
@@ -45,9 +45,7 @@ public:
 
   /// Whether the work of a grant may start, by the last read. It may not if
   /// that met an outage; a store that cannot list wishes has none.
-  internal::slot_order verdict(std::string_view work_id,
-                               std::string_view holder_id,
-                               std::int64_t number) const;
+  veto verdict(std::string_view work_id, std::string_view holder_id) const;
 
   void tick();
 

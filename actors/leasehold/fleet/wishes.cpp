@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/wishes.hpp"
 
+#include "leasehold/identifier.hpp"
+
 #include <algorithm>
 
 namespace leasehold::fleet {
@@ -62,11 +64,10 @@ bool is_invited(const view& all, std::string_view work_id,
               || has_drained_pool(all, holder_id));
 }
 
-internal::slot_order to_order(const wish* cause, std::string_view work_id,
-                              std::int64_t number) {
+veto veto_of(const wish* cause, std::string_view work_id) {
   if (cause == nullptr)
-    return {number};
-  return {number, cause->kind == wish_kind::pause ? ec::paused : ec::handover,
+    return {};
+  return {cause->kind == wish_kind::pause ? ec::paused : ec::handover,
           printable(work_id) + " is " + describe(*cause)};
 }
 

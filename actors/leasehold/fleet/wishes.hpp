@@ -4,7 +4,9 @@
 #pragma once
 
 #include "leasehold/fleet/view.hpp"
-#include "leasehold/protocol/private_messages.hpp"
+
+#include <string>
+#include <string_view>
 
 namespace leasehold::fleet {
 
@@ -26,8 +28,13 @@ bool is_evacuated(const view& all, std::string_view work_id);
 bool is_invited(const view& all, std::string_view work_id,
                 std::string_view holder_id);
 
-/// Tells a SLOT to obey `cause` or, if that is null, to start.
-internal::slot_order to_order(const wish* cause, std::string_view work_id,
-                              std::int64_t number);
+/// Why work must not start or go on. No code means that it may.
+struct veto {
+  ec code = ec::none;
+  std::string detail{};
+};
+
+/// The veto of a wish; none if `cause` is null.
+veto veto_of(const wish* cause, std::string_view work_id);
 
 } // namespace leasehold::fleet

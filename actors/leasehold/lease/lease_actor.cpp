@@ -102,7 +102,9 @@ protected:
         if (auto* entry = find(x.tok))
           stop(*entry);
       },
-      [this](read_request& x) { return read(x); },
+      [this](read_request& x) {
+        return x.note ? annotate(x.tok, *x.note) : read(x);
+      },
       [this](checkpoint_request& x) { return checkpoint(x); },
       [this](renew_request& x) { return renew(x); },
       [this](release_request& x) { return release(x); },
@@ -421,22 +423,23 @@ private:
     return *promise;
   }
 
+  caf::result<prior> annotate(const token& tok, const run_note& note) {
+    auto promise = make_response_promise<prior>();
+    if (auto* entry = find(tok))
+      entry->note = std::make_unique<run_note>(note);
+    outbox_.annotate(
+      tok, note, [promise](backend::outcome& got, const send_time&) mutable {
+        // A store that knows no notes has read the record instead.
+        if (got.ok() || got.code == ec::fenced)
+          promise.deliver(prior{});
+        else
+          promise.deliver(to_error(got));
+      });
+    return promise;
+  }
+
   caf::result<prior> read(read_request& request) {
     auto promise = make_response_promise<prior>();
-    if (request.note) {
-      if (auto* entry = find(request.tok))
-        entry->note = std::make_unique<run_note>(*request.note);
-      outbox_.annotate(
-        request.tok, *request.note,
-        [promise](backend::outcome& got, const send_time&) mutable {
-          // A store that knows no notes has read the record instead.
-          if (got.ok() || got.code == ec::fenced)
-            promise.deliver(prior{});
-          else
-            promise.deliver(to_error(got));
-        });
-      return promise;
-    }
     outbox_.submit(backend::operation::read(request.tok),
                    [this, promise, tok = request.tok](
                      backend::outcome& got, const send_time& sent) mutable {
@@ -528,8 +531,7 @@ private:
 } // namespace internal
 
 const fleet::lease_facts* fleet::facts_of(const lease_actor& lease) {
-  auto* ours = dynamic_cast<internal::lease*>(
-    caf::actor_cast<caf::abstract_actor*>(lease));
+  auto* ours = internal::object_of<internal::lease>(lease);
   return ours != nullptr ? &ours->facts : nullptr;
 }
 

@@ -2,7 +2,6 @@
 #include "leasehold/pool/agent.hpp"
 
 #include "leasehold/fleet/roster.hpp"
-#include "leasehold/fleet/wishes.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -146,12 +145,12 @@ void agent::admit(unit& x) {
   if ((timetable_ && x.done_us >= timetable_->at_us())
       || obstacle(all, *x.id, how_.holder_id) != nullptr) {
     x.queued_on_time = false;
-    permits_.move(x, stage::barred);
+    permits_.step(x, unit_events::bar{});
     return;
   }
-  if (!x.is_waiting())
+  if (!x.state.is_wanted())
     x.wanted_since = io_.now();
-  permits_.enqueue(x, is_invited(all, *x.id, how_.holder_id));
+  permits_.step(x, unit_events::queue{is_invited(all, *x.id, how_.holder_id)});
 }
 
 backend::due_rule agent::rule_for(unit& x) {
@@ -166,73 +165,76 @@ void agent::review(unit& x) {
   auto& all = view_poller_.seen();
   auto is_barred
     = [&] { return obstacle(all, *x.id, how_.holder_id) != nullptr; };
-  if (x.at == stage::barred || x.at == stage::ready
-      || (x.at == stage::parked && (!permits_.limit || is_barred()))) {
+  if (x.state.phase == unit_phase::barred || x.state.phase == unit_phase::ready
+      || (x.state.phase == unit_phase::parked
+          && (!permits_.limit || is_barred()))) {
     admit(x);
-  } else if (x.at == stage::trying) {
-    if (x.waits && (permits_.limit || is_barred()))
-      pool_.order(x, {0, ec::lease_held});
-  } else if (x.at == stage::running && !all.wishes.empty()) {
+  } else if (x.state.phase == unit_phase::acquiring) {
+    if (x.state.waits && (permits_.limit || is_barred()))
+      pool_.recall(x);
+  } else if (x.state.phase == unit_phase::running && !all.wishes.empty()) {
     auto notice = handover_poll + (store_notifies_ ? 0s : how_.wanted.poll);
     if (auto* cause = interruption(all, *x.id, x.number,
                                    view_poller_.store_now() - notice.count()))
-      interrupt(x, to_order(cause, *x.id, x.number));
+      interrupt(x, veto_of(cause, *x.id));
   }
 }
 
 void agent::on_grant(const internal::slot_asks& what) {
   auto& granted = permits_.units[what.index];
-  permits_.move(granted, stage::checking, true);
+  permits_.step(granted, unit_events::follow{unit_phase::checking});
   granted.number = what.number;
-  granted.interrupted = false;
   granted.failed_at = long_ago;
   if (what.due_ignored == ec::schema_outdated)
     warn("rerun applies to each process, not to each unit", what.due_ignored,
          std::string{explain(what.due_ignored)});
   view_poller_.check([this, what] {
     auto& x = permits_.units[what.index];
-    if (x.at != stage::checking || x.number != what.number)
+    if (x.state.phase != unit_phase::checking || x.number != what.number)
       return;
     x.pinned = is_invited(view_poller_.seen(), *x.id, how_.holder_id)
                && !is_evacuated(view_poller_.seen(), *x.id);
-    if (plan_.drained && !x.urgent)
-      pool_.order(x, {x.number, ec::handover});
-    else
-      pool_.order(x, view_poller_.verdict(*x.id, how_.holder_id, x.number));
+    pool_.answer(x, plan_.drained && !x.state.urgent
+                      ? veto{ec::handover}
+                      : view_poller_.verdict(*x.id, how_.holder_id));
   });
 }
 
 bool agent::on_sleep(const internal::slot_sleeps& what) {
   auto& x = permits_.units[what.index];
-  x.elsewhere = what.cause == ec::lease_held;
+  auto is_held = what.cause == ec::lease_held;
+  auto seen
+    = std::exchange(x.seen, is_held ? sighting::elsewhere : sighting::none);
   if (what.cause == ec::work_failed)
     x.failed_at = io_.now();
   if (what.cause == ec::not_due)
     x.done_us = x.tried_us;
-  auto parks = x.elsewhere && permits_.limit;
+  auto parks = is_held && permits_.limit;
   if (!parks && what.pause > 0s)
     return true;
   admit(x);
-  if (parks && !x.hinted && x.at == stage::ready)
-    permits_.move(x, stage::parked);
+  if (parks && seen != sighting::freed && x.state.phase == unit_phase::ready)
+    permits_.step(x, unit_events::park{});
   return false;
 }
 
 void agent::may_be_free(unit& x) {
   x.freed_at = io_.now();
-  x.hinted = true;
-  if (x.at == stage::parked)
+  if (x.state.is_active())
+    x.seen = sighting::freed;
+  else if (x.state.phase == unit_phase::parked)
     admit(x);
 }
 
-void agent::interrupt(unit& x, internal::slot_order why) {
-  if (std::exchange(x.interrupted, true))
+void agent::interrupt(unit& x, veto why) {
+  if (permits_.step(x, unit_events::interrupt{why.code})
+      == internal::unit_effect::none)
     return;
   how_.wanted.observer->on_interrupt(
     *x.id,
     why.code == ec::paused ? release_reason::pause : release_reason::handover,
     why.detail);
-  pool_.order(x, std::move(why));
+  pool_.interrupt(x, std::move(why));
 }
 
 // -- what the store says ------------------------------------------------------
@@ -350,11 +352,11 @@ void agent::replan() {
   self_.digest = self_.units = self_.held = 0;
   for (auto& x : permits_.units) {
     self_.digest += x.digest;
-    if (x.at == stage::absent || x.leaving)
+    if (x.state.has_ended() || x.state.stop)
       continue;
     ++self_.units;
-    self_.held += x.at >= stage::checking && !x.interrupted ? 1u : 0u;
-    waiting += x.is_waiting() ? 1u : 0u;
+    self_.held += x.state.has_grant() && x.state.veto == ec::none ? 1u : 0u;
+    waiting += x.state.is_wanted() ? 1u : 0u;
     failing += now - x.failed_at < failure_memory ? 1u : 0u;
   }
   auto before = std::exchange(
@@ -372,7 +374,8 @@ void agent::replan() {
   self_.room = most - std::min(most, self_.held + failing);
   scan_.plan(waiting, plan_.held_by_others, plan_.members, self_.held < most);
   for (auto& x : permits_.units)
-    if (x.is_waiting() && (x.elsewhere || waiting <= plan_.held_by_others)
+    if (x.state.is_wanted()
+        && (x.seen == sighting::elsewhere || waiting <= plan_.held_by_others)
         && !std::exchange(x.told_elsewhere, true))
       how_.wanted.observer->on_elsewhere(*x.id);
 }
@@ -409,10 +412,11 @@ void agent::set_limit(std::optional<std::uint32_t> limit) {
     for (auto& x : permits_.units)
       review(x);
   } else if (before == 0u && limit > before) {
-    // The survey tells which of those that were never tried are worth it.
+    // The scan tells which of those that were never tried are worth it.
     for (auto& x : permits_.units)
-      if (x.at == stage::ready && !x.urgent && x.freed_at == long_ago)
-        permits_.move(x, stage::parked);
+      if (x.state.phase == unit_phase::ready && !x.state.urgent
+          && x.freed_at == long_ago)
+        permits_.step(x, unit_events::park{});
   }
 }
 
@@ -422,8 +426,9 @@ void agent::give_surplus() {
     return;
   std::vector<unit*> movable;
   for (auto& x : permits_.units)
-    if (x.at == stage::running && x.permit && !x.leaving && !x.interrupted
-        && !x.pinned && x.given_in != plan_.epoch
+    if (x.state.phase == unit_phase::running && !x.state.yielded
+        && !x.state.stop && x.state.veto == ec::none && !x.pinned
+        && x.given_in != plan_.epoch
         && pause_of(view_poller_.seen(), *x.id) == nullptr)
       movable.push_back(&x);
   // The youngest runs have the least to lose, and after a restart they are the
@@ -434,7 +439,7 @@ void agent::give_surplus() {
     x->given_in = plan_.epoch;
     gave_us_ = view_poller_.seen().now_us;
     interrupt(
-      *x, {x->number, ec::handover,
+      *x, {ec::handover,
            printable(*x->id) + " is being handed over to even out the shares"});
   }
 }
@@ -452,14 +457,17 @@ void agent::follow_handovers() {
       ++count;
       // Being named ends the backoff after a failure, once.
       if (what.to == how_.holder_id && x->number < what.number
-          && std::exchange(x->failed_at, long_ago) != long_ago)
-        x->elsewhere = true;
-      if (x->at == stage::running)
+          && std::exchange(x->failed_at, long_ago) != long_ago
+          && x->state.is_waiting())
+        x->seen = sighting::elsewhere;
+      if (x->state.phase == unit_phase::running)
         review(*x);
-      else if (x->at == stage::trying && x->waits && !store_notifies_)
+      else if (x->state.phase == unit_phase::acquiring && x->state.waits
+               && !store_notifies_)
         awaited.push_back(id);
-      else if (x->at == stage::parked
-               || (x->at == stage::resting && x->elsewhere))
+      else if (x->state.phase == unit_phase::parked
+               || (x->state.phase == unit_phase::resting
+                   && x->seen == sighting::elsewhere))
         admit(*x);
     }
   }
@@ -476,9 +484,10 @@ void agent::follow_schedule() {
   if (timetable_->advance(now_us)) {
     due_since_ = io_.now() - duration{now_us - timetable_->at_us()};
     for (auto& x : permits_.units) {
-      x.queued_on_time = x.at == stage::barred && how_.max_held != 0
+      x.queued_on_time = x.state.phase == unit_phase::barred
+                         && how_.max_held != 0
                          && now_us <= timetable_->missed_us();
-      if (x.at == stage::barred)
+      if (x.state.phase == unit_phase::barred)
         admit(x);
     }
   }

@@ -63,7 +63,7 @@ public:
   /// For an attempt that begins now.
   backend::due_rule rule_for(unit& x);
 
-  /// Applies the wishes and the limit to a unit in any stage.
+  /// Applies the wishes and the limit to a unit in any phase.
   void review(unit& x);
 
   void on_grant(const internal::slot_asks& what);
@@ -99,7 +99,7 @@ private:
 
   void may_be_free(unit& x);
 
-  void interrupt(unit& x, internal::slot_order why);
+  void interrupt(unit& x, veto why);
 
   void warn(const std::string& part, ec code, const std::string& detail);
 

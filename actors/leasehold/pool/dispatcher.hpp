@@ -2,8 +2,9 @@
 #pragma once
 
 #include "leasehold/fleet/port.hpp"
-#include "leasehold/protocol/private_messages.hpp"
+#include "leasehold/slot/unit_state.hpp"
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -12,44 +13,29 @@
 
 namespace leasehold::fleet {
 
-enum class stage : std::uint8_t {
-  /// It has no slot.
-  absent,
-  /// Its slot pauses.
-  resting,
-  /// A wish or the schedule holds it back.
-  barred,
-  /// Another holder has it, and nobody polls it.
-  parked,
-  /// It waits for a permit.
-  ready,
-  trying,
-  /// It is granted, and the wishes are being read.
-  checking,
-  running,
-  releasing,
+namespace unit_events = internal::unit_events;
+using internal::unit_phase;
+
+/// What a pool has learned about a unit since its last permit.
+enum class sighting : std::uint8_t {
+  none,
+  /// It was released during the attempt.
+  freed,
+  /// Another holder has it.
+  elsewhere,
 };
 
-/// A unit of a pool, as far as it matters for when it may run.
+/// A unit as its POOL knows it: its state, and the history that decides when it
+/// gets a permit and whether it is handed over.
 struct unit {
-  /// Owned by the pool; valid unless the unit is absent.
+  /// Owned by the pool; null if this index is vacant.
   const std::string* id = nullptr;
   std::uint32_t index = 0;
-  stage at = stage::absent;
-  bool permit = false;
-  /// It is being removed.
-  bool leaving = false;
-  /// It may be taken beyond the limit.
-  bool urgent = false;
-  /// Its attempt waits in the LEASE.
-  bool waits = false;
-  /// It was reported free during its attempt.
-  bool hinted = false;
-  /// Another holder had it since its last attempt; and the observer knows.
-  bool elsewhere = false;
+  /// Only the dispatcher changes it. It lags behind that of an active SLOT.
+  internal::unit_state state{.phase = unit_phase::stopped};
+  sighting seen = sighting::none;
+  /// The observer has heard that another holder has it.
   bool told_elsewhere = false;
-  /// Its run was asked to stop.
-  bool interrupted = false;
   /// An operator has sent its run here.
   bool pinned = false;
   /// See timetable::rule.
@@ -68,22 +54,16 @@ struct unit {
   moment wanted_since{0};
   moment freed_at = long_ago;
   moment failed_at = long_ago;
-
-  bool is_waiting() const {
-    return at == stage::parked || at == stage::ready;
-  }
-
-  /// It keeps its lease without a permit: see yield_place.
-  bool has_yielded() const {
-    return at >= stage::running && !permit;
-  }
 };
 
 /// Hands out the permits of a pool: in order, and within max_held and the limit
 /// that its share sets. Changes take effect with `next`.
 class dispatcher {
 public:
-  explicit dispatcher(std::uint32_t max_held) : max_held_(max_held) {
+  /// `on_illegal` must end the SLOT of a unit that took an illegal step.
+  dispatcher(std::uint32_t max_held,
+             std::function<void(const unit&)> on_illegal)
+    : max_held_(max_held), on_illegal_(std::move(on_illegal)) {
     // nop
   }
 
@@ -94,26 +74,18 @@ public:
   /// ones.
   std::optional<std::uint32_t> limit;
 
-  /// A slot has started, and rests.
-  unit& open(std::uint32_t index, const std::string& id);
+  /// A new SLOT has started, and rests.
+  void open(unit& x);
 
-  /// It is being removed, and gets no more permits.
-  void withdraw(std::uint32_t index);
-
-  /// Changes its stage, and takes its permit back unless it is kept.
-  void move(unit& x, stage to, bool keeps_permit = false);
-
-  /// Follows what its slot reports.
-  void follow(const internal::slot_is& what);
-
-  /// Makes it ready, unless it is leaving.
-  void enqueue(unit& x, bool urgent = false);
+  /// Moves a unit, and with it its permit and its place in the queue.
+  internal::unit_effect step(unit& x, const unit_events::any& event);
 
   /// Gives a permit to the next unit, if that is possible.
   unit* next();
 
 private:
   std::uint32_t max_held_;
+  std::function<void(const unit&)> on_illegal_;
   std::uint32_t permits_ = 0;
   std::uint32_t yielded_ = 0;
   std::uint64_t last_turn_ = 0;

@@ -61,7 +61,7 @@ void free_unit_scan::tick() {
   next_at_ = not_planned;
   std::vector<std::string> ids;
   for (auto& x : permits_.units)
-    if (x.is_waiting())
+    if (x.state.is_wanted())
       ids.push_back(*x.id);
   finder_.emplace(std::move(ids));
   read_page();
@@ -80,7 +80,7 @@ void free_unit_scan::read_page() {
     // If the store refuses the list, all units seem free and are tried in turn.
     finder_->take(page, [&](const std::string& id, const backend::row* record) {
       auto* x = pool_.find_unit(id);
-      if (x != nullptr && x->is_waiting() && x->freed_at < began_)
+      if (x != nullptr && x->state.is_wanted() && x->freed_at < began_)
         judge(*x, record, page.now_us);
     });
     read_page();
@@ -97,8 +97,8 @@ void free_unit_scan::judge(unit& x, const backend::row* record,
                   + std::clamp(duration{record->expires_us - now_us},
                                -max_duration, max_duration);
     if (is_held(*record, now_us)) {
-      permits_.move(x, stage::parked);
-      x.elsewhere = true;
+      permits_.step(x, unit_events::park{});
+      x.seen = sighting::elsewhere;
       x.queued_on_time = false;
       if (has_room_)
         next_at_ = std::min(next_at_, expiry + 1ms);
@@ -116,11 +116,11 @@ void free_unit_scan::judge(unit& x, const backend::row* record,
             && now - std::max(x.wanted_since, calm_since_) >= how_.patience);
   }
   if (cannot_wait || now - free_since >= how_.patience) {
-    permits_.enqueue(x, true);
+    permits_.step(x, unit_events::queue{.urgent = true});
     return;
   }
   next_at_ = std::min(next_at_, free_since + how_.patience);
-  if (x.at == stage::parked)
+  if (x.state.phase == unit_phase::parked)
     found_.push_back(x.index);
 }
 
@@ -130,8 +130,9 @@ void free_unit_scan::finish() {
   // In random order, or all members would race for the same units.
   for (; !found_.empty(); found_.pop_back()) {
     std::swap(found_.back(), found_[how_.random->next() % found_.size()]);
-    if (auto& x = permits_.units[found_.back()]; x.at == stage::parked)
-      permits_.enqueue(x);
+    if (auto& x = permits_.units[found_.back()];
+        x.state.phase == unit_phase::parked)
+      permits_.step(x, unit_events::queue{});
   }
   io_.wake_at(next_at_);
   pool_.proceed();

@@ -83,8 +83,8 @@ caf::error gone_error() {
 
 using pool_impl = pool_actor::extend_with<typed_actor<
   // From SLOTs.
-  caf::result<void>(slot_wants), caf::result<void>(slot_is),
-  caf::result<void>(slot_sleeps), caf::result<void>(slot_asks),
+  caf::result<void>(slot_is), caf::result<void>(slot_sleeps),
+  caf::result<void>(slot_asks),
   // From BACKEND.
   caf::result<void>(freed),
   // To itself: a pause is over.
@@ -96,7 +96,13 @@ using pool_impl = pool_actor::extend_with<typed_actor<
 class pool : public pool_impl::base, private fleet::pool_side {
 public:
   pool(caf::actor_config& cfg, pool_options options)
-    : pool_impl::base(cfg), permits_(options.max_held), watches_(this) {
+    : pool_impl::base(cfg),
+      permits_(options.max_held,
+               [this](const fleet::unit& x) {
+                 // It is replaced as after a crash.
+                 send_exit(slots_[x.index].actor, fail(ec::work_threw));
+               }),
+      watches_(this) {
     shared_ = share({std::move(options.lease), std::move(options.work),
                      options.timing, std::move(options.observer),
                      std::move(options.random), true, options.fleet.name,
@@ -110,7 +116,8 @@ public:
                                facts->contact, options.max_held, facts->ttl,
                                shared_->timing.idle, shared_->timing.rerun,
                                shared_->random});
-    members_.reserve(options.work_ids.size());
+    slots_.reserve(options.work_ids.size());
+    permits_.units.reserve(options.work_ids.size());
     for (auto& work_id : options.work_ids)
       put(work_id);
   }
@@ -143,9 +150,9 @@ protected:
       },
       [this](const get_active_slots&) -> caf::result<active_slots> {
         active_slots result;
-        for (auto& x : members_)
-          if (x.phase == slot_phase::running)
-            result.work_ids.push_back(*x.work_id);
+        for (auto& x : permits_.units)
+          if (x.state.phase == unit_phase::running)
+            result.work_ids.push_back(*x.id);
         return result;
       },
       [this](const add_work& x) -> caf::result<added_work> {
@@ -154,32 +161,17 @@ protected:
         return added_work{static_cast<std::uint32_t>(x.work_ids.size())};
       },
       [this](const remove_work& x) { return remove(x); },
-      [this](const slot_wants& x) { request_permit(permits_.units[x.index]); },
       [this](const slot_is& x) {
-        members_[x.index].phase = x.phase;
-        permits_.follow(x);
-        if (agent_)
-          agent_->review(permits_.units[x.index]);
-        hand_out_permits();
+        follow(x.index, {x.phase, x.yielded});
       },
-      [this](const slot_sleeps& x) {
-        if (stopping_ || !members_[x.index].leaving.empty())
-          return;
-        if (agent_ && !agent_->on_sleep(x)) {
-          hand_out_permits();
-          return;
-        }
-        alarms_.set(x.index, clock().now() + x.pause);
-        alarms_.arm(this, pool_impl{this});
-      },
+      [this](const slot_sleeps& x) { on_sleep(x); },
       [this](const slot_asks& x) { agent_->on_grant(x); },
       [this](const freed& x) { agent_->on_freed(x.work_ids); },
       [this](const wake&) {
         if (agent_ && io_->on_wake())
           agent_->tick();
         while (auto index = alarms_.pop_due(clock().now()))
-          if (members_[*index].actor)
-            post(this, slot_wake{}).send(members_[*index].actor);
+          request_permit(permits_.units[*index]);
         alarms_.arm(this, pool_impl{this});
       },
     };
@@ -193,14 +185,14 @@ protected:
     io_.reset();
     // Not an exit message: it would end a SLOT before its worker, or before the
     // answer to its acquire, and nobody would give back what that brings.
-    for (auto& x : members_) {
+    for (auto& x : slots_) {
       if (x.actor)
         post_anon(x.actor, slot_stop{});
       for (auto& call : x.leaving)
         if (call->promise.pending())
           call->promise.deliver(fail(ec::cancelled, "the pool actor ended"));
     }
-    members_.clear();
+    slots_.clear();
     alarms_.clear();
     if (running_)
       promise_.deliver(fail(ec::cancelled, "the pool actor ended"));
@@ -217,12 +209,10 @@ private:
     std::size_t missing = 0;
   };
 
-  /// A unit of work. Its index stays the same while it is in the pool.
-  struct member {
-    /// Points into index_of_. Null if this member is vacant.
-    const std::string* work_id = nullptr;
+  /// The SLOT of the unit with the same index in `permits_`. An index stays the
+  /// same while its unit is in the pool.
+  struct slot_entry {
     slot_impl actor;
-    slot_phase phase = slot_phase::idle;
     /// Not empty while it is being removed.
     std::vector<std::shared_ptr<removal>> leaving;
     /// It was added again before its removal had ended.
@@ -240,10 +230,10 @@ private:
         post(this, watch_freed{freed_sink{pool_impl{this}}}).send(io_->store());
       agent_->start();
     }
-    for (std::uint32_t i = 0; i < members_.size(); ++i) {
-      if (members_[i].work_id != nullptr) {
+    for (auto& x : permits_.units) {
+      if (x.id != nullptr) {
         ++alive_;
-        start_slot(i);
+        start_slot(x.index);
       }
     }
   }
@@ -254,7 +244,7 @@ private:
     if (agent_)
       agent_->leave();
     alarms_.clear();
-    for (auto& x : members_)
+    for (auto& x : slots_)
       if (x.actor)
         post(this, slot_stop{how}).send(x.actor);
     finish_if_all_ended();
@@ -267,7 +257,7 @@ private:
       auto pos = index_of_.find(work_id);
       if (pos == index_of_.end())
         return false;
-      auto& x = members_[pos->second];
+      auto& x = slots_[pos->second];
       return x.leaving.empty() || x.returns;
     };
     for (auto& work_id : work_ids)
@@ -282,17 +272,19 @@ private:
   void put(const std::string& work_id) {
     if (auto pos = index_of_.find(work_id); pos != index_of_.end()) {
       // It is on its way out.
-      members_[pos->second].returns = true;
+      slots_[pos->second].returns = true;
       return;
     }
-    auto index = static_cast<std::uint32_t>(members_.size());
+    auto index = static_cast<std::uint32_t>(slots_.size());
     if (vacant_.empty()) {
-      members_.emplace_back();
+      slots_.emplace_back();
+      permits_.units.emplace_back();
     } else {
       index = vacant_.back();
       vacant_.pop_back();
     }
-    members_[index].work_id = &index_of_.emplace(work_id, index).first->first;
+    permits_.units[index]
+      = {&index_of_.emplace(work_id, index).first->first, index};
     if (running_ && !stopping_) {
       // All other units had ended, and the pool was about to.
       if (agent_ && agent_->has_finished())
@@ -312,7 +304,7 @@ private:
       auto pos = index_of_.find(work_id);
       if (pos == index_of_.end())
         continue; // A duplicate.
-      auto& x = members_[pos->second];
+      auto& x = slots_[pos->second];
       if (!x.leaving.empty() && x.leaving.back() == call)
         continue;
       ++call->count.count;
@@ -320,7 +312,8 @@ private:
       if (x.actor) {
         ++call->missing;
         x.leaving.push_back(call);
-        permits_.withdraw(pos->second);
+        permits_.step(permits_.units[pos->second],
+                      unit_events::withdraw{request.how});
         post(this, slot_stop{request.how}).send(x.actor);
       } else {
         erase(pos->second);
@@ -332,58 +325,85 @@ private:
     return call->promise;
   }
 
-  /// Makes room for another member.
+  /// Makes room for another unit.
   void erase(std::uint32_t index) {
-    permits_.withdraw(index);
-    auto work_id = *members_[index].work_id;
-    members_[index] = member{};
+    auto work_id = *std::exchange(permits_.units[index], {}).id;
+    slots_[index] = {};
     index_of_.erase(work_id);
     vacant_.push_back(index);
   }
 
   void start_slot(std::uint32_t index) {
-    auto& x = members_[index];
-    x.phase = slot_phase::idle;
-    x.actor = spawn<slot>(*x.work_id, index, slot_keeper{pool_impl{this}},
-                          agent_ ? slot_judge{pool_impl{this}} : slot_judge{},
-                          shared_);
+    auto& x = slots_[index];
+    auto& unit = permits_.units[index];
+    x.actor = spawn<slot>(
+      *unit.id, index, slot_keeper{pool_impl{this}},
+      agent_ ? slot_admission{pool_impl{this}} : slot_admission{}, shared_);
     watches_.add(this, x.actor,
                  [this, index](const caf::error&) { on_slot_down(index); });
-    auto& unit = permits_.open(index, *x.work_id);
+    permits_.open(unit);
     if (agent_)
       unit.added = io_->now();
-    // Queue it here instead of waiting for slot_wants, so that units start in
-    // the order in which they were listed.
     request_permit(unit);
   }
 
+  void follow(std::uint32_t index, unit_events::follow report) {
+    permits_.step(permits_.units[index], report);
+    if (agent_)
+      agent_->review(permits_.units[index]);
+    hand_out_permits();
+  }
+
+  void on_sleep(const slot_sleeps& x) {
+    follow(x.index, {unit_phase::resting});
+    if (stopping_ || !slots_[x.index].leaving.empty())
+      return;
+    if (agent_ && !agent_->on_sleep(x)) {
+      hand_out_permits();
+    } else if (x.pause == duration::zero()) {
+      request_permit(permits_.units[x.index]);
+    } else {
+      alarms_.set(x.index, clock().now() + x.pause);
+      alarms_.arm(this, pool_impl{this});
+    }
+  }
+
   void request_permit(fleet::unit& x) {
-    if (x.at != fleet::stage::resting)
+    if (x.state.phase != unit_phase::resting)
       return;
     if (agent_)
       agent_->admit(x);
     else
-      permits_.enqueue(x);
+      permits_.step(x, unit_events::queue{});
     hand_out_permits();
   }
 
   void hand_out_permits() {
     while (auto* x = stopping_ ? nullptr : permits_.next())
-      post(this, slot_go{x->waits,
+      post(this, slot_go{x->state.waits,
                          agent_ ? agent_->rule_for(*x) : backend::due_rule{}})
-        .send(members_[x->index].actor);
+        .send(slots_[x->index].actor);
   }
 
   fleet::unit* find_unit(const std::string& work_id) override {
     auto pos = index_of_.find(work_id);
-    if (pos == index_of_.end() || !members_[pos->second].actor)
+    if (pos == index_of_.end() || !slots_[pos->second].actor)
       return nullptr;
     return &permits_.units[pos->second];
   }
 
-  void order(const fleet::unit& whom, slot_order what) override {
-    // If an observer throws in the slot, CAF 1.1 would end the sender too.
-    post_anon(members_[whom.index].actor, std::move(what));
+  // If an observer throws in the slot, CAF 1.1 would end a named sender too.
+  void recall(const fleet::unit& x) override {
+    post_anon(slots_[x.index].actor, slot_recall{ec::lease_held});
+  }
+
+  void answer(const fleet::unit& x, fleet::veto why) override {
+    answer_grant(slots_[x.index].actor, x.number, std::move(why));
+  }
+
+  void interrupt(const fleet::unit& x, fleet::veto why) override {
+    post_anon(slots_[x.index].actor,
+              slot_interrupt{x.number, why.code, std::move(why.detail)});
   }
 
   void hint(std::vector<std::string> work_ids) override {
@@ -397,11 +417,14 @@ private:
   }
 
   void on_slot_down(std::uint32_t index) {
-    auto& x = members_[index];
+    auto& x = slots_[index];
     x.actor = nullptr;
     // A new slot must not inherit its pause or its place in the queue.
     alarms_.clear(index);
-    permits_.move(permits_.units[index], fleet::stage::absent);
+    auto& unit = permits_.units[index];
+    auto has_crashed = !unit.state.has_ended();
+    if (has_crashed)
+      permits_.step(unit, unit_events::follow{unit_phase::stopped});
     auto calls = std::exchange(x.leaving, {});
     auto returns = std::exchange(x.returns, false);
     for (auto& call : calls)
@@ -411,8 +434,8 @@ private:
       --alive_;
       erase(index);
     } else if (!stopping_
-               && (!has_ended(x)
-                   || (returns && x.phase == slot_phase::stopped))) {
+               && (has_crashed
+                   || (returns && unit.state.phase == unit_phase::stopped))) {
       // The unit was added again and has not retired or died since; or its slot
       // crashed, for example in an observer, and the unit must not be orphaned.
       start_slot(index);
@@ -423,11 +446,6 @@ private:
     proceed();
   }
 
-  static bool has_ended(const member& x) {
-    return x.phase == slot_phase::retired || x.phase == slot_phase::dead
-           || x.phase == slot_phase::stopped;
-  }
-
   void finish_if_all_ended() {
     if (!running_ || alive_ > 0 || (index_of_.empty() && !stopping_))
       return;
@@ -435,9 +453,9 @@ private:
       return;
     running_ = false;
     pool_result result;
-    for (auto& x : members_) {
-      result.retired += x.phase == slot_phase::retired ? 1 : 0;
-      result.dead += x.phase == slot_phase::dead ? 1 : 0;
+    for (auto& x : permits_.units) {
+      result.retired += x.state.phase == unit_phase::retired ? 1 : 0;
+      result.dead += x.state.phase == unit_phase::dead ? 1 : 0;
     }
     if (lease_is_gone_)
       promise_.deliver(gone_error());
@@ -454,9 +472,9 @@ private:
   bool subscribed_ = false;
   std::shared_ptr<const slot_options> shared_;
   watches watches_;
-  std::vector<member> members_;
+  std::vector<slot_entry> slots_;
   std::unordered_map<std::string, std::uint32_t> index_of_;
-  /// Members without a work ID.
+  /// Indexes without a unit.
   std::vector<std::uint32_t> vacant_;
   std::uint32_t alive_ = 0;
   bool running_ = false;

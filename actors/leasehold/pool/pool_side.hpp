@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/fleet/wishes.hpp"
 #include "leasehold/pool/dispatcher.hpp"
 
 #include <string>
@@ -16,7 +17,11 @@ public:
   /// Null unless the unit has a slot.
   virtual unit* find_unit(const std::string& work_id) = 0;
 
-  virtual void order(const unit& whom, internal::slot_order what) = 0;
+  /// These send the SLOT of a unit slot_recall, the answer to its slot_asks,
+  /// and slot_interrupt.
+  virtual void recall(const unit& x) = 0;
+  virtual void answer(const unit& x, veto why) = 0;
+  virtual void interrupt(const unit& x, veto why) = 0;
 
   /// Makes the LEASE try these waiting acquires at once.
   virtual void hint(std::vector<std::string> work_ids) = 0;

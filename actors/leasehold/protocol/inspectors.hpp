@@ -290,18 +290,20 @@ namespace internal {
 
 LEASEHOLD_INSPECT(flush)
 LEASEHOLD_INSPECT(wake)
-LEASEHOLD_INSPECT(lost, field("number", x.number), field("work_id", x.work_id))
+LEASEHOLD_INSPECT(close_run)
 LEASEHOLD_INSPECT(slot_go, field("wait", x.wait), field("due", x.due))
-LEASEHOLD_INSPECT(slot_wants, field("index", x.index))
+LEASEHOLD_INSPECT(slot_recall, field("code", x.code), field("detail", x.detail))
 LEASEHOLD_INSPECT(slot_is, field("index", x.index), field("phase", x.phase),
-                  field("permit", x.permit))
+                  field("yielded", x.yielded))
 LEASEHOLD_INSPECT(slot_sleeps, field("index", x.index), field("pause", x.pause),
                   field("cause", x.cause))
-LEASEHOLD_INSPECT(slot_wake)
 LEASEHOLD_INSPECT(slot_asks, field("index", x.index), field("number", x.number),
                   field("due_ignored", x.due_ignored))
-LEASEHOLD_INSPECT(slot_order, field("number", x.number), field("code", x.code),
-                  field("detail", x.detail))
+LEASEHOLD_INSPECT(slot_start, field("number", x.number))
+LEASEHOLD_INSPECT(slot_give_back, field("number", x.number),
+                  field("code", x.code), field("detail", x.detail))
+LEASEHOLD_INSPECT(slot_interrupt, field("number", x.number),
+                  field("code", x.code), field("detail", x.detail))
 LEASEHOLD_INSPECT(drop_hold, field("hold", x.hold), field("what", x.what))
 LEASEHOLD_INSPECT(slot_yields, field("number", x.number))
 LEASEHOLD_INSPECT(run_once, field("call", x.call))

@@ -25,27 +25,3 @@ bool from_integer(std::uint8_t raw, stop_mode& x) {
 }
 
 } // namespace leasehold
-
-namespace leasehold::internal {
-
-namespace {
-
-constexpr enum_names<8> phases{"slot_phase",
-                               {"idle", "acquiring", "running", "stopping",
-                                "backoff", "retired", "dead", "stopped"}};
-
-} // namespace
-
-std::string to_string(slot_phase x) {
-  return phases.to_string(x);
-}
-
-bool from_string(std::string_view name, slot_phase& x) {
-  return phases.from_string(name, x);
-}
-
-bool from_integer(std::uint8_t raw, slot_phase& x) {
-  return phases.from_integer(raw, x);
-}
-
-} // namespace leasehold::internal

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace leasehold::internal {
 
@@ -21,13 +22,7 @@ struct flush {};
 /// An alarm went off; the state says what for.
 struct wake {};
 
-/// Never sent; reserves its type ID.
-struct lost {
-  std::int64_t number = 0;
-  std::string work_id;
-};
-
-/// POOL to SLOT: you may try to acquire.
+/// POOL to SLOT: the permit to acquire.
 struct slot_go {
   /// Whether to leave the waiting to the LEASE, which asks the store for all of
   /// its callers at once. Not where permits are scarce: a slot that waits would
@@ -36,55 +31,55 @@ struct slot_go {
   backend::due_rule due{};
 };
 
-/// SLOT to POOL or RUNNER: I have this grant; may its work start?
+/// POOL or RUNNER to SLOT: cancel the acquire.
+struct slot_recall {
+  ec code = ec::none;
+  std::string detail{};
+};
+
+/// SLOT to POOL or RUNNER: may the work of this grant start?
 struct slot_asks {
   std::uint32_t index = 0;
   std::int64_t number = 0;
   ec due_ignored = ec::none;
 };
 
-/// POOL or RUNNER to SLOT: start the work of this grant or, with a code, give
-/// the grant up. Without a number: stop waiting for a grant.
-struct slot_order {
+/// The answer to slot_asks: start the work.
+struct slot_start {
+  std::int64_t number = 0;
+};
+
+/// The other answer: release the grant unused.
+struct slot_give_back {
   std::int64_t number = 0;
   ec code = ec::none;
   std::string detail{};
 };
 
-/// SLOT to POOL: I would like to try again.
-struct slot_wants {
-  std::uint32_t index = 0;
+/// POOL or RUNNER to SLOT: stop the work of this grant, for a wish or a share.
+struct slot_interrupt {
+  std::int64_t number = 0;
+  ec code = ec::none;
+  std::string detail{};
 };
 
-enum class slot_phase : std::uint8_t {
-  /// Waits for a permit, or for its pause to end.
-  idle,
-  acquiring,
-  /// Its work executes.
-  running,
-  /// Stores the final state and releases.
-  stopping,
-  backoff,
-  retired,
-  dead,
-  /// Ended because the pool was stopped.
-  stopped,
-};
+/// See slot/unit_state.hpp.
+enum class unit_phase : std::uint8_t;
 
-std::string to_string(slot_phase x);
+std::string to_string(unit_phase x);
 
-bool from_string(std::string_view name, slot_phase& x);
+bool from_string(std::string_view name, unit_phase& x);
 
-bool from_integer(std::uint8_t raw, slot_phase& x);
+bool from_integer(std::uint8_t raw, unit_phase& x);
 
-/// SLOT to POOL: my phase changed. `permit` says whether I keep my permit.
+/// SLOT to POOL: the unit has moved on, and is still the SLOT's or has ended.
 struct slot_is {
   std::uint32_t index = 0;
-  slot_phase phase = slot_phase::idle;
-  bool permit = false;
+  unit_phase phase{};
+  bool yielded = false;
 };
 
-/// SLOT to POOL: send me slot_wake after this pause.
+/// SLOT to POOL: the unit rests, and wants a permit after this pause.
 struct slot_sleeps {
   std::uint32_t index = 0;
   duration pause{0};
@@ -94,14 +89,14 @@ struct slot_sleeps {
   ec cause = ec::none;
 };
 
-/// POOL to SLOT: your pause is over.
-struct slot_wake {};
-
 /// A worker to its SLOT, see yield_place. The fencing token tells which run it
 /// is about.
 struct slot_yields {
   std::int64_t number = 0;
 };
+
+/// SLOT to its closer: store the final state, then release.
+struct close_run {};
 
 /// How a single run ended.
 struct run_report {
@@ -119,5 +114,10 @@ struct run_report {
   /// fenced or lease_window_exhausted if the lease was lost, else none.
   ec lost = ec::none;
 };
+
+/// The report of a run that failed without a token to report.
+inline run_report failed_run(ec code, std::string detail, ec also = ec::none) {
+  return {token{}, code, also, std::move(detail)};
+}
 
 } // namespace leasehold::internal

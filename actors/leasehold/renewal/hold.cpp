@@ -6,15 +6,6 @@
 
 namespace leasehold::internal {
 
-namespace {
-
-/// Null if it is of somebody else's making.
-hold* as_hold(const hold_actor& whom) {
-  return dynamic_cast<hold*>(caf::actor_cast<caf::abstract_actor*>(whom));
-}
-
-} // namespace
-
 hold::hold(caf::actor_config& cfg, token tok)
   : passive_actor(cfg), tok_(std::move(tok)) {
   // nop
@@ -25,14 +16,13 @@ const char* hold::name() const {
 }
 
 bool hold::is_watched() {
-  return exclusive_critical_section(
-    [this] { return attachables_head_ && attachables_head_->next; });
+  return has_many_monitors();
 }
 
 std::shared_ptr<std::atomic<bool>> hold::new_busy_flag(const hold_actor& whom) {
   auto flag = std::make_shared<std::atomic<bool>>(false);
-  if (auto* ours = as_hold(whom))
-    ours->exclusive_critical_section([&] {
+  if (auto* ours = object_of<hold>(whom))
+    ours->locked([&] {
       ours->busy_flags_.remove_if([](auto& x) { return x.use_count() == 1; });
       ours->busy_flags_.push_front(flag);
     });
@@ -40,8 +30,8 @@ std::shared_ptr<std::atomic<bool>> hold::new_busy_flag(const hold_actor& whom) {
 }
 
 bool hold::is_busy(const hold_actor& whom) {
-  auto* ours = as_hold(whom);
-  return ours != nullptr && ours->exclusive_critical_section([ours] {
+  auto* ours = object_of<hold>(whom);
+  return ours != nullptr && ours->locked([ours] {
     return std::ranges::any_of(ours->busy_flags_,
                                [](auto& x) { return x->load(); });
   });

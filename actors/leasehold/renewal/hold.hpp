@@ -17,8 +17,7 @@ public:
 
   const char* name() const override;
 
-  /// Whether anything besides its LEASE monitors it or is attached to it. CAF
-  /// does not reveal whether such a monitor is still alive.
+  /// Whether anything besides its LEASE monitors it or is attached to it.
   bool is_watched();
 
   /// For a worker under this lease, to set while it runs a handler.

@@ -65,7 +65,7 @@ void renewal::wind_down(caf::error reason) {
   if (overruns_.empty())
     quit(std::move(reason));
   else
-    ending_self_ = ctrl();
+    ending_self_ = caf::actor_cast<caf::strong_actor_ptr>(this);
 }
 
 void renewal::on_exit() {
@@ -356,14 +356,13 @@ bool renewal::is_abandoned() const {
   constexpr int ours = 2;
   auto in_use = [](const auto& item) {
     const keep& x = item.second.held;
-    auto* actor = caf::actor_cast<caf::abstract_actor*>(x.hold);
     // Handles before monitors: a user may monitor, then drop the handle.
-    return x.window.use_count() > ours || actor->ctrl()->strong_refs > ours
-           || static_cast<hold*>(actor)->is_watched();
+    return x.window.use_count() > ours || references_to(x.hold) > ours
+           || object_of<hold>(x.hold)->is_watched();
   };
   // Any message from or to the LEASE counts as a reference, so entries_ is up
   // to date if ours is the only one.
-  return busy_lease_ && busy_lease_->strong_refs == 1
+  return busy_lease_ && references_to(busy_lease_) == 1
          && std::none_of(entries_.begin(), entries_.end(), in_use);
 }
 

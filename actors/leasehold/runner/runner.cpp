@@ -130,9 +130,10 @@ private:
 
   void start_slot(std::uint32_t id, running& x) {
     x.number = 0;
-    x.actor = spawn<slot>(
-      x.call.work_id, id, slot_keeper{},
-      view_poller_ ? slot_judge{runner_impl{this}} : slot_judge{}, options_);
+    x.actor = spawn<slot>(x.call.work_id, id, slot_keeper{},
+                          view_poller_ ? slot_admission{runner_impl{this}}
+                                       : slot_admission{},
+                          options_);
     // No timeout: work may take days, and a SLOT answers also when it fails.
     post(this, run_once{x.call})
       .request(x.actor, caf::infinite)
@@ -203,9 +204,8 @@ private:
       return;
     after_check(what.index, [this, what](running& x) {
       x.number = what.number;
-      // If an observer throws in the slot, CAF 1.1 would end the sender too.
-      post_anon(x.actor,
-                view_poller_->verdict(x.call.work_id, holder_id_, x.number));
+      answer_grant(x.actor, x.number,
+                   view_poller_->verdict(x.call.work_id, holder_id_));
     });
   }
 
@@ -223,10 +223,13 @@ private:
           ? fleet::interruption(view_poller_->seen(), x.call.work_id, x.number,
                                 view_poller_->store_now() - wish_poll.count())
           : obstacle_to(x);
-    auto order = fleet::to_order(cause, x.call.work_id, x.number);
+    auto order = fleet::veto_of(cause, x.call.work_id);
     if (x.actor) {
-      if (cause != nullptr)
-        post(this, std::move(order)).send(x.actor);
+      if (cause != nullptr && x.number != 0)
+        post(this, slot_interrupt{x.number, order.code, order.detail})
+          .send(x.actor);
+      else if (cause != nullptr)
+        post(this, slot_recall{order.code, order.detail}).send(x.actor);
     } else if (x.stopped) {
       finish(id, failed_run(ec::cancelled, "it was stopped before it began"));
     } else if (cause == nullptr) {

@@ -2,7 +2,6 @@
 #include "leasehold/slot/closer.hpp"
 
 #include "leasehold/compat/placement.hpp"
-#include "leasehold/slot/slot.hpp"
 
 #include <utility>
 
@@ -21,7 +20,7 @@ public:
 
 protected:
   behavior_type make_behavior() override {
-    return {[this](const wake&) -> caf::result<run_report> {
+    return {[this](const close_run&) -> caf::result<run_report> {
       promise_ = make_response_promise<run_report>();
       auto result = promise_;
       post(this, std::move(state_))

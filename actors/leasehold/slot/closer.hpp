@@ -11,7 +11,7 @@ namespace leasehold::internal {
 
 /// Answers once. An error is that of the checkpoint; the report is about the
 /// release.
-using closer_actor = typed_actor<caf::result<run_report>(wake)>;
+using closer_actor = typed_actor<caf::result<run_report>(close_run)>;
 
 closer_actor spawn_closer(caf::actor_system& sys, lease_actor lease,
                           checkpoint_request state, release_request release);

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/slot/slot.hpp"
 
-#include "leasehold/protocol/invariant.hpp"
 #include "leasehold/retry.hpp"
-#include "leasehold/slot/closer.hpp"
 
 #include <algorithm>
 #include <exception>
@@ -18,21 +16,6 @@ using namespace std::chrono_literals;
 
 // Added to the grace period, so that a worker that stops on time is not killed.
 constexpr duration kill_slack = 500ms;
-
-// Retries of the final checkpoint and the release: a server restart or failover
-// must not cause finished work to run again.
-constexpr retry_policy cleanup_pauses{100ms, 500ms, 0.2};
-
-// A worker that outlasts its grace period gets another exit message, is then
-// killed, and is finally abandoned.
-constexpr int kill_step = 2;
-
-constexpr const char* stopped_early = "it was stopped before it began";
-
-// A LEASE that has ended will not come back.
-bool has_ended(const caf::error& err) {
-  return err == caf::sec::request_receiver_down;
-}
 
 // How a worker that sent no result ended, by its exit reason.
 work_result result_of(const caf::error& reason) {
@@ -65,15 +48,19 @@ std::shared_ptr<const slot_options> share(slot_options options) {
   return std::make_shared<slot_options>(std::move(options));
 }
 
-run_report failed_run(ec code, std::string detail, ec also) {
-  return {token{}, code, also, std::move(detail)};
+void answer_grant(const slot_impl& whom, std::int64_t number, fleet::veto why) {
+  // If an observer throws in the slot, CAF 1.1 would end the sender too.
+  if (why.code == ec::none)
+    post_anon(whom, slot_start{number});
+  else
+    post_anon(whom, slot_give_back{number, why.code, std::move(why.detail)});
 }
 
 slot::slot(caf::actor_config& cfg, std::string work_id, std::uint32_t index,
-           slot_keeper pool, slot_judge judge,
+           slot_keeper pool, slot_admission admission,
            std::shared_ptr<const slot_options> options)
   : slot_impl::base(cfg), work_id_(std::move(work_id)), index_(index),
-    pool_(std::move(pool)), judge_(std::move(judge)),
+    pool_(std::move(pool)), admission_(std::move(admission)),
     options_(std::move(options)), watches_(this) {
   // nop
 }
@@ -89,36 +76,46 @@ slot::behavior_type slot::make_behavior() {
       if (run_ && !run_->result && current_sender() == run_->worker)
         run_->result = std::move(result);
     },
-    [this](const slot_stop& request) { stop(request.how); },
-    [this](const slot_go& go) {
-      if (is_paused()) {
-        go_ = go;
-        acquire();
-      }
-    },
-    [this](const slot_wake&) {
-      if (is_paused())
-        post(this, slot_wants{index_}).send(pool_);
-    },
-    [this](slot_order& order) { obey(order); },
     [this](const slot_yields& x) {
-      // Ignore late messages of earlier runs.
-      if (run_ && run_->worker && run_->held.tok.number() == x.number) {
-        run_->yielded = true;
-        enter(slot_phase::running, false);
-      }
+      if (is_current(x.number))
+        step(unit_events::yield{});
+    },
+    [this](const slot_go& go) {
+      due_ = go.due;
+      step(unit_events::permit{go.wait});
     },
     [this](run_once& request) -> caf::result<run_report> {
+      auto promise = make_response_promise<run_report>();
       single_ = std::make_unique<single_run>();
       single_->call = std::move(request.call);
-      single_->promise = make_response_promise<run_report>();
-      auto promise = single_->promise;
-      acquire();
+      single_->promise = promise;
+      state_.once = true;
+      step(unit_events::permit{single_->call.wait});
       return promise;
+    },
+    [this](const slot_stop& x) { step(unit_events::stop{x.how}); },
+    [this](slot_recall& x) {
+      if (single_)
+        single_->recall = std::move(x.detail);
+      step(unit_events::recall{x.code});
+    },
+    [this](const slot_start& x) {
+      if (is_current(x.number))
+        on_start();
+    },
+    [this](const slot_give_back& x) {
+      if (is_current(x.number))
+        step(unit_events::give_back{x.code}, failed_run(x.code, x.detail));
+    },
+    [this](const slot_interrupt& x) {
+      // Work that is already ending keeps its own reason.
+      if (is_current(x.number) && !run_->result
+          && !run_->control->stop_requested())
+        step(unit_events::interrupt{x.code}, failed_run(x.code, x.detail));
     },
     [this](const wake&) {
       if (run_ && run_->escalate_at && clock().now() >= *run_->escalate_at)
-        escalate();
+        on_grace_over();
       if (run_ && run_->clean_up_at && clock().now() >= *run_->clean_up_at)
         clean_up();
     },
@@ -139,56 +136,244 @@ void slot::on_exit() {
     single_->promise.deliver(fail(ec::work_threw, "the slot actor failed"));
   single_.reset();
   pool_ = nullptr;
-  judge_ = nullptr;
+  admission_ = nullptr;
   // A timer may keep this object for a whole grace, but not its LEASE.
   options_.reset();
 }
 
-void slot::stop(stop_mode how) {
-  stop_ = std::max(stop_.value_or(how), how);
-  if (phase_ == slot_phase::stopping) {
-    if (run_->clean_up_at && how == stop_mode::now)
-      clean_up();
-  } else if (phase_ == slot_phase::running) {
-    if (how != stop_mode::drain && !run_->result)
-      run_->control->request_stop(release_reason::stop);
-    // Not a kill: a worker that owns more than itself, a child process say,
-    // must have ended all of it before the lease is released.
-    if (how == stop_mode::now)
-      ask_worker(fail(ec::cancelled, "stopped at once"), duration::zero());
-    else if (how == stop_mode::stop)
-      ask_worker(caf::exit_reason::user_shutdown, options_->timing.grace);
-  } else if (run_) {
-    give_back(ec::cancelled, stopped_early);
-  } else if (phase_ == slot_phase::acquiring) {
-    // Wait for an attempt in flight, so that we can give back its grant.
-    post(this, cancel_acquire{ticket_, true}).send(options_->lease);
-    // But not forever: the LEASE gives back a later grant, if it is still
-    // alive.
-    post(this, cancel_acquire{ticket_, false})
-      .delay(options_->timing.cleanup)
-      .send(options_->lease);
-  } else if (is_paused()) {
-    end(slot_phase::stopped);
+// -- events -------------------------------------------------------------------
+
+void slot::step(const unit_events::any& event, const run_report& cause,
+                std::optional<duration> due_in) {
+  auto before = state_;
+  auto effect = advance(state_, event, work_id_);
+  // Effects may take further steps.
+  auto after = state_;
+  auto tell_pool = [&] {
+    if (pool_)
+      post(this, slot_is{index_, after.phase, after.yielded}).send(pool_);
+  };
+  // slot_asks and slot_sleeps tell of the other phases.
+  if (after.is_active() && after.phase != unit_phase::checking
+      && (after.phase != before.phase || after.yielded != before.yielded))
+    tell_pool();
+  perform(effect, cause, due_in);
+  if (after.has_ended()) {
+    run_.reset();
+    if (single_)
+      std::exchange(single_, nullptr)->promise.deliver(cause);
+    tell_pool();
+    quit();
+  }
+}
+
+bool slot::is_current(std::int64_t number) const {
+  return run_ && run_->held.tok.number() == number;
+}
+
+void slot::on_refusal(const caf::error& why) {
+  auto code = code_of(why);
+  auto cause = single_ && state_.is_recalled() && code == ec::cancelled
+                 ? failed_run(state_.veto, single_->recall)
+                 : failed_run(code, detail_of(why), also_of(why));
+  step(unit_events::refused{code}, cause, due_in(why));
+}
+
+void slot::on_grant(grant& won) {
+  if (run_) {
+    // The step is illegal, and on_exit stops only the first lease.
+    post(this, stop_request{won.tok}).send(options_->lease);
+  } else {
+    run_ = std::make_unique<run>();
+    run_->held = std::move(won);
+    run_->control = std::make_shared<work_control>(run_->held.window);
+  }
+  step(unit_events::granted{});
+}
+
+void slot::on_start() {
+  if (auto why = run_->held.window->why_lost(); why != ec::none)
+    step(
+      unit_events::give_back{why},
+      failed_run(why, printable(work_id_) + " was lost before its work began"));
+  else
+    step(unit_events::start{});
+}
+
+void slot::on_hold_down(const caf::error& reason) {
+  if (!run_)
+    return;
+  run_->control->request_stop();
+  auto code = code_of(reason);
+  if (code == ec::none)
+    return; // We stopped it ourselves.
+  // Anything but a lease code means that the LEASE itself ended.
+  run_->lost = is_loss(code) ? code : ec::cancelled;
+  run_->lost_also = also_of(reason);
+  run_->lost_detail = detail_of(reason);
+  step(unit_events::lost{});
+}
+
+void slot::on_worker_down(const caf::error& reason) {
+  if (!run_)
+    return;
+  run_->worker = nullptr;
+  run_->escalate_at.reset();
+  if (!run_->result)
+    run_->result
+      = state_.force >= escalation::killed
+          ? work_result{ec::work_threw, "the worker had to be killed", {}}
+          : result_of(reason);
+  step(unit_events::worker_down{});
+}
+
+void slot::on_grace_over() {
+  run_->escalate_at.reset();
+  auto lost = is_loss(run_->lost) ? run_->lost : ec::none;
+  step(unit_events::grace_over{},
+       {run_->held.tok, lost == ec::none ? ec::cancelled : lost, ec::none,
+        "the work did not stop within its grace period and was left running",
+        exit_mode::none, lost});
+}
+
+void slot::settle(ec result) {
+  auto ended = std::move(run_);
+  if (state_.phase == unit_phase::returning) {
+    // As if there had been no grant: nobody worked with it.
+    on_refusal(fail(ended->result->code, ended->result->detail));
+    return;
+  }
+  auto obeyed = state_.veto != ec::none && ended->recorded != exit_mode::none
+                && ended->lost == ec::none && ended->plan.work != ec::retire
+                && result != ec::work_permanent;
+  if (obeyed) {
+    result = state_.veto;
+    ended->detail = ended->interruption;
+  }
+  if (result == ec::fenced && !single_)
+    options_->observer->on_slot_lost(ended->held.tok, result, ended->detail);
+  auto lost = result == ec::fenced ? result : ended->lost;
+  step(unit_events::released{result, ended->recorded, obeyed},
+       {ended->held.tok, result,
+        result == ended->lost ? ended->lost_also : ec::none, ended->detail,
+        ended->recorded, is_loss(lost) ? lost : ec::none},
+       due_.at_us != 0 ? std::nullopt : std::optional{options_->timing.rerun});
+}
+
+// -- effects ------------------------------------------------------------------
+
+void slot::perform(unit_effect effect, const run_report& cause,
+                   std::optional<duration> due_in) {
+  auto& timing = options_->timing;
+  auto& observer = *options_->observer;
+  switch (effect) {
+    case unit_effect::none:
+      return;
+    case unit_effect::illegal:
+      // on_exit ends the run, and a POOL starts a new SLOT.
+      return quit(ec::work_threw);
+    case unit_effect::acquire:
+      return acquire();
+    case unit_effect::cancel_acquire:
+    case unit_effect::cancel_acquire_soon:
+      post(this, cancel_acquire{ticket_, true}).send(options_->lease);
+      // The LEASE gives back a later grant, if it is still alive.
+      if (effect == unit_effect::cancel_acquire_soon)
+        post(this, cancel_acquire{ticket_, false})
+          .delay(timing.cleanup)
+          .send(options_->lease);
+      return;
+    case unit_effect::check_wishes:
+      if (!admission_)
+        return on_start();
+      post(this,
+           slot_asks{index_, run_->held.tok.number(), run_->held.due_ignored})
+        .send(admission_);
+      return;
+    case unit_effect::return_grant:
+      run_->result = {cause.code, cause.detail, {}, release_reason::unused};
+      if (cause.code == ec::none) {
+        run_->result->code = ec::cancelled;
+        run_->result->detail = "it was stopped before it began";
+      }
+      return conclude();
+    case unit_effect::start_worker:
+      return start_worker();
+    case unit_effect::interrupt_worker:
+      run_->interruption = cause.detail;
+      run_->control->request_stop(cause.code == ec::paused
+                                    ? release_reason::pause
+                                    : release_reason::handover);
+      return ask_worker(stop_for(cause.code, cause.detail), timing.grace);
+    case unit_effect::stop_worker:
+    case unit_effect::stop_worker_now:
+      if (!run_->result)
+        run_->control->request_stop(release_reason::stop);
+      if (effect == unit_effect::stop_worker)
+        return ask_worker(caf::exit_reason::user_shutdown, timing.grace);
+      // Not a kill: a worker that owns more than itself, a child process say,
+      // must have ended all of it before the lease is released.
+      return ask_worker(fail(ec::cancelled, "stopped at once"), 0s);
+    case unit_effect::shorten_grace:
+      return escalate_in(
+        std::clamp(duration_cast<duration>(run_->held.window->until_end()),
+                   duration::zero(), timing.grace));
+    case unit_effect::ask_worker_again:
+      return ask_worker(
+        fail(run_->lost == ec::none ? ec::cancelled : run_->lost,
+             run_->lost_detail),
+        0s);
+    case unit_effect::kill_worker:
+      // What it owned may live on for a while, child processes say: its lease
+      // is not released but lapses.
+      return ask_worker(caf::exit_reason::kill, 0s);
+    case unit_effect::abandon_worker:
+      observer.on_slot_stuck(run_->held.tok, timing.grace);
+      post(this, stop_request{run_->held.tok}).send(options_->lease);
+      return;
+    case unit_effect::release:
+      return conclude();
+    case unit_effect::hurry_release:
+      if (run_->clean_up_at)
+        clean_up();
+      return;
+    case unit_effect::retry:
+      return sleep(0s);
+    case unit_effect::retry_if_free:
+      return sleep(0s, ec::lease_held);
+    case unit_effect::wait_while_held:
+      return sleep(jittered(timing.idle, options_->random->fraction()),
+                   ec::lease_held);
+    case unit_effect::wait_until_due:
+      return rest(due_in);
+    case unit_effect::back_off:
+      observer.on_slot_backoff(work_id_, cause.tok, cause.code, cause.detail,
+                               timing.backoff);
+      return sleep(timing.backoff, cause.recorded == exit_mode::abandoned
+                                       && !is_loss(cause.code)
+                                     ? ec::work_failed
+                                     : ec::none);
+    case unit_effect::announce_retired:
+      return observer.on_slot_retired(cause.tok);
+    case unit_effect::announce_dead:
+      return observer.on_slot_dead(work_id_, cause.code, cause.detail);
   }
 }
 
 void slot::acquire() {
-  enter(slot_phase::acquiring, true);
   ticket_ = options_->random->next() | 1;
   acquire_request request;
   request.work_id = work_id_;
+  request.wait = state_.waits;
   request.ticket = ticket_;
   if (single_) {
-    request.wait = single_->call.wait;
     request.poll = single_->call.poll;
     request.timeout = single_->call.timeout;
     request.due.since_begin
       = std::clamp(single_->call.at_most_every, duration::zero(), max_duration);
   } else {
-    request.wait = go_.wait;
-    request.due = go_.due;
-    request.due_is_optional = go_.due.since_end > duration::zero();
+    request.due = due_;
+    request.due_is_optional = due_.since_end > duration::zero();
     request.poll = options_->timing.idle;
     request.spread = request.poll / 5;
   }
@@ -200,93 +385,8 @@ void slot::acquire() {
           [this](const caf::error& err) { on_refusal(err); });
 }
 
-void slot::on_refusal(const caf::error& why) {
-  auto recall = std::exchange(recall_, nullptr);
-  auto code = code_of(why);
-  auto is_recalled = recall && code == ec::cancelled && !stop_;
-  if (single_) {
-    report(is_recalled ? failed_run(recall->code, recall->detail)
-                       : failed_run(code, detail_of(why), also_of(why)));
-  } else if (stop_) {
-    end(slot_phase::stopped);
-  } else if (is_recalled) {
-    sleep(slot_phase::idle, 0s, ec::lease_held);
-  } else if (code == ec::paused || code == ec::handover) {
-    sleep(slot_phase::idle, 0s);
-  } else if (code == ec::not_due) {
-    rest(due_in(why));
-  } else if (code == ec::lease_held) {
-    sleep(slot_phase::idle,
-          jittered(options_->timing.idle, options_->random->fraction()), code);
-  } else {
-    auto pause = options_->timing.backoff;
-    options_->observer->on_slot_backoff(work_id_, token{}, code, detail_of(why),
-                                        pause);
-    sleep(slot_phase::backoff, pause);
-  }
-}
-
-void slot::on_grant(grant& won) {
-  if (run_) {
-    broken("a slot has one run at a time", work_id_);
-    post(this, stop_request{won.tok}).send(options_->lease);
-    quit(ec::work_threw);
-    return;
-  }
-  recall_.reset();
-  run_ = std::make_unique<run>();
-  run_->held = std::move(won);
-  run_->control = std::make_shared<work_control>(run_->held.window);
-  if (stop_)
-    give_back(ec::cancelled, stopped_early);
-  else if (judge_)
-    post(this,
-         slot_asks{index_, run_->held.tok.number(), run_->held.due_ignored})
-      .send(judge_);
-  else
-    begin();
-}
-
-void slot::obey(slot_order& order) {
-  if (order.number != (run_ ? run_->held.tok.number() : 0))
-    return;
-  if (phase_ == slot_phase::running) {
-    if (run_->result || run_->control->stop_requested())
-      return;
-    run_->control->request_stop(order.code == ec::paused
-                                  ? release_reason::pause
-                                  : release_reason::handover);
-    ask_worker(stop_for(order.code, order.detail), options_->timing.grace);
-    run_->order = std::move(order);
-    return;
-  }
-  if (phase_ != slot_phase::acquiring)
-    return;
-  if (!run_) {
-    recall_ = std::make_unique<slot_order>(std::move(order));
-    post(this, cancel_acquire{ticket_, true}).send(options_->lease);
-  } else if (order.code != ec::none) {
-    run_->order.code = order.code;
-    give_back(order.code, std::move(order.detail));
-  } else {
-    begin();
-  }
-}
-
-void slot::give_back(ec why, std::string detail) {
-  run_->unused = true;
-  run_->result
-    = work_result{why, std::move(detail), {}, release_reason::unused};
-  conclude();
-}
-
-void slot::begin() {
+void slot::start_worker() {
   auto& held = run_->held;
-  if (auto why = held.window->why_lost(); why != ec::none) {
-    give_back(why, printable(work_id_) + " was lost before its work began");
-    return;
-  }
-  enter(slot_phase::running, true);
   // On the thread that ends the HOLD: this actor's turn may come much later.
   held.hold->attach_functor([control = run_->control](const caf::error& why) {
     if (why)
@@ -309,42 +409,11 @@ void slot::begin() {
     run_->result
       = work_result{ec::work_threw, "an exception of unknown type", {}};
   }
-  if (!run_->worker) {
-    conclude();
-    return;
-  }
-  watches_.add(this, run_->worker,
-               [this](const caf::error& reason) { on_worker_down(reason); });
-}
-
-void slot::on_hold_down(const caf::error& reason) {
-  if (!run_)
-    return;
-  run_->control->request_stop();
-  auto code = code_of(reason);
-  if (code == ec::none)
-    return; // We stopped it ourselves.
-  // Anything but a lease code means that the LEASE itself ended.
-  run_->lost = is_loss(code) ? code : ec::cancelled;
-  run_->lost_also = also_of(reason);
-  run_->lost_detail = detail_of(reason);
-  if (run_->worker) {
-    auto left = duration_cast<duration>(run_->held.window->until_end());
-    escalate_in(std::clamp(left, duration::zero(), options_->timing.grace));
-  }
-}
-
-void slot::on_worker_down(const caf::error& reason) {
-  if (!run_)
-    return;
-  run_->worker = nullptr;
-  run_->escalate_at.reset();
-  if (!run_->result)
-    run_->result
-      = run_->escalations >= kill_step
-          ? work_result{ec::work_threw, "the worker had to be killed", {}}
-          : result_of(reason);
-  conclude();
+  if (run_->worker)
+    watches_.add(this, run_->worker,
+                 [this](const caf::error& reason) { on_worker_down(reason); });
+  else
+    step(unit_events::worker_down{});
 }
 
 void slot::ask_worker(const caf::error& reason, duration grace) {
@@ -361,265 +430,22 @@ void slot::escalate_in(duration pause) {
   post(this, wake{}).delay(pause).send(slot_impl{this});
 }
 
-void slot::escalate() {
-  auto step = ++run_->escalations;
-  run_->escalate_at.reset();
-  if (step < kill_step) {
-    auto why = run_->lost == ec::none ? ec::cancelled : run_->lost;
-    ask_worker(fail(why, run_->lost_detail), duration::zero());
-    return;
-  }
-  if (step == kill_step) {
-    // What it owned may live on for a while, child processes say: its lease is
-    // not released but lapses.
-    ask_worker(caf::exit_reason::kill, duration::zero());
-    return;
-  }
-  options_->observer->on_slot_stuck(run_->held.tok, options_->timing.grace);
-  // A function that does not return cannot be helped. Nothing keeps its lease
-  // alive from here on; in a shutdown nobody waits for it.
-  post(this, stop_request{run_->held.tok}).send(options_->lease);
-  if (stop_) {
-    auto tok = run_->held.tok;
-    auto lost = is_loss(run_->lost) ? run_->lost : ec::none;
-    run_.reset();
-    if (single_)
-      report(
-        {tok, lost == ec::none ? ec::cancelled : lost, ec::none,
-         "the work did not stop within its grace period and was left running",
-         exit_mode::none, lost});
-    else
-      end(slot_phase::stopped);
-  }
-}
-
-void slot::conclude() {
-  auto& x = *run_;
-  if (x.worker) {
-    x.lost = ec::lease_window_exhausted;
-    x.lost_detail
-      = broken("no lease is released while its worker lives", work_id_);
-    send_exit(x.worker, caf::exit_reason::kill);
-  }
-  watches_.remove(this, x.held.hold.address());
-  // The HOLD's down message may still be on its way; the window knows.
-  if (x.lost == ec::none)
-    x.lost = x.held.window->why_lost();
-  x.plan = plan_end(
-    {x.result->code, x.lost, x.result->state.has_value(), x.result->exit});
-  // After a loss the worker only knows that it was stopped.
-  x.detail = !x.lost_detail.empty() ? x.lost_detail
-             : x.lost != ec::none   ? std::string{explain(x.lost)}
-                                    : x.result->detail;
-  if (x.unused && x.plan.release != exit_mode::none)
-    x.plan.release = unused_exit(x.held.found.exit);
-  // Work that retires is complete, whatever it was asked.
-  if (x.result->reason == release_reason::none && x.result->code != ec::retire)
-    x.result->reason = x.control->stop_reason();
-  enter(slot_phase::stopping, true);
-  // Never renew after the work has ended; and a renewal in flight is ignored.
-  post(this, stop_request{x.held.tok}).send(options_->lease);
-  x.cleanup_end = clock().now() + options_->timing.cleanup;
-  clean_up();
-}
-
-void slot::clean_up() {
-  run_->clean_up_at.reset();
-  if (run_->plan.checkpoint)
-    store_final_state();
-  else
-    release();
-}
-
-bool slot::tries_again(ec got) {
-  // Reserve time for the release in case the checkpoint keeps failing.
-  auto end = run_->cleanup_end;
-  if (run_->plan.checkpoint)
-    end -= options_->timing.cleanup / 5;
-  auto pause = retry_wait(cleanup_pauses, ++run_->attempts,
-                          options_->random->fraction());
-  auto when = clock().now() + pause;
-  if (!is_outage(got) || stop_ == stop_mode::now || when >= end)
-    return false;
-  run_->clean_up_at = when;
-  post(this, wake{}).delay(pause).send(slot_impl{this});
-  return true;
-}
-
-void slot::store_final_state() {
-  auto both = spawn_closer(
-    system(), options_->lease,
-    checkpoint_request{run_->held.tok, run_->result->state}, to_release());
-  post(this, wake{})
-    .request(both, run_->cleanup_end - clock().now())
-    .then(
-      [this](run_report& got) {
-        run_->plan = after_checkpoint(run_->plan, ec::none);
-        on_release(got.code, std::move(got.detail));
-      },
-      [this, both](const caf::error& err) {
-        send_exit(both, caf::exit_reason::user_shutdown);
-        auto code = cleanup_code(err);
-        if (!has_ended(err) && tries_again(code))
-          return;
-        run_->plan = after_checkpoint(run_->plan, code);
-        run_->detail = render(err);
-        release();
-      });
-}
-
-release_request slot::to_release() const {
-  return {run_->held.tok, run_->plan.release, run_->result->reason, note()};
-}
-
-run_note slot::note() const {
-  auto result = run_->result->note;
-  if (result.detail.empty() && run_->plan.result != ec::none)
-    result.detail = run_->detail;
-  if (!run_->order.detail.empty())
-    result.reason = run_->order.detail;
-  if (single_) {
-    result.period = single_->call.at_most_every;
-    return result;
-  }
-  result.pool = options_->pool;
-  if (auto& times = options_->schedule; times && go_.due.at_us != 0) {
-    result.due_us = go_.due.at_us;
-    result.next_us = times->next(go_.due.at_us);
-  } else {
-    result.rerun = options_->timing.rerun;
-  }
-  return result;
-}
-
-void slot::release() {
-  auto left = run_->cleanup_end - clock().now();
-  if (run_->plan.release == exit_mode::none) {
-    // Its lease is left to lapse, though this process lives.
-    if (run_->plan.result == ec::work_threw && !run_->detail.empty()) {
-      auto failure = note();
-      failure.ending = run_ending::failed;
-      post_anon(options_->lease, read_request{run_->held.tok, failure});
-    }
-    settle(run_->plan.result);
-    return;
-  }
-  if (left <= time_point::duration::zero()) {
-    settle(after_release(run_->plan, ec::deadline_exceeded));
-    return;
-  }
-  post(this, to_release())
-    .request(options_->lease, left)
-    .then([this](const confirmation&) { on_release(ec::none, {}); },
-          [this](const caf::error& err) {
-            on_release(cleanup_code(err), render(err), has_ended(err));
-          });
-}
-
-void slot::on_release(ec got, std::string detail, bool is_final) {
-  if (got == ec::none) {
-    run_->recorded = run_->plan.release;
-    // A grant that the wishes turned down was never reported as acquired.
-    if (run_->lost == ec::none
-        && (!run_->unused || run_->order.code == ec::none))
-      options_->observer->on_slot_released(run_->held.tok, run_->recorded);
-  } else if (!is_final && tries_again(got)) {
-    return;
-  } else {
-    run_->detail = std::move(detail);
-  }
-  settle(after_release(run_->plan, got));
-}
-
-void slot::settle(ec result) {
-  auto ended = std::move(run_);
-  auto& tok = ended->held.tok;
-  if (ended->unused) {
-    // As if there had been no grant: nobody worked with it.
-    on_refusal(fail(ended->result->code, ended->result->detail));
-    return;
-  }
-  auto obeyed = ended->order.code != ec::none
-                && ended->recorded != exit_mode::none && ended->lost == ec::none
-                && ended->plan.work != ec::retire
-                && result != ec::work_permanent;
-  if (obeyed) {
-    result = ended->order.code;
-    ended->detail = ended->order.detail;
-  }
-  if (single_) {
-    auto lost = result == ec::fenced ? result : ended->lost;
-    report({tok, result, result == ended->lost ? ended->lost_also : ec::none,
-            ended->detail, ended->recorded, is_loss(lost) ? lost : ec::none});
-    return;
-  }
-  auto& timing = options_->timing;
-  auto& observer = *options_->observer;
-  auto step = after_run(result, ended->recorded);
-  if (step == next_step::again)
-    observer.on_slot_lost(tok, result, ended->detail);
-  if (step == next_step::retire) {
-    observer.on_slot_retired(tok);
-    end(slot_phase::retired);
-  } else if (step == next_step::die) {
-    observer.on_slot_dead(work_id_, result, ended->detail);
-    end(slot_phase::dead);
-  } else if (stop_) {
-    end(slot_phase::stopped);
-  } else if (obeyed || (step == next_step::again && ended->yielded)) {
-    enter(slot_phase::idle, false);
-    post(this, slot_wants{index_}).send(pool_);
-  } else if (step == next_step::again) {
-    acquire();
-  } else if (step == next_step::rerun) {
-    rest(go_.due.at_us != 0 ? std::nullopt : std::optional{timing.rerun});
-  } else {
-    observer.on_slot_backoff(work_id_, tok, result, ended->detail,
-                             timing.backoff);
-    auto has_failed
-      = ended->recorded == exit_mode::abandoned && !is_loss(result);
-    sleep(slot_phase::backoff, timing.backoff,
-          has_failed ? ec::work_failed : ec::none);
-  }
-}
-
 void slot::rest(std::optional<duration> time) {
-  if (!time && go_.due.at_us != 0) {
-    sleep(slot_phase::idle, 0s, ec::not_due);
+  if (!time && due_.at_us != 0) {
+    sleep(0s, ec::not_due);
     return;
   }
   auto pause = std::clamp<duration>(time.value_or(options_->timing.idle), 1ms,
                                     max_duration);
   // Members wake at nearly the same time, so that each can take over from the
   // one that gets the unit.
-  auto base = judge_ ? std::min<duration>(options_->timing.rerun, 5s) : pause;
-  sleep(slot_phase::idle,
-        pause - base + jittered(base, options_->random->fraction()));
+  auto base
+    = admission_ ? std::min<duration>(options_->timing.rerun, 5s) : pause;
+  sleep(pause - base + jittered(base, options_->random->fraction()));
 }
 
-void slot::sleep(slot_phase phase, duration pause, ec cause) {
-  enter(phase, false);
+void slot::sleep(duration pause, ec cause) {
   post(this, slot_sleeps{index_, pause, cause}).send(pool_);
-}
-
-void slot::end(slot_phase how) {
-  enter(how, false);
-  quit();
-}
-
-void slot::report(run_report result) {
-  std::exchange(single_, nullptr)->promise.deliver(std::move(result));
-  end(slot_phase::stopped);
-}
-
-void slot::enter(slot_phase phase, bool permit) {
-  phase_ = phase;
-  if (pool_)
-    post(this, slot_is{index_, phase, permit}).send(pool_);
-}
-
-bool slot::is_paused() const {
-  return phase_ == slot_phase::idle || phase_ == slot_phase::backoff;
 }
 
 } // namespace leasehold::internal

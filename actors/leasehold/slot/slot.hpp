@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/fleet/wishes.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/schedule.hpp"
 #include "leasehold/slot.hpp"
+#include "leasehold/slot/unit_state.hpp"
 
 #include <cstdint>
 #include <memory>
@@ -30,46 +32,37 @@ struct slot_options {
 /// Fills in the defaults and caps all durations at max_duration.
 std::shared_ptr<const slot_options> share(slot_options options);
 
-/// The report of a run that failed without a token to report.
-run_report failed_run(ec code, std::string detail, ec also = ec::none);
-
-using slot_impl
-  = typed_actor<caf::result<void>(work_result), caf::result<void>(slot_stop),
-                // From POOL.
-                caf::result<void>(slot_go), caf::result<void>(slot_wake),
-                // From POOL or RUNNER.
-                caf::result<void>(slot_order),
-                // From its worker.
-                caf::result<void>(slot_yields),
-                // From RUNNER.
-                caf::result<run_report>(run_once),
-                // To itself: a grace is over.
-                caf::result<void>(wake)>;
+using slot_impl = typed_actor<
+  // From its worker.
+  caf::result<void>(work_result), caf::result<void>(slot_yields),
+  // From POOL.
+  caf::result<void>(slot_go),
+  // From RUNNER.
+  caf::result<run_report>(run_once),
+  // From either.
+  caf::result<void>(slot_stop), caf::result<void>(slot_recall),
+  caf::result<void>(slot_start), caf::result<void>(slot_give_back),
+  caf::result<void>(slot_interrupt),
+  // To itself: a grace period or a pause between releases is over.
+  caf::result<void>(wake)>;
 
 /// What a SLOT tells its POOL.
 using slot_keeper
-  = typed_actor<caf::result<void>(slot_wants), caf::result<void>(slot_is),
-                caf::result<void>(slot_sleeps)>;
+  = typed_actor<caf::result<void>(slot_is), caf::result<void>(slot_sleeps)>;
 
-/// Who reads the wishes for a SLOT, between its grant and its work.
-using slot_judge = typed_actor<caf::result<void>(slot_asks)>;
+/// The actor that reads the wishes for a SLOT, between its grant and its work.
+using slot_admission = typed_actor<caf::result<void>(slot_asks)>;
 
-/// One work ID of a pool: acquire, start the worker, watch it and the HOLD,
-/// store the final state, release, pause, again. For a RUNNER, without a pool,
-/// all of that once.
-///
-///     idle -go-> acquiring -granted-> running -worker down-> stopping -+
-///      ^  ^          |                                                 |
-///      |  '---held---'                                                 |
-///      '--------------- pause or permit <------------------------------'
-///
-/// Ends retired, dead or stopped, and normally; it never ends while its worker
-/// lives, unless a worker function ignores its stop flag past the grace of a
-/// shutdown.
+/// Answers slot_asks.
+void answer_grant(const slot_impl& whom, std::int64_t number, fleet::veto why);
+
+/// Runs one unit: turns messages into the events of unit_state.hpp, and carries
+/// out the effects. It ends normally, and never while its worker lives, unless
+/// a worker function ignores its stop token past the grace of a shutdown.
 class slot : public slot_impl::base {
 public:
   slot(caf::actor_config& cfg, std::string work_id, std::uint32_t index,
-       slot_keeper pool, slot_judge judge,
+       slot_keeper pool, slot_admission admission,
        std::shared_ptr<const slot_options> options);
 
   const char* name() const override;
@@ -82,10 +75,12 @@ protected:
 private:
   using time_point = caf::actor_clock::time_point;
 
-  /// What a RUNNER waits for.
+  /// The call of a RUNNER.
   struct single_run {
     run_work call;
     caf::typed_response_promise<run_report> promise;
+    /// The detail of a slot_recall.
+    std::string recall;
   };
 
   /// From the grant to the end of the release.
@@ -94,20 +89,14 @@ private:
     std::shared_ptr<work_control> control;
     caf::actor worker;
     std::optional<work_result> result;
-    /// No work was started.
-    bool unused = false;
-    /// What a wish or a share demands of this run; no code = nothing.
-    slot_order order;
-    /// Its permit went back to the POOL while the lease was kept.
-    bool yielded = false;
+    /// The detail of a slot_interrupt.
+    std::string interruption;
     /// Why the HOLD ended before the worker did.
     ec lost = ec::none;
     ec lost_also = ec::none;
     std::string lost_detail;
-    /// When the next, harsher, step against the worker is due.
+    /// When the grace period ends.
     std::optional<time_point> escalate_at;
-    /// The number of steps taken so far.
-    int escalations = 0;
     run_plan plan;
     exit_mode recorded = exit_mode::none;
     /// A human-readable reason for the result.
@@ -118,25 +107,39 @@ private:
     int attempts = 0;
   };
 
-  void stop(stop_mode how);
+  // -- events: slot.cpp -------------------------------------------------------
 
-  void acquire();
+  /// Moves the unit and carries out the effect. The other arguments are what
+  /// effects pass on to the observer, the POOL or the RUNNER.
+  void step(const unit_events::any& event, const run_report& cause = {},
+            std::optional<duration> due_in = {});
 
-  /// Nothing was granted, or the grant was given back.
+  void perform(unit_effect effect, const run_report& cause,
+               std::optional<duration> due_in);
+
+  /// Whether a message is about the current grant.
+  bool is_current(std::int64_t number) const;
+
   void on_refusal(const caf::error& why);
 
   void on_grant(grant& won);
 
-  void obey(slot_order& order);
-
-  /// Releases a grant whose work has not started.
-  void give_back(ec why, std::string detail);
-
-  void begin();
+  void on_start();
 
   void on_hold_down(const caf::error& reason);
 
   void on_worker_down(const caf::error& reason);
+
+  void on_grace_over();
+
+  /// The release is over.
+  void settle(ec result);
+
+  // -- effects: slot.cpp ------------------------------------------------------
+
+  void acquire();
+
+  void start_worker();
 
   /// The worker is asked to stop; gives it `grace`.
   void ask_worker(const caf::error& reason, duration grace);
@@ -145,8 +148,14 @@ private:
   /// loss.
   void escalate_in(duration pause);
 
-  void escalate();
+  /// Pauses until the unit is due again: after `time`, or else by its schedule.
+  void rest(std::optional<duration> time);
 
+  void sleep(duration pause, ec cause = ec::none);
+
+  // -- the final checkpoint and the release: release.cpp ----------------------
+
+  /// Stops renewal, and plans the rest by the result of the run.
   void conclude();
 
   /// Does what is left to do of the plan.
@@ -168,33 +177,15 @@ private:
   /// `is_final`: another attempt would be in vain.
   void on_release(ec got, std::string detail, bool is_final = false);
 
-  void settle(ec result);
-
-  /// Pauses until the unit is due again: after `time`, or else by its schedule.
-  void rest(std::optional<duration> time);
-
-  void sleep(slot_phase phase, duration pause, ec cause = ec::none);
-
-  void end(slot_phase how);
-
-  /// Answers the RUNNER, and ends.
-  void report(run_report result);
-
-  /// Changes the phase and notifies the POOL.
-  void enter(slot_phase phase, bool permit);
-
-  bool is_paused() const;
-
   std::string work_id_;
   std::uint32_t index_;
+  unit_state state_;
+  /// Null under a RUNNER.
   slot_keeper pool_;
   /// Null if wishes do not apply.
-  slot_judge judge_;
-  /// The terms of its permit.
-  slot_go go_;
-  /// Why the acquire in flight was cancelled, if a wish or a share is the
-  /// cause.
-  std::unique_ptr<slot_order> recall_;
+  slot_admission admission_;
+  /// That of its last permit.
+  backend::due_rule due_;
   std::shared_ptr<const slot_options> options_;
   watches watches_;
   std::unique_ptr<run> run_;
@@ -202,9 +193,6 @@ private:
   std::unique_ptr<single_run> single_;
   /// Names the acquire in flight, to cancel it.
   std::uint64_t ticket_ = 0;
-  slot_phase phase_ = slot_phase::idle;
-  /// The most urgent stop request so far.
-  std::optional<stop_mode> stop_;
 };
 
 } // namespace leasehold::internal

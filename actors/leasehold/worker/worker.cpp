@@ -38,7 +38,8 @@ std::shared_ptr<gate> gate_for(const assignment& job) {
   if (!job.hold || !job.window)
     return nullptr;
   return gate::make(caf::actor_cast<caf::strong_actor_ptr>(job.hold),
-                    job.window, internal::hold::new_busy_flag(job.hold));
+                    job.window, internal::hold::new_busy_flag(job.hold),
+                    [](ec why) { return fail(why); });
 }
 
 caf::actor spawn_function(caf::actor_system& sys, assignment job,

@@ -1,0 +1,260 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/slot/unit_state.hpp"
+
+#include "leasehold/messages.hpp"
+#include "leasehold/protocol/invariant.hpp"
+#include "leasehold/protocol/run_end.hpp"
+#include "leasehold/support/enum_names.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace leasehold::internal {
+
+namespace {
+
+/// One operator for each event. `x` is the state, which they change.
+struct unit_rules {
+  using enum unit_phase;
+  using effect = unit_effect;
+
+  unit_state x;
+
+  // -- waiting ----------------------------------------------------------------
+
+  effect operator()(unit_events::queue what) {
+    if (!x.is_waiting())
+      return effect::illegal;
+    if (x.stop)
+      return effect::none;
+    x.urgent = what.urgent;
+    return to(ready);
+  }
+
+  effect operator()(unit_events::bar) {
+    return x.is_waiting() ? to(barred) : effect::illegal;
+  }
+
+  effect operator()(unit_events::park) {
+    return x.is_wanted() ? to(parked) : effect::illegal;
+  }
+
+  effect operator()(unit_events::withdraw what) {
+    note_stop(what.how);
+    return x.is_wanted() ? to(resting) : effect::none;
+  }
+
+  effect operator()(unit_events::follow what) {
+    // A SLOT can be stopped at any time. All else takes a permit.
+    if (!x.is_active() && (what.phase != stopped || x.has_ended()))
+      return effect::illegal;
+    if (what.phase <= checking)
+      x.veto = ec::none;
+    x.yielded = what.yielded;
+    return to(what.phase);
+  }
+
+  effect operator()(unit_events::permit what) {
+    // Only the POOL knows in which way a unit waits: to its SLOT, it rests.
+    if ((x.phase != ready && x.phase != resting) || x.stop)
+      return effect::illegal;
+    x.waits = what.waits;
+    return to(acquiring, effect::acquire);
+  }
+
+  // -- from the permit to the start of the work -------------------------------
+
+  effect operator()(unit_events::recall what) {
+    if (x.phase != acquiring)
+      return effect::none;
+    x.veto = what.why;
+    return effect::cancel_acquire;
+  }
+
+  effect operator()(unit_events::granted) {
+    if (x.phase != acquiring)
+      return effect::illegal;
+    x.veto = ec::none;
+    return x.stop ? to(returning, effect::return_grant)
+                  : to(checking, effect::check_wishes);
+  }
+
+  effect operator()(unit_events::refused what) {
+    if (x.phase != acquiring && x.phase != returning)
+      return effect::illegal;
+    if (x.stop || x.once)
+      return leave(stopped);
+    if (x.is_recalled() && what.why == ec::cancelled)
+      return leave(resting, effect::retry_if_free);
+    switch (what.why) {
+      case ec::paused:
+      case ec::handover:
+        return leave(resting, effect::retry);
+      case ec::not_due:
+        return leave(resting, effect::wait_until_due);
+      case ec::lease_held:
+        return leave(resting, effect::wait_while_held);
+      default:
+        return leave(resting, effect::back_off);
+    }
+  }
+
+  effect operator()(unit_events::start) {
+    return x.phase == checking ? to(running, effect::start_worker)
+                               : effect::none;
+  }
+
+  effect operator()(unit_events::give_back what) {
+    if (x.phase != checking)
+      return effect::none;
+    x.veto = what.why;
+    return to(returning, effect::return_grant);
+  }
+
+  // -- running ----------------------------------------------------------------
+
+  effect operator()(unit_events::yield) {
+    x.yielded = x.yielded || x.phase == running;
+    return effect::none;
+  }
+
+  effect operator()(unit_events::interrupt what) {
+    if (x.phase != running || x.veto != ec::none)
+      return effect::none;
+    x.veto = what.why;
+    return effect::interrupt_worker;
+  }
+
+  effect operator()(unit_events::lost) {
+    return x.phase == running ? effect::shorten_grace : effect::illegal;
+  }
+
+  effect operator()(unit_events::grace_over) {
+    if (x.phase != running)
+      return effect::illegal;
+    if (x.force == escalation::none) {
+      x.force = escalation::asked_again;
+      return effect::ask_worker_again;
+    }
+    if (x.force == escalation::asked_again) {
+      x.force = escalation::killed;
+      return effect::kill_worker;
+    }
+    // A function that does not return cannot be ended. A shutdown does not wait
+    // for it; otherwise the unit must not run again beside it.
+    x.force = escalation::abandoned;
+    return x.stop ? leave(stopped, effect::abandon_worker)
+                  : effect::abandon_worker;
+  }
+
+  effect operator()(unit_events::worker_down) {
+    return x.phase == running ? to(releasing, effect::release)
+                              : effect::illegal;
+  }
+
+  effect operator()(unit_events::released what) {
+    if (x.phase != releasing)
+      return effect::illegal;
+    if (x.once)
+      return leave(stopped);
+    auto step
+      = what.obeyed ? next_step::again : after_run(what.result, what.recorded);
+    if (step == next_step::retire)
+      return leave(retired, effect::announce_retired);
+    if (step == next_step::die)
+      return leave(dead, effect::announce_dead);
+    if (x.stop)
+      return leave(stopped);
+    if (step == next_step::rerun)
+      return leave(resting, effect::wait_until_due);
+    if (step == next_step::backoff)
+      return leave(resting, effect::back_off);
+    // A unit that was fenced competes again with the permit that it has.
+    return what.obeyed || x.yielded ? leave(resting, effect::retry)
+                                    : leave(acquiring, effect::acquire);
+  }
+
+  // -- at any time ------------------------------------------------------------
+
+  effect operator()(unit_events::stop what) {
+    note_stop(what.how);
+    auto is_now = what.how == stop_mode::now;
+    switch (x.phase) {
+      case acquiring:
+        return effect::cancel_acquire_soon;
+      case checking:
+        return to(returning, effect::return_grant);
+      case running:
+        if (what.how == stop_mode::drain)
+          return effect::none;
+        return is_now ? effect::stop_worker_now : effect::stop_worker;
+      case releasing:
+      case returning:
+        return is_now ? effect::hurry_release : effect::none;
+      default:
+        return x.is_waiting() ? to(stopped) : effect::none;
+    }
+  }
+
+private:
+  effect to(unit_phase phase, effect then = effect::none) {
+    x.phase = phase;
+    return then;
+  }
+
+  /// As `to`, at the end of an attempt.
+  effect leave(unit_phase phase, effect then = effect::none) {
+    x.yielded = false;
+    x.veto = ec::none;
+    x.force = escalation::none;
+    return to(phase, then);
+  }
+
+  void note_stop(stop_mode how) {
+    x.stop = std::max(x.stop.value_or(how), how);
+  }
+};
+
+constexpr std::array<const char*, std::variant_size_v<unit_events::any>>
+  unit_event_names{
+    "queue",     "bar",    "park",    "withdraw",   "follow",      "permit",
+    "interrupt", "recall", "granted", "refused",    "start",       "give_back",
+    "yield",     "stop",   "lost",    "grace_over", "worker_down", "released"};
+
+constexpr enum_names<12> unit_phases{
+  "unit_phase",
+  {"resting", "barred", "parked", "ready", "acquiring", "checking", "running",
+   "releasing", "returning", "retired", "dead", "stopped"}};
+
+} // namespace
+
+unit_step next(const unit_state& state, const unit_events::any& event) {
+  unit_rules rules{state};
+  auto effect = std::visit(rules, event);
+  return {rules.x, effect};
+}
+
+unit_effect advance(unit_state& state, const unit_events::any& event,
+                    const std::string& work_id) {
+  auto step = next(state, event);
+  if (step.effect == unit_effect::illegal)
+    broken("a unit that is " + to_string(state.phase) + " gets no event "
+             + unit_event_names[event.index()],
+           work_id);
+  state = step.state;
+  return step.effect;
+}
+
+std::string to_string(unit_phase x) {
+  return unit_phases.to_string(x);
+}
+
+bool from_string(std::string_view name, unit_phase& x) {
+  return unit_phases.from_string(name, x);
+}
+
+bool from_integer(std::uint8_t raw, unit_phase& x) {
+  return unit_phases.from_integer(raw, x);
+}
+
+} // namespace leasehold::internal

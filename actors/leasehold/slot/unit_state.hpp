@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The life of a unit in a pool: its states, the events that move it, and what
+// each step makes the actors do. No actors, clocks or stores; README.md has the
+// diagram.
+#pragma once
+
+#include "leasehold/protocol/private_messages.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+
+namespace leasehold {
+
+enum class stop_mode : std::uint8_t;
+
+} // namespace leasehold
+
+namespace leasehold::internal {
+
+enum class unit_phase : std::uint8_t {
+  // The unit waits, and its POOL moves it.
+
+  /// It pauses after a run, a refusal or a failure.
+  resting,
+  /// A wish or the schedule holds it back.
+  barred,
+  /// Another holder has it, and nobody polls it.
+  parked,
+  /// It is in the queue for a permit.
+  ready,
+
+  // The unit is active: it has a permit, and its SLOT moves it.
+
+  /// The LEASE is trying to get the lease.
+  acquiring,
+  /// The lease is granted, and the wishes are being read.
+  checking,
+  /// The worker lives.
+  running,
+  /// The final state is being stored and the lease released.
+  releasing,
+  /// A grant whose work never began is being released.
+  returning,
+
+  // The unit has ended, and so has its SLOT.
+
+  /// Its work is complete for good.
+  retired,
+  /// Its work failed for good.
+  dead,
+  /// It was stopped or removed, or has not been started.
+  stopped,
+};
+
+/// The steps against a worker that outlasts its grace period.
+enum class escalation : std::uint8_t { none, asked_again, killed, abandoned };
+
+struct unit_state {
+  unit_phase phase = unit_phase::resting;
+
+  /// It belongs to a RUNNER, and stops where a pool's unit would rest.
+  bool once = false;
+
+  /// It may be taken beyond the pool's share.
+  bool urgent = false;
+
+  /// Its acquire waits in the LEASE instead of failing with lease_held.
+  bool waits = false;
+
+  /// It keeps its lease without a permit: see yield_place.
+  bool yielded = false;
+
+  /// The most urgent request to stop. The unit begins no further run.
+  std::optional<stop_mode> stop = {};
+
+  /// Why the fleet ends this acquire or run, or `none`.
+  ec veto = ec::none;
+
+  escalation force = escalation::none;
+
+  bool is_waiting() const {
+    return phase <= unit_phase::ready;
+  }
+
+  /// It would be tried if it were free and had a permit.
+  bool is_wanted() const {
+    return phase == unit_phase::parked || phase == unit_phase::ready;
+  }
+
+  bool is_active() const {
+    return !is_waiting() && !has_ended();
+  }
+
+  /// Its acquire is being cancelled for the veto.
+  bool is_recalled() const {
+    return phase == unit_phase::acquiring && veto != ec::none && !stop;
+  }
+
+  bool has_grant() const {
+    return is_active() && phase != unit_phase::acquiring;
+  }
+
+  bool has_permit() const {
+    return is_active() && !yielded;
+  }
+
+  bool has_ended() const {
+    return phase >= unit_phase::retired;
+  }
+
+  bool operator==(const unit_state&) const = default;
+};
+
+namespace unit_events {
+
+// -- in the POOL --------------------------------------------------------------
+
+/// Its pause is over, or it may be free.
+struct queue {
+  bool urgent = false;
+};
+
+struct bar {};
+
+struct park {};
+
+/// It is being removed from the pool.
+struct withdraw {
+  stop_mode how;
+};
+
+/// Its SLOT reports a step.
+struct follow {
+  unit_phase phase;
+  bool yielded = false;
+};
+
+// -- in the POOL and then in the SLOT -----------------------------------------
+
+struct permit {
+  bool waits = false;
+};
+
+/// A wish or a share ends the run.
+struct interrupt {
+  ec why;
+};
+
+// -- in the SLOT --------------------------------------------------------------
+
+/// A wish or a share ends the acquire.
+struct recall {
+  ec why;
+};
+
+struct granted {};
+
+/// The acquire failed, or its grant has been returned.
+struct refused {
+  ec why;
+};
+
+/// Nothing speaks against the work of this grant.
+struct start {};
+
+/// A wish, an outage or a loss keeps the work from starting.
+struct give_back {
+  ec why;
+};
+
+struct yield {};
+
+struct stop {
+  stop_mode how;
+};
+
+/// The HOLD has ended with an error.
+struct lost {};
+
+struct grace_over {};
+
+struct worker_down {};
+
+/// The release is over, whether or not it succeeded.
+struct released {
+  /// `none` for a success.
+  ec result;
+  /// The exit that was stored, `none` if none was.
+  exit_mode recorded;
+  /// The run ended for the veto: it was released in time, and its work neither
+  /// retired nor failed for good.
+  bool obeyed = false;
+};
+
+using any = std::variant<queue, bar, park, withdraw, follow, permit, interrupt,
+                         recall, granted, refused, start, give_back, yield,
+                         stop, lost, grace_over, worker_down, released>;
+
+} // namespace unit_events
+
+/// What a step makes the SLOT do. Besides, it reports each new phase to its
+/// POOL, and quits when the unit has ended.
+enum class unit_effect : std::uint8_t {
+  none,
+  /// The event cannot happen in this state, which stays as it was.
+  illegal,
+
+  acquire,
+  /// After the attempt in flight, whose grant is then returned.
+  cancel_acquire,
+  /// As above, but wait for that attempt only for a limited time.
+  cancel_acquire_soon,
+  check_wishes,
+  return_grant,
+
+  start_worker,
+  /// These three send an exit message and start the grace period.
+  interrupt_worker,
+  stop_worker,
+  stop_worker_now,
+  /// End the grace period with the window.
+  shorten_grace,
+  ask_worker_again,
+  kill_worker,
+  /// Stop renewing, and report that the worker is stuck.
+  abandon_worker,
+
+  release,
+  /// Do not pause before another attempt at the release.
+  hurry_release,
+
+  /// These hand the unit back to the POOL with a pause. No pause:
+  retry,
+  /// No pause either, but another holder probably has the unit.
+  retry_if_free,
+  wait_while_held,
+  wait_until_due,
+  back_off,
+
+  announce_retired,
+  announce_dead,
+};
+
+struct unit_step {
+  unit_state state;
+  unit_effect effect = unit_effect::none;
+};
+
+/// The one place that decides how a unit moves. An event that can come too
+/// late, such as an interrupt after the worker's end, then changes nothing.
+unit_step next(const unit_state& state, const unit_events::any& event);
+
+/// As `next`, but changes `state` and reports an illegal step with `broken`.
+/// The caller then ends the work of that unit.
+unit_effect advance(unit_state& state, const unit_events::any& event,
+                    const std::string& work_id);
+
+} // namespace leasehold::internal
