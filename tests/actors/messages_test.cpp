@@ -311,8 +311,9 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   check_wire<1>(forget_request{tok});
   check_wire<1>(confirmation{-4});
   check_wire<4>(drop{5, ec::fenced, ec::lease_expired, "x"});
-  check_wire<5>(
-    work_result{ec::work_failed, "x", "", release_reason::stop, note});
+  for (auto exit : {exit_mode::none, exit_mode::retired})
+    check_wire<6>(
+      work_result{ec::work_failed, "x", "", release_reason::stop, note, exit});
   check_wire<1>(slot_stop{stop_mode::now});
   check_wire<6>(run_work{"w", true, duration{1}, duration{2}, 3, duration{4}});
   check_wire<2>(stop_runs{4, stop_mode::now});
