@@ -139,7 +139,7 @@ std::string flags_of(const CLI::Option& option) {
 }
 
 std::string placeholder_of(const CLI::Option& option) {
-  auto name = option.get_single_name();
+  const auto& name = option.get_single_name();
   if (!option.nonpositional())
     return internal::to_upper(name)
            + (option.get_expected_max() > 1 ? "..." : "");
