@@ -40,8 +40,7 @@ struct apply_options {
 void tell_good(const globals& flags, const backend::store_source& source,
                std::string_view words) {
   if (wants_document(flags))
-    print(
-      to_document({{"store", source.display()}, {"good", true}}, flags.output));
+    print_document(flags, {{"store", source.display()}, {"good", true}});
   else if (!flags.quiet)
     tell(fmt::format("store {}: {}", source.display(), words));
 }
@@ -50,7 +49,7 @@ void print_statements(const globals& flags,
                       const std::vector<std::string>& statements,
                       bool is_mysql) {
   if (wants_document(flags)) {
-    print(to_document({{"statements", statements}}, flags.output));
+    print_document(flags, {{"statements", statements}});
     return;
   }
   for (auto& statement : statements)
@@ -216,7 +215,6 @@ int apply_schema(const globals& flags, const apply_options& options) {
 
 void add_schema(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand("schema", "Print, check or create the tables");
-  cmd->group("Set up");
   cmd->require_subcommand(1);
   cmd->footer("Example:\n  leasehold schema apply --store "
               "postgresql://leasehold@db.internal/leasehold");

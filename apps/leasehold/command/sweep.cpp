@@ -45,8 +45,7 @@ int show_swept(const globals& flags, const backend::store_source& source,
     for (auto& x : got.rows)
       print(as_name(x.work_id) + '\n');
   } else if (wants_document(flags)) {
-    print(to_document({{"deleted", got.rows.size()}, {"dry_run", true}},
-                      flags.output));
+    print_document(flags, {{"deleted", got.rows.size()}, {"dry_run", true}});
   } else {
     print_records(flags, got.rows, got.now_us);
     if (!flags.quiet)
@@ -104,8 +103,7 @@ int sweep(const globals& flags, const sweep_options& options) {
     return report(source, got.code, got.also, got.detail);
   }
   if (wants_document(flags))
-    print(to_document({{"deleted", got.deleted}, {"dry_run", false}},
-                      flags.output));
+    print_document(flags, {{"deleted", got.deleted}, {"dry_run", false}});
   else if (!flags.quiet)
     tell(fmt::format("{} lease{} deleted from {}", got.deleted,
                      got.deleted == 1 ? "" : "s", source.display()));
@@ -116,7 +114,6 @@ int sweep(const globals& flags, const sweep_options& options) {
 
 void add_sweep(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand("sweep", "Delete old records of retired work");
-  cmd->group("Act");
   cmd->footer(
     "Examples:\n"
     "  leasehold sweep --older 30d --dry-run\n"
