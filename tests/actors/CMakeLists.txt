@@ -24,6 +24,9 @@ leasehold_add_test(actors
   LINK leasehold::actors $<TARGET_NAME_IF_EXISTS:CAF::test>
   LABELS unit)
 
+target_compile_definitions(actors_test PRIVATE
+  LEASEHOLD_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+
 leasehold_add_test(fleet
   SOURCES fleet_overview_test.cpp fleet_rules_test.cpp fleet_shares_test.cpp
           fleet_time_test.cpp fleet_wishes_test.cpp

@@ -55,10 +55,10 @@ BOOST_AUTO_TEST_CASE(a_pause_by_message_applies_to_blocking_runs) {
   };
   config_base<caf::id_block::leasehold> cfg;
   caf::actor_system sys{cfg};
-  auto desk = *spawn_fleet(sys, spawn_backend(sys, source.open()));
+  auto admin = *spawn_fleet(sys, spawn_backend(sys, source.open()));
   caf::scoped_actor self{sys};
   post(self, fleet::pause_request{"w", "ann"})
-    .request(desk, caf::infinite)
+    .request(admin, caf::infinite)
     .receive([](const fleet::pause_report&) {},
              [](const caf::error& err) { BOOST_ERROR(render(err)); });
   BOOST_TEST(leases.read_view().value().wishes.at(0).by == "ann");

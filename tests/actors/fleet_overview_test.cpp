@@ -109,7 +109,7 @@ BOOST_AUTO_TEST_CASE(periodic_work_is_late_after_a_tenth_of_its_interval) {
   BOOST_TEST(condition() == "idle");
   advance(2min);
   BOOST_TEST(condition() == "late");
-  BOOST_TEST(fleet::pause(desk, {.prefix = "w"}, waiting).ok());
+  BOOST_TEST(fleet::pause(admin, {.prefix = "w"}, waiting).ok());
   BOOST_TEST(condition() == "paused");
   BOOST_TEST(!unit().is_late);
 }
@@ -179,7 +179,7 @@ BOOST_AUTO_TEST_CASE(one_member_publishes_the_roster_for_all) {
   auto publishers = [this] {
     advance(4s);
     std::string result;
-    auto now = fleet::read_view(desk).value();
+    auto now = fleet::read_view(admin).value();
     for (auto& x : now.members)
       result += x.roster.empty() ? "" : x.holder_id;
     return result;

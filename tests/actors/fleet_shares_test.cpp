@@ -19,7 +19,7 @@ BOOST_AUTO_TEST_CASE(a_pool_is_a_member_while_it_runs) {
   next.fleet.name = "reports";
   join("a");
   advance(1min);
-  auto me = fleet::read_view(desk).value().members.at(0);
+  auto me = fleet::read_view(admin).value().members.at(0);
   BOOST_TEST(me.pool == "reports");
   BOOST_TEST(me.holder_id == "a");
   BOOST_TEST(me.held == 1u);
@@ -163,12 +163,12 @@ BOOST_AUTO_TEST_CASE(records_do_not_pile_up_where_nobody_may_delete) {
          [](auto& op) { return op.kind == backend::op_kind::forget; });
   for (int i = 0; i < 5; ++i) {
     join("a");
-    BOOST_TEST(fleet::read_view(desk).value().members.size() == 1u);
+    BOOST_TEST(fleet::read_view(admin).value().members.size() == 1u);
     leave("a");
   }
   BOOST_TEST(reserved_rows() == 1u);
-  fleet::pause(desk, {}).value();
-  fleet::resume(desk, {}).value();
+  fleet::pause(admin, {}).value();
+  fleet::resume(admin, {}).value();
   join("a");
   advance(5s);
   BOOST_TEST(starts == 6);
@@ -209,7 +209,7 @@ BOOST_AUTO_TEST_CASE(a_pool_gives_nothing_to_a_member_of_another_group) {
   use_units(6, share_mode::move);
   join("a");
   advance(5s);
-  auto x = fleet::read_view(desk).value().members.at(0);
+  auto x = fleet::read_view(admin).value().members.at(0);
   auto op = backend::operation::acquire("leasehold:member/b", "b", 1h);
   x.number = data.execute({&op, 1}).at(0).number;
   x.held = 0;

@@ -16,7 +16,7 @@ using fleet::share_mode;
 struct fixture : test::fleet_world {
   /// The result and the successor of the first unit.
   std::string hand_over(const fleet::handover_request& request) {
-    auto got = fleet::hand_over(desk, request, waiting).value().units.at(0);
+    auto got = fleet::hand_over(admin, request, waiting).value().units.at(0);
     return to_string(got.result) + (got.to.empty() ? "" : " " + got.to);
   }
 };
@@ -28,7 +28,7 @@ BOOST_AUTO_TEST_CASE(a_pause_names_what_runs_and_lets_nothing_start) {
   next.work_ids = {"eu-1", "us-1"};
   join("a");
   auto old = acquire(a, "eu-2");
-  auto got = fleet::pause(desk, {"eu", "ann", "migration"}).value();
+  auto got = fleet::pause(admin, {"eu", "ann", "migration"}).value();
   BOOST_TEST(got.running.at(0).is_member);
   BOOST_TEST(!got.running.at(1).is_member);
   advance(2s);
@@ -36,8 +36,8 @@ BOOST_AUTO_TEST_CASE(a_pause_names_what_runs_and_lets_nothing_start) {
     tell(id, succeeded());
   advance(1min);
   BOOST_TEST(starts == 3);
-  BOOST_TEST(fleet::resume(desk, {"eu-1"}).value().remaining.size() == 1u);
-  BOOST_TEST(fleet::resume(desk, {"eu"}).value().withdrawn.at(0).by == "ann");
+  BOOST_TEST(fleet::resume(admin, {"eu-1"}).value().remaining.size() == 1u);
+  BOOST_TEST(fleet::resume(admin, {"eu"}).value().withdrawn.at(0).by == "ann");
   advance(1s);
   BOOST_TEST(starts == 4);
   BOOST_TEST(heard->wishes == "+pause-pause");
@@ -45,7 +45,7 @@ BOOST_AUTO_TEST_CASE(a_pause_names_what_runs_and_lets_nothing_start) {
 
 // contract 323
 BOOST_AUTO_TEST_CASE(a_grant_that_races_with_a_pause_is_given_back) {
-  script->during = [this] { fleet::pause(desk, {.period = 10s}).value(); };
+  script->during = [this] { fleet::pause(admin, {.period = 10s}).value(); };
   join("a");
   advance(9s);
   BOOST_TEST(log->events.empty());
@@ -70,7 +70,7 @@ BOOST_AUTO_TEST_CASE(a_worker_learns_why_it_is_stopped) {
   join("a");
   auto down = watch(workers.at("w"));
   BOOST_TEST(
-    fleet::pause(desk, {.by = "ann", .stop = true}, waiting).value().stopped
+    fleet::pause(admin, {.by = "ann", .stop = true}, waiting).value().stopped
     == 1u);
   auto why = down->reason.value();
   BOOST_TEST((why == caf::exit_reason::user_shutdown));
@@ -85,7 +85,7 @@ BOOST_AUTO_TEST_CASE(a_worker_learns_why_it_is_stopped) {
 BOOST_AUTO_TEST_CASE(single_runs_obey_a_pause_or_wait_for_its_end) {
   auto runner = runner_of("a");
   auto running = call<run_result>(runner, run_work{"w"});
-  fleet::pause(desk, {.stop = true}, waiting).value();
+  fleet::pause(admin, {.stop = true}, waiting).value();
   auto refused = call<run_result>(runner_of("b"), run_work{"w"});
   auto limited = call<run_result>(runner, run_work{"w", true, 0s, 2500ms});
   auto stopped = call<run_result>(runner, run_work{"w", true, 0s, 0s, 7});
@@ -96,7 +96,7 @@ BOOST_AUTO_TEST_CASE(single_runs_obey_a_pause_or_wait_for_its_end) {
     BOOST_TEST(code_of(x->failed) == ec::paused);
   BOOST_TEST(code_of(stopped->failed) == ec::cancelled);
   BOOST_TEST(starts == 1);
-  fleet::resume(desk, {}).value();
+  fleet::resume(admin, {}).value();
   advance(1s);
   BOOST_TEST(jobs.at("w").tok.holder_id() == "c");
 }
@@ -115,7 +115,7 @@ BOOST_AUTO_TEST_CASE(a_unit_goes_to_the_named_successor_and_stays_there) {
   advance(1min);
   BOOST_TEST(starts == 2);
   BOOST_TEST(hand_over({.work_ids = {"w"}, .to = "c"}) == "in_place c");
-  BOOST_TEST(fleet::hand_over(desk, {.work_ids = {"w"}, .to = "typo"})
+  BOOST_TEST(fleet::hand_over(admin, {.work_ids = {"w"}, .to = "typo"})
                .matches(ec::invalid_argument));
   BOOST_TEST(reserved_rows() == 3u);
 }
@@ -139,7 +139,7 @@ BOOST_AUTO_TEST_CASE(
   advance(5s);
   for (auto notifies : {false, true}) {
     script->notifies = notifies;
-    auto got = fleet::hand_over(desk, {.from = "a"}, waiting).value();
+    auto got = fleet::hand_over(admin, {.from = "a"}, waiting).value();
     BOOST_TEST(got.units.size() == 14u);
     for (auto& x : got.units)
       BOOST_TEST((x.result == fleet::handover_result::moved
@@ -147,7 +147,7 @@ BOOST_AUTO_TEST_CASE(
     advance(1min);
     BOOST_TEST(shares() == "0 20 20");
     if (!notifies) {
-      fleet::resume(desk, {.holder_id = "a"}).value();
+      fleet::resume(admin, {.holder_id = "a"}).value();
       advance(20s);
     }
   }
@@ -164,7 +164,7 @@ BOOST_AUTO_TEST_CASE(a_drained_holder_stays_empty_after_an_outage) {
   advance(3s);
   join("b");
   advance(3s);
-  fleet::hand_over(desk, {.from = "a"}, waiting).value();
+  fleet::hand_over(admin, {.from = "a"}, waiting).value();
   script->refuse_lists = ec::unavailable;
   refuse(ec::unavailable, ec::none, [](auto&) { return true; });
   advance(1min);
@@ -180,7 +180,7 @@ BOOST_AUTO_TEST_CASE(a_drained_holder_stands_in_only_while_nobody_else_can) {
   join("a");
   join("b");
   advance(5s);
-  fleet::hand_over(desk, {.from = "a"}, waiting).value();
+  fleet::hand_over(admin, {.from = "a"}, waiting).value();
   leave("b");
   advance(5s);
   BOOST_TEST(shares() == "0");
@@ -216,16 +216,16 @@ BOOST_AUTO_TEST_CASE(a_named_successor_ends_its_backoff) {
 
 BOOST_AUTO_TEST_CASE(paused_work_is_not_stopped_for_a_handover) {
   join("a");
-  fleet::pause(desk, {}).value();
+  fleet::pause(admin, {}).value();
   BOOST_TEST(
-    fleet::hand_over(desk, {{"w"}}, waiting).matches(ec::invalid_argument));
+    fleet::hand_over(admin, {{"w"}}, waiting).matches(ec::invalid_argument));
   BOOST_TEST(heard->interrupts == 0);
 }
 
 BOOST_AUTO_TEST_CASE(a_run_that_begins_after_a_pause_has_not_ignored_it) {
   join("a");
   auto slowly = [this](duration) { return waiting(10s); };
-  auto got = fleet::pause(desk, {.period = 3s, .stop = true}, slowly).value();
+  auto got = fleet::pause(admin, {.period = 3s, .stop = true}, slowly).value();
   BOOST_TEST(starts == 2);
   BOOST_TEST(got.stopped == 1u);
 }
@@ -243,7 +243,7 @@ BOOST_AUTO_TEST_CASE(a_handover_says_why_a_unit_did_not_move) {
   BOOST_TEST(hand_over({.work_ids = {"dead"}, .timeout = 5s}) == "silent");
   BOOST_TEST(hand_over({{"dead"}}) == "lapsed");
   BOOST_TEST(
-    fleet::hand_over(desk, {.from = "typo"}).matches(ec::invalid_argument));
+    fleet::hand_over(admin, {.from = "typo"}).matches(ec::invalid_argument));
 }
 
 // contract 335, 336
@@ -278,7 +278,7 @@ BOOST_AUTO_TEST_CASE(a_watcher_hears_of_each_holder_and_its_contact) {
 BOOST_AUTO_TEST_CASE(a_pause_whose_writer_is_cut_off_outlives_sweeps) {
   refuse(ec::unknown_outcome, ec::none,
          [](auto& op) { return op.kind == backend::op_kind::release; });
-  BOOST_TEST(!fleet::pause(desk, {"eu"}).ok());
+  BOOST_TEST(!fleet::pause(admin, {"eu"}).ok());
   script->filter = nullptr;
   advance(1h);
   BOOST_TEST(data.sweep({1s, true}).deleted == 0u);
@@ -287,7 +287,7 @@ BOOST_AUTO_TEST_CASE(a_pause_whose_writer_is_cut_off_outlives_sweeps) {
   advance(3s);
   BOOST_TEST(
     (data.list(fleet::view_query()).rows.back().exit == exit_mode::finished));
-  BOOST_TEST(fleet::read_view(desk).value().wishes.size() == 1u);
+  BOOST_TEST(fleet::read_view(admin).value().wishes.size() == 1u);
 }
 
 BOOST_AUTO_TEST_CASE(a_call_that_is_cut_off_says_what_may_be_in_force) {
@@ -304,16 +304,16 @@ BOOST_AUTO_TEST_CASE(a_call_that_is_cut_off_says_what_may_be_in_force) {
       return detail.find(what + " may be in force") != std::string::npos;
     };
     auto has_written = kind != op_kind::acquire;
-    BOOST_TEST(says("pause", [&] { return fleet::pause(desk, {"eu"}); })
+    BOOST_TEST(says("pause", [&] { return fleet::pause(admin, {"eu"}); })
                == has_written);
-    fleet::pause(desk, {"eu"}).value();
-    BOOST_TEST(says("pause", [&] { return fleet::resume(desk, {"eu"}); }));
-    BOOST_TEST(
-      says("handover", [&] { return fleet::hand_over(desk, {{"w"}}, waiting); })
-      == has_written);
+    fleet::pause(admin, {"eu"}).value();
+    BOOST_TEST(says("pause", [&] { return fleet::resume(admin, {"eu"}); }));
+    BOOST_TEST(says("handover",
+                    [&] { return fleet::hand_over(admin, {{"w"}}, waiting); })
+               == has_written);
     BOOST_TEST(
       says("drain of \"a\"",
-           [&] { return fleet::hand_over(desk, {.from = "a"}, waiting); })
+           [&] { return fleet::hand_over(admin, {.from = "a"}, waiting); })
       == has_written);
   }
 }
@@ -329,9 +329,9 @@ BOOST_AUTO_TEST_CASE(a_pause_of_a_slow_writer_is_not_deleted_as_a_leftover) {
     }
     return false;
   });
-  fleet::pause(desk, {"eu"}).value();
+  fleet::pause(admin, {"eu"}).value();
   data.execute(std::vector{backend::operation::forget(stale.at(0))});
-  BOOST_TEST(fleet::read_view(desk).value().wishes.size() == 1u);
+  BOOST_TEST(fleet::read_view(admin).value().wishes.size() == 1u);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -5,11 +5,14 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include <array>
 #include <deque>
+#include <fstream>
 #include <functional>
 #include <initializer_list>
 #include <random>
 #include <set>
+#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
@@ -154,7 +157,7 @@ private:
     check(state.stop <= step.state.stop, "a stop never gets less urgent");
     check(!step.state.yielded || step.state.has_grant(),
           "only a unit with a grant has yielded");
-    // Without a fleet, a POOL hears of fewer phases than there are.
+    // A POOL that follows only repeats the moves of its SLOT.
     if (step.state.phase != state.phase
         && !std::holds_alternative<ev::follow>(event))
       moves_.emplace(state.phase, step.state.phase);
@@ -239,9 +242,33 @@ private:
   bool releasing_ = false;
 };
 
+/// From the first to the third column of the README's table.
+std::set<move> documented_moves() {
+  auto phases_in = [](const std::string& cell) {
+    std::vector<phase> found;
+    phase x{};
+    for (std::uint8_t raw = 0; from_integer(raw, x); ++raw)
+      if (cell.find('`' + to_string(x) + '`') != std::string::npos)
+        found.push_back(x);
+    return found;
+  };
+  std::set<move> result;
+  std::ifstream page{LEASEHOLD_SOURCE_DIR "/actors/leasehold/slot/README.md"};
+  for (std::string line; std::getline(page, line);) {
+    std::istringstream row{line};
+    std::array<std::string, 4> cells;
+    for (auto& cell : cells)
+      std::getline(row, cell, '|');
+    for (auto from : phases_in(cells[1]))
+      for (auto to : phases_in(cells[3]))
+        result.emplace(from, to);
+  }
+  return result;
+}
+
 BOOST_AUTO_TEST_SUITE(unit_state_suite)
 
-BOOST_AUTO_TEST_CASE(random_walks_keep_the_invariants_and_take_each_step) {
+BOOST_AUTO_TEST_CASE(random_walks_keep_the_invariants_and_match_the_readme) {
   std::set<move> moves;
   std::set<effect> effects;
   for (unsigned seed = 1; seed <= 2000; ++seed)
@@ -250,23 +277,7 @@ BOOST_AUTO_TEST_CASE(random_walks_keep_the_invariants_and_take_each_step) {
     }
   // All but `illegal`.
   BOOST_TEST(effects.size() == static_cast<std::size_t>(effect::announce_dead));
-  std::string text;
-  for (auto last = phase::stopped; auto [from, to] : moves) {
-    if (std::exchange(last, from) != from)
-      text += "\n" + to_string(from) + ":";
-    text += " " + to_string(to);
-  }
-  // The table of actors/leasehold/slot/README.md.
-  BOOST_TEST(text == R"(
-resting: barred ready acquiring stopped
-barred: ready
-parked: resting barred ready
-ready: resting barred parked acquiring
-acquiring: resting checking returning stopped
-checking: running returning
-running: releasing stopped
-releasing: resting acquiring retired dead stopped
-returning: resting stopped)");
+  BOOST_TEST((moves == documented_moves()));
 }
 
 BOOST_AUTO_TEST_CASE(an_illegal_step_is_reported_and_changes_nothing) {

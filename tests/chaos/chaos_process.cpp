@@ -65,8 +65,8 @@ private:
   int fd_;
 };
 
-/// A history for leasehold-check; docs/reference/history.md has its lines. IDs
-/// and states are plain words here.
+/// A history for leasehold-check; tests/simulation/recordings.md has its lines.
+/// IDs and states are plain words here.
 class history {
 public:
   history(const std::string& path, std::string by)
@@ -74,8 +74,7 @@ public:
     // nop
   }
 
-  void mark(std::string_view event, const token& tok,
-            std::int64_t at = now()) {
+  void mark(std::string_view event, const token& tok, std::int64_t at = now()) {
     file_.add(about(event, tok, at) + "}\n");
   }
 
@@ -106,8 +105,9 @@ public:
         ++id;
         continue;
       }
-      lines += begin("call", now()) + number("id", id++) + word("work", op.work_id)
-               + word("op", to_string(op.kind)) + number("ttl", op.ttl.count());
+      lines += begin("call", now()) + number("id", id++)
+               + word("work", op.work_id) + word("op", to_string(op.kind))
+               + number("ttl", op.ttl.count());
       if (op.kind != backend::op_kind::acquire)
         lines += number("token", op.number);
       if (op.state)

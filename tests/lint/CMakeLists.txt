@@ -8,7 +8,8 @@ function(leasehold_add_lint name)
     LABELS lint TIMEOUT 1800 SKIP_RETURN_CODE 77)
 endfunction()
 
-foreach(name architecture contract layering links log_events readme_code rooms)
+foreach(name architecture commits contract debian_packages error_codes layering
+    links log_events readme_code rooms)
   leasehold_add_lint(${name})
 endforeach()
 

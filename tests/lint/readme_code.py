@@ -18,7 +18,7 @@ def excerpt(shown, source):
 
 # For each page, its ```cpp blocks in order: the example, and how much of it.
 SHOWN = {
-    "README.md": [("blocking", excerpt), ("quickstart", whole)],
+    "README.md": [("frozen-holder", excerpt), ("blocking", excerpt)],
     "docs/guides/embed.md": [("blocking", whole), ("quickstart", whole),
                              ("worker", excerpt)],
     "docs/guides/locks.md": [("lock", whole)],
@@ -36,7 +36,7 @@ def main():
             problems.append(
                 f"{page}: {len(blocks)} C++ blocks, expected {len(examples)}")
         for shown, (name, matches) in zip(blocks, examples):
-            source = f"examples/{name}/{name}.cpp"
+            source = f"examples/{name}/{name.replace('-', '_')}.cpp"
             if not matches(shown, (root / source).read_text("utf-8")):
                 problems.append(f"{page}: the code differs from {source}")
     for problem in problems:

@@ -17,7 +17,7 @@ constexpr const char* usage
   = "Usage: leasehold-check [--slack TIME] FILE...\n"
     "\n"
     "Reads what the users of one store did and saw, as JSON lines (see\n"
-    "docs/reference/history.md), from all files together; - is standard "
+    "tests/simulation/recordings.md), from all files together; - is standard "
     "input.\n"
     "Prints each violation.\n"
     "\n"

@@ -13,7 +13,7 @@ namespace leasehold::proof {
 
 /// A promise that the history shows broken.
 struct violation {
-  /// "one-holder", "fencing", ...; see docs/reference/history.md.
+  /// "one-holder", "fencing", ...; see tests/simulation/recordings.md.
   std::string rule;
   std::string work;
   instant at = 0;

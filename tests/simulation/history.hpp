@@ -2,7 +2,7 @@
 //
 // What the users of one store did and saw, for the checker. Written by the
 // simulator, by tests with real processes, and by whoever wants to know;
-// docs/reference/history.md describes the lines.
+// tests/simulation/recordings.md describes the lines.
 #pragma once
 
 #include "leasehold/backend/store.hpp"

@@ -46,7 +46,7 @@ struct fleet_world : pool_world {
   std::map<std::string, pool_actor> pools;
 
   /// The operator's session, and how it waits.
-  scripted_store desk{data.share(), script};
+  scripted_store admin{data.share(), script};
   fleet::waiter waiting = [this](duration time) {
     advance(time);
     return true;

@@ -10,8 +10,8 @@
 
 namespace leasehold::fleet {
 
-/// What a LEASE tells the pools and runners that use it. Constant, so that any
-/// thread may read it.
+/// The settings of a LEASE that its pools and runners need. Constant, so that
+/// any thread may read it.
 struct lease_facts {
   /// Weak, since the LEASE lets go of its store when it ends.
   caf::actor_addr store_address;
@@ -57,7 +57,7 @@ public:
   void list(backend::list_query query, on_listing then) override {
     auto id = ++last_id_;
     lists_.emplace(id, std::move(then));
-    // The store answers by itself when its time is up.
+    // A fallback: the store normally reports its own timeout first.
     set_alarm(id, now() + limit_ + std::chrono::seconds{1});
     post(self_, list_request{std::move(query),
                              internal::limit_for(self_, store(), limit_)})
@@ -71,7 +71,7 @@ public:
                    [fn = std::move(then)](store_reply& x) { fn(x.outcomes); });
   }
 
-  /// Part of what the actor does on `wake`. Returns whether a tick is due.
+  /// Call it on each `wake`. Returns whether a tick is due.
   bool on_wake() {
     auto is_due = false;
     requests_.look(self_, Handle{self_});

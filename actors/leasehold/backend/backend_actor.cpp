@@ -209,7 +209,7 @@ void backend_serializer::run_batch() {
     store_reply reply{take(outcomes, next_outcome, counts[i])};
     if (is_late(request.not_after))
       undo_late_grants(request, reply);
-    if (batch[i].from_afar)
+    if (batch[i].remote_sender)
       drop_reasons(reply);
     batch[i].promise.deliver(std::move(reply));
   }

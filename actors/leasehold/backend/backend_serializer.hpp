@@ -12,7 +12,7 @@
 namespace leasehold::internal {
 
 using backend_impl = backend_actor::extend_with<typed_actor<
-  // What has been queued goes to the store now.
+  // To itself: send the queued requests to the store.
   caf::result<void>(flush)>>;
 
 class freed_hub;
@@ -45,7 +45,7 @@ private:
   struct waiting {
     store_request request;
     caf::typed_response_promise<store_reply> promise;
-    bool from_afar = false;
+    bool remote_sender = false;
   };
 
   bool is_late(actor_time not_after);

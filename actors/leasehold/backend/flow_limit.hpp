@@ -12,15 +12,15 @@ namespace leasehold::internal {
 /// How many operations the stores put into one statement.
 inline constexpr std::size_t statement_rows = 256;
 
-/// How many operations an actor may have on their way to the store: as many as
-/// that has lately answered in an eighth of its time limit. The rest of a burst
-/// waits with the actor, where no time limit runs.
+/// Limits the operations that an actor has in flight to the number that the
+/// store has recently answered in an eighth of its timeout. The rest of a burst
+/// queues in the actor, where no timeout runs.
 class flow_limit {
 public:
   static constexpr std::size_t least = 1024;
   static constexpr std::size_t most = 16 * least;
 
-  /// A request that is on its way.
+  /// A request in flight.
   struct ticket {
     std::size_t load = 0;
     /// Including the requests before it.
@@ -31,7 +31,7 @@ public:
     // nop
   }
 
-  /// Whether there is room beyond `load` more.
+  /// Whether `load` more operations stay below the limit.
   bool admits(std::size_t load = 0) const noexcept {
     return used_ + load < limit_;
   }
@@ -43,7 +43,7 @@ public:
 
   void end(const ticket& sent, std::chrono::duration<double> took) noexcept {
     used_ -= sent.load;
-    // The time of a small request is its round trip, which says little.
+    // A small request measures latency, not throughput.
     if (sent.load == 0 || (sent.total < least / 2 && took < target_))
       return;
     auto fits = static_cast<double>(sent.total) * target_.count()

@@ -107,13 +107,14 @@ caf::result<store_reply> router::split(store_request& request) {
   whole->missing = parts.size();
   // The parts come from here.
   auto not_after = limit_here(this, request.not_after);
-  auto finish_part = [whole, from_afar = is_remote(this, current_sender())] {
-    if (--whole->missing > 0)
-      return;
-    if (from_afar)
-      drop_reasons(whole->reply);
-    whole->promise.deliver(std::move(whole->reply));
-  };
+  auto finish_part
+    = [whole, remote_sender = is_remote(this, current_sender())] {
+        if (--whole->missing > 0)
+          return;
+        if (remote_sender)
+          drop_reasons(whole->reply);
+        whole->promise.deliver(std::move(whole->reply));
+      };
   for (auto& [index, members] : parts) {
     store_request part;
     part.not_after = not_after;

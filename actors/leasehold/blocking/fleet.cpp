@@ -51,13 +51,14 @@ result<void> client::watch_holder(
   if (auto got = find_holder(work_id); !got.ok() && !is_outage(got.why().code))
     return got.why();
   caf_scope scope;
-  auto desk = *spawn_fleet(owner->system(), owner->store(), timeout_of(*owner));
-  scope_exit end_desk{
-    [&] { caf::anon_send_exit(desk, caf::exit_reason::user_shutdown); }};
+  auto directory
+    = *spawn_fleet(owner->system(), owner->store(), timeout_of(*owner));
+  scope_exit end_fleet{
+    [&] { caf::anon_send_exit(directory, caf::exit_reason::user_shutdown); }};
   caf::scoped_actor self{owner->system()};
   auto me = caf::actor_cast<caf::actor>(self);
   self->monitor(owner->lease());
-  post_anon(desk, fleet::watch_holder{std::string{work_id}, me});
+  post_anon(directory, fleet::watch_holder{std::string{work_id}, me});
   std::stop_callback on_stop{stop, [&] {
                                caf_scope callback_scope;
                                post_anon(me, leasehold::internal::wake{});

@@ -41,7 +41,7 @@ std::shared_ptr<gate> gate::make(caf::strong_actor_ptr hold,
   result->to_error_ = to_error;
   result->busy_ = std::move(busy);
   result->busy_->store(true, std::memory_order_relaxed);
-  // What is attached first is told last.
+  // CAF notifies monitors in reverse order, so this one is last.
   result->hold_->get()->attach_functor(
     [weak = std::weak_ptr{result}](const caf::error& reason) {
       if (auto own = weak.lock())
@@ -77,7 +77,7 @@ gate::verdict gate::judge(caf::mailbox_element& x) {
     is_last = is_last || (last_message_ ? last_message_ == &x : hold_ended_);
   }
   if (!is_last && x.sender == hold_)
-    return verdict::farewell;
+    return verdict::deliver_down;
   caf::detail::sync_request_bouncer{
     caf::make_error(caf::sec::request_receiver_down)}(x);
   return is_last ? verdict::end : verdict::refuse;

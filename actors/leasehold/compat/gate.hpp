@@ -23,7 +23,7 @@ public:
   enum class verdict : std::uint8_t {
     handle,
     /// The HOLD's down message: handle it, whatever the worker awaits.
-    farewell,
+    deliver_down,
     /// Drop it. A request has been answered as by an actor that is down.
     refuse,
     /// As `refuse`, and the worker must quit.
@@ -83,7 +83,7 @@ private:
   caf::actor_addr worker_;
   bool hold_ended_ = false;
   caf::error reason_;
-  /// Follows the down message in the mailbox. Only compared.
+  /// The exit message queued after the down message. Never dereferenced.
   const caf::mailbox_element* last_message_ = nullptr;
 };
 
@@ -123,7 +123,7 @@ public:
     switch (gate_->enter(x)) {
       case gate::verdict::handle:
         break;
-      case gate::verdict::farewell:
+      case gate::verdict::deliver_down:
         base::awaited_responses_.clear();
         break;
       case gate::verdict::refuse:
@@ -150,7 +150,7 @@ public:
       return base::cleanup(std::move(reason), host); // NOLINT(*-virtual-call)
   }
 #else
-  // The gate is in the mailbox. These actions bypass it.
+  // The gate is in the mailbox. Scheduled actions bypass it.
   void delay(caf::action what) override {
     base::delay(caf::make_action([this, what]() mutable {
       if (gate_->enter())

@@ -29,7 +29,8 @@ public:
     if (auto* wrapped = dynamic_cast<gated_mailbox*>(current))
       return *wrapped;
     auto* result = new gated_mailbox{self, current};
-    // A sender may still take the old one, which is where its message goes.
+    // A concurrent sender may still use the old mailbox, which the new one
+    // reads.
     std::atomic_ref{current}.store(result, std::memory_order_release);
     return *result;
   }
@@ -43,7 +44,7 @@ public:
   }
 
   caf::intrusive::inbox_result push_back(caf::mailbox_element_ptr x) override {
-    // The callback of a monitor does not say whose end it is about.
+    // A monitor callback does not name the actor that ended.
     auto* own = gate_.load(std::memory_order_acquire);
     if (own != nullptr && ending_actor == own->hold()->get() && !x->sender
         && x->mid.is_async())

@@ -14,7 +14,7 @@ namespace leasehold {
 #if !LEASEHOLD_CAF_017
 namespace detail {
 
-/// The passive actor whose monitors this thread is telling of its end.
+/// The passive actor for which this thread is sending down messages.
 extern thread_local const caf::abstract_actor* ending_actor;
 
 } // namespace detail

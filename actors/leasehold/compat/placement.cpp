@@ -42,8 +42,8 @@ private:
   caf::actor_system& sys_;
 };
 
-/// What a thread and its actor share. An actor is never scheduled twice at a
-/// time, so there is one job at most.
+/// Passes jobs from the senders to the thread of an actor. An actor is never
+/// scheduled twice at a time, so there is one job at most.
 struct job_slot {
   void close() {
     {

@@ -25,7 +25,7 @@ public:
 
   void exec_later(caf::resumable* job) override;
 
-  /// Whether `unit` is one of these, and this thread is in a turn of it.
+  /// Whether `unit` is a caller_runs that is collecting jobs on this thread.
   static bool takes_jobs(const caf::execution_unit* unit) {
     return turn_ != nullptr && turn_->unit_ == unit;
   }

@@ -27,7 +27,7 @@ namespace leasehold {
 
 namespace detail {
 
-/// What runs actors.
+/// CAF's interface for scheduling an actor.
 #if LEASEHOLD_CAF_017
 using executor = caf::execution_unit;
 #else

@@ -24,7 +24,7 @@ enum class share_mode : std::uint8_t {
   move,
 };
 
-/// What becomes of due times at which a unit could not start.
+/// How to treat due times at which a unit could not start.
 enum class missed_mode : std::uint8_t {
   /// One run makes up for all of them.
   once,
@@ -33,7 +33,8 @@ enum class missed_mode : std::uint8_t {
 
 inline constexpr std::uint32_t max_weight = 1000;
 
-/// Learns what the fleet means for one pool. Same rules as lease_observer.
+/// Observes the shares and wishes that affect one pool. Same rules as
+/// lease_observer.
 class observer {
 public:
   virtual ~observer() = default;
@@ -61,8 +62,8 @@ public:
                             std::string_view /*detail*/) {
   }
 
-  /// The store does not allow part of this, and the pool goes on without it.
-  /// Called once for each part.
+  /// The store does not support a fleet feature, and the pool goes on without
+  /// it. Called once for each feature.
   virtual void on_warning(ec /*code*/, std::string_view /*detail*/) {
   }
 };

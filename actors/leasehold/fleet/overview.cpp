@@ -12,7 +12,8 @@ namespace leasehold::fleet {
 
 namespace {
 
-// Of all rosters together: a record of a few bytes can name any number.
+// Limits the names from all rosters, since a few bytes can encode any number of
+// them.
 constexpr std::size_t most_named_units = 200'000;
 
 bool expects_runs(const run_note& x) {
@@ -39,7 +40,7 @@ due_time due_time_of(const unit_report& x, const run_note& expected) {
     return {};
   if (auto rerun = expected.rerun.count(); rerun != 0)
     return {success.success_ended_us + rerun, slack(rerun)};
-  // Who starts it does so at longer intervals, and nobody knows how much so.
+  // An outside scheduler starts it at a longer interval, which is unknown.
   if (auto period = expected.period.count(); period != 0)
     return {success.success_began_us + period,
             std::max(period, least_lateness.count())};
@@ -67,7 +68,7 @@ std::optional<run_progress> progress_of(const unit_report& x,
     return x.runs[0].note.progress;
   if (auto found = record.state ? progress_in(*record.state) : std::nullopt)
     return found;
-  // A run goes on from where the unfinished ones before it got.
+  // A run inherits the progress of the unfinished runs before it.
   for (std::size_t i = 1; i < x.runs.size() && !x.runs[i].is_detached
                           && !is_success(x.runs[i].ending);
        ++i)
@@ -171,7 +172,7 @@ void unit_judge::decide(unit_report& x, std::int64_t now_us) const {
                    : 0;
   x.is_late = overdue_us > 0 && !is_paused;
   auto is_lapsed = x.record && !held && x.record->exit == exit_mode::none;
-  // Since when it has been waiting for a holder, if it is.
+  // When it began to wait for a holder, if it waits.
   std::int64_t waits_us = 0;
   if (last != nullptr && !is_success(last->ending)
       && (expected.rerun.count() != 0 || expected.next_us != 0

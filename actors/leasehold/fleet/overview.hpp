@@ -66,7 +66,7 @@ struct unit_report {
   /// When it is, or was, to run next; 0 if that is not known.
   std::int64_t due_us = 0;
 
-  /// It is overdue, whatever its condition says first.
+  /// It is overdue, even if its condition names a more urgent problem.
   bool is_late = false;
 
   std::optional<run_progress> progress{};
@@ -78,7 +78,8 @@ struct unit_report {
   std::int64_t success_us() const;
 };
 
-/// What the members and wishes of a view expect of each unit.
+/// Derives the condition of each unit from its record, the members and the
+/// wishes.
 class unit_judge {
 public:
   /// `all` must outlive it.
@@ -120,7 +121,7 @@ struct overview {
   bool is_complete = true;
 };
 
-/// Selects the first page of what `to_overview` needs: one statement.
+/// Selects the first page of records for `to_overview`: one statement.
 backend::list_query overview_query(std::string prefix = {});
 
 /// Takes the rows of `records`, and adds the units with `prefix` that only the

@@ -124,7 +124,7 @@ std::string_view work_id_problem(std::string_view id) noexcept {
 }
 
 std::string record_id(const wish& x) {
-  // The subject itself might not fit.
+  // The subject itself might not fit into a work ID.
   return std::string{wish_prefix} + to_string(x.kind) + '/'
          + internal::hex_digits(digest_of(x.subject));
 }
@@ -157,7 +157,7 @@ std::optional<member> decode_member(const backend::row& record) {
   x.id = record.work_id;
   x.holder_id = record.holder_id;
   x.weight = std::clamp(x.weight, 1u, max_weight);
-  // Only times that can be reckoned with.
+  // Reject times that would overflow in arithmetic.
   for (auto* time_us : {&x.due_us, &x.next_us})
     *time_us = std::min(*time_us, 80 * max_duration.count());
   x.joined_us = record.acquired_us;

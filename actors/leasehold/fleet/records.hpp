@@ -13,7 +13,7 @@
 
 namespace leasehold::fleet {
 
-/// How long a writer that dies keeps others from the same wish.
+/// The ttl of the lock that a writer takes on a wish.
 inline constexpr duration writer_ttl = std::chrono::seconds{5};
 
 /// As identifier_problem, and refuses reserved names.
@@ -29,9 +29,10 @@ std::optional<member> decode_member(const backend::row& record);
 
 std::optional<wish> decode_wish(const backend::row& record);
 
-/// What a node appends to the state of a client's member, to say which `group`
-/// wrote it. Later lines win, so they also give the pool a name that no other
-/// has, unless it may share with members that use the store directly.
+/// The lines that a node appends to the member record of a client, to name the
+/// `group` that wrote it. Later lines win, so they also give the pool a name
+/// that no other has, unless it may share with members that use the store
+/// directly.
 std::string group_lines(const member& x, const std::string& group,
                         bool has_direct_peers);
 

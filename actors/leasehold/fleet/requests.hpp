@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What operators and clients ask of a fleet, and the answers. They serve as
-// messages to a fleet_actor, and as arguments of blocking calls.
+// Requests to a fleet, and their replies. They serve as messages to a
+// fleet_actor, and as arguments of blocking calls.
 #pragma once
 
 #include "leasehold/fleet/view.hpp"

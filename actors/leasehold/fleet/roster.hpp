@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The work IDs of a pool, short enough for a member's record. With them, those
-// who watch can name a unit that has never had a lease.
+// The work IDs of a pool, short enough for a member's record. With them,
+// viewers can name a unit that has never had a lease.
 #pragma once
 
 #include <cstddef>
@@ -21,7 +21,7 @@ struct roster {
   bool is_complete = true;
 };
 
-/// Names that differ only in a number that counts up take the room of one.
+/// Names that differ only in a consecutive number are stored as a range.
 std::string encode_roster(const std::vector<std::string_view>& work_ids);
 
 /// At most `most` names.
@@ -31,7 +31,7 @@ roster decode_roster(std::string_view text, std::size_t most);
 bool is_whole_roster(std::string_view text);
 
 /// Whether `allows` holds for each name, however many there are. If it holds
-/// for some text, it must also hold for all that begins with that text.
+/// for some text, it must also hold for every text with that prefix.
 bool all_in_roster(std::string_view text,
                    const std::function<bool(std::string_view)>& allows);
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the processes on one store know about each other. Times are microseconds
-// since the Unix epoch by the store's clock. All text comes from other
-// processes: escape it before you show it.
+// The members and wishes of a store. Times are microseconds since the Unix
+// epoch by the store's clock. All text comes from other processes: escape it
+// before you show it.
 #pragma once
 
 #include "leasehold/backend/store.hpp"
@@ -87,7 +87,7 @@ struct transfer {
   friend bool operator==(const transfer&, const transfer&) = default;
 };
 
-/// What an operator has asked of all processes.
+/// An operator's request to all processes.
 struct wish {
   wish_kind kind = wish_kind::pause;
 
@@ -133,7 +133,7 @@ const wish* pause_of(const view& all, std::string_view work_id);
 /// The handover that names a unit, or null.
 const wish* handover_of(const view& all, std::string_view work_id);
 
-/// Who holds a lease, and where to reach it.
+/// The holder of a lease, and its contact address.
 struct holder_info {
   std::string work_id{};
 

@@ -9,8 +9,8 @@
 namespace leasehold::fleet {
 
 view_poller::view_poller(port& io, std::string_view prefix, duration poll,
-                         std::function<void(const news&)> tell)
-  : io_(io), prefix_(prefix), poll_(poll), tell_(std::move(tell)) {
+                         std::function<void(const news&)> on_read)
+  : io_(io), prefix_(prefix), poll_(poll), on_read_(std::move(on_read)) {
   // nop
 }
 
@@ -75,14 +75,14 @@ void view_poller::take(const backend::listing& got, bool is_poll) {
     // Lists that time out must not keep the session busy without a break.
     if (poll_at_ != not_planned && is_poll)
       poll_at_ = io_.now() + poll_;
-    tell_({got, is_poll, nullptr});
+    on_read_({got, is_poll, nullptr});
     return;
   }
   auto before = std::exchange(seen_, to_view_by_group(got));
   seen_at_ = io_.now();
   if (!is_poll)
     seen_.members = std::move(before.members);
-  tell_(
+  on_read_(
     {got, is_poll, before.wishes == seen_.wishes ? nullptr : &before.wishes});
 }
 

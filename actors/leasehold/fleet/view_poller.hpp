@@ -15,15 +15,16 @@ class view_poller {
 public:
   struct news {
     const backend::listing& records;
-    /// Otherwise only wishes were read.
+    /// Members were read too, not only wishes.
     bool is_poll;
     /// The wishes before, if they have changed; else null.
     const std::vector<wish>* former;
   };
 
-  /// Polls list `prefix`. `tell` hears of each read, even one that failed.
+  /// Polls list `prefix`. `on_read` is called after each read, even one that
+  /// failed.
   view_poller(port& io, std::string_view prefix, duration poll,
-              std::function<void(const news&)> tell);
+              std::function<void(const news&)> on_read);
 
   const view& seen() const {
     return seen_;
@@ -55,7 +56,7 @@ private:
   port& io_;
   std::string_view prefix_;
   duration poll_;
-  std::function<void(const news&)> tell_;
+  std::function<void(const news&)> on_read_;
   view seen_;
   moment seen_at_{0};
   ec last_code_ = ec::none;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the wishes in force mean for one holder. Decisions only.
+// Pure functions that apply the wishes in force to one holder.
 #pragma once
 
 #include "leasehold/fleet/view.hpp"

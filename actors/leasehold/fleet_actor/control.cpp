@@ -82,7 +82,8 @@ pause(backend::store& store, const pause_request& request, const waiter& wait) {
     pause_report report{
       {wish_kind::pause, request.prefix, request.by, request.reason}};
     report.written.stop = request.stop;
-    // Write, then list; holders acquire, then read. So one sees the other.
+    // We write the pause and then list the leases; holders acquire and then
+    // read the pauses. So at least one side sees the other.
     steps.write(report.written, request.period,
                 "the pause may be in force all the same: repeat it to be "
                 "sure, or resume the work");

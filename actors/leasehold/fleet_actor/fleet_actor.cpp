@@ -18,23 +18,23 @@ namespace fleet {
 
 using namespace std::chrono_literals;
 
-using errand_actor
+using fleet_call_actor
   = typed_actor<caf::result<pause_report>(pause_request),
                 caf::result<resume_report>(resume_request),
                 caf::result<handover_report>(handover_request)>;
 
 /// Makes one blocking call for a FLEET, on a thread of its own.
-class errand : public errand_actor::base {
+class fleet_call : public fleet_call_actor::base {
 public:
-  errand(caf::actor_config& cfg, backend_actor store, duration timeout,
-         std::stop_token stop)
-    : errand_actor::base(cfg), store_(std::move(store)), timeout_(timeout),
+  fleet_call(caf::actor_config& cfg, backend_actor store, duration timeout,
+             std::stop_token stop)
+    : fleet_call_actor::base(cfg), store_(std::move(store)), timeout_(timeout),
       wait_(wait_unless(std::move(stop))) {
     // nop
   }
 
   const char* name() const override {
-    return "leasehold.errand";
+    return "leasehold.fleet-call";
   }
 
 protected:
@@ -70,14 +70,14 @@ private:
   waiter wait_;
 };
 
-using desk_impl = fleet_actor::extend_with<
+using fleet_impl = fleet_actor::extend_with<
   typed_actor<caf::result<void>(internal::wake), caf::result<void>(freed)>>;
 
 /// See fleet_actor.
-class desk : public desk_impl::base {
+class fleet_server : public fleet_impl::base {
 public:
-  desk(caf::actor_config& cfg, backend_actor store, duration timeout)
-    : desk_impl::base(cfg), timeout_(timeout),
+  fleet_server(caf::actor_config& cfg, backend_actor store, duration timeout)
+    : fleet_impl::base(cfg), timeout_(timeout),
       io_(std::in_place, this, std::move(store), timeout) {
     // nop
   }
@@ -104,23 +104,23 @@ protected:
         return caf::unit;
       },
       [this](pause_request& x) -> caf::result<pause_report> {
-        return post(this, std::move(x)).delegate(new_errand());
+        return post(this, std::move(x)).delegate(spawn_call());
       },
       [this](resume_request& x) -> caf::result<resume_report> {
-        return post(this, std::move(x)).delegate(new_errand());
+        return post(this, std::move(x)).delegate(spawn_call());
       },
       [this](handover_request& x) -> caf::result<handover_report> {
-        return post(this, std::move(x)).delegate(new_errand());
+        return post(this, std::move(x)).delegate(spawn_call());
       },
       [this](const internal::wake&) {
         io_->on_wake();
         while (auto id = alarms_.pop_due(clock().now()))
-          look(*id);
-        alarms_.arm(this, desk_impl{this});
+          refresh(*id);
+        alarms_.arm(this, fleet_impl{this});
       },
       [this](const freed& x) {
         for (auto& id : x.work_ids)
-          look(id);
+          refresh(id);
       },
     };
   }
@@ -133,11 +133,11 @@ protected:
   }
 
 private:
-  /// All who watch one work ID.
+  /// The subscribers of one work ID.
   struct watch {
     std::vector<caf::actor_addr> receivers;
     duration poll = max_duration;
-    std::optional<holder_info> told;
+    std::optional<holder_info> last_sent;
     moment changed_at{0};
     moment valid_until = not_planned;
     bool reading = false;
@@ -150,9 +150,9 @@ private:
     return {};
   }
 
-  errand_actor new_errand() {
-    return system().spawn<errand, caf::detached>(io_->store(), timeout_,
-                                                 stop_.get_token());
+  fleet_call_actor spawn_call() {
+    return system().spawn<fleet_call, caf::detached>(io_->store(), timeout_,
+                                                     stop_.get_token());
   }
 
   template <class T, class F>
@@ -176,26 +176,26 @@ private:
     if (!request.whom)
       return;
     if (!std::exchange(subscribed_, true))
-      post(this, watch_freed{freed_sink{desk_impl{this}}}).send(io_->store());
+      post(this, watch_freed{freed_sink{fleet_impl{this}}}).send(io_->store());
     auto& x = watches_[request.work_id];
     x.receivers.push_back(request.whom.address());
     x.poll = std::min<duration>(x.poll, request.poll > 0s ? request.poll : 1s);
-    if (x.told) {
-      if (x.told->held())
-        x.told->left = std::max<duration>(x.valid_until - io_->now(), 0s);
-      post_anon(request.whom, *x.told);
+    if (x.last_sent) {
+      if (x.last_sent->held())
+        x.last_sent->left = std::max<duration>(x.valid_until - io_->now(), 0s);
+      post_anon(request.whom, *x.last_sent);
     }
-    look(request.work_id);
+    refresh(request.work_id);
   }
 
-  void look(const std::string& id) {
+  void refresh(const std::string& id) {
     auto pos = watches_.find(id);
     if (pos == watches_.end())
       return;
     auto& x = pos->second;
     auto now = io_->now();
     if (now >= x.valid_until)
-      tell(x, {id}, now);
+      notify(x, {id}, now);
     std::erase_if(x.receivers, [](auto& addr) {
       return !caf::actor_cast<caf::actor>(addr);
     });
@@ -209,29 +209,29 @@ private:
     io_->list(holder_query(id), [this, id, &x, now](backend::listing& got) {
       x.reading = false;
       if (got.code == ec::none)
-        tell(x, to_holder(id, got), now);
+        notify(x, to_holder(id, got), now);
       plan(id, x);
     });
   }
 
-  /// Looks more often before an expiry, so that a renewal is seen in time, and
+  /// Polls more often before an expiry, so that a renewal is seen in time, and
   /// after a release, since no notice announces the successor.
   void plan(const std::string& id, const watch& x) {
     auto now = io_->now();
-    auto pause = !x.told          ? x.poll
-                 : x.told->held() ? (x.valid_until - now) / 2
-                                  : now - x.changed_at;
+    auto pause = !x.last_sent          ? x.poll
+                 : x.last_sent->held() ? (x.valid_until - now) / 2
+                                       : now - x.changed_at;
     alarms_.set(id, clock().now()
                       + std::min(std::max<duration>(pause, 10ms), x.poll));
-    alarms_.arm(this, desk_impl{this});
+    alarms_.arm(this, fleet_impl{this});
   }
 
-  void tell(watch& x, const holder_info& info, moment asked_at) {
+  void notify(watch& x, const holder_info& info, moment asked_at) {
     x.valid_until = info.held() ? asked_at + info.left : not_planned;
-    if (x.told && x.told->number == info.number
-        && x.told->holder_id == info.holder_id)
+    if (x.last_sent && x.last_sent->number == info.number
+        && x.last_sent->holder_id == info.holder_id)
       return;
-    x.told = info;
+    x.last_sent = info;
     x.changed_at = asked_at;
     for (auto& addr : x.receivers)
       if (auto whom = caf::actor_cast<caf::actor>(addr))
@@ -239,9 +239,9 @@ private:
   }
 
   duration timeout_;
-  std::optional<actor_port<desk_impl>> io_;
+  std::optional<actor_port<fleet_impl>> io_;
   std::stop_source stop_;
-  /// What cancels each call that is not answered yet.
+  /// For each pending call, a function that cancels it.
   std::map<std::uint64_t, std::function<void()>> calls_;
   std::uint64_t last_call_ = 0;
   std::map<std::string, watch> watches_;
@@ -259,7 +259,7 @@ spawned<fleet_actor> spawn_fleet(caf::actor_system& sys, backend_actor store,
     return fail(ec::config_invalid, "a store_timeout of "
                                       + format_duration(store_timeout)
                                       + " is invalid; it must be positive");
-  return fleet_actor{sys.spawn<fleet::desk>(
+  return fleet_actor{sys.spawn<fleet::fleet_server>(
     std::move(store), std::min(store_timeout, max_duration))};
 }
 

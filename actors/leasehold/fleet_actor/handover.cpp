@@ -90,7 +90,8 @@ private:
         + " runs no pool on this store; check its name, or name no successor");
     if (from.empty())
       return;
-    // Before the list, so that it starts nothing that the list misses.
+    // Drain the holder before listing its units, so that it starts none that
+    // the list misses.
     if (wish drain{wish_kind::drain, from, request_.by, request_.reason};
         drains) {
       drain_warning_
@@ -150,7 +151,7 @@ private:
     auto held = is_held(*x, now_us);
     if (x->holder_id != open.from
         && x->details.reason != release_reason::unused) {
-      // A holder that was not asked for may be about to give it back.
+      // A holder other than the named successor may be about to release it.
       if (open.to.empty() || open.to == x->holder_id || !held
           || duration{now_us - x->acquired_us} >= 1s)
         conclude(x->previous_exit == exit_mode::expired

@@ -44,7 +44,8 @@ void session::each_held(const std::string& prefix,
 }
 
 void session::write(wish& x, duration period, const std::string& warning) {
-  // A pool that has seen the lock lapse may still delete what has its token.
+  // A pool that has seen the lock lapse may still delete the record with its
+  // token.
   for (int tries = 0; tries < 3; ++tries) {
     auto tok = lock(x);
     auto locked_us = tok.expires_us() - writer_ttl.count();

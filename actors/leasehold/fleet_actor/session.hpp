@@ -40,7 +40,7 @@ public:
 
   void withdraw(const wish& x);
 
-  /// Waits before the next look at this many rows.
+  /// Pauses between polls; longer for more rows.
   void rest(std::size_t rows = 0);
 
 private:

@@ -10,7 +10,7 @@ namespace leasehold::internal {
 
 namespace {
 
-/// What an operation counts for in a flow_limit.
+/// The weight of an operation in a flow_limit.
 std::size_t load_of(const backend::operation& op) {
   return 1 + std::min<std::size_t>(op.state ? op.state->size() / 1024 : 0, 63);
 }
@@ -56,7 +56,7 @@ void outbox::annotate_later(const token& tok, const run_note& note) {
 
 void outbox::forget_note(const token& tok) {
   if (!unsent_notes_.empty())
-    unsent_notes_.erase({tok.number(), tok.work_id()});
+    unsent_notes_.erase(lease_key_of(tok));
 }
 
 void outbox::send_note(backend::operation op, on_outcome then) {

@@ -3,6 +3,7 @@
 
 #include "leasehold/backend/flow_limit.hpp"
 #include "leasehold/backend/store_requests.hpp"
+#include "leasehold/event_stream.hpp"
 #include "leasehold/lease_options.hpp"
 #include "leasehold/messages.hpp"
 
@@ -25,11 +26,11 @@ struct send_time {
   caf::actor_clock::time_point actor;
 };
 
-/// The store operations of a LEASE. What it submits during one pass over its
-/// mailbox goes to the store as a single request. Calls with a token leave as
+/// The store operations of a LEASE. All that it submits during one pass over
+/// its mailbox go to the store as a single request. Calls with a token leave as
 /// soon as they fill a statement, so that the store works while more arrive.
 ///
-/// What exceeds the flow_limit waits its turn, for as long as the store
+/// Operations beyond the flow_limit queue here, for as long as the store
 /// answers. Calls with a token do not wait for acquires; nothing else changes
 /// the order.
 class outbox {
@@ -106,9 +107,7 @@ private:
   bool is_closed_ = false;
   /// When the store last answered, or else when the wait for it began.
   caf::actor_clock::time_point last_progress_;
-  /// By fencing token and work ID.
-  std::map<std::pair<std::int64_t, std::string>, backend::operation>
-    unsent_notes_;
+  std::map<lease_key, backend::operation> unsent_notes_;
 };
 
 } // namespace leasehold::internal

@@ -18,8 +18,8 @@ namespace {
 // and how long a member's record outlives it.
 constexpr int gather_polls = 3;
 constexpr int settle_polls = 5;
-constexpr int patience_polls = 10;
-constexpr int greedy_patience_polls = 2;
+constexpr int takeover_polls = 10;
+constexpr int greedy_takeover_polls = 2;
 constexpr int least_record_polls = 3;
 constexpr int most_record_polls = 10;
 
@@ -53,7 +53,7 @@ agent::agent(port& io, pool_side& pool, dispatcher& permits, settings how)
   : io_(io), pool_(pool), permits_(permits),
     how_(with_defaults(std::move(how))),
     view_poller_(io, reserved_prefix, how_.wanted.poll,
-                 [this](const view_poller::news& x) { on_news(x); }),
+                 [this](const view_poller::news& x) { on_read(x); }),
     membership_(io,
                 std::clamp(how_.ttl, least_record_polls * how_.wanted.poll,
                            most_record_polls * how_.wanted.poll),
@@ -62,7 +62,7 @@ agent::agent(port& io, pool_side& pool, dispatcher& permits, settings how)
     scan_(io, pool, permits,
           {how_.holder_id, how_.idle,
            how_.wanted.poll
-             * (is_greedy() ? greedy_patience_polls : patience_polls),
+             * (is_greedy() ? greedy_takeover_polls : takeover_polls),
            how_.random}) {
   self_.pool = how_.wanted.name;
   self_.holder_id = how_.holder_id;
@@ -124,16 +124,16 @@ void agent::on_freed(const std::vector<std::string>& work_ids) {
   store_notifies_ = true;
   if (!running_)
     return;
-  auto has_news = work_ids.empty();
+  auto view_changed = work_ids.empty();
   if (work_ids.empty())
     scan_.hurry();
   for (auto& id : work_ids) {
     if (id.starts_with(reserved_prefix))
-      has_news = true;
+      view_changed = true;
     else if (auto* x = pool_.find_unit(id))
       may_be_free(*x);
   }
-  if (has_news)
+  if (view_changed)
     view_poller_.refresh();
   pool_.proceed();
 }
@@ -239,7 +239,7 @@ void agent::interrupt(unit& x, veto why) {
 
 // -- what the store says ------------------------------------------------------
 
-void agent::on_news(const view_poller::news& what) {
+void agent::on_read(const view_poller::news& what) {
   if (!running_)
     return;
   if (what.records.code != ec::none) {
@@ -276,8 +276,9 @@ void agent::on_failure(const backend::listing& got) {
     // Let the slots try, so that they report the outage.
     set_limit(is_greedy() ? std::nullopt : std::optional{1u});
   } else {
-    // The others could not take anything either.
-    scan_.be_patient_from(io_.now());
+    // The outage hit the other members too, so do not take over their units
+    // yet.
+    scan_.delay_takeovers_from(io_.now());
   }
   pool_.proceed();
 }
@@ -336,7 +337,7 @@ void agent::gather() {
   } else if (is_greedy() || all.now_us - *before <= wait.count()) {
     return;
   }
-  scan_.be_patient_from(io_.now() + wait);
+  scan_.delay_takeovers_from(io_.now() + wait);
   gathering_ = wait > 0s
                && !(is_greedy() && permits_.units.size() <= greedy_first_units);
   if (gathering_)
@@ -412,7 +413,7 @@ void agent::set_limit(std::optional<std::uint32_t> limit) {
     for (auto& x : permits_.units)
       review(x);
   } else if (before == 0u && limit > before) {
-    // The scan tells which of those that were never tried are worth it.
+    // Units that were never tried wait until a scan finds them free.
     for (auto& x : permits_.units)
       if (x.state.phase == unit_phase::ready && !x.state.urgent
           && x.freed_at == long_ago)

@@ -46,9 +46,9 @@ public:
     return !running_;
   }
 
-  /// See membership.
-  std::vector<backend::operation> farewell() {
-    return membership_.farewell();
+  /// For a POOL that ends without `finish`.
+  std::vector<backend::operation> leave_operations() {
+    return membership_.leave_operations();
   }
 
   void tick();
@@ -72,7 +72,7 @@ public:
   bool on_sleep(const internal::slot_sleeps& what);
 
 private:
-  void on_news(const view_poller::news& what);
+  void on_read(const view_poller::news& what);
 
   void on_failure(const backend::listing& got);
 
@@ -84,7 +84,7 @@ private:
   /// Counts the units, and sets the limit.
   void replan();
 
-  /// Puts into the record what those who watch the fleet need to know.
+  /// Adds the due times and the roster to the member record, for viewers.
   void describe_work();
 
   void set_limit(std::optional<std::uint32_t> limit);
@@ -130,7 +130,7 @@ private:
   moment leave_until_ = not_planned;
   bool running_ = false;
   bool gathering_ = false;
-  /// The store refuses its record, so the others do not count on it.
+  /// The store refuses its member record, so other members do not see it.
   bool refused_ = false;
   bool store_notifies_ = false;
   std::set<std::string> warned_;

@@ -12,12 +12,13 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// Fruitless surveys slow down until all members together read one row in this
-// time, but at most to half the patience.
+// Scans that find no free unit back off, so that the fleet reads one row per
+// this interval. They stay at most half the takeover delay apart.
 constexpr duration per_row = 50us;
 
-// The counts of the others can hide a free unit, so look now and then anyway.
-constexpr duration routine = 60s;
+// The counts of the others can hide a free unit, so scan at this interval
+// anyway.
+constexpr duration routine_interval = 60s;
 
 } // namespace
 
@@ -31,16 +32,16 @@ free_unit_scan::free_unit_scan(port& io, pool_side& pool, dispatcher& permits,
 void free_unit_scan::plan(std::uint32_t waiting, std::uint64_t held_by_others,
                           std::uint32_t members, bool has_room) {
   auto now = io_.now();
-  auto slow = how_.patience / 2;
+  auto slow = how_.takeover_delay / 2;
   has_room_ = has_room;
-  rest_ = 20ms + per_row * waiting;
+  min_interval_ = 20ms + per_row * waiting;
   if (waiting <= held_by_others)
     covered_at_ = now;
   if (waiting == 0 || !permits_.limit)
     return;
   pause_ = std::max(how_.idle,
                     std::min({pause_, slow, per_row * waiting * members}));
-  auto interval = now - covered_at_ >= slow ? slow : routine;
+  auto interval = now - covered_at_ >= slow ? slow : routine_interval;
   auto when = began_ + (has_room ? pause_ : std::max(interval, how_.idle));
   next_at_ = std::min(next_at_, when);
 }
@@ -53,7 +54,8 @@ void free_unit_scan::hurry() {
 void free_unit_scan::tick() {
   if (finder_ || !permits_.limit)
     return;
-  if (auto when = std::max(next_at_, began_ + rest_); io_.now() < when) {
+  if (auto when = std::max(next_at_, began_ + min_interval_);
+      io_.now() < when) {
     io_.wake_at(when);
     return;
   }
@@ -81,16 +83,16 @@ void free_unit_scan::read_page() {
     finder_->take(page, [&](const std::string& id, const backend::row* record) {
       auto* x = pool_.find_unit(id);
       if (x != nullptr && x->state.is_wanted() && x->freed_at < began_)
-        judge(*x, record, page.now_us);
+        classify(*x, record, page.now_us);
     });
     read_page();
   });
 }
 
-void free_unit_scan::judge(unit& x, const backend::row* record,
-                           std::int64_t now_us) {
+void free_unit_scan::classify(unit& x, const backend::row* record,
+                              std::int64_t now_us) {
   auto now = io_.now();
-  auto free_since = std::max(x.wanted_since, calm_since_);
+  auto free_since = std::max(x.wanted_since, takeovers_from_);
   auto cannot_wait = false;
   if (record != nullptr) {
     auto expiry = now
@@ -110,16 +112,16 @@ void free_unit_scan::judge(unit& x, const backend::row* record,
                          && record->previous_exit == exit_mode::abandoned
                          && record->previous_holder_id == record->holder_id
                          && record->holder_id != how_.holder_id;
-    cannot_wait
-      = record->exit == exit_mode::retired
-        || (keeps_failing
-            && now - std::max(x.wanted_since, calm_since_) >= how_.patience);
+    cannot_wait = record->exit == exit_mode::retired
+                  || (keeps_failing
+                      && now - std::max(x.wanted_since, takeovers_from_)
+                           >= how_.takeover_delay);
   }
-  if (cannot_wait || now - free_since >= how_.patience) {
+  if (cannot_wait || now - free_since >= how_.takeover_delay) {
     permits_.step(x, unit_events::queue{.urgent = true});
     return;
   }
-  next_at_ = std::min(next_at_, free_since + how_.patience);
+  next_at_ = std::min(next_at_, free_since + how_.takeover_delay);
   if (x.state.phase == unit_phase::parked)
     found_.push_back(x.index);
 }

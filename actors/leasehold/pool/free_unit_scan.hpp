@@ -19,14 +19,14 @@ public:
   struct settings {
     std::string holder_id;
     duration idle;
-    /// A unit that nobody took for this long is anybody's.
-    duration patience;
+    /// A unit that stays free for this long is taken even beyond the share.
+    duration takeover_delay;
     random_source_ptr random;
   };
 
   free_unit_scan(port& io, pool_side& pool, dispatcher& permits, settings how);
 
-  /// Plans the next one, after each poll.
+  /// Schedules the next scan, after each poll.
   void plan(std::uint32_t waiting, std::uint64_t held_by_others,
             std::uint32_t members, bool has_room);
 
@@ -34,8 +34,8 @@ public:
   void hurry();
 
   /// The others have had no chance to take units before `when`.
-  void be_patient_from(moment when) {
-    calm_since_ = when;
+  void delay_takeovers_from(moment when) {
+    takeovers_from_ = when;
   }
 
   void tick();
@@ -43,7 +43,7 @@ public:
 private:
   void read_page();
 
-  void judge(unit& x, const backend::row* record, std::int64_t now_us);
+  void classify(unit& x, const backend::row* record, std::int64_t now_us);
 
   void finish();
 
@@ -55,13 +55,13 @@ private:
   /// Indexes of parked units that were found free.
   std::vector<std::uint32_t> found_;
   duration pause_;
-  /// The least pause, which grows with the number of rows.
-  duration rest_{0};
+  /// The shortest time between scans, which grows with the number of rows.
+  duration min_interval_{0};
   bool has_room_ = false;
   moment began_ = long_ago;
   moment next_at_ = not_planned;
   moment covered_at_ = long_ago;
-  moment calm_since_ = long_ago;
+  moment takeovers_from_ = long_ago;
 };
 
 } // namespace leasehold::fleet

@@ -13,7 +13,7 @@ using backend::operation;
 
 namespace {
 
-// How long to wait before repeating what the store does not allow.
+// The pause before retrying an operation that the store refused.
 constexpr duration after_refusal = std::chrono::minutes{1};
 
 } // namespace
@@ -141,7 +141,7 @@ void membership::preserve(const backend::listing& records) {
 
 void membership::leave() {
   // In two requests, so that a refused deletion cannot undo the release.
-  auto ops = farewell();
+  auto ops = leave_operations();
   if (ops.empty())
     return;
   ++in_flight_;
@@ -153,7 +153,7 @@ void membership::leave() {
   });
 }
 
-std::vector<operation> membership::farewell() {
+std::vector<operation> membership::leave_operations() {
   leaving_ = true;
   auto last = std::exchange(record_, {});
   if (last.empty())

@@ -33,21 +33,22 @@ public:
   }
 
   /// After each poll: joins, reports changes, keeps the record alive, and
-  /// deletes leftovers.
+  /// deletes lapsed records.
   void update(const member& self, const backend::listing& records);
 
   /// Ends the membership; the release notice tells the others.
   void leave();
 
-  /// What `leave` sends, for an actor that cannot wait for the answer.
-  std::vector<backend::operation> farewell();
+  /// The operations that `leave` sends, for an actor that cannot wait for the
+  /// answer.
+  std::vector<backend::operation> leave_operations();
 
   bool is_busy() const {
     return in_flight_ > 0;
   }
 
 private:
-  /// Takes over a leftover if there is one, so that records do not pile up
+  /// Reuses a lapsed record if there is one, so that records do not pile up
   /// where nobody may delete them.
   void join(const std::string& leftover);
 

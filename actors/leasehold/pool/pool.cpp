@@ -179,7 +179,7 @@ protected:
 
   void on_exit() override {
     if (agent_)
-      if (auto ops = agent_->farewell(); !ops.empty())
+      if (auto ops = agent_->leave_operations(); !ops.empty())
         post_anon(io_->store(), store_request{std::move(ops)});
     agent_.reset();
     io_.reset();

@@ -9,7 +9,7 @@
 
 namespace leasehold::fleet {
 
-/// What the parts of an agent need from their POOL.
+/// The interface of a POOL to its agent.
 class pool_side {
 public:
   virtual ~pool_side() = default;

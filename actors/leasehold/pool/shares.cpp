@@ -27,8 +27,8 @@ greedy_limit(member_list members, const member& self, std::int64_t now_us) {
     return (x->held == 0 && x->room > 0)
            || now_us - x->started_us < youth.count();
   };
-  // Those that have none split what becomes free, even if its holder has died
-  // and still counts as a member.
+  // Members without units split the units that become free, even if their
+  // holder has died and still counts as a member.
   std::erase_if(members, [&](const member* x) {
     return x != &self
            && (x->digest != self.digest || (self.held == 0 && !has_none(x)));

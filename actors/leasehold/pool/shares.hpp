@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Who should hold how many units. Decisions only: all members that read the
+// Pure functions that divide units among members. All members that read the
 // same records reach the same result.
 #pragma once
 
@@ -37,7 +37,7 @@ struct share_plan {
 
   bool drained = false;
 
-  /// What the members with the same units hold.
+  /// How many units the other members with the same units hold.
   std::uint64_t held_by_others = 0;
 
   /// How many running units it should hand over in this round.

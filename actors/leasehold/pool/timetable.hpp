@@ -8,7 +8,7 @@
 
 namespace leasehold::fleet {
 
-/// Turns a schedule into due rules. Decisions only; times are the store's.
+/// Turns a schedule into due rules. Times are the store's.
 class timetable {
 public:
   timetable(schedule times, missed_mode missed)
@@ -33,9 +33,9 @@ public:
 
   /// Returns whether the latest due time has changed.
   bool advance(std::int64_t now_us) {
-    // Estimates of the store's time waver, which must not undo a due time.
-    constexpr duration waver = std::chrono::seconds{10};
-    if (at_us_ - waver.count() <= now_us && now_us < next_us_)
+    // Estimates of the store's time jitter, which must not undo a due time.
+    constexpr duration jitter = std::chrono::seconds{10};
+    if (at_us_ - jitter.count() <= now_us && now_us < next_us_)
       return false;
     at_us_ = times_.latest(now_us);
     next_us_ = times_.next(now_us);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Checks of what must be true, where a mistake of ours would cost a lease.
+// Reports broken invariants, which are checked where a bug would cost a lease.
 #pragma once
 
 #include <functional>

@@ -9,7 +9,7 @@
 
 namespace leasehold::internal {
 
-/// The part of a RENEWAL that names work which outlasts its window.
+/// The part of a RENEWAL that reports work which outlasts its window.
 class overruns {
 public:
   using time_point = caf::actor_clock::time_point;
@@ -21,7 +21,7 @@ public:
       alarms_.arm(self, to);
   }
 
-  /// Part of what `self` does on `wake`.
+  /// Call it on each `wake`.
   template <class Self, class Handle>
   void look(Self* self, const Handle& to, const lease_options& options) {
     auto now = self->clock().now();

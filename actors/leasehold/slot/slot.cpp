@@ -311,8 +311,8 @@ void slot::perform(unit_effect effect, const run_report& cause,
         run_->control->request_stop(release_reason::stop);
       if (effect == unit_effect::stop_worker)
         return ask_worker(caf::exit_reason::user_shutdown, timing.grace);
-      // Not a kill: a worker that owns more than itself, a child process say,
-      // must have ended all of it before the lease is released.
+      // Not a kill: a worker that owns child processes must have ended them
+      // before the lease is released.
       return ask_worker(fail(ec::cancelled, "stopped at once"), 0s);
     case unit_effect::shorten_grace:
       return escalate_in(
@@ -324,8 +324,8 @@ void slot::perform(unit_effect effect, const run_report& cause,
              run_->lost_detail),
         0s);
     case unit_effect::kill_worker:
-      // What it owned may live on for a while, child processes say: its lease
-      // is not released but lapses.
+      // Its child processes may live on for a while, so its lease is not
+      // released but lapses.
       return ask_worker(caf::exit_reason::kill, 0s);
     case unit_effect::abandon_worker:
       observer.on_slot_stuck(run_->held.tok, timing.grace);

@@ -14,7 +14,7 @@
 
 namespace leasehold::internal {
 
-/// What all slots of a pool share.
+/// The options that all slots of a pool share.
 struct slot_options {
   lease_actor lease;
   worker_factory work;
@@ -46,7 +46,7 @@ using slot_impl = typed_actor<
   // To itself: a grace period or a pause between releases is over.
   caf::result<void>(wake)>;
 
-/// What a SLOT tells its POOL.
+/// The POOL of a SLOT.
 using slot_keeper
   = typed_actor<caf::result<void>(slot_is), caf::result<void>(slot_sleeps)>;
 
@@ -158,7 +158,7 @@ private:
   /// Stops renewal, and plans the rest by the result of the run.
   void conclude();
 
-  /// Does what is left to do of the plan.
+  /// Takes the next step of the plan.
   void clean_up();
 
   /// After an answer of the store: whether there will be another attempt.
@@ -169,7 +169,7 @@ private:
 
   release_request to_release() const;
 
-  /// What the history is to say of the run that has ended.
+  /// The history note for the run that has ended.
   run_note note() const;
 
   void release();
@@ -184,7 +184,7 @@ private:
   slot_keeper pool_;
   /// Null if wishes do not apply.
   slot_admission admission_;
-  /// That of its last permit.
+  /// The due rule of its last permit.
   backend::due_rule due_;
   std::shared_ptr<const slot_options> options_;
   watches watches_;

@@ -26,7 +26,7 @@ struct overview_reading {
   int statements = 0;
 };
 
-/// Whether `records` lacks some of what members and wishes have stored.
+/// Whether `records` lacks the states of some members or wishes.
 bool lacks_states(const backend::listing& records) {
   return std::ranges::any_of(records.rows, [](const backend::row& x) {
     return x.work_id.starts_with(reserved_prefix) && x.state_bytes && !x.state;
@@ -163,7 +163,7 @@ overview_reader::~overview_reader() {
   shared_->changed.notify_all();
 }
 
-fleet_snapshot overview_reader::get(duration max_age, duration patience) {
+fleet_snapshot overview_reader::get(duration max_age, duration timeout) {
   auto& x = *shared_;
   std::unique_lock guard{x.mtx};
   auto now = shared::clock::now();
@@ -178,7 +178,7 @@ fleet_snapshot overview_reader::get(duration max_age, duration patience) {
     x.changed.notify_all();
   }
   if (x.latest.failure.ok())
-    x.changed.wait_until(guard, began + patience,
+    x.changed.wait_until(guard, began + timeout,
                          [&x] { return !x.is_reading; });
   return x.latest;
 }

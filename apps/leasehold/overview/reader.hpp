@@ -10,7 +10,7 @@
 
 namespace leasehold::app {
 
-/// What was last read of a fleet.
+/// The latest snapshot of a fleet.
 struct fleet_snapshot {
   /// Empty, with a time of 0, until a read has succeeded. Never null.
   std::shared_ptr<const fleet::overview> all
@@ -19,7 +19,7 @@ struct fleet_snapshot {
   /// Why the latest read failed; `all` is then older.
   backend::failure failure = {};
 
-  /// For people: what else makes `all` less than the whole truth; or empty.
+  /// A human-readable reason why `all` is incomplete; or empty.
   std::string caveat = {};
 
   bool is_known() const noexcept {
@@ -27,9 +27,9 @@ struct fleet_snapshot {
   }
 };
 
-/// Reads the fleet for everybody who looks at it through this process: on a
-/// thread and a session of its own, only when asked, and with two seconds for
-/// each statement. Thread-safe.
+/// Reads the fleet for all viewers in this process: on a thread and a session
+/// of its own, only when asked, and with two seconds for each statement.
+/// Thread-safe.
 class overview_reader {
 public:
   static constexpr std::chrono::seconds statement_interval{2};
@@ -45,9 +45,9 @@ public:
   ~overview_reader();
 
   /// Starts a read if the last began more than `max_age` ago and the rate
-  /// allows it. Waits for a read until it is `patience` old, unless the one
+  /// allows it. Waits for a read until it is `timeout` old, unless the one
   /// before has failed.
-  fleet_snapshot get(duration max_age, duration patience);
+  fleet_snapshot get(duration max_age, duration timeout);
 
 private:
   struct shared;

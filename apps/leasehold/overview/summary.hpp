@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the status page and `top` both make of an overview.
+// Summaries of an overview, shared by the status page and `top`.
 #pragma once
 
 #include "leasehold/fleet/overview.hpp"
@@ -39,7 +39,7 @@ struct holder_load {
 };
 
 /// The members, those that have just crashed, and all others that hold
-/// something; who holds most comes first.
+/// something; sorted by their number of leases.
 std::vector<holder_load> loads_of(const fleet::overview& all);
 
 /// "shards, weight 2, at most 10; version 0.1.0, up 3h"
@@ -48,10 +48,10 @@ std::string load_text(const holder_load& x, std::int64_t now_us);
 std::array<std::size_t, fleet::unit_condition_count>
 count_conditions(const fleet::overview& all);
 
-/// Who holds the unit now; empty if nobody does.
+/// The current holder of the unit; empty if nobody does.
 std::string_view present_holder(const fleet::unit_report& x);
 
-/// What else is known of a unit, as names and texts that need escaping.
+/// Further details of a unit, as names and texts that need escaping.
 std::vector<std::pair<std::string_view, std::string>>
 facts_of(const fleet::unit_report& x, std::int64_t now_us);
 
