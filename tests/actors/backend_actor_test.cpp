@@ -145,7 +145,7 @@ BOOST_AUTO_TEST_CASE(a_checkpoint_that_is_too_late_stores_nothing) {
   BOOST_TEST((row_of("w") == before));
 }
 
-// A19 of the contract's decisions: a claim that came too late is given back.
+// contract 22: a claim that came too late is given back.
 BOOST_AUTO_TEST_CASE(gives_back_a_grant_that_came_too_late) {
   auto aut = session(script);
   script->during = [this] { set_time(base::now() + 6s); };

@@ -845,7 +845,7 @@ BOOST_AUTO_TEST_CASE(two_runs_at_a_time_of_one_unit_are_one) {
   BOOST_TEST(calls == 1);
 }
 
-// contract 145 and A16 of its decisions
+// contract 145
 BOOST_AUTO_TEST_CASE(an_exception_reaches_the_caller_and_releases_nothing) {
   struct oops {
     int number;
@@ -1064,7 +1064,7 @@ BOOST_AUTO_TEST_CASE(a_stop_ends_the_wait_for_an_election) {
   x.check({});
 }
 
-// contract 155, 158, 166 and A7 of its decisions
+// contract 155, 158, 166
 BOOST_AUTO_TEST_CASE(a_stop_ends_the_pause_and_changes_no_answer) {
   campaign x;
   x.options.backoff = 1h;

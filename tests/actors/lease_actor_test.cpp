@@ -346,7 +346,7 @@ BOOST_AUTO_TEST_CASE(a_wait_ends_by_deadline_or_cancellation) {
   BOOST_TEST(script->count(backend::op_kind::acquire) == 0u);
 }
 
-// A19 of the contract's decisions
+// contract 22
 BOOST_AUTO_TEST_CASE(a_grant_that_nobody_waits_for_is_released_at_once) {
   auto request = for_work("w");
   request.ticket = 42;
@@ -652,7 +652,7 @@ BOOST_AUTO_TEST_CASE(a_checkpoint_over_the_limit_never_reaches_the_store) {
   BOOST_TEST(got.window->held());
 }
 
-// contract 97 and A2 of its decisions
+// contract 97
 BOOST_AUTO_TEST_CASE(a_checkpoint_moves_the_window_as_a_renewal_does) {
   auto got = acquire(a, "w", false);
   advance(10s);

@@ -30,7 +30,7 @@ caf::behavior count_to_three(caf::event_based_actor* self, assignment job) {
 
 BOOST_FIXTURE_TEST_SUITE(pool_suite, fixture)
 
-// contract 172 and A10, A11 of its decisions
+// contract 172
 BOOST_AUTO_TEST_CASE(refuses_options_that_cannot_work) {
   auto check_code = [&](std::function<void(pool_options&)> change, ec code) {
     auto options = options_for_pool({"w"});
@@ -246,7 +246,7 @@ BOOST_AUTO_TEST_CASE(fencing_ends_the_worker_by_a_down_message) {
   BOOST_TEST(!row_of("w")->state.has_value());
 }
 
-// contract 132, 179 and A12 of its decisions
+// contract 132, 179
 BOOST_AUTO_TEST_CASE(a_lost_window_ends_the_worker_without_the_store) {
   run_it(make(options_for_pool({"w"})));
   auto down = watch(workers.at("w"));
@@ -264,7 +264,7 @@ BOOST_AUTO_TEST_CASE(a_lost_window_ends_the_worker_without_the_store) {
   BOOST_TEST((jobs.at("w").found.exit == exit_mode::expired));
 }
 
-// contract 145 and A16 of its decisions
+// contract 145
 BOOST_AUTO_TEST_CASE(work_that_throws_releases_nothing) {
   run_it(make(options_for_pool({"w"})));
   post_anon(workers.at("w"), std::string{"throw"});
@@ -704,7 +704,7 @@ BOOST_AUTO_TEST_CASE(a_limited_pool_moves_on_from_what_others_hold) {
   BOOST_TEST(active(pool) == want, boost::test_tools::per_element());
 }
 
-// contract 198 and A13 of its decisions
+// contract 198
 BOOST_AUTO_TEST_CASE(runs_one_at_a_time_but_any_number_in_sequence) {
   auto pool = make(options_for_pool({"w"}));
   auto first = run_it(pool);

@@ -376,7 +376,7 @@ BOOST_AUTO_TEST_CASE(stopping_is_immediate_idempotent_and_final) {
   BOOST_TEST(renewals() == 0u);
 }
 
-// contract 111 and A3 of its decisions
+// contract 111
 BOOST_AUTO_TEST_CASE(a_stopped_window_stays_readable_until_it_passes) {
   auto got = acquire(a, "w");
   post_anon(a, stop_request{got.tok});

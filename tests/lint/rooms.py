@@ -19,8 +19,7 @@ DATABASES = {"mysql", "postgres", "redis", "sqlite"}
 # Public headers whose released path does not say where they belong.
 HOMES = {"caf.hpp": "compat",
          "fleet/control.hpp": "fleet_actor",
-         "blocking/result.hpp": "blocking/result.hpp",
-         "backend/open.hpp": "url"}
+         "blocking/result.hpp": "blocking/result.hpp"}
 
 
 def room(top, name):
