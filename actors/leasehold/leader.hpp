@@ -38,6 +38,8 @@ struct leader_options {
   /// Whether pauses and handovers apply. That costs one read of the store
   /// before each run, and one a second.
   bool obeys_wishes = true;
+
+  run_policy policy{};
 };
 
 /// The first problem, in this order: leader_lease_required, leader_fn_required;

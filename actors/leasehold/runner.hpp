@@ -4,7 +4,49 @@
 #include "leasehold/messages.hpp"
 #include "leasehold/slot.hpp"
 
+#include <functional>
+#include <optional>
+#include <string>
+
 namespace leasehold {
+
+/// How one run ended: `tok` (empty without a grant), the result in `code`,
+/// `also` and `detail`, the `recorded` exit, and why the lease was `lost`.
+using run_report = internal::run_report;
+
+/// How a RUNNER or LEADER waits, reports and repeats. The callbacks may be
+/// null; they run in the actor, and must not throw or wait for it.
+struct run_policy {
+  /// Reads the wishes before each attempt as well as after its grant, so that
+  /// the record of paused work stays untouched.
+  bool reads_wishes_first = false;
+
+  /// Whether `wait` covers a pause. If not, a pause fails the call, unless
+  /// `on_wait` has already reported a holder.
+  bool waits_for_resume = true;
+
+  /// Whether `wait` covers an outage of the store, with a retry each second.
+  bool waits_out_outages = false;
+
+  /// After a loss, delays the report until the history has recorded it (at most
+  /// 500 ms), and after a fence until `detail` can name the new holder. For
+  /// programs that exit right afterwards.
+  bool explains_losses = false;
+
+  /// Why a call waits: lease_held, paused or an outage. May repeat a cause. To
+  /// learn of the holder, the call makes one extra attempt.
+  std::function<void(const std::string& work_id, ec cause,
+                     const std::string& detail)>
+    on_wait{};
+
+  /// Gets the report of each run, and returns the pause before the call's next
+  /// run, which has a `timeout` of its own. If it returns nothing, or the call
+  /// was stopped, the call is answered with its last result. Replaces the
+  /// `idle` and `backoff` of a LEADER.
+  std::function<std::optional<duration>(const std::string& work_id,
+                                        const run_report&, bool is_stopped)>
+    repeat{};
+};
 
 /// The options of a RUNNER.
 struct runner_options {
@@ -26,6 +68,8 @@ struct runner_options {
   /// Whether pauses and handovers apply. That costs one read of the store
   /// before each run, and one a second.
   bool obeys_wishes = true;
+
+  run_policy policy{};
 };
 
 /// The first problem, in this order: worker_lease_required,

@@ -378,6 +378,23 @@ BOOST_AUTO_TEST_CASE(a_silent_store_delays_a_resignation_by_the_cleanup_time) {
   check_pause(out, 5s);
 }
 
+BOOST_AUTO_TEST_CASE(a_policy_replaces_the_pauses_and_keeps_the_events) {
+  auto options = options_for_leader();
+  options.backoff = 1h;
+  options.policy.repeat = [](auto&, const run_report& got, bool) {
+    return got.recorded == exit_mode::retired ? std::nullopt
+                                              : std::optional<duration>{2s};
+  };
+  auto out = start(make(options));
+  tell("crown", succeeded());
+  advance(2s);
+  BOOST_TEST(!out->ended);
+  tell("crown", retired());
+  BOOST_TEST(out->result.has_value());
+  check_events({"elected crown", "relinquished finished", "elected crown",
+                "relinquished retired"});
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 } // namespace leader_test

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/runner.hpp"
 
-#include "support/pool_world.hpp"
+#include "support/fleet_world.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -305,6 +305,141 @@ BOOST_AUTO_TEST_CASE(a_runner_that_ends_ends_its_runs_first) {
   run();
   BOOST_TEST(worker->reason.has_value());
   BOOST_TEST(out->ended);
+  BOOST_TEST((row_of("w")->exit == exit_mode::abandoned));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+struct policy_fixture : test::fleet_world {
+  run_policy policy;
+  std::vector<ec> causes;
+  std::vector<run_report> reports;
+  std::optional<duration> again;
+  runner_actor runner;
+
+  policy_fixture() {
+    policy.on_wait = [this](auto&, ec cause, auto&) {
+      if (causes.empty() || causes.back() != cause)
+        causes.push_back(cause);
+    };
+    policy.repeat = [this](auto&, const run_report& got, bool) {
+      reports.push_back(got);
+      return again;
+    };
+  }
+
+  auto start(bool wait = false, duration timeout = 0s) {
+    runner = track(*spawn_runner(sys, {.lease = a,
+                                       .work = puppets(),
+                                       .random = seeded_random(1),
+                                       .policy = policy}));
+    return call<run_result>(runner, run_work{"w", wait, 1s, timeout});
+  }
+};
+
+BOOST_FIXTURE_TEST_SUITE(run_policy_suite, policy_fixture)
+
+BOOST_AUTO_TEST_CASE(a_call_waits_out_a_pause_an_outage_and_a_holder) {
+  policy.reads_wishes_first = policy.waits_out_outages = true;
+  auto b = node("node-b");
+  auto held = acquire(b, "w");
+  fleet::pause(admin, {}).value();
+  auto out = start(true);
+  advance(5s);
+  BOOST_TEST(script->count(backend::op_kind::acquire) == 1u);
+  script->refuse = ec::unavailable;
+  fleet::resume(admin, {}).value();
+  advance(5s);
+  script->refuse = ec::none;
+  advance(5s);
+  BOOST_TEST(
+    (causes == std::vector{ec::paused, ec::unavailable, ec::lease_held}));
+  ask<confirmation>(b, release_request{held.tok, exit_mode::finished});
+  advance(1s);
+  tell("w", succeeded());
+  BOOST_TEST(out->result.has_value());
+  BOOST_TEST(reports.size() == 1u);
+}
+
+BOOST_AUTO_TEST_CASE(an_outage_is_retried_each_second_until_the_timeout) {
+  policy.waits_out_outages = true;
+  script->refuse = ec::unavailable;
+  auto out = start(true, 10s);
+  advance(9s);
+  BOOST_TEST(!out->ended);
+  advance(1s);
+  BOOST_TEST(code_of(out->failed) == ec::unavailable);
+  BOOST_TEST(script->count(backend::op_kind::acquire) == 11u);
+}
+
+BOOST_AUTO_TEST_CASE(a_stop_ends_the_wait_for_the_store) {
+  policy.waits_out_outages = true;
+  script->refuse = ec::unavailable;
+  auto out = start(true);
+  post_anon(runner, stop_runs{});
+  run();
+  BOOST_TEST(code_of(out->failed) == ec::cancelled);
+  BOOST_TEST(reports.size() == 1u);
+}
+
+BOOST_AUTO_TEST_CASE(a_pause_can_fail_a_waiting_call_and_leave_no_trace) {
+  policy.reads_wishes_first = true;
+  policy.waits_for_resume = false;
+  fleet::pause(admin, {}).value();
+  BOOST_TEST(code_of(start(true)->failed) == ec::paused);
+  BOOST_TEST(script->count(backend::op_kind::acquire) == 0u);
+}
+
+BOOST_AUTO_TEST_CASE(a_fence_is_explained_by_the_new_holder) {
+  policy.explains_losses = true;
+  auto out = start();
+  steal("w");
+  advance(15s);
+  BOOST_TEST(code_of(out->failed) == ec::fenced);
+  BOOST_TEST(detail_of(out->failed).find("has taken it over (token ")
+             != std::string::npos);
+}
+
+BOOST_AUTO_TEST_CASE(a_call_repeats_until_it_is_stopped) {
+  again = 5s;
+  auto out = start();
+  tell("w", failed("no"));
+  advance(5s - 1ms);
+  BOOST_TEST(starts == 1);
+  advance(1ms);
+  BOOST_TEST(starts == 2);
+  tell("w", succeeded());
+  BOOST_TEST(!out->ended);
+  post_anon(runner, stop_runs{});
+  advance(1min);
+  BOOST_TEST(out->result.has_value());
+  BOOST_TEST(reports.size() == 2u);
+  BOOST_TEST(starts == 2);
+}
+
+BOOST_AUTO_TEST_CASE(work_used_as_a_lock_keeps_the_exit_it_found) {
+  start();
+  tell("w", retired());
+  auto out = start();
+  tell("w", used_as_lock(failed("no"), jobs.at("w").found.exit));
+  BOOST_TEST(code_of(out->failed) == ec::work_failed);
+  BOOST_TEST((row_of("w")->exit == exit_mode::retired));
+  // It is no retirement, so a pause is reported.
+  on_stop = [](puppet* me) {
+    me->end(used_as_lock(succeeded(), exit_mode::retired));
+  };
+  out = start();
+  fleet::pause(admin, {.stop = true}, waiting).value();
+  BOOST_TEST(code_of(out->failed) == ec::paused);
+}
+
+BOOST_AUTO_TEST_CASE(a_declared_exit_releases_a_lease_that_was_given_up) {
+  auto out = start();
+  jobs.at("w").window->lose(ec::lease_window_exhausted);
+  tell("w", {.detail = {}, .state = {}, .exit = exit_mode::abandoned});
+  BOOST_TEST(code_of(out->failed) == ec::lease_window_exhausted);
+  BOOST_TEST(reports.at(0).lost == ec::lease_window_exhausted);
+  BOOST_TEST((reports.at(0).recorded == exit_mode::abandoned));
   BOOST_TEST((row_of("w")->exit == exit_mode::abandoned));
 }
 

@@ -31,6 +31,11 @@ leasehold_add_test(changes
   LINK leasehold_app
   LABELS process)
 
+leasehold_add_test(worker_state
+  SOURCES worker_state_test.cpp
+  LINK leasehold_app
+  LABELS unit)
+
 # The program as its users run it: in Python, on each store.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(run_program_tests

@@ -5,14 +5,14 @@
 #include "leasehold/blocking/host.hpp"
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/pool.hpp"
-#include "leasehold/protocol/run_end.hpp"
 #include "leasehold/runner/runner.hpp"
 #include "leasehold/work.hpp"
 
-#include <algorithm>
+#include <atomic>
 #include <condition_variable>
 #include <exception>
 #include <mutex>
+#include <shared_mutex>
 #include <utility>
 
 namespace leasehold::blocking {
@@ -21,20 +21,14 @@ namespace {
 
 namespace actors = leasehold::internal;
 
-failure failure_of(actors::run_report got) {
-  if (got.detail.empty())
-    got.detail = explain(got.code);
-  return {got.code, got.also, std::move(got.detail)};
-}
-
 /// Describes only the loss; the work may have reported another error.
-failure why_lost(const actors::run_report& got) {
+failure why_lost(const run_report& got) {
   return {got.lost, got.lost == got.code ? got.also : ec::none,
           got.detail.empty() ? std::string{explain(got.lost)} : got.detail};
 }
 
 /// The result that preserves the previous exit mode of an unused lease.
-work_result untouched(const prior& found) {
+work_result unused_result(const prior& found) {
   work_result result{ec::cancelled, "stopped before it began", std::nullopt};
   if (found.exit == exit_mode::finished || found.exit == exit_mode::retired)
     result = found.exit == exit_mode::finished ? succeeded() : retired();
@@ -56,14 +50,16 @@ public:
       changed_.notify_all();
       changed_.wait(lock, [this] { return left_ || done_; });
     }
-    return done_ ? std::move(*done_) : untouched(job.found());
+    return done_ ? std::move(*done_) : unused_result(job.found());
   }
 
   // -- on an actor's thread ---------------------------------------------------
 
-  void answer(actors::run_report got) {
+  /// The first answer counts.
+  void answer(run_report got) {
     std::lock_guard guard{mtx_};
-    answer_ = std::move(got);
+    if (!answer_)
+      answer_ = std::move(got);
     changed_.notify_all();
   }
 
@@ -95,13 +91,13 @@ public:
     changed_.notify_all();
   }
 
-  actors::run_report wait_for_answer() {
+  run_report wait_for_answer() {
     std::unique_lock lock{mtx_};
     changed_.wait(lock, [this] { return answer_.has_value(); });
     return std::move(*answer_);
   }
 
-  std::optional<actors::run_report> answer_if_any() {
+  std::optional<run_report> answer_if_any() {
     std::lock_guard guard{mtx_};
     return std::move(answer_);
   }
@@ -112,72 +108,63 @@ private:
   leasehold::work_context* job_ = nullptr;
   bool left_ = false;
   std::optional<work_result> done_;
-  std::optional<actors::run_report> answer_;
+  std::optional<run_report> answer_;
 };
 
-/// Counts the calls of a pool's function, so that run_pool does not return
-/// while one of them may still look at what its caller owns.
-class call_counter {
-public:
-  bool enter() {
-    std::lock_guard guard{mtx_};
-    if (closed_)
-      return false;
-    ++running_;
-    return true;
+/// The function of a pool. Actors briefly outlive run_pool, and must neither
+/// call it then nor be the ones to destroy it, since it may own the client.
+struct pool_function {
+  work_result call(leasehold::work_context& job) {
+    std::shared_lock guard{calls};
+    if (is_closed)
+      return unused_result(job.found());
+    work_context context{job};
+    return fn(context);
   }
 
-  void leave() {
-    std::lock_guard guard{mtx_};
-    --running_;
-    left_.notify_all();
+  /// Waits for the calls in progress.
+  void close() {
+    is_closed = true;
+    std::unique_lock guard{calls};
+    fn = nullptr;
   }
 
-  void close_and_wait() {
-    std::unique_lock lock{mtx_};
-    closed_ = true;
-    left_.wait(lock, [this] { return running_ == 0; });
-  }
-
-private:
-  std::mutex mtx_;
-  std::condition_variable left_;
-  int running_ = 0;
-  bool closed_ = false;
+  work_function fn;
+  std::shared_mutex calls;
+  std::atomic<bool> is_closed{false};
 };
 
 using on_grant = std::function<void(const token&, const prior&)>;
 
-/// Performs one run, with its work on the calling thread.
-actors::run_report run_here(host& owner, const run_work& call,
-                            slot_timing timing, const work_function& work,
-                            const std::stop_token& stop,
-                            const on_grant& granted) {
+/// Performs one run, with its work on the calling thread. `Options` is
+/// run_options or elect_options.
+template <class Options>
+run_report run_here(host& owner, std::string_view work_id,
+                    const work_function& work, const Options& options,
+                    duration at_most_every, const on_grant& granted) {
+  auto& stop = options.stop;
   auto cancelled_report
     = actors::failed_run(ec::cancelled, "stopped before the work began");
   if (stop.stop_requested())
     return cancelled_report;
   caf_scope scope;
   auto handoff = std::make_shared<rendezvous>();
-  auto worker = run_function(
-    [handoff](leasehold::work_context& job) { return handoff->offer(job); });
-  auto runner = actors::spawn_runner_impl(
-    owner.system(),
-    {owner.lease(), std::move(worker), timing, nullptr, owner.random});
+  runner_options setup{
+    owner.lease(), run_function(std::bind_front(&rendezvous::offer, handoff)),
+    options.cleanup, options.grace, owner.random};
+  setup.policy.repeat = [handoff](auto&, const run_report& got, bool) {
+    handoff->answer(got);
+    return std::nullopt;
+  };
+  auto runner = *spawn_runner(owner.system(), std::move(setup));
+  runner->attach_functor([handoff](const caf::error& why) {
+    handoff->answer(actors::failed_run(code_of(why), leasehold::render(why)));
+  });
   // Ends the run, too, if it is still going on.
   scope_exit end_runner{
     [runner] { caf::anon_send_exit(runner, caf::exit_reason::user_shutdown); }};
-  owner.system().spawn([runner, call, handoff](caf::event_based_actor* self) {
-    // No timeout: work may take days, and a RUNNER answers when it ends.
-    post(self, actors::run_once{call})
-      .request(runner, caf::infinite)
-      .then(
-        [handoff](actors::run_report& got) { handoff->answer(std::move(got)); },
-        [handoff](const caf::error& err) {
-          handoff->answer(
-            actors::failed_run(code_of(err), leasehold::render(err)));
-        });
-  });
+  post_anon(runner, run_work{std::string{work_id}, options.wait, options.poll,
+                             options.timeout, 0, at_most_every});
   auto* job = handoff->wait_for_job(stop);
   if (job == nullptr)
     return handoff->answer_if_any().value_or(cancelled_report);
@@ -212,21 +199,12 @@ actors::run_report run_here(host& owner, const run_work& call,
   return report;
 }
 
-/// `Options` is run_options or elect_options.
-template <class Options>
-run_work to_call(std::string_view work_id, const Options& options) {
-  return {std::string{work_id}, options.wait, options.poll, options.timeout};
-}
-
-template <class Options>
-slot_timing to_timing(const Options& options) {
-  return {.cleanup = options.cleanup, .grace = options.grace};
-}
-
-result<run_outcome> to_result(actors::run_report got) {
-  if (got.code != ec::none)
-    return failure_of(std::move(got));
-  return run_outcome{got.recorded, got.tok.number()};
+result<run_outcome> to_result(run_report got) {
+  if (got.code == ec::none)
+    return run_outcome{got.recorded, got.tok.number()};
+  if (got.detail.empty())
+    got.detail = explain(got.code);
+  return failure{got.code, got.also, std::move(got.detail)};
 }
 
 } // namespace
@@ -274,10 +252,8 @@ result<run_outcome> client::run(std::string_view work_id,
   if (!work)
     return failure{ec::worker_work_fn_required, ec::config_invalid,
                    "run needs a work function"};
-  auto call = to_call(work_id, options);
-  call.at_most_every = options.at_most_every;
   return to_result(
-    run_here(*owner, call, to_timing(options), work, options.stop, nullptr));
+    run_here(*owner, work_id, work, options, options.at_most_every, nullptr));
 }
 
 result<run_outcome> client::elect(std::string_view name,
@@ -287,22 +263,15 @@ result<run_outcome> client::elect(std::string_view name,
   if (!work)
     return failure{ec::leader_fn_required, ec::config_invalid,
                    "elect needs a work function"};
-  auto got = run_here(*owner, to_call(name, options), to_timing(options), work,
-                      options.stop, options.on_elected);
+  auto got = run_here(*owner, name, work, options, {}, options.on_elected);
   if (got.lost != ec::none) {
     if (options.on_lost)
       options.on_lost(got.tok, why_lost(got));
-  } else if (got.recorded == exit_mode::finished
-             || got.recorded == exit_mode::retired) {
-    if (options.on_relinquished)
-      options.on_relinquished(got.tok, got.recorded);
+  } else if (actors::is_relinquished(got) && options.on_relinquished) {
+    options.on_relinquished(got.tok, got.recorded);
   }
-  leader_options pauses;
-  if (options.idle > duration::zero())
-    pauses.idle = std::min(options.idle, max_duration);
-  pauses.backoff = std::clamp(options.backoff, duration::zero(), max_duration);
-  fleet::wait_unless(options.stop)(
-    actors::pause_before(got, pauses, owner->random->fraction()));
+  fleet::wait_unless(options.stop)(actors::pause_before(
+    got, options.idle, options.backoff, owner->random->fraction()));
   return to_result(std::move(got));
 }
 
@@ -310,21 +279,13 @@ result<pool_outcome> client::run_pool(std::vector<std::string> work_ids,
                                       work_function work,
                                       pool_options options) {
   auto owner = impl_;
-  auto calls = std::make_shared<call_counter>();
   leasehold::pool_options real;
   real.lease = owner->lease();
   real.work_ids = std::move(work_ids);
-  // Actors briefly outlive this call and must not be the ones to destroy the
-  // function, which may own this client.
-  auto shared = std::make_shared<work_function>(std::move(work));
-  if (*shared)
-    real.work = run_function([calls, shared](leasehold::work_context& job) {
-      if (!calls->enter())
-        return untouched(job.found());
-      scope_exit leave{[&] { calls->leave(); }};
-      work_context context{job};
-      return (*shared)(context);
-    });
+  auto shared = std::make_shared<pool_function>();
+  shared->fn = std::move(work);
+  if (shared->fn)
+    real.work = run_function(std::bind_front(&pool_function::call, shared));
   real.timing = {options.idle, options.rerun, options.backoff, options.cleanup,
                  options.grace};
   real.max_held = options.max_held;
@@ -339,8 +300,7 @@ result<pool_outcome> client::run_pool(std::vector<std::string> work_ids,
   auto pool = *spawn_pool(owner->system(), std::move(real));
   scope_exit end_pool{[&] {
     caf::anon_send_exit(pool, caf::exit_reason::user_shutdown);
-    calls->close_and_wait();
-    *shared = nullptr;
+    shared->close();
   }};
   caf::scoped_actor self{owner->system()};
   // No timeout: see RUNNER.

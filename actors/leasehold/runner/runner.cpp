@@ -5,13 +5,14 @@
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/view_poller.hpp"
 #include "leasehold/fleet/wishes.hpp"
+#include "leasehold/protocol/alarms.hpp"
+#include "leasehold/protocol/run_end.hpp"
 #include "leasehold/runner/runner.hpp"
+#include "leasehold/slot/slot.hpp"
 
 #include <algorithm>
 #include <cstdint>
-#include <functional>
 #include <memory>
-#include <optional>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -28,241 +29,410 @@ caf::error check(const runner_options& options) {
 
 namespace internal {
 
-/// See runner_actor. One SLOT per call. If it ends before them, they are
-/// stopped as by stop_runs.
+/// See runner_actor and leader_actor; README.md has the stages of a call. One
+/// SLOT per attempt. If it ends before them, they are stopped as by stop_runs.
 class runner : public runner_impl::base {
 public:
-  runner(caf::actor_config& cfg, std::shared_ptr<const slot_options> options)
-    : runner_impl::base(cfg), options_(std::move(options)) {
+  runner(caf::actor_config& cfg, std::shared_ptr<const slot_options> options,
+         run_policy policy, term_handler on_term)
+    : runner_impl::base(cfg), options_(std::move(options)),
+      policy_(std::move(policy)), on_term_(std::move(on_term)),
+      is_leader_(on_term_ != nullptr) {
     auto* facts = fleet::facts_of(options_->lease);
-    if (facts == nullptr || !options_->obeys_wishes)
+    if (facts == nullptr
+        || !(options_->obeys_wishes || policy_.explains_losses))
       return;
     holder_id_ = facts->holder_id;
-    if (io_.emplace(this, *facts).store())
-      view_poller_.emplace(
-        *io_, wish_prefix, wish_poll,
-        [this](const fleet::view_poller::news& x) {
-          if (x.former != nullptr
-              || (x.is_poll && !view_poller_->seen().wishes.empty()))
-            review_all();
-        });
+    if (!io_.emplace(this, *facts).store())
+      io_.reset();
+    else if (options_->obeys_wishes)
+      poller_.emplace(*io_, wish_prefix, poll_interval,
+                      [this](auto& news) { on_wishes(news); });
   }
 
   const char* name() const override {
-    return "leasehold.runner";
+    return is_leader_ ? "leasehold.leader" : "leasehold.runner";
   }
 
 protected:
   behavior_type make_behavior() override {
     return {
-      [this](run_work& call) -> caf::result<run_result> {
-        auto promise = make_response_promise<run_result>();
-        start(std::move(call), [promise](run_report got) mutable {
-          deliver(promise, std::move(got));
-        });
-        return promise;
+      [this](run_work& x) { return accept(std::move(x)); },
+      [this](const stop_runs& x) { stop(x.ticket, x.how); },
+      [this](elect& x) {
+        return accept({std::move(x.name), x.wait, x.poll, x.timeout, x.ticket});
       },
-      [this](const stop_runs& request) { stop(request); },
-      [this](run_once& request) -> caf::result<run_report> {
-        auto promise = make_response_promise<run_report>();
-        start(std::move(request.call), [promise](run_report got) mutable {
-          promise.deliver(std::move(got));
-        });
-        return promise;
-      },
-      [this](const slot_asks& x) { on_grant(x); },
+      [this](const resign& x) { stop(x.ticket, x.how); },
+      [this](const slot_asks& x) { on_grant(x.index, x.number); },
       [this](const wake&) {
-        if (!view_poller_ || !io_->on_wake())
-          return;
-        view_poller_->tick();
-        if (!view_poller_->seen().wishes.empty())
-          review_all();
+        if (io_ && io_->on_wake() && poller_) {
+          poller_->tick();
+          if (!poller_->seen().wishes.empty())
+            review_all();
+        }
+        while (auto id = alarms_.pop_due(clock().now()))
+          on_alarm(calls_.at(*id));
+        alarms_.arm(this, runner_impl{this});
       },
     };
   }
 
   void on_exit() override {
     // Not an exit message: a SLOT must end its work, and give back its lease.
-    for (auto& [id, x] : std::exchange(runs_, {})) {
+    for (auto& [id, x] : std::exchange(calls_, {})) {
       if (x.actor)
         post_anon(x.actor, slot_stop{});
-      x.then(failed_run(ec::cancelled, "the runner ended"));
+      x.promise.deliver(fail(ec::cancelled, is_leader_
+                                              ? "the leader actor ended"
+                                              : "the runner ended"));
     }
-    view_poller_.reset();
+    poller_.reset();
     io_.reset();
     options_.reset();
+    policy_ = {};
+    on_term_ = nullptr;
   }
 
 private:
-  using on_report = std::function<void(run_report)>;
+  using time_point = caf::actor_clock::time_point;
 
-  static constexpr duration wish_poll = std::chrono::seconds{1};
+  /// Between reads of the wishes, and between attempts during an outage.
+  static constexpr duration poll_interval = std::chrono::seconds{1};
 
-  struct running {
-    run_work call;
-    on_report then;
-    /// Null while a wish holds it back.
-    slot_impl actor{};
-    fleet::moment deadline = fleet::not_planned;
-    /// The fencing token, once it has a grant.
-    std::int64_t number = 0;
-    /// It waits for a read of the wishes.
-    bool checking = false;
-    bool stopped = false;
+  /// Short, since the store may be why the lease was lost.
+  static constexpr duration loss_note_timeout = std::chrono::milliseconds{500};
+
+  /// Wishes are polled in the stages up to `admitting`.
+  enum class call_stage : std::uint8_t {
+    reading,
+    blocked,
+    attempting,
+    admitting,
+    retrying,
+    explaining,
+    resting,
   };
 
-  void start(run_work call, on_report then) {
+  struct call {
+    std::uint32_t id = 0;
+    run_work request;
+    caf::typed_response_promise<run_result> promise;
+    call_stage stage = call_stage::resting;
+    /// Set while attempting and admitting.
+    slot_impl actor{};
+    /// The fencing token of that SLOT, once its work is admitted.
+    std::int64_t number = 0;
+    time_point deadline{};
+    /// Of the last run.
+    run_report report{};
+    bool awaits_holder = false;
+    bool is_stopped = false;
+  };
+
+  // -- calls ------------------------------------------------------------------
+
+  caf::result<run_result> accept(run_work request) {
     do
       ++last_id_;
-    while (runs_.contains(last_id_));
-    auto id = last_id_;
-    auto& x = runs_[id] = {std::move(call), std::move(then)};
-    if (view_poller_) {
-      view_poller_->start();
-      if (x.call.timeout > duration::zero())
-        x.deadline = io_->now() + std::min(x.call.timeout, max_duration);
-    }
-    if (!view_poller_ || obstacle_to(x) == nullptr)
-      start_slot(id, x);
-    else
-      after_check(id, [this, id](running&) { review(id); });
+    while (calls_.contains(last_id_));
+    auto promise = make_response_promise<run_result>();
+    begin_run(calls_[last_id_] = {last_id_, std::move(request), promise});
+    return promise;
   }
 
-  void start_slot(std::uint32_t id, running& x) {
+  void stop(std::uint64_t ticket, stop_mode how) {
+    for (auto* x : all_calls()) {
+      if (ticket != 0 && ticket != x->request.ticket)
+        continue;
+      x->is_stopped = true;
+      if (x->actor)
+        post(this, slot_stop{how}).send(x->actor);
+      else if (x->stage == call_stage::resting)
+        answer(*x);
+      else if (x->stage != call_stage::explaining)
+        decide(*x);
+    }
+  }
+
+  void answer(call& x) {
+    enter(x, call_stage::resting);
+    if (auto& got = x.report; got.code == ec::none)
+      x.promise.deliver(run_result{got.recorded, got.tok.number()});
+    else
+      x.promise.deliver(fail(got.code, std::move(got.detail), got.also));
+    calls_.erase(calls_.find(x.id));
+  }
+
+  /// A copy, since a call may end while the others are visited.
+  std::vector<call*> all_calls() {
+    std::vector<call*> result;
+    result.reserve(calls_.size());
+    for (auto& [id, x] : calls_)
+      result.push_back(&x);
+    return result;
+  }
+
+  /// Changes the stage, and calls on_alarm at `until` if it lasts that long.
+  void enter(call& x, call_stage stage, time_point until = time_point::max()) {
+    auto polled = std::exchange(x.stage, stage) <= call_stage::admitting;
+    auto polls = stage <= call_stage::admitting;
+    if (poller_ && polls && !polled && ++polling_calls_ == 1)
+      poller_->start();
+    if (poller_ && polled && !polls && --polling_calls_ == 0)
+      poller_->stop();
+    if (until == time_point::max())
+      return alarms_.clear(x.id);
+    alarms_.set(x.id, until);
+    alarms_.arm(this, runner_impl{this});
+  }
+
+  void on_alarm(call& x) {
+    if (x.stage == call_stage::blocked)
+      decide(x);
+    else if (x.stage == call_stage::retrying)
+      prepare(x, time_left(x));
+    else if (policy_.repeat)
+      begin_run(x);
+    else
+      answer(x);
+  }
+
+  // -- before the grant -------------------------------------------------------
+
+  void begin_run(call& x) {
+    auto timeout = std::min(x.request.timeout, max_duration);
+    x.awaits_holder = false;
+    x.deadline = timeout > duration::zero() ? clock().now() + timeout
+                                            : time_point::max();
+    prepare(x, timeout);
+  }
+
+  void prepare(call& x, duration timeout) {
+    if (poller_ && (policy_.reads_wishes_first || obstacle_to(x) != nullptr))
+      read_wishes(x, call_stage::reading, [this](call& y) { decide(y); });
+    else
+      attempt(x, timeout);
+  }
+
+  /// Attempts, waits or gives up, by the last read of the wishes.
+  void decide(call& x) {
+    if (x.is_stopped)
+      return end_run(
+        x, failed_run(ec::cancelled, "it was stopped before it began"));
+    if (policy_.reads_wishes_first && is_outage(last_read_.code))
+      return on_report(x, last_read_);
+    auto veto = fleet::veto_of(obstacle_to(x), x.request.work_id);
+    if (veto.code == ec::none)
+      return attempt(x, time_left(x));
+    auto refusal
+      = failed_run(veto.code == ec::paused ? ec::paused : ec::lease_held,
+                   std::move(veto.detail));
+    if (waits_after(x, refusal))
+      enter(x, call_stage::blocked, x.deadline);
+    else
+      end_run(x, std::move(refusal));
+  }
+
+  /// Whether the attempt must not wait, so that on_wait learns of the holder.
+  bool is_probe(const call& x) const {
+    return x.request.wait && policy_.on_wait && !x.awaits_holder;
+  }
+
+  void attempt(call& x, duration timeout) {
+    enter(x, call_stage::attempting);
+    auto request = x.request;
+    request.wait = request.wait && !is_probe(x);
+    request.timeout = is_probe(x) ? duration::zero() : timeout;
     x.number = 0;
-    x.actor = spawn<slot>(x.call.work_id, id, slot_keeper{},
-                          view_poller_ ? slot_admission{runner_impl{this}}
-                                       : slot_admission{},
-                          options_);
+    x.actor = spawn<slot>(
+      request.work_id, x.id, slot_keeper{},
+      poller_ ? slot_admission{runner_impl{this}} : slot_admission{}, options_);
     // No timeout: work may take days, and a SLOT answers also when it fails.
-    post(this, run_once{x.call})
+    post(this, run_once{std::move(request)})
       .request(x.actor, caf::infinite)
-      .then([this, id](run_report& got) { on_end(id, std::move(got)); },
-            [this, id](const caf::error& err) {
-              finish(id, failed_run(code_of(err), render(err)));
+      .then([this, &x](run_report& got) { on_report(x, std::move(got)); },
+            [this, &x](const caf::error& err) {
+              x.actor = nullptr;
+              end_run(x, failed_run(code_of(err), render(err)));
             });
   }
 
-  void stop(const stop_runs& request) {
-    for (auto id : all_ids()) {
-      auto& x = runs_.at(id);
-      if (request.ticket != 0 && request.ticket != x.call.ticket)
-        continue;
-      x.stopped = true;
-      if (x.actor)
-        post(this, slot_stop{request.how}).send(x.actor);
-      else
-        review(id);
-    }
+  void on_report(call& x, run_report got) {
+    x.actor = nullptr;
+    auto code = got.tok.empty() ? got.code : ec::none;
+    if (poller_ && (code == ec::paused || code == ec::handover))
+      decide(x);
+    else if (code == ec::lease_held && is_probe(x) && waits_after(x, got))
+      attempt(x, time_left(x));
+    else if (is_outage(code) && policy_.waits_out_outages
+             && waits_after(x, got))
+      enter(x, call_stage::retrying, clock().now() + poll_interval);
+    else
+      end_run(x, std::move(got));
   }
 
-  void on_end(std::uint32_t id, run_report got) {
-    if (view_poller_ && got.tok.empty()
-        && (got.code == ec::paused || got.code == ec::handover)) {
-      runs_.at(id).actor = nullptr;
-      review(id);
-    } else {
-      finish(id, std::move(got));
-    }
+  /// Whether the call outlasts this refusal; if so, tells on_wait.
+  bool waits_after(call& x, const run_report& refusal) {
+    if (!x.request.wait || x.is_stopped || clock().now() >= x.deadline)
+      return false;
+    if (refusal.code == ec::paused && x.awaits_holder)
+      return true;
+    if (refusal.code == ec::paused && !policy_.waits_for_resume)
+      return false;
+    x.awaits_holder = refusal.code == ec::lease_held;
+    if (policy_.on_wait)
+      policy_.on_wait(x.request.work_id, refusal.code, refusal.detail);
+    return true;
   }
 
-  void finish(std::uint32_t id, run_report got) {
-    if (auto node = runs_.extract(id))
-      node.mapped().then(std::move(got));
-    if (view_poller_ && runs_.empty())
-      view_poller_->stop();
-  }
-
-  std::vector<std::uint32_t> all_ids() const {
-    std::vector<std::uint32_t> ids;
-    ids.reserve(runs_.size());
-    for (auto& x : runs_)
-      ids.push_back(x.first);
-    return ids;
+  /// Zero without a deadline.
+  duration time_left(const call& x) {
+    if (x.deadline == time_point::max())
+      return duration::zero();
+    return std::max(std::chrono::ceil<duration>(x.deadline - clock().now()),
+                    duration{1});
   }
 
   // -- wishes -----------------------------------------------------------------
 
-  const fleet::wish* obstacle_to(const running& x) const {
-    return fleet::obstacle(view_poller_->seen(), x.call.work_id, holder_id_);
+  const fleet::wish* obstacle_to(const call& x) const {
+    return fleet::obstacle(poller_->seen(), x.request.work_id, holder_id_);
   }
 
-  template <class F>
-  void after_check(std::uint32_t id, F then) {
-    runs_.at(id).checking = true;
-    view_poller_->check([this, id, then] {
-      if (auto pos = runs_.find(id); pos != runs_.end()) {
-        pos->second.checking = false;
-        then(pos->second);
-      }
+  /// Calls `then` after a fresh read, unless the call has left `stage` by then.
+  void read_wishes(call& x, call_stage stage, std::function<void(call&)> then) {
+    enter(x, stage);
+    poller_->check([this, id = x.id, stage, fn = std::move(then)] {
+      auto pos = calls_.find(id);
+      if (pos != calls_.end() && pos->second.stage == stage)
+        fn(pos->second);
     });
   }
 
-  void on_grant(const slot_asks& what) {
+  void on_grant(std::uint32_t id, std::int64_t number) {
     // The report of a SLOT that was stopped may overtake its question.
-    if (!runs_.contains(what.index))
+    auto pos = calls_.find(id);
+    if (pos == calls_.end() || !pos->second.actor)
       return;
-    after_check(what.index, [this, what](running& x) {
-      x.number = what.number;
-      answer_grant(x.actor, x.number,
-                   view_poller_->verdict(x.call.work_id, holder_id_));
+    read_wishes(pos->second, call_stage::admitting, [this, number](call& x) {
+      enter(x, call_stage::attempting);
+      x.number = number;
+      answer_grant(x.actor, number,
+                   poller_->verdict(x.request.work_id, holder_id_));
     });
+  }
+
+  void on_wishes(const fleet::view_poller::news& news) {
+    auto& read = news.records;
+    last_read_ = failed_run(read.code, read.detail, read.also);
+    if (news.former != nullptr
+        || (news.is_poll && !poller_->seen().wishes.empty()))
+      review_all();
   }
 
   void review_all() {
-    for (auto id : all_ids())
-      if (!runs_.at(id).checking)
-        review(id);
+    for (auto* x : all_calls())
+      if (x->stage == call_stage::blocked)
+        decide(*x);
+      else if (x->stage == call_stage::attempting)
+        review_slot(*x);
   }
 
-  /// Applies the wishes to a call in any stage.
-  void review(std::uint32_t id) {
-    auto& x = runs_.at(id);
+  void review_slot(const call& x) {
+    auto& work_id = x.request.work_id;
     auto* cause
-      = x.actor && x.number != 0
-          ? fleet::interruption(view_poller_->seen(), x.call.work_id, x.number,
-                                view_poller_->store_now() - wish_poll.count())
-          : obstacle_to(x);
-    auto order = fleet::veto_of(cause, x.call.work_id);
-    if (x.actor) {
-      if (cause != nullptr && x.number != 0)
-        post(this, slot_interrupt{x.number, order.code, order.detail})
-          .send(x.actor);
-      else if (cause != nullptr)
-        post(this, slot_recall{order.code, order.detail}).send(x.actor);
-    } else if (x.stopped) {
-      finish(id, failed_run(ec::cancelled, "it was stopped before it began"));
-    } else if (cause == nullptr) {
-      if (x.deadline != fleet::not_planned)
-        x.call.timeout = std::max(x.deadline - io_->now(), duration{1});
-      start_slot(id, x);
-    } else if (x.call.wait && io_->now() < x.deadline) {
-      io_->wake_at(x.deadline);
-    } else {
-      finish(id,
-             failed_run(order.code == ec::paused ? ec::paused : ec::lease_held,
-                        std::move(order.detail)));
-    }
+      = x.number == 0
+          ? obstacle_to(x)
+          : fleet::interruption(poller_->seen(), work_id, x.number,
+                                poller_->store_now() - poll_interval.count());
+    if (cause == nullptr)
+      return;
+    auto veto = fleet::veto_of(cause, work_id);
+    if (x.number == 0)
+      post(this, slot_recall{veto.code, veto.detail}).send(x.actor);
+    else
+      post(this, slot_interrupt{x.number, veto.code, veto.detail})
+        .send(x.actor);
+  }
+
+  // -- after the run ----------------------------------------------------------
+
+  void end_run(call& x, run_report got) {
+    enter(x, call_stage::explaining);
+    x.report = std::move(got);
+    auto& run = x.report;
+    auto lapses = !run.tok.empty() && run.recorded == exit_mode::none
+                  && (run.lost != ec::none || run.code == ec::lease_expired);
+    if (!policy_.explains_losses || !lapses)
+      return explain_fence(x);
+    // The LEASE records a loss too, but the process may exit before it has.
+    post(this, note_request(run.tok, loss_note(run.code)))
+      .request(options_->lease, loss_note_timeout)
+      .then([this, &x](const prior&) { explain_fence(x); },
+            [this, &x](const caf::error&) { explain_fence(x); });
+  }
+
+  void explain_fence(call& x) {
+    if (!policy_.explains_losses || !io_ || x.report.code != ec::fenced)
+      return rest(x);
+    backend::list_query query;
+    query.work_id = x.request.work_id;
+    io_->list(std::move(query), [this, &x](const backend::listing& got) {
+      if (got.code == ec::none)
+        x.report.detail = describe_successor(got.rows);
+      rest(x);
+    });
+  }
+
+  std::string describe_successor(const std::vector<backend::row>& rows) const {
+    if (rows.empty())
+      return "its record was deleted; nobody holds it now";
+    if (rows.front().holder_id == holder_id_)
+      return "it was revoked (leasehold break); nobody holds it now";
+    return printable(rows.front().holder_id) + " has taken it over (token "
+           + std::to_string(rows.front().number) + ")";
+  }
+
+  /// Reports the run, then pauses before the next one or before the reply.
+  void rest(call& x) {
+    std::optional<duration> pause;
+    if (auto time = on_term_ ? on_term_(x.report) : duration::zero();
+        time > duration::zero())
+      pause = time;
+    if (policy_.repeat)
+      pause = policy_.repeat(x.request.work_id, x.report, x.is_stopped);
+    if (!pause || x.is_stopped)
+      return answer(x);
+    enter(x, call_stage::resting,
+          clock().now() + std::clamp(*pause, duration::zero(), max_duration));
   }
 
   std::shared_ptr<const slot_options> options_;
-  std::unordered_map<std::uint32_t, running> runs_;
+  run_policy policy_;
+  term_handler on_term_;
+  const bool is_leader_;
+  /// Callbacks may refer to a call: none is answered while it awaits a reply.
+  std::unordered_map<std::uint32_t, call> calls_;
   std::uint32_t last_id_ = 0;
+  std::size_t polling_calls_ = 0;
+  alarms<std::uint32_t> alarms_;
   std::string holder_id_;
   std::optional<fleet::actor_port<runner_impl>> io_;
   /// Absent if wishes do not apply.
-  std::optional<fleet::view_poller> view_poller_;
+  std::optional<fleet::view_poller> poller_;
+  /// The error of the poller's last read, if any.
+  run_report last_read_;
 };
 
-runner_impl spawn_runner_impl(caf::actor_system& sys, slot_options options) {
-  return sys.spawn<runner>(share(std::move(options)));
-}
-
-void deliver(caf::typed_response_promise<run_result>& promise, run_report got) {
-  if (got.code == ec::none)
-    promise.deliver(run_result{got.recorded, got.tok.number()});
-  else
-    promise.deliver(fail(got.code, std::move(got.detail), got.also));
+runner_impl spawn_runner_impl(caf::actor_system& sys, runner_options options,
+                              pool_observer_ptr observer,
+                              term_handler on_term) {
+  slot_timing timing{.cleanup = options.cleanup, .grace = options.grace};
+  return sys.spawn<runner>(
+    share({std::move(options.lease), std::move(options.work), timing,
+           std::move(observer), std::move(options.random),
+           options.obeys_wishes}),
+    std::move(options.policy), std::move(on_term));
 }
 
 } // namespace internal
@@ -271,10 +441,7 @@ spawned<runner_actor> spawn_runner(caf::actor_system& sys,
                                    runner_options options) {
   if (auto err = check(options))
     return err;
-  slot_timing timing{.cleanup = options.cleanup, .grace = options.grace};
-  return runner_actor{internal::spawn_runner_impl(
-    sys, {std::move(options.lease), std::move(options.work), timing, nullptr,
-          std::move(options.random), options.obeys_wishes})};
+  return runner_actor{internal::spawn_runner_impl(sys, std::move(options))};
 }
 
 } // namespace leasehold

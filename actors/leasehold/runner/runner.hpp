@@ -1,27 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What RUNNER, LEADER and the blocking calls share about single runs.
+// The parts that RUNNER, LEADER and the blocking calls share.
 #pragma once
 
 #include "leasehold/leader.hpp"
-#include "leasehold/slot/slot.hpp"
 
 namespace leasehold::internal {
 
 using runner_impl
   = typed_actor<caf::result<run_result>(run_work), caf::result<void>(stop_runs),
-                // From LEADER: like run_work, with a full report.
-                caf::result<run_report>(run_once),
+                // As a LEADER.
+                caf::result<run_result>(elect), caf::result<void>(resign),
                 // From SLOTs, and to itself.
                 caf::result<void>(slot_asks), caf::result<void>(wake)>;
 
-runner_impl spawn_runner_impl(caf::actor_system& sys, slot_options options);
+/// Makes a RUNNER a LEADER: announces the end of a term, and returns the pause
+/// before the reply.
+using term_handler = std::function<duration(const run_report&)>;
 
-/// Answers a run_work or elect request.
-void deliver(caf::typed_response_promise<run_result>& promise, run_report got);
+runner_impl spawn_runner_impl(caf::actor_system& sys, runner_options options,
+                              pool_observer_ptr observer = nullptr,
+                              term_handler on_term = nullptr);
 
-/// How long a LEADER waits before it answers with `got`.
-duration pause_before(const run_report& got, const leader_options& options,
+/// Whether a term ended with a release as finished or retired.
+bool is_relinquished(const run_report& got);
+
+/// The pause before the reply to an election; see leader_options.
+duration pause_before(const run_report& got, duration idle, duration backoff,
                       double fraction);
 
 } // namespace leasehold::internal

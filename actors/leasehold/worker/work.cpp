@@ -12,9 +12,6 @@ namespace leasehold {
 
 namespace {
 
-// Longer than any LEASE takes to answer; its own limits come first.
-constexpr auto answer_limit = std::chrono::minutes{2};
-
 /// Hosts one call of a worker function. Detached, because the call blocks.
 class function_worker : public caf::event_based_actor {
 public:
@@ -90,7 +87,7 @@ work_context::work_context(caf::actor_system& sys, assignment job)
 caf::error work_context::checkpoint(std::optional<std::string> state) {
   caf::error result;
   post(self_, checkpoint_request{job_.tok, std::move(state)})
-    .request(job_.lease, answer_limit)
+    .request(job_.lease, checkpoint_answer_limit)
     .receive([](const confirmation&) {},
              [&](caf::error& err) { result = std::move(err); });
   return result;

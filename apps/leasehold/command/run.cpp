@@ -462,7 +462,8 @@ leasehold schema apply once. With --config, store.schema decides.)");
 }
 
 void add_lock(CLI::App& app, globals& flags, chosen& run) {
-  auto& cmd = *app.add_subcommand("lock", "Run one command under a plain lock");
+  auto& cmd = *app.add_subcommand(
+    "lock", "Run one command under a lock, as flock does");
   cmd.footer(R"(Examples:
   leasehold lock nightly -- ./export.sh --full
   leasehold lock -n nightly -- ./export.sh --full

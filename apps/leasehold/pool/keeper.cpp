@@ -9,70 +9,122 @@ namespace leasehold::app {
 
 namespace {
 
-class pool_keeper : public caf::event_based_actor {
+// The least time between two terms, in which another candidate can take over.
+constexpr duration term_gap = std::chrono::seconds{1};
+
+/// Keeps a POOL or LEADER running until it ends or is stopped.
+class keeper : public caf::event_based_actor {
 public:
-  pool_keeper(caf::actor_config& cfg, pool_actor pool, keeper_options options)
-    : caf::event_based_actor(cfg), pool_(std::move(pool)),
-      own_(std::move(options)) {
+  keeper(caf::actor_config& cfg, caf::actor kept, keeper_options options)
+    : caf::event_based_actor(cfg), own_(std::move(options)),
+      kept_(std::move(kept)) {
     // nop
   }
 
   const char* name() const override {
-    return "leasehold.pool_keeper";
+    return "leasehold.keeper";
   }
 
 protected:
+  /// Sends the call that lasts as long as the run; its reply calls `end`.
+  virtual void send_run() = 0;
+
+  virtual void send_stop(stop_mode how) = 0;
+
+  /// Calls `restart` when the work has been added.
+  virtual void add(const add_work& request) = 0;
+
   caf::behavior make_behavior() override {
     run();
     return exit_aware(
       this,
       [this](caf::exit_msg&) {
         leaving_ = true;
-        if (running_)
-          post(this, stop_pool{}).send(pool_);
-        else if (adding_ == 0)
-          quit();
+        stop(stop_mode::stop);
+        quit_if_idle();
       },
       [this](const add_work& request) {
         ++adding_;
-        // No limit, as for all requests here: a pool answers, and lives in this
-        // process.
-        post(this, request)
-          .request(pool_, caf::infinite)
-          .then([this](const added_work&) { go_on(); },
-                [this](const caf::error& err) {
-                  complain(err);
-                  go_on();
-                });
+        add(request);
       },
       [this](const remove_work& request) {
+        // No timeout, as for all requests here: the receiver is in this process
+        // and always answers.
         post(this, request)
-          .request(pool_, caf::infinite)
+          .request(kept_, caf::infinite)
           .then([](const removed_work&) {},
-                [this](const caf::error& err) { complain(err); });
+                [this](const caf::error& err) { log_reload_error(err); });
       },
-      [this](const stop_pool& request) {
-        stopped_ = true;
-        if (running_)
-          post(this, request).send(pool_);
-      });
+      [this](const stop_pool& request) { stop(request.how); });
   }
 
   void on_exit() override {
-    caf::anon_send_exit(pool_, caf::exit_reason::user_shutdown);
+    caf::anon_send_exit(kept_, caf::exit_reason::user_shutdown);
     caf::anon_send_exit(own_.lease, caf::exit_reason::user_shutdown);
-    pool_ = nullptr;
+    kept_ = nullptr;
     own_.lease = nullptr;
   }
+
+  /// The activity count of an add_work goes to the new run, if there is one.
+  void restart(bool has_work) {
+    --adding_;
+    if (running_ || stopped_ || !has_work)
+      own_.count->end(true);
+    else
+      run();
+    quit_if_idle();
+  }
+
+  void end(bool success) {
+    running_ = false;
+    has_failed_ = !success;
+    own_.count->end(success);
+    quit_if_idle();
+  }
+
+  void log_reload_error(const caf::error& err) {
+    own_.log->write(log_level::error, "reload_failed",
+                    {{"pool", own_.name}, {"reason", render(err)}});
+  }
+
+  keeper_options own_;
+  caf::actor kept_;
+  bool has_failed_ = false;
 
 private:
   void run() {
     running_ = true;
     if (std::exchange(has_failed_, false))
       own_.count->clear_failure();
-    // Each run has its count; add_work brings one, too.
+    send_run();
+  }
+
+  void stop(stop_mode how) {
+    stopped_ = true;
+    if (running_)
+      send_stop(how);
+  }
+
+  void quit_if_idle() {
+    if (leaving_ && !running_ && adding_ == 0)
+      quit();
+  }
+
+  bool running_ = false;
+  bool stopped_ = false;
+  bool leaving_ = false;
+  /// The number of add_work requests in progress.
+  int adding_ = 0;
+};
+
+class pool_keeper : public keeper {
+public:
+  using keeper::keeper;
+
+private:
+  void send_run() override {
     post(this, run_pool{})
-      .request(pool_, caf::infinite)
+      .request(kept_, caf::infinite)
       .then(
         [this](const pool_result& result) {
           own_.log->write(
@@ -89,180 +141,97 @@ private:
         });
   }
 
-  // Work was added: to a run, which has a count already, or for another one.
-  void go_on() {
-    --adding_;
-    if (running_ || stopped_ || leaving_)
-      own_.count->end(true);
-    else
-      run();
-    if (leaving_ && !running_ && adding_ == 0)
-      quit();
+  void send_stop(stop_mode how) override {
+    post(this, stop_pool{how}).send(kept_);
   }
 
-  void end(bool success) {
-    running_ = false;
-    has_failed_ = !success;
-    own_.count->end(success);
-    if (leaving_ && adding_ == 0)
-      quit();
+  void add(const add_work& request) override {
+    post(this, request)
+      .request(kept_, caf::infinite)
+      .then([this](const added_work&) { restart(true); },
+            [this](const caf::error& err) {
+              log_reload_error(err);
+              restart(true);
+            });
   }
-
-  void complain(const caf::error& err) {
-    own_.log->write(log_level::error, "reload_failed",
-                    {{"pool", own_.name}, {"reason", render(err)}});
-  }
-
-  pool_actor pool_;
-  keeper_options own_;
-  bool running_ = false;
-  bool has_failed_ = false;
-  bool stopped_ = false;
-  bool leaving_ = false;
-  /// Requests to add work that the pool has not answered.
-  int adding_ = 0;
 };
 
-class election_keeper : public caf::event_based_actor {
+class election_keeper : public keeper {
 public:
-  election_keeper(caf::actor_config& cfg, leader_actor leader,
-                  election_pauses pauses, keeper_options options)
-    : caf::event_based_actor(cfg), leader_(std::move(leader)), pauses_(pauses),
-      own_(std::move(options)) {
+  election_keeper(caf::actor_config& cfg, caf::actor leader, duration poll,
+                  keeper_options options)
+    : keeper(cfg, std::move(leader), std::move(options)), poll_(poll) {
     // nop
   }
 
-  const char* name() const override {
-    return "leasehold.election_keeper";
-  }
-
-protected:
-  caf::behavior make_behavior() override {
-    elect_once();
-    return exit_aware(
-      this,
-      [this](caf::exit_msg&) {
-        leaving_ = true;
-        stop(stop_mode::stop);
-        if (ended_)
-          quit();
-      },
-      [this](const stop_pool& request) { stop(request.how); },
-      [this](const add_work&) {
-        if (is_dead_ && !stopping_) {
-          ended_ = is_dead_ = false;
-          own_.count->clear_failure();
-          elect_once();
-        } else {
-          own_.count->end(true);
-        }
-      },
-      [this](const internal::wake&) {
-        if (pausing_) {
-          pausing_ = false;
-          elect_once();
-        }
-      });
-  }
-
-  void on_exit() override {
-    caf::anon_send_exit(leader_, caf::exit_reason::user_shutdown);
-    caf::anon_send_exit(own_.lease, caf::exit_reason::user_shutdown);
-    leader_ = nullptr;
-    own_.lease = nullptr;
-  }
-
 private:
-  void elect_once() {
-    elect call;
-    call.name = own_.name;
-    call.wait = true;
-    call.poll = pauses_.idle;
-    post(this, std::move(call))
-      .request(leader_, caf::infinite)
-      .then(
-        [this](const run_result& got) {
-          if (stopping_ || got.exit == exit_mode::retired)
-            end(true);
-          else
-            pause(pauses_.rerun);
-        },
-        [this](const caf::error& err) { on_failure(err); });
+  void send_run() override {
+    auto on_end = [this](const caf::error& err) {
+      auto is_dead = code_of(err) == ec::work_permanent;
+      if (is_dead)
+        own_.log->write(log_level::error, "dead",
+                        {{"election", own_.name}, {"reason", render(err)}});
+      own_.log->write(log_level::info, "election_ended",
+                      {{"election", own_.name}});
+      end(!is_dead);
+    };
+    post(this, elect{own_.name, true, poll_})
+      .request(kept_, caf::infinite)
+      .then([on_end](const run_result&) { on_end({}); }, on_end);
   }
 
-  void on_failure(const caf::error& err) {
-    auto code = code_of(err);
-    if (code == ec::work_permanent) {
-      own_.log->write(log_level::error, "dead",
-                      {{"election", own_.name}, {"reason", render(err)}});
-      is_dead_ = true;
-      end(false);
-    } else if (stopping_) {
-      end(true);
-    } else if (code == ec::paused || code == ec::handover) {
-      own_.log->write(log_level::info, "interrupted",
-                      {{"election", own_.name},
-                       {"reason", code == ec::paused ? "pause" : "handover"},
-                       {"detail", detail_of(err)}});
-      elect_once();
-    } else if (code == ec::fenced) {
-      // Somebody else leads already; nothing of ours has failed.
-      elect_once();
-    } else {
-      own_.log->write(log_level::warning, "backoff",
-                      {{"election", own_.name},
-                       {"reason", render(err)},
-                       {"again_in", approximate(pauses_.backoff)}});
-      pause(pauses_.backoff);
-    }
+  void send_stop(stop_mode how) override {
+    post(this, resign{0, how}).send(kept_);
   }
 
-  void pause(duration time) {
-    pausing_ = true;
-    post(this, internal::wake{}).delay(time).send(caf::actor{this});
+  void add(const add_work&) override {
+    restart(has_failed_);
   }
 
-  void stop(stop_mode how) {
-    stopping_ = true;
-    if (std::exchange(pausing_, false))
-      end(true);
-    else if (!ended_)
-      post(this, resign{0, how}).send(leader_);
-  }
-
-  void end(bool success) {
-    ended_ = true;
-    own_.log->write(log_level::info, "election_ended",
-                    {{"election", own_.name}});
-    own_.count->end(success);
-    if (leaving_)
-      quit();
-  }
-
-  leader_actor leader_;
-  election_pauses pauses_;
-  keeper_options own_;
-  bool pausing_ = false;
-  bool stopping_ = false;
-  bool leaving_ = false;
-  bool ended_ = false;
-  /// Its work has failed for good.
-  bool is_dead_ = false;
+  duration poll_;
 };
 
 } // namespace
 
-caf::actor spawn_pool_keeper(caf::actor_system& sys, pool_actor pool,
-                             keeper_options options) {
-  return caf::actor{
-    sys.spawn<pool_keeper>(std::move(pool), std::move(options))};
+run_policy election_policy(duration rerun, duration backoff, logger& log) {
+  run_policy policy;
+  policy.repeat = [=, &log](const std::string& name, const run_report& got,
+                            bool is_stopped) -> std::optional<duration> {
+    if (is_stopped || got.code == ec::work_permanent
+        || (got.code == ec::none && got.recorded == exit_mode::retired))
+      return std::nullopt;
+    if (got.code == ec::none)
+      return term_gap + rerun;
+    // Another process leads already; nothing has failed here.
+    if (got.code == ec::fenced)
+      return duration::zero();
+    if (got.code == ec::paused || got.code == ec::handover) {
+      log.write(log_level::info, "interrupted",
+                {{"election", name},
+                 {"reason", got.code == ec::paused ? "pause" : "handover"},
+                 {"detail", got.detail}});
+      return term_gap;
+    }
+    log.write(log_level::warning, "backoff",
+              {{"election", name},
+               {"reason", render(got.code, got.also, got.detail)},
+               {"again_in", approximate(term_gap + backoff)}});
+    return term_gap + backoff;
+  };
+  return policy;
 }
 
-caf::actor spawn_election_keeper(caf::actor_system& sys, leader_actor leader,
-                                 election_pauses pauses,
+caf::actor spawn_pool_keeper(caf::actor_system& sys, const pool_actor& pool,
+                             keeper_options options) {
+  return caf::actor{sys.spawn<pool_keeper>(caf::actor_cast<caf::actor>(pool),
+                                           std::move(options))};
+}
+
+caf::actor spawn_election_keeper(caf::actor_system& sys,
+                                 const leader_actor& leader, duration poll,
                                  keeper_options options) {
-  return caf::actor{
-    sys.spawn<election_keeper>(std::move(leader), pauses, std::move(options))};
+  return caf::actor{sys.spawn<election_keeper>(
+    caf::actor_cast<caf::actor>(leader), poll, std::move(options))};
 }
 
 } // namespace leasehold::app

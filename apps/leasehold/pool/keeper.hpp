@@ -3,8 +3,7 @@
 // Actors that keep one pool, or one election, going for the program.
 #pragma once
 
-#include "leasehold/caf.hpp"
-#include "leasehold/messages.hpp"
+#include "leasehold/runner.hpp"
 
 #include <atomic>
 #include <cstdint>
@@ -40,7 +39,7 @@ public:
     return left_ > 0;
   }
 
-  /// What had failed is tried again.
+  /// A failed pool or election is restarted.
   void clear_failure() {
     --failed_;
   }
@@ -55,14 +54,14 @@ private:
   std::atomic<int> failed_{0};
 };
 
-/// What a keeper is built from. Logger and count outlive it.
+/// The options of a keeper. `log` and `count` outlive it.
 struct keeper_options {
   std::string name;
   lease_actor lease;
   logger* log = nullptr;
   /// @pre The spawner has called `begin` for it.
   activity* count = nullptr;
-  /// Units of a pool that were done for good before.
+  /// Units of a pool that were retired before it started.
   std::size_t done = 0;
 };
 
@@ -71,23 +70,18 @@ struct keeper_options {
 ///  - stop_pool: ends the run, if there is one,
 ///  - an exit message: the same as stop_mode::stop; ends POOL and LEASE after
 ///    the run.
-caf::actor spawn_pool_keeper(caf::actor_system& sys, pool_actor pool,
+caf::actor spawn_pool_keeper(caf::actor_system& sys, const pool_actor& pool,
                              keeper_options options);
 
-/// Takes part in an election until it is stopped, or the work retires or fails
-/// for good. Takes stop_pool, and an exit message as above; also add_work,
-/// after a call of `activity::begin`: tries again what had failed for good.
-struct election_pauses {
-  /// Between two looks at a lease that is held elsewhere.
-  duration idle;
-  /// After success.
-  duration rerun;
-  /// After a failure.
-  duration backoff;
-};
+/// Makes a LEADER stand again after each term, until its work retires or fails
+/// for good. `log` outlives it.
+run_policy election_policy(duration rerun, duration backoff, logger& log);
 
-caf::actor spawn_election_keeper(caf::actor_system& sys, leader_actor leader,
-                                 election_pauses pauses,
+/// Runs a LEADER with that policy. Takes stop_pool, and an exit message as
+/// above; also add_work, after a call of `activity::begin`: restarts an
+/// election that had failed for good.
+caf::actor spawn_election_keeper(caf::actor_system& sys,
+                                 const leader_actor& leader, duration poll,
                                  keeper_options options);
 
 } // namespace leasehold::app

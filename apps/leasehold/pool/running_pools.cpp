@@ -241,7 +241,7 @@ void running_pools::add_election(const config::pool& x) {
   leader_options options;
   options.lease = add_lease(x, events);
   options.work = election_workers(context_, live);
-  options.idle = x.idle;
+  options.policy = election_policy(x.rerun, x.backoff, context_.log);
   options.cleanup = x.cleanup;
   options.grace = timing_of(x).grace;
   options.observer = events;
@@ -250,7 +250,7 @@ void running_pools::add_election(const config::pool& x) {
   elections_.push_back(
     {x.name,
      std::move(live),
-     spawn_election_keeper(*sys_, leader, {x.idle, x.rerun, x.backoff},
+     spawn_election_keeper(*sys_, leader, x.idle,
                            {x.name, options.lease, &context_.log, &activity_}),
      {},
      {}});

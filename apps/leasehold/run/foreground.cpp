@@ -38,7 +38,7 @@ int foreground::for_child() const {
 }
 
 bool foreground::ended(bool by_itself) noexcept {
-  auto had_it = is_childs();
+  auto had_it = is_child_foreground();
   if (had_it) {
     take_back();
     if (!by_itself && has_modes_)
@@ -53,10 +53,10 @@ void foreground::follow_child(int number) {
   if (group == 0 || !terminal_)
     return;
   auto needs_terminal = number == SIGTTIN || number == SIGTTOU;
-  if (needs_terminal && is_ours()) {
+  if (needs_terminal && is_foreground()) {
     tcsetpgrp(terminal_.get(), group);
     kill(-group, SIGCONT);
-  } else if (needs_terminal || number == SIGTSTP || is_childs()) {
+  } else if (needs_terminal || number == SIGTSTP || is_child_foreground()) {
     // Any other stop is meant for the child alone, not for our job.
     suspend(needs_terminal ? number : SIGTSTP);
   }
@@ -69,24 +69,24 @@ void foreground::suspend(int number) {
   sigemptyset(&one);
   sigaddset(&one, number);
   std::signal(number, SIG_DFL);
-  // To all of our group, as the terminal would have sent it. In a group that
-  // nobody could continue, the kernel ignores it.
+  // To the whole process group, as the terminal would have sent it. The kernel
+  // ignores it in an orphaned group.
   kill(0, number);
   pthread_sigmask(SIG_UNBLOCK, &one, nullptr);
   pthread_sigmask(SIG_BLOCK, &one, nullptr);
   if (group == 0)
     return;
-  if (is_ours())
+  if (is_foreground())
     tcsetpgrp(terminal_.get(), group);
   kill(-group, SIGCONT);
 }
 
-bool foreground::is_ours() const noexcept {
+bool foreground::is_foreground() const noexcept {
   return terminal_ && tcgetpgrp(terminal_.get()) == getpgrp();
 }
 
 // A group that is gone leaves a terminal without a foreground.
-bool foreground::is_childs() const noexcept {
+bool foreground::is_child_foreground() const noexcept {
   auto group = group_.load();
   if (!terminal_ || group == 0)
     return false;
@@ -95,7 +95,7 @@ bool foreground::is_childs() const noexcept {
 }
 
 void foreground::take_back() noexcept {
-  if (is_childs())
+  if (is_child_foreground())
     tcsetpgrp(terminal_.get(), getpgrp());
 }
 

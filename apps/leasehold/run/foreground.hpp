@@ -10,10 +10,9 @@
 
 namespace leasehold::app {
 
-/// The terminal that we were started on, if there is one, and a child in a
-/// process group of its own that is to use it as if it were alone there: the
-/// child is the terminal's foreground, so that keys and signals reach it, and
-/// when it is stopped (Ctrl-Z) we stop, too, so that the shell sees it.
+/// Job control for a child in its own process group. The child becomes the
+/// foreground of our terminal, so that keys and signals reach it. When it is
+/// stopped (Ctrl-Z), this process stops too, so that the shell notices.
 ///
 /// While we are stopped nothing renews the lease.
 ///
@@ -22,9 +21,9 @@ class foreground {
 public:
   foreground();
 
-  /// For process::child_spec::terminal: -1 where the terminal is somebody
-  /// else's, or where we are part of a pipeline whose other members may read
-  /// it. A child that needs it all the same gets it when it asks.
+  /// For process::child_spec::terminal. -1 in the background, and in a pipeline
+  /// whose other members may read the terminal; the child then gets it on its
+  /// first access.
   int for_child() const;
 
   /// Any thread. The child's group, from its start on.
@@ -46,8 +45,8 @@ public:
   void suspend(int number);
 
 private:
-  bool is_ours() const noexcept;
-  bool is_childs() const noexcept;
+  bool is_foreground() const noexcept;
+  bool is_child_foreground() const noexcept;
   void take_back() noexcept;
 
   process::descriptor terminal_;

@@ -32,15 +32,14 @@ child_plan leased_command::plan() {
   result.prepare = [this](auto& job) { return prepare_files(job); };
   result.spec = [this](auto& job) { return begin_term(job); };
   result.on_start = [this](auto child) { on_start(child); };
-  result.on_asked = [this](auto& why) { on_asked(why); };
-  result.on_running = [this](pid_t pid) { terminal_.started(pid); };
+  result.events.on_start = [this](pid_t pid) { terminal_.started(pid); };
   // Ctrl-C must reach us while leftover processes finish.
-  result.on_rest = [this](auto& how) { reclaim_terminal(how); };
-  result.on_exit = [this](auto& how) { on_exit(how); };
+  result.events.on_rest = [this](auto& how) { reclaim_terminal(how); };
+  result.events.on_exit = [this](auto& how) { on_exit(how); };
   result.result = [this](auto& how) { return collect_result(how); };
   result.state_time = [this] { return state_out_->written(); };
   result.keep_retired = !settings_.retired_codes.empty();
-  result.leaves_lease = settings_.is_lock;
+  result.is_lock = settings_.is_lock;
   return result;
 }
 
@@ -61,7 +60,6 @@ process::child_spec leased_command::begin_term(const assignment& job) {
   {
     std::lock_guard guard{mtx_};
     term_ = {};
-    term_.report.number = job.tok.number();
     term_.report.prior = job.found.exit;
     term_.report.prior_holder = job.found.holder_id;
     term_.window = job.window;
@@ -114,15 +112,6 @@ void leased_command::ask_to_stop(int signal) {
     children_.ask_to_stop(*term_.child, signal);
 }
 
-void leased_command::on_asked(const caf::error& why) {
-  std::lock_guard guard{mtx_};
-  for (auto code : {ec::paused, ec::handover})
-    if (matches(why, code)) {
-      term_.wish = code;
-      term_.wish_detail = detail_of(why);
-    }
-}
-
 // -- end ----------------------------------------------------------------------
 
 void leased_command::reclaim_terminal(const child_exit& how) {
@@ -173,38 +162,32 @@ void leased_command::on_lease_lost(std::string reason) {
   term_.why_lost = std::move(reason);
 }
 
-void leased_command::on_lease_released(exit_mode exit) {
+term_report leased_command::end_term(const run_report& run,
+                                     bool killed_by_user) {
   std::lock_guard guard{mtx_};
-  term_.report.recorded = exit;
-}
-
-void leased_command::complete(term_report& report, bool killed_by_user) {
-  std::lock_guard guard{mtx_};
-  auto& seen = term_.report;
-  if (!seen.child) {
-    report.io_failed = std::exchange(seen.io_failed, false);
-    report.lost
-      = report.code == ec::fenced || report.code == ec::lease_window_exhausted;
-    return;
+  auto ended = std::exchange(term_, {});
+  auto& x = ended.report;
+  x.code = run.code;
+  x.also = run.also;
+  x.detail = run.detail;
+  if (x.child || x.code == ec::none) {
+    x.number = run.tok.number();
+    x.recorded = run.recorded;
   }
-  // The RUNNER reports a wish only for a lease that it has released itself.
-  if (settings_.is_lock && term_.wish != ec::none && !seen.lost) {
-    report.code = term_.wish;
-    report.detail = term_.wish_detail;
+  auto is_loss = x.code == ec::fenced || x.code == ec::lease_window_exhausted;
+  if (!x.child) {
+    x.lost = is_loss;
+    return x;
   }
   // The supervisor stops a command shortly before its window closes.
   auto was_cut_off
-    = (seen.child->stop_requested || seen.child->killed) && !killed_by_user;
-  auto code = report.code;
-  seen.lost
-    = code != ec::none && !report.obeyed_wish()
-      && (seen.lost || was_cut_off || code == ec::fenced
-          || code == ec::lease_expired || code == ec::lease_window_exhausted);
-  seen.code = code;
-  seen.also = report.also;
-  seen.detail
-    = seen.lost && !term_.why_lost.empty() ? term_.why_lost : report.detail;
-  report = std::exchange(term_, {}).report;
+    = (x.child->stop_requested || x.child->killed) && !killed_by_user;
+  x.lost = x.code != ec::none && !x.obeyed_wish()
+           && (x.lost || was_cut_off || is_loss || x.code == ec::lease_expired);
+  // After a fence, the RUNNER names the new holder.
+  if (x.lost && x.code != ec::fenced && !ended.why_lost.empty())
+    x.detail = ended.why_lost;
+  return x;
 }
 
 } // namespace leasehold::app

@@ -6,6 +6,7 @@
 #include "leasehold/run/state_files.hpp"
 #include "leasehold/run/term_report.hpp"
 #include "leasehold/run/wait_display.hpp"
+#include "leasehold/runner.hpp"
 #include "leasehold/worker/child_worker.hpp"
 
 #include <memory>
@@ -16,12 +17,12 @@
 
 namespace leasehold::app {
 
-/// The command of `run`, `lead` or `lock`: how it is started, how signals reach
-/// it, and what happened to it in the current term. Thread-safe; the worker,
+/// The command of `run`, `lead` or `lock`: starts it, forwards signals to it,
+/// and records its outcome in the current term. Thread-safe; the worker,
 /// the supervisor and the main thread all call it.
 class leased_command {
 public:
-  /// @param passed, ignored_signals What the command inherits from our parent.
+  /// @param passed, ignored_signals Inherited from our parent process.
   leased_command(const run_settings& settings, process::supervisor& children,
                  foreground& terminal, wait_display& display,
                  std::vector<process::descriptor> passed,
@@ -39,10 +40,8 @@ public:
 
   void on_lease_lost(std::string reason);
 
-  void on_lease_released(exit_mode exit);
-
-  /// Adds what happened to the command to `report`, and forgets the term.
-  void complete(term_report& report, bool killed_by_user);
+  /// Combines the RUNNER's report with the command's, and resets the term.
+  term_report end_term(const run_report& run, bool killed_by_user);
 
 private:
   struct term {
@@ -52,15 +51,11 @@ private:
     std::optional<process::child_id> child;
     std::vector<int> deferred_signals;
     std::string why_lost;
-    /// The pause or handover that has stopped the command, if any.
-    ec wish = ec::none;
-    std::string wish_detail;
   };
 
   std::string prepare_files(const assignment& job);
   process::child_spec begin_term(const assignment& job);
   void on_start(process::child_id child);
-  void on_asked(const caf::error& why);
   void reclaim_terminal(const process::child_exit& how);
   void on_exit(const process::child_exit& how);
   work_result collect_result(const process::child_exit& how);

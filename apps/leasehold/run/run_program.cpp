@@ -4,14 +4,13 @@
 #include "leasehold/backend_actor.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/leader.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/log/event_log.hpp"
 #include "leasehold/log/supervisor_log.hpp"
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/signals.hpp"
 #include "leasehold/run/leased_command.hpp"
-#include "leasehold/run/run_driver.hpp"
-#include "leasehold/runner.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/text/output.hpp"
 
@@ -41,6 +40,9 @@ constexpr auto debounce = 1s;
 
 constexpr duration hook_timeout = 10s;
 
+// Between attempts, between terms, and between updates of the wait display.
+constexpr duration poll_interval = 1s;
+
 /// Signals that our parent left ignored (nohup) stay so, for the command too.
 struct signal_sets {
   signal_sets() {
@@ -56,13 +58,6 @@ struct signal_sets {
   std::vector<int> handled{SIGTTOU};
   std::vector<int> ignored;
 };
-
-template <class T>
-T value_or_throw(caf::expected<T> got) {
-  if (!got)
-    throw std::runtime_error(render(got.error()));
-  return std::move(*got);
-}
 
 process::supervisor_options supervisor_options_for(const run_settings& settings,
                                                    logger& log) {
@@ -80,6 +75,46 @@ process::supervisor_options supervisor_options_for(const run_settings& settings,
   return options;
 }
 
+/// Makes one call to a RUNNER or LEADER. Stop requests pass through this actor,
+/// so that they cannot overtake the call.
+template <class Stop, class Handle, class Call>
+caf::actor spawn_caller(caf::actor_system& sys, const Handle& target, Call call,
+                        const std::function<void()>& on_reply) {
+  return sys.spawn([=](caf::event_based_actor* self) -> caf::behavior {
+    // No timeout: work may take days.
+    post(self, call)
+      .request(target, caf::infinite)
+      .then([=](const run_result&) { on_reply(); },
+            [=](const caf::error&) { on_reply(); });
+    return {[=](stop_mode how) { post(self, Stop{0, how}).send(target); }};
+  });
+}
+
+/// Keeps the holder's remaining time on a terminal current.
+caf::behavior refresh_display(caf::event_based_actor* self,
+                              const backend_actor& store,
+                              const run_settings* settings,
+                              wait_display* display) {
+  list_request request;
+  request.query.work_id = settings->work_id;
+  auto again = [self, request] {
+    post(self, request).delay(poll_interval).send(caf::actor{self});
+  };
+  again();
+  return {[=](const list_request& x) {
+    if (!display->shows_record())
+      return again();
+    post(self, x)
+      .request(store, 2 * settings->store_timeout)
+      .then(
+        [=](const backend::listing& got) {
+          display->update(got);
+          again();
+        },
+        [=](const caf::error&) { again(); });
+  }};
+}
+
 /// Connects the command to the actors, and runs the main thread's event loop.
 class run_program {
 public:
@@ -89,7 +124,7 @@ public:
     : settings_(settings), source_(source),
       report_file_(std::move(report_file)),
       loop_(signals_.handled, [this](int number) { on_signal(number); }),
-      outages_(log), display_(settings.quiet),
+      outages_(log), display_(settings.work_id, settings.quiet),
       command_(settings, children_, terminal_, display_, std::move(passed),
                signals_.ignored),
       children_(folder_, supervisor_options_for(settings, log)) {
@@ -99,13 +134,16 @@ public:
   ~run_program() {
     for (; !actors_.empty(); actors_.pop_back())
       caf::anon_send_exit(actors_.back(), caf::exit_reason::user_shutdown);
-    driver_ = nullptr;
+    caller_ = nullptr;
+    lease_ = nullptr;
     sys_.reset();
   }
 
   int run() {
     spawn_actors();
     loop_.run();
+    if (!new_lock_.empty())
+      forget_lock();
     end_soon(exit_code_, folder_.path());
     return exit_code_;
   }
@@ -122,17 +160,25 @@ private:
     auto open = [this] { return source_.open(); };
     auto store = own(source_.single_writer() ? spawn_backend(sys, open())
                                              : spawn_backends(sys, open, 1));
-    auto lease = own(value_or_throw(spawn_lease(sys, store, lease_setup())));
-    auto runner
-      = own(value_or_throw(spawn_runner(sys, runner_setup(lease, store))));
-    driver_events events;
-    events.on_child = [this](term_report& x) { command_.complete(x, killed_); };
-    events.on_term = [this](term_report& x) { return on_term(x); };
-    events.on_end
-      = [this](int code) { loop_.post([this, code] { on_end(code); }); };
-    driver_
-      = own(sys.spawn<run_driver>(std::cref(settings_), runner, lease, store,
-                                  std::ref(display_), std::move(events)));
+    lease_ = own(*spawn_lease(sys, store, lease_setup()));
+    // As a timeout, zero means none.
+    duration timeout{0};
+    auto waits = settings_.wait != duration{0};
+    if (waits && settings_.wait)
+      timeout = std::max(*settings_.wait - settings_.waited, duration{1});
+    auto on_reply = [this] { loop_.post([this] { on_end(); }); };
+    if (settings_.is_election)
+      caller_ = own(spawn_caller<resign>(
+        sys, own(*spawn_leader(sys, setup<leader_options>(store))),
+        elect{settings_.work_id, waits, poll_interval, timeout}, on_reply));
+    else
+      caller_ = own(spawn_caller<stop_runs>(
+        sys, own(*spawn_runner(sys, setup<runner_options>(store))),
+        run_work{settings_.work_id, waits, poll_interval, timeout, 0,
+                 settings_.at_most_every},
+        on_reply));
+    if (waits && isatty(STDERR_FILENO) != 0)
+      own(sys.spawn(refresh_display, store, &settings_, &display_));
   }
 
   template <class Handle>
@@ -153,19 +199,30 @@ private:
     return options;
   }
 
-  runner_options runner_setup(const lease_actor& lease,
-                              const backend_actor& store) {
+  /// `Options` is runner_options or leader_options.
+  template <class Options>
+  Options setup(const backend_actor& store) {
     auto plan = command_.plan();
     plan.has_tokens = has_fencing_tokens(source_);
     plan.store = store;
-    plan.on_stopped = [this](int number) {
+    plan.events.on_stopped = [this](int number) {
       loop_.post([this, number] { terminal_.follow_child(number); });
     };
-    runner_options options;
-    options.lease = lease;
-    options.work = run_child(std::move(plan), children_);
+    Options options;
+    options.lease = lease_;
+    options.work = [this, plan](caf::actor_system& sys, assignment job) {
+      return spawn_child_worker(sys, std::move(job), plan, children_);
+    };
     options.grace
       = time_to_stop(settings_.grace, !settings_.stop_command.empty());
+    options.policy = {
+      .reads_wishes_first = true,
+      .waits_for_resume = settings_.waits_for_resume,
+      .waits_out_outages = true,
+      .explains_losses = true,
+      .on_wait = [this](auto&, ec why, auto& x) { display_.on_wait(why, x); },
+      .repeat = [this](auto&, auto& run, bool) { return on_term(run); },
+    };
     return options;
   }
 
@@ -178,8 +235,6 @@ private:
     if (x.kind == event_kind::acquire && x.result.code == ec::none) {
       granted_at_ = steady_clock::now();
       began_us_ = x.tok.expires_us() - settings_.ttl.count();
-    } else if (x.kind == event_kind::release && x.result.code == ec::none) {
-      command_.on_lease_released(x.exit);
     } else if (x.kind == event_kind::lost) {
       command_.on_lease_lost(explain_loss(x, settings_.ttl));
       if (!settings_.on_lost.empty())
@@ -187,7 +242,18 @@ private:
     }
   }
 
-  int on_term(term_report& x) {
+  /// Reports a term. Returns the pause before the next one, if there is one.
+  std::optional<duration> on_term(const run_report& run) {
+    auto x = command_.end_term(run, killed_);
+    if (auto holder = display_.holder_text();
+        holder && x.code == ec::deadline_exceeded && stop_signal_ == 0) {
+      x.code = ec::lease_held;
+      x.detail = *holder;
+    }
+    display_.end();
+    if (settings_.is_lock && x.child && x.prior == exit_mode::none
+        && x.recorded == exit_mode::finished)
+      new_lock_ = run.tok;
     x.stopped = x.stopped || stop_signal_ != 0;
     if (auto began_us = began_us_.exchange(0); x.number != 0) {
       x.began_us = began_us;
@@ -206,10 +272,33 @@ private:
           = process::write_all(report_file_, to_json_line(x, settings_, code)))
         complain(
           fmt::format("cannot write the report: {}", std::strerror(error)));
-    return code;
+    auto repeats = should_repeat(x, settings_);
+    // A stop between two terms ends the program with this code.
+    exit_code_ = repeats && !settings_.once ? exit_code::ok : code;
+    if (!repeats)
+      return std::nullopt;
+    // Only another process can fence us, so this cannot become a busy loop.
+    return x.code == ec::fenced ? duration{0} : poll_interval;
   }
 
   // -- in the main thread -----------------------------------------------------
+
+  /// Deletes the record that `lock` has created, unless it has a state: then
+  /// `run` may use the name as well. Errors do not matter, since the lock may
+  /// have another holder by now.
+  void forget_lock() {
+    caf::scoped_actor self{lease_->home_system()};
+    auto limit = 2 * settings_.store_timeout;
+    auto ignore = [](const caf::error&) {};
+    auto is_empty = false;
+    post(self, read_request{new_lock_})
+      .request(lease_, limit)
+      .receive([&](const prior& found) { is_empty = !found.state; }, ignore);
+    if (is_empty)
+      post(self, forget_request{new_lock_})
+        .request(lease_, limit)
+        .receive([](const confirmation&) {}, ignore);
+  }
 
   void on_signal(int number) {
     if (done_ || number == SIGTTOU)
@@ -240,11 +329,11 @@ private:
     if (stop_signal_ == 0) {
       stop_signal_ = number;
       stopped_at_ = now;
-      post_anon(driver_, slot_stop{stop_mode::drain});
+      post_anon(caller_, stop_mode::drain);
       command_.ask_to_stop(number);
     } else if (now - stopped_at_ >= debounce) {
       killed_ = true;
-      post_anon(driver_, slot_stop{stop_mode::now});
+      post_anon(caller_, stop_mode::now);
     }
   }
 
@@ -272,8 +361,7 @@ private:
     children_.start(std::move(spec), std::move(events));
   }
 
-  void on_end(int code) {
-    exit_code_ = code;
+  void on_end() {
     done_ = true;
     if (running_hooks_ == 0)
       loop_.stop();
@@ -299,7 +387,9 @@ private:
   std::atomic<steady_clock::time_point> granted_at_{};
   steady_clock::time_point stopped_at_;
   int running_hooks_ = 0;
+  /// The last term sets these two; the main thread reads them after the reply.
   int exit_code_ = 0;
+  token new_lock_;
   bool done_ = false;
 
   // These start threads, which use everything above.
@@ -307,7 +397,8 @@ private:
   config_base<caf::id_block::leasehold, caf::id_block::leasehold_app> cfg_;
   std::optional<caf::actor_system> sys_;
   std::vector<caf::actor> actors_;
-  caf::actor driver_;
+  lease_actor lease_;
+  caf::actor caller_;
 };
 
 } // namespace

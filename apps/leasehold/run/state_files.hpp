@@ -25,7 +25,7 @@ public:
   /// errno value, or 0.
   int read(std::optional<std::string>& state);
 
-  /// Of what `read` has found.
+  /// The modification time that `read` found.
   std::chrono::system_clock::time_point written() const {
     return written_;
   }

@@ -104,6 +104,16 @@ int exit_code_of(const term_report& x, int held_exit) {
   return exit_code_of(x.code, x.also);
 }
 
+bool should_repeat(const term_report& x, const run_settings& settings) {
+  if (!settings.is_election || x.stopped)
+    return false;
+  if (!x.child)
+    // It has not led yet: only a loss or an outage is worth waiting out.
+    return x.lost || (x.number == 0 && is_outage(x.code));
+  return !settings.once && x.recorded != exit_mode::retired
+         && (x.lost || process::may_start_later(*x.child));
+}
+
 void print_outcome(const term_report& x, const run_settings& settings,
                    const backend::store_source& source) {
   auto cause = cause_of(x);

@@ -40,7 +40,7 @@ struct term_report {
   /// The lease was lost while the command ran.
   bool lost = false;
 
-  /// A signal that made us give up before there was a command; 0 if none did.
+  /// The signal that ended the wait before the command started; 0 if none did.
   int gave_up = 0;
 
   /// The file of `--state-in` or `--state-out` could not be used.
@@ -58,10 +58,13 @@ struct term_report {
   }
 };
 
-/// What `run` exits with: 79 for a lost lease, 80 or 81 for a wish, else the
-/// command's own code, else why there was none. `held_exit` is for a lease held
+/// The exit code of `run`: 79 for a lost lease, 80 or 81 for a wish, else the
+/// command's own code, else that of the error. `held_exit` is for a lease held
 /// by someone else.
 int exit_code_of(const term_report& x, int held_exit);
+
+/// Whether `lead` stands by again after this term.
+bool should_repeat(const term_report& x, const run_settings& settings);
 
 /// Explains the outcome on standard error, if it needs explaining.
 void print_outcome(const term_report& x, const run_settings& settings,

@@ -4,6 +4,7 @@
 #include "leasehold/identifier.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/quantity.hpp"
+#include "leasehold/text/records.hpp"
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -26,36 +27,44 @@ std::string explain_outage(const std::string& detail) {
   return "the store is unavailable, retrying: " + detail;
 }
 
-wait_display::wait_display(bool quiet)
-  : quiet_(quiet), terminal_(isatty(STDERR_FILENO) != 0) {
+wait_display::wait_display(std::string work_id, bool quiet)
+  : work_id_(std::move(work_id)), quiet_(quiet),
+    terminal_(isatty(STDERR_FILENO) != 0) {
   // nop
 }
 
-void wait_display::begin(const std::string& work_id, const std::string& what) {
+void wait_display::on_wait(ec cause, const std::string& detail) {
   std::lock_guard guard{mtx_};
-  if (!std::exchange(waiting_, true))
+  if (cause_ == ec::none)
     since_ = std::chrono::steady_clock::now();
-  work_id_ = work_id;
-  show(what);
+  text_ = is_outage(cause) ? explain_outage(detail) : detail;
+  cause = is_outage(cause) ? ec::unavailable : cause;
+  if (std::exchange(cause_, cause) != cause || terminal_)
+    show();
 }
 
-bool wait_display::is_live() const {
+bool wait_display::shows_record() const {
   std::lock_guard guard{mtx_};
-  return waiting_ && terminal_ && !quiet_;
+  return cause_ == ec::lease_held && terminal_ && !quiet_;
 }
 
-void wait_display::update(const std::string& what) {
+void wait_display::update(const backend::listing& record) {
   std::lock_guard guard{mtx_};
-  if (waiting_ && terminal_)
-    show(what);
+  if (cause_ != ec::lease_held || record.rows.empty())
+    return;
+  text_ = fmt::format("{} is {}", printable(work_id_),
+                      standing(record.rows.front(), record.now_us));
+  show();
+}
+
+std::optional<std::string> wait_display::holder_text() const {
+  std::lock_guard guard{mtx_};
+  return cause_ == ec::lease_held ? std::optional{text_} : std::nullopt;
 }
 
 void wait_display::end() {
   std::lock_guard guard{mtx_};
-  if (!waiting_)
-    return;
-  waiting_ = false;
-  if (quiet_)
+  if (std::exchange(cause_, ec::none) == ec::none || quiet_)
     return;
   auto took = std::chrono::steady_clock::now() - since_;
   if (terminal_)
@@ -65,13 +74,13 @@ void wait_display::end() {
       fmt::format("waited {} for {}", elapsed(took), printable(work_id_)));
 }
 
-void wait_display::show(const std::string& what) const {
+void wait_display::show() const {
   if (quiet_)
     return;
   if (terminal_)
-    put("\r\x1b[Kleasehold: waiting: " + what);
+    put("\r\x1b[Kleasehold: waiting: " + text_);
   else
-    complain("waiting: " + what);
+    complain("waiting: " + text_);
 }
 
 } // namespace leasehold::app

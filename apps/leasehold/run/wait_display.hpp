@@ -1,41 +1,49 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/backend/store.hpp"
+
 #include <chrono>
 #include <mutex>
+#include <optional>
 #include <string>
 
 namespace leasehold::app {
 
-/// What is said while attempts to reach the store go on.
+/// The text for an outage that is being waited out.
 std::string explain_outage(const std::string& detail);
 
-/// Says on standard error what is waited for: on a terminal one line that
-/// changes, elsewhere a line at the start and one at the end. Thread-safe.
+/// Shows on standard error why the command has not started: on a terminal one
+/// line that changes, elsewhere a line per cause and one at the end.
+/// Thread-safe.
 class wait_display {
 public:
-  explicit wait_display(bool quiet);
+  wait_display(std::string work_id, bool quiet);
 
-  /// Also for another thing, when that is in the way.
-  void begin(const std::string& work_id, const std::string& what);
+  /// See run_policy::on_wait.
+  void on_wait(ec cause, const std::string& detail);
 
-  /// Whether anybody sees it if the line changes.
-  bool is_live() const;
+  /// Whether a terminal shows the line, and the lease's record belongs in it.
+  bool shows_record() const;
 
-  void update(const std::string& what);
+  void update(const backend::listing& record);
 
-  /// Nothing else is written to the terminal before. Harmless if nothing was
-  /// waited for.
+  /// The current text, if the cause is another holder.
+  std::optional<std::string> holder_text() const;
+
+  /// Call it before any other output. Does nothing unless there was a wait.
   void end();
 
 private:
-  void show(const std::string& what) const;
+  void show() const;
 
+  const std::string work_id_;
   const bool quiet_;
   const bool terminal_;
   mutable std::mutex mtx_;
-  bool waiting_ = false;
-  std::string work_id_;
+  /// `none` while nothing is waited for; `unavailable` for any outage.
+  ec cause_ = ec::none;
+  std::string text_;
   std::chrono::steady_clock::time_point since_;
 };
 

@@ -6,6 +6,8 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
+#include <filesystem>
 #include <string>
 #include <string_view>
 
@@ -19,19 +21,61 @@ bool matches(const std::string& name, const std::vector<std::string>& all) {
   });
 }
 
-/// What says nothing of us; those of the user himself are set.
-bool is_for_everybody(std::string_view name) {
+/// Variables that reveal nothing about this process. Those that name the user
+/// are overwritten.
+bool is_harmless(std::string_view name) {
   constexpr std::array<std::string_view, 8> names{
     "PATH", "HOME", "USER", "LOGNAME", "SHELL", "LANG", "TZ", "TERM"};
   return name.starts_with("LC_")
          || std::find(names.begin(), names.end(), name) != names.end();
 }
 
+/// The PATH of a command, with the directory of this program appended, so that
+/// `leasehold checkpoint` works without an installation.
+std::string path_of(const process::child_spec& spec) {
+  auto* inherited = std::getenv("PATH");
+  std::string path = inherited != nullptr ? inherited : "/usr/bin:/bin";
+  for (auto& [name, value] : spec.environment)
+    if (name == "PATH")
+      path = value;
+  static const auto own = [] {
+    std::error_code unknown;
+    return std::filesystem::read_symlink("/proc/self/exe", unknown)
+      .parent_path()
+      .string();
+  }();
+  if (own.empty() || (':' + path + ':').find(':' + own + ':') != path.npos)
+    return path;
+  return path + ':' + own;
+}
+
 } // namespace
+
+void add_lease_variables(process::child_spec& spec, const assignment& job,
+                         bool has_tokens) {
+  auto set = [&spec](const char* name, std::string value) {
+    spec.environment.emplace_back(name, std::move(value));
+  };
+  set("PATH", path_of(spec));
+  // Ours come last: in nested runs the inner lease wins.
+  set("LEASEHOLD_WORK_ID", job.tok.work_id());
+  set("LEASEHOLD_HOLDER_ID", job.tok.holder_id());
+  if (has_tokens)
+    set("LEASEHOLD_TOKEN", std::to_string(job.tok.number()));
+  else
+    spec.removed_environment.emplace_back("LEASEHOLD_TOKEN");
+  set("LEASEHOLD_PRIOR_EXIT", to_string(job.found.exit));
+  set("LEASEHOLD_PRIOR_HOLDER", job.found.holder_id);
+  set("LEASEHOLD_PRIOR_REASON", to_string(job.found.reason));
+  // Only for the stop command, which gets it from the guard.
+  spec.removed_environment.emplace_back("LEASEHOLD_STOP_REASON");
+  // May hold a password.
+  spec.removed_environment.emplace_back("LEASEHOLD_STORE");
+}
 
 void withhold_variables(process::child_spec& spec, const config::command& run) {
   auto& removed = spec.removed_environment;
-  // That of another store than ours is no business of the work either.
+  // Even if it names another store than the pool uses.
   removed.emplace_back("LEASEHOLD_STORE");
   for (auto& name : run.store_variables)
     if (!matches(name, run.passed_variables))
@@ -41,7 +85,7 @@ void withhold_variables(process::child_spec& spec, const config::command& run) {
   for (auto** at = environ; at != nullptr && *at != nullptr; ++at) {
     std::string name{*at};
     name.resize(std::min(name.find('='), name.size()));
-    if (!is_for_everybody(name) && !matches(name, run.passed_variables))
+    if (!is_harmless(name) && !matches(name, run.passed_variables))
       removed.push_back(std::move(name));
   }
 }

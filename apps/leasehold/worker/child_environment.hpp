@@ -3,13 +3,18 @@
 
 #include "leasehold/config/options.hpp"
 #include "leasehold/process/supervisor.hpp"
+#include "leasehold/work.hpp"
 
 namespace leasehold::app {
 
-/// Takes from a child what it does not get of our variables: LEASEHOLD_STORE
-/// and what the settings of the store use, as they may hold passwords, and
-/// under another user all but a few that every program needs. What
-/// `run.pass-environment` names stays.
+/// Sets the LEASEHOLD_ variables that describe the run. Without `has_tokens`
+/// there is no LEASEHOLD_TOKEN.
+void add_lease_variables(process::child_spec& spec, const assignment& job,
+                         bool has_tokens);
+
+/// Removes LEASEHOLD_STORE and the variables that the store's settings use,
+/// since they may hold passwords; for another user, all but a few that every
+/// program needs. Those in `run.pass-environment` stay.
 void withhold_variables(process::child_spec& spec, const config::command& run);
 
 } // namespace leasehold::app

@@ -5,10 +5,10 @@
 
 namespace leasehold::app {
 
-/// Who we are in the store unless somebody says otherwise: host:pid:random.
+/// The default holder ID: host:pid:random.
 std::string default_holder();
 
-/// Who runs this command: user@host.
+/// The operator who runs this command: user@host.
 std::string operator_name();
 
 } // namespace leasehold::app

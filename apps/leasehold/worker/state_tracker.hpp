@@ -21,8 +21,21 @@ public:
     return std::hash<std::string_view>{}(x ? *x : std::string_view{});
   }
 
-  explicit state_tracker(const state& found) : possible_{digest_of(found)} {
+  /// The counters at the start of a read.
+  struct read_ticket {
+    std::uint64_t ended_puts;
+    std::uint64_t requests;
+  };
+
+  explicit state_tracker(const state& found)
+    : found_(digest_of(found)), possible_{found_} {
     // nop
+  }
+
+  /// The command has asked for a put, which may be delayed.
+  void on_request() {
+    ++requests_;
+    request_ = request_status::fresh;
   }
 
   void begin_put() {
@@ -35,38 +48,60 @@ public:
     if (is_confirmed) {
       possible_.clear();
       by_transaction_ = false;
+      has_new_state_ = has_new_state_ || digest != found_;
     }
     possible_.insert(digest);
   }
 
-  /// The argument for `end_read`.
-  std::uint64_t begin_read() const {
-    return ended_puts_;
+  read_ticket begin_read() const {
+    return {ended_puts_, requests_};
   }
 
-  /// Whether a transaction has changed the state. Absent if the read overlapped
-  /// a put, and so proves nothing.
-  std::optional<bool> end_read(std::uint64_t begun, const state& found) {
-    if (begun != puts_)
-      return std::nullopt;
+  /// Whether a transaction has changed the state. A read that overlapped a put
+  /// proves nothing.
+  bool end_read(read_ticket begun, const state& found) {
+    if (begun.ended_puts != puts_)
+      return false;
     auto digest = digest_of(found);
     auto changed = !possible_.contains(digest);
     possible_ = {digest};
-    by_transaction_ = by_transaction_ || changed;
+    if (changed)
+      by_transaction_ = has_new_state_ = true;
+    if (begun.requests == requests_ && request_ == request_status::fresh)
+      request_ = request_status::compared;
+    else if (begun.requests == requests_ && changed)
+      request_ = request_status::superseded;
     return changed;
   }
 
-  /// Whether the latest state that is known came from a transaction.
+  /// Whether the latest known state came from a transaction.
   bool by_transaction() const {
     return by_transaction_;
   }
 
+  /// Whether the run has stored a state other than the one it found.
+  bool has_new_state() const {
+    return has_new_state_;
+  }
+
+  /// Whether a transaction has changed the state after the latest request.
+  bool is_request_superseded() const {
+    return request_ == request_status::superseded;
+  }
+
 private:
-  /// What the state may be, unless a transaction has changed it.
+  /// The first read after a request is the baseline for later ones.
+  enum class request_status : std::uint8_t { fresh, compared, superseded };
+
+  std::size_t found_;
+  /// The digests that the state may have, unless a transaction has changed it.
   std::set<std::size_t> possible_;
+  std::uint64_t requests_ = 0;
   std::uint64_t puts_ = 0;
   std::uint64_t ended_puts_ = 0;
+  request_status request_ = request_status::fresh;
   bool by_transaction_ = false;
+  bool has_new_state_ = false;
 };
 
 } // namespace leasehold::app

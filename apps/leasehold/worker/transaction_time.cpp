@@ -11,7 +11,7 @@ namespace leasehold::app {
 std::optional<duration> transaction_age(const backend::listing& record,
                                         std::int64_t number) {
   constexpr std::string_view key = "stored=";
-  // Of SQLite's clock.
+  // SQLite's clock is the coarsest.
   constexpr duration resolution = std::chrono::milliseconds{1};
   if (record.rows.empty())
     return std::nullopt;

@@ -8,9 +8,9 @@
 
 namespace leasehold::app {
 
-/// How long before `record` was listed, with its history, the run with that
-/// token last stored a state in a transaction. Errs on the short side. Nothing
-/// if it has not, or through a routine that does not note the time.
+/// The time from the last transactional checkpoint of the run with that token
+/// to the listing of `record`, which includes the history; rounded down. Absent
+/// if there was none, or if its SQL routine does not record the time.
 std::optional<duration> transaction_age(const backend::listing& record,
                                         std::int64_t number);
 

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The state machine of a child worker. README.md has its diagram.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+namespace leasehold::app {
+
+enum class worker_phase : std::uint8_t {
+  running,
+  /// The child is being stopped for lack of progress.
+  stalled,
+  /// The child has ended. Its final state is compared with the stored one.
+  checking,
+  /// The same for a child that was cut off: stopped as its window was closing.
+  checking_cut_off,
+  /// After a cut-off: either the window closes or a renewal is confirmed.
+  awaiting_renewal,
+  /// The lease survived the cut-off, so the final state is stored.
+  saving,
+  /// The window is marked as lost; the HOLD's down message is pending.
+  giving_up,
+  /// The quarantine rule is consulted.
+  judging,
+  /// Keeps the lease, with nothing running.
+  quarantined,
+  done,
+};
+
+/// The most severe outside reason to end so far.
+enum class worker_interrupt : std::uint8_t { none, stop, lease_end };
+
+struct worker_state {
+  worker_phase phase = worker_phase::running;
+  worker_interrupt interrupt = worker_interrupt::none;
+
+  bool has_child() const {
+    return phase == worker_phase::running || phase == worker_phase::stalled;
+  }
+
+  friend bool operator==(const worker_state&, const worker_state&) = default;
+};
+
+enum class worker_event : std::uint8_t {
+  // From the SLOT and the HOLD.
+  stop_requested,
+  kill_requested,
+  lease_ended,
+  // About the child.
+  start_failed,
+  progress_overdue,
+  exited,
+  cut_off,
+  // The results of effects.
+  checked,
+  renewed,
+  not_renewed,
+  saved,
+  quarantined,
+  cleared,
+};
+
+enum class worker_effect : std::uint8_t {
+  none,
+  stop_child,
+  kill_child,
+  stop_stalled_child,
+  /// Makes the supervisor look at the window, and stop the child if it is lost.
+  enforce_window,
+  /// These three lead to `checked`; the last two replace the child's result.
+  check,
+  check_as_stalled,
+  check_as_lost,
+  /// These two lead to `renewed` or `not_renewed`.
+  poll_window,
+  poll_window_later,
+  /// Leads to `saved`.
+  save,
+  /// Leads to `lease_ended`.
+  give_up,
+  /// Leads to `quarantined` or `cleared`.
+  judge,
+  /// Sends the result to the SLOT and quits.
+  finish,
+};
+
+struct worker_step {
+  worker_state state;
+  worker_effect effect = worker_effect::none;
+};
+
+/// Absent if `event` is illegal in `state`.
+std::optional<worker_step> next(worker_state state, worker_event event);
+
+} // namespace leasehold::app
