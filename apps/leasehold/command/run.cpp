@@ -9,6 +9,7 @@
 #include "leasehold/store/config_file.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/store/query.hpp"
+#include "leasehold/support/text.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/worker/holder.hpp"
@@ -19,7 +20,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cctype>
 #include <chrono>
 #include <cstring>
 #include <memory>
@@ -86,10 +86,8 @@ private:
 };
 
 /// 0 if there is no such signal.
-int signal_of(std::string text) {
-  std::transform(text.begin(), text.end(), text.begin(), [](unsigned char c) {
-    return static_cast<char>(std::toupper(c));
-  });
+int signal_of(std::string_view word) {
+  auto text = internal::to_upper(word);
   if (text.starts_with("SIG"))
     text.erase(0, 3);
   for (auto number = 1; number < SIGRTMIN; ++number)
@@ -117,8 +115,7 @@ std::string explain_taken_work(const run_words& words) {
        {"--renew", words.renew},
        {"--margin", words.margin}};
   for (auto& [flag, value] : all)
-    if (!value.empty()
-        && std::isdigit(static_cast<unsigned char>(value[0])) == 0)
+    if (!value.empty() && !internal::is_digit(value[0]))
       return fmt::format("{} took {} as its duration; write: leasehold {} {} "
                          "{} 1m -- COMMAND...",
                          flag, printable(value), words.verb, shell_word(value),
@@ -150,9 +147,7 @@ std::string explain_flock_option(const globals& flags) {
 /// `--retired-exit 10 11` was a way to give several.
 void take_more_codes(run_words& words) {
   auto is_code = [](const std::string& text) {
-    return !text.empty() && text.size() <= 3
-           && text.find_first_not_of("0123456789") == std::string::npos
-           && std::stoi(text) <= 255;
+    return text.size() <= 3 && internal::parse_number<std::uint8_t>(text);
   };
   if (words.settings.retired_codes.empty()
       || !std::all_of(words.stray.begin(), words.stray.end(), is_code))
@@ -343,7 +338,6 @@ run_words& add_shared_options(CLI::App& cmd, globals& flags, chosen& run,
                               const char* name, const char* description) {
   auto words = std::make_shared<run_words>();
   words->verb = cmd.get_name();
-  cmd.group("Work");
   cmd.add_option(name, words->settings.work_id, description);
   cmd.add_option("command", words->stray,
                  "After --: the command and its arguments, passed unchanged");

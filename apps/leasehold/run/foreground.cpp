@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/run/foreground.hpp"
 
+#include "leasehold/process/signals.hpp"
+
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -65,9 +67,7 @@ void foreground::follow_child(int number) {
 void foreground::suspend(int number) {
   auto group = group_.load();
   take_back();
-  sigset_t one;
-  sigemptyset(&one);
-  sigaddset(&one, number);
+  auto one = signal_set({number});
   std::signal(number, SIG_DFL);
   // To the whole process group, as the terminal would have sent it. The kernel
   // ignores it in an orphaned group.

@@ -2,7 +2,6 @@
 #include "leasehold/run/state_files.hpp"
 
 #include "leasehold/identifier.hpp"
-#include "leasehold/process/checkpoint/checkpoint_client.hpp"
 #include "leasehold/process/descriptor.hpp"
 
 #include <fcntl.h>
@@ -62,7 +61,7 @@ int state_out_file::read(std::optional<std::string>& state) {
   written_ = std::chrono::system_clock::from_time_t(info.st_mtim.tv_sec)
              + std::chrono::microseconds{info.st_mtim.tv_nsec / 1000};
   std::string bytes;
-  if (process::read_state(fd.get(), default_max_state_bytes, bytes)
+  if (process::read_all(fd.get(), default_max_state_bytes, bytes)
       == process::read_result::failed)
     return errno;
   if (!bytes.empty())

@@ -4,6 +4,7 @@
 #include "leasehold/process/guard/guard_loop.hpp"
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/slot.hpp"
+#include "leasehold/support/text.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/worker.hpp"
 #include "leasehold/worker/child_environment.hpp"
@@ -31,10 +32,6 @@ constexpr auto renewal_poll = 100ms;
 
 // Progress is for people, and costs a statement.
 constexpr auto progress_interval = 1s;
-
-bool contains(const std::vector<int>& codes, int code) {
-  return std::find(codes.begin(), codes.end(), code) != codes.end();
-}
 
 process::child_reply refusal_of(const caf::error& err) {
   process::child_reply refusal;
@@ -506,7 +503,8 @@ work_result result_of(const process::child_exit& how,
     return {ec::work_threw, "some of its processes may still be running", {}};
   if (how.how == kind::exited && how.code == 0)
     return succeeded();
-  if (how.how == kind::exited && contains(rules.retired_codes, how.code))
+  if (how.how == kind::exited
+      && internal::is_one_of(how.code, rules.retired_codes))
     return retired();
   auto text = how.detail;
   if (how.how == kind::exited)
@@ -518,7 +516,8 @@ work_result result_of(const process::child_exit& how,
     return {ec::cancelled, text + " after it was asked to stop", {}};
   if (how.killed)
     return {ec::cancelled, text + " by leasehold", {}};
-  if (how.how == kind::exited && contains(rules.permanent_codes, how.code))
+  if (how.how == kind::exited
+      && internal::is_one_of(how.code, rules.permanent_codes))
     return failed_for_good(std::move(text));
   return failed(std::move(text));
 }

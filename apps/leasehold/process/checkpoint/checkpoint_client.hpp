@@ -9,10 +9,6 @@
 
 namespace leasehold::process {
 
-inline read_result read_state(int fd, std::size_t limit, std::string& into) {
-  return read_all(fd, limit, into);
-}
-
 /// The child's side of the checkpoint socket. Blocks; every call opens a
 /// connection of its own, takes at most `timeout`, and reports all failures in
 /// its result. May be used by several threads.
