@@ -119,11 +119,11 @@ bool contains(const std::string& text, const std::string& part) {
 BOOST_FIXTURE_TEST_SUITE(pool_board_suite, pool_fixture)
 
 BOOST_AUTO_TEST_CASE(a_unit_goes_through_its_phases) {
-  BOOST_TEST((unit().phase == unit_phase::acquiring));
+  BOOST_TEST((unit().phase == shown_phase::acquiring));
   events.on_acquire("w", {}, {}, failure(ec::lease_held));
-  BOOST_TEST((unit().phase == unit_phase::elsewhere));
+  BOOST_TEST((unit().phase == shown_phase::elsewhere));
   grant(first);
-  BOOST_TEST((unit().phase == unit_phase::running));
+  BOOST_TEST((unit().phase == shown_phase::running));
   BOOST_TEST(unit().number == 1);
   BOOST_TEST(unit().prior_holder == "b");
   BOOST_TEST(unit().state_bytes.value() == 5u);
@@ -134,10 +134,10 @@ BOOST_AUTO_TEST_CASE(a_unit_goes_through_its_phases) {
   events.on_release(first, exit_mode::abandoned, {});
   events.on_slot_released(first, exit_mode::abandoned);
   events.on_slot_backoff("w", first, ec::work_failed, "it broke", 1s);
-  BOOST_TEST((unit().phase == unit_phase::backoff));
+  BOOST_TEST((unit().phase == shown_phase::backoff));
   BOOST_TEST(unit().number == 0);
   BOOST_TEST(unit().problem == "it broke");
-  BOOST_TEST((unit(1).phase == unit_phase::acquiring));
+  BOOST_TEST((unit(1).phase == shown_phase::acquiring));
 }
 
 BOOST_AUTO_TEST_CASE(what_the_store_gave_to_others_is_not_held) {
@@ -162,7 +162,7 @@ BOOST_AUTO_TEST_CASE(an_answer_to_an_older_token_changes_nothing) {
   events.on_lost(first, {});
   events.on_release(first, exit_mode::finished, {});
   BOOST_TEST(unit().number == 2);
-  BOOST_TEST((unit().phase == unit_phase::running));
+  BOOST_TEST((unit().phase == shown_phase::running));
 }
 
 BOOST_AUTO_TEST_CASE(a_lease_that_could_not_be_released_is_still_held) {
@@ -177,7 +177,7 @@ BOOST_AUTO_TEST_CASE(units_that_stay_keep_what_is_known_of_them) {
   grant(first);
   watch.set_work("p", {"new", "w"});
   BOOST_TEST(unit(0).work_id == "new");
-  BOOST_TEST((unit(1).phase == unit_phase::running));
+  BOOST_TEST((unit(1).phase == shown_phase::running));
   // Of one that left.
   events.on_acquire("x", {}, {}, failure(ec::lease_held));
   BOOST_TEST(watch.status().pools.at(0).units.size() == 2u);
@@ -201,7 +201,7 @@ BOOST_AUTO_TEST_CASE(a_loss_that_a_checkpoint_found_first_stops_the_unit) {
   loss_report loss;
   loss.cause = ec::fenced;
   events.on_lost(first, loss);
-  BOOST_TEST((unit().phase == unit_phase::stopping));
+  BOOST_TEST((unit().phase == shown_phase::stopping));
   BOOST_TEST(unit().problem == to_string(ec::fenced));
 }
 
@@ -220,7 +220,7 @@ BOOST_AUTO_TEST_CASE(a_failed_release_is_reported_wherever_its_unit_went) {
   events.on_release(first, exit_mode::finished,
                     {.code = ec::unavailable, .detail = "no store"});
   events.on_elsewhere("w");
-  BOOST_TEST((unit().phase == unit_phase::elsewhere));
+  BOOST_TEST((unit().phase == shown_phase::elsewhere));
   BOOST_TEST(unit().number == 0);
   watch.remove_pool("p");
   BOOST_TEST_REQUIRE(held().size() == 1u);
@@ -454,7 +454,7 @@ BOOST_AUTO_TEST_CASE(a_page_escapes_all_that_others_may_choose) {
   unit.work_id = unit.problem = unit.prior_holder = evil;
   pool_status pool{evil, 0, 10s, {}};
   for (std::size_t i = 0; i < unit_phase_names.size(); ++i) {
-    unit.phase = static_cast<unit_phase>(i);
+    unit.phase = static_cast<shown_phase>(i);
     pool.units.push_back(unit);
   }
   x.pools.push_back(pool);

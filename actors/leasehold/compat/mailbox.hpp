@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What goes into the mailbox of an actor without CAF's functions for sending.
+// Direct access to the mailbox of an actor.
 #pragma once
 
 #include "leasehold/compat/gate.hpp"

@@ -16,7 +16,7 @@ namespace leasehold::fleet {
 namespace unit_events = internal::unit_events;
 using internal::unit_phase;
 
-/// What a pool has learned about a unit since its last permit.
+/// The latest news of a unit since its last permit.
 enum class sighting : std::uint8_t {
   none,
   /// It was released during the attempt.

@@ -201,7 +201,7 @@ using any = std::variant<queue, bar, park, withdraw, follow, permit, interrupt,
 
 } // namespace unit_events
 
-/// What a step makes the SLOT do. Besides, it reports each new phase to its
+/// The action of the SLOT after a step. It also reports each new phase to its
 /// POOL, and quits when the unit has ended.
 enum class unit_effect : std::uint8_t {
   none,

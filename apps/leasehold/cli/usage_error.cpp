@@ -43,7 +43,7 @@ struct synonym {
   std::array<std::string_view, 4> typed;
 };
 
-// What other tools call our commands.
+// The names of our commands in other tools.
 constexpr synonym synonyms[] = {
   {"", "list", {"ls", "ps", "get", "leases"}},
   {"", "watch", {"tail", "monitor", "follow"}},

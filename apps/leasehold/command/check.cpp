@@ -89,7 +89,7 @@ public:
                        counts_.at(worst) > most_named ? " / ..." : "");
   }
 
-  /// What plugins call performance data.
+  /// The performance data of a Nagios plugin.
   std::string figures() const {
     auto limit = [](duration x) {
       return x.count() == 0 ? "" : fmt::format("{}", to_seconds(x));

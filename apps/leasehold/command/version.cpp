@@ -2,6 +2,7 @@
 #include "leasehold/backend/open.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/sql/details.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/output.hpp"
 
@@ -13,13 +14,6 @@ namespace leasehold::app {
 
 /// Defined by cmake/LeaseholdCommit.cmake; empty outside a git checkout.
 extern const char* const built_commit;
-
-namespace {
-
-/// The format version of the tables that `schema apply` creates.
-constexpr auto store_format = "3";
-
-} // namespace
 
 void add_version(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand(
@@ -34,9 +28,9 @@ void add_version(CLI::App& app, globals& flags, chosen& run) {
       document[name] = version;
     // Scripts read the lines above by position, and all values as strings.
     if (wants_document(flags))
-      document["store_format"] = store_format;
+      document["store_format"] = internal::current_format;
     else
-      document["store"] = fmt::format("format {}", store_format);
+      document["store"] = fmt::format("format {}", internal::current_format);
     if (*built_commit != '\0')
       document["commit"] = built_commit;
     if (wants_document(flags)) {

@@ -28,17 +28,17 @@ struct phase_style {
 // Each colour comes with a symbol.
 phase_style style_of(const unit_status& x) {
   switch (x.phase) {
-    case unit_phase::running:
+    case shown_phase::running:
       return {"good", "●", 2};
-    case unit_phase::backoff:
-    case unit_phase::stopping:
+    case shown_phase::backoff:
+    case shown_phase::stopping:
       return {"warn", "▲", 1};
-    case unit_phase::dead:
-    case unit_phase::quarantined:
+    case shown_phase::dead:
+    case shown_phase::quarantined:
       return {"bad", "✗", 0};
-    case unit_phase::paused:
+    case shown_phase::paused:
       return {"warn", "‖", 3};
-    case unit_phase::retired:
+    case shown_phase::retired:
       return {"soft", "✓", 4};
     default:
       return {"soft", "○", 3};
@@ -76,7 +76,7 @@ html size_cell(const unit_status& x) {
 
 html remark_cell(const unit_status& x, steady_time now) {
   switch (x.phase) {
-    case unit_phase::running:
+    case shown_phase::running:
       if (x.prior_holder.empty())
         return markup("<span class=soft>first run</span>");
       return markup("{}{} <span class=soft>({})</span>",
@@ -84,7 +84,7 @@ html remark_cell(const unit_status& x, steady_time now) {
                       ? markup("<span class=warn>▲</span> ")
                       : "",
                     x.prior_holder, to_string(x.prior_exit));
-    case unit_phase::backoff:
+    case shown_phase::backoff:
       return markup("{}; {}{}",
                     x.again_at > now ? "again in " + span_of(x.again_at - now)
                                      : std::string{"waiting for its turn"},
@@ -92,11 +92,11 @@ html remark_cell(const unit_status& x, steady_time now) {
                     x.failures_in_a_row > 1
                       ? markup(" ({} times in a row)", x.failures_in_a_row)
                       : "");
-    case unit_phase::quarantined:
+    case shown_phase::quarantined:
       return markup("{} ({} times in a row)", x.problem, x.failures_in_a_row);
-    case unit_phase::stopping:
-    case unit_phase::paused:
-    case unit_phase::dead:
+    case shown_phase::stopping:
+    case shown_phase::paused:
+    case shown_phase::dead:
       return x.problem;
     default:
       return no_value();
@@ -133,8 +133,8 @@ html figure(std::string_view name, std::string_view value,
 
 void add_pool(html& to, const pool_status& pool, steady_time now) {
   auto counts = count(pool);
-  auto failing = counts.in(unit_phase::backoff) + counts.in(unit_phase::dead)
-                 + counts.in(unit_phase::quarantined);
+  auto failing = counts.in(shown_phase::backoff) + counts.in(shown_phase::dead)
+                 + counts.in(shown_phase::quarantined);
   auto held = pool.max_held == 0
                 ? std::to_string(counts.held)
                 : fmt::format("{} of {}", counts.held, pool.max_held);
@@ -144,7 +144,7 @@ void add_pool(html& to, const pool_status& pool, steady_time now) {
     pool.name, format_duration(pool.ttl),
     figure("units", std::to_string(pool.units.size())),
     figure("held here", held),
-    figure("held elsewhere", std::to_string(counts.in(unit_phase::elsewhere))),
+    figure("held elsewhere", std::to_string(counts.in(shown_phase::elsewhere))),
     failing == 0 ? figure("failing", "0", "good")
                  : figure("failing", "▲ " + std::to_string(failing), "warn"));
   to += markup(

@@ -29,7 +29,7 @@ json to_json(const unit_status& x, steady_time now) {
   result["problem"] = text_or_null(x.problem);
   result["failures_in_a_row"] = x.failures_in_a_row;
   result["again_in_seconds"]
-    = x.phase == unit_phase::backoff
+    = x.phase == shown_phase::backoff
         ? json(std::max(to_seconds(x.again_at - now), 0.0))
         : json(nullptr);
   return result;

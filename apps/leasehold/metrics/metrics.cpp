@@ -86,7 +86,7 @@ void add_single(families& to, std::string name, std::string help, double value,
 double oldest_checkpoint(const pool_status& pool, steady_time now) {
   double result = 0;
   for (auto& unit : pool.units)
-    if (unit.phase == unit_phase::running)
+    if (unit.phase == shown_phase::running)
       result = std::max(result,
                         to_seconds(now - unit.stored_at.value_or(unit.since)));
   return result;
@@ -104,9 +104,10 @@ void add_pools(families& to, const process_status& now) {
     "Longest time that any running unit has gone without a checkpoint.");
   for (auto& pool : now.pools) {
     auto counts = count(pool);
-    add(wanted,
-        static_cast<double>(pool.units.size() - counts.in(unit_phase::retired)),
-        {{"pool", pool.name}});
+    add(
+      wanted,
+      static_cast<double>(pool.units.size() - counts.in(shown_phase::retired)),
+      {{"pool", pool.name}});
     add(held, static_cast<double>(counts.held), {{"pool", pool.name}});
     for (std::size_t i = 0; i < counts.phases.size(); ++i)
       add(

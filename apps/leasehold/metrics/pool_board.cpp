@@ -11,13 +11,13 @@ using std::chrono::steady_clock;
 
 namespace {
 
-void enter_phase(unit_status& unit, unit_phase phase) {
+void enter_phase(unit_status& unit, shown_phase phase) {
   unit.phase = phase;
   unit.since = steady_clock::now();
 }
 
 /// Keeps `since` if the unit is in that phase already.
-void keep_phase(unit_status& unit, unit_phase phase) {
+void keep_phase(unit_status& unit, shown_phase phase) {
   if (unit.phase != phase)
     enter_phase(unit, phase);
 }
@@ -79,11 +79,11 @@ void pool_board::update(unit_status& unit, const event_view& x) const {
   switch (x.kind) {
     case event_kind::acquire:
       if (code == ec::lease_held || code == ec::not_due)
-        keep_phase(unit, code == ec::not_due ? unit_phase::idle
-                                             : unit_phase::elsewhere);
+        keep_phase(unit, code == ec::not_due ? shown_phase::idle
+                                             : shown_phase::elsewhere);
       return;
     case event_kind::fleet_elsewhere:
-      return keep_phase(unit, unit_phase::elsewhere);
+      return keep_phase(unit, shown_phase::elsewhere);
     case event_kind::checkpoint:
       if (code == ec::none && is_held(x.tok)) {
         unit.stored_at = steady_clock::now();
@@ -95,8 +95,8 @@ void pool_board::update(unit_status& unit, const event_view& x) const {
       if (held_.number_of(x.work_id) != 0)
         return;
       unit.problem = to_string(code);
-      if (unit.phase == unit_phase::running)
-        enter_phase(unit, unit_phase::stopping);
+      if (unit.phase == shown_phase::running)
+        enter_phase(unit, shown_phase::stopping);
       return;
     case event_kind::slot_acquired:
       if (!is_held(x.tok))
@@ -107,27 +107,27 @@ void pool_board::update(unit_status& unit, const event_view& x) const {
         unit.state_bytes = x.found.state->size();
       unit.prior_exit = x.found.exit;
       unit.prior_holder = x.found.holder_id;
-      return enter_phase(unit, unit_phase::running);
+      return enter_phase(unit, shown_phase::running);
     case event_kind::slot_lost:
-      return enter_phase(unit, unit_phase::acquiring);
+      return enter_phase(unit, shown_phase::acquiring);
     case event_kind::slot_backoff:
       unit.problem = problem_of(x.result);
       // Without a token it was the store's failure.
       if (!x.tok.empty() && !internal::is_loss(code))
         ++unit.failures_in_a_row;
       unit.again_at = steady_clock::now() + x.span;
-      return keep_phase(unit, unit_phase::backoff);
+      return keep_phase(unit, shown_phase::backoff);
     case event_kind::slot_released:
       if (x.exit == exit_mode::finished || x.exit == exit_mode::retired) {
         unit.failures_in_a_row = 0;
         unit.problem.clear();
       }
-      return enter_phase(unit, unit_phase::idle);
+      return enter_phase(unit, shown_phase::idle);
     case event_kind::slot_retired:
-      return enter_phase(unit, unit_phase::retired);
+      return enter_phase(unit, shown_phase::retired);
     case event_kind::slot_dead:
       unit.problem = problem_of(x.result);
-      return enter_phase(unit, unit_phase::dead);
+      return enter_phase(unit, shown_phase::dead);
     default:
       return;
   }
@@ -140,7 +140,7 @@ void pool_board::note_quarantine(const token& tok, std::uint32_t failures,
   if (pos == units_.end() || !is_held(tok))
     return;
   auto& unit = pos->second;
-  enter_phase(unit, unit_phase::quarantined);
+  enter_phase(unit, shown_phase::quarantined);
   unit.problem = detail;
   unit.failures_in_a_row = failures;
 }

@@ -64,11 +64,11 @@ void mark_paused(process_status& x) {
     for (auto& unit : pool.units) {
       auto* wish = pause_of(x.view, unit.work_id);
       if (wish == nullptr || unit.number != 0
-          || unit.phase == unit_phase::stopping
-          || unit.phase == unit_phase::retired
-          || unit.phase == unit_phase::dead)
+          || unit.phase == shown_phase::stopping
+          || unit.phase == shown_phase::retired
+          || unit.phase == shown_phase::dead)
         continue;
-      unit.phase = unit_phase::paused;
+      unit.phase = shown_phase::paused;
       unit.problem = wish_note(x.view, unit.work_id);
       unit.since = std::max<steady_time>(
         unit.since, x.now

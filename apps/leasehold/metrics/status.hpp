@@ -28,7 +28,9 @@ inline duration wall_time() {
     std::chrono::system_clock::now().time_since_epoch());
 }
 
-enum class unit_phase : std::uint8_t {
+/// The phase of a unit on pages and in metrics, as derived from events. Its
+/// names are part of the JSON; slot/unit_state.hpp has the actors' own phases.
+enum class shown_phase : std::uint8_t {
   /// Waits for its turn, or for an answer of the store.
   acquiring,
   /// Held by somebody else.
@@ -52,14 +54,14 @@ inline constexpr std::array<std::string_view, 10> unit_phase_names{
   "acquiring", "elsewhere", "idle", "running",     "backoff",
   "stopping",  "retired",   "dead", "quarantined", "paused"};
 
-inline std::string_view name_of(unit_phase x) {
+inline std::string_view name_of(shown_phase x) {
   return unit_phase_names.at(static_cast<std::size_t>(x));
 }
 
 /// One unit of work of a pool.
 struct unit_status {
   std::string work_id;
-  unit_phase phase = unit_phase::acquiring;
+  shown_phase phase = shown_phase::acquiring;
   /// Of the lease that this process holds; 0 if it holds none.
   std::int64_t number = 0;
   /// Of the lease that this process holds.
@@ -124,7 +126,7 @@ struct pool_counts {
   /// By this process.
   std::size_t held = 0;
 
-  std::size_t in(unit_phase x) const {
+  std::size_t in(shown_phase x) const {
     return phases.at(static_cast<std::size_t>(x));
   }
 };

@@ -292,7 +292,7 @@ running_pools::dead_units(const std::string& pool) const {
   for (auto& each : context_.watch.status().pools)
     if (each.name == pool)
       for (auto& unit : each.units)
-        if (unit.phase == unit_phase::dead)
+        if (unit.phase == shown_phase::dead)
           result.push_back(unit.work_id);
   return result;
 }

@@ -15,11 +15,11 @@ std::string number_or_dash(std::int64_t x) {
 
 bool runs_or_has_problem(const unit_status& x) {
   switch (x.phase) {
-    case unit_phase::running:
-    case unit_phase::backoff:
-    case unit_phase::stopping:
-    case unit_phase::dead:
-    case unit_phase::quarantined:
+    case shown_phase::running:
+    case shown_phase::backoff:
+    case shown_phase::stopping:
+    case shown_phase::dead:
+    case shown_phase::quarantined:
       return true;
     default:
       return false;
@@ -60,19 +60,19 @@ void write_status(const process_status& x, logger& log) {
               {{"wish", to_string(wish.kind)}, {"detail", wish_text(wish)}});
   for (auto& pool : x.pools) {
     auto counts = count(pool);
-    auto in = [&counts](unit_phase phase) {
+    auto in = [&counts](shown_phase phase) {
       return std::to_string(counts.in(phase));
     };
     log.write(log_level::info, "status",
               {{"pool", pool.name},
                {"units", std::to_string(pool.units.size())},
                {"held", std::to_string(counts.held)},
-               {"elsewhere", in(unit_phase::elsewhere)},
-               {"backoff", in(unit_phase::backoff)},
-               {"retired", in(unit_phase::retired)},
-               {"dead", in(unit_phase::dead)},
-               {"quarantined", in(unit_phase::quarantined)},
-               {"paused", in(unit_phase::paused)}});
+               {"elsewhere", in(shown_phase::elsewhere)},
+               {"backoff", in(shown_phase::backoff)},
+               {"retired", in(shown_phase::retired)},
+               {"dead", in(shown_phase::dead)},
+               {"quarantined", in(shown_phase::quarantined)},
+               {"paused", in(shown_phase::paused)}});
     for (auto& unit : pool.units)
       if (runs_or_has_problem(unit))
         write_unit(pool, unit, x.now, log);

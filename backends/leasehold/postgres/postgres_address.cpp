@@ -15,8 +15,8 @@ namespace leasehold::internal {
 
 namespace {
 
-/// What the session has set since it began, and decides which table a name
-/// means and who may use it; as the value of libpq's `options`.
+/// The settings of the session that affect name lookup and privileges, as the
+/// value of libpq's `options`.
 std::string own_settings(soci::session& sql, std::string_view login) {
   std::string role;
   std::string path;

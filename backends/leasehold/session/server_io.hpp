@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the connections to all servers share.
+// Input, output and errors for the connections to all servers.
 #pragma once
 
 #include "leasehold/session/store_call.hpp"

@@ -16,6 +16,9 @@
 
 namespace leasehold::internal {
 
+/// The format version of the tables that `schema apply` creates.
+inline constexpr std::string_view current_format = "3";
+
 std::vector<expected_column> detail_columns(dialect kind);
 
 std::vector<expected_column> history_columns(dialect kind);

@@ -63,16 +63,15 @@ constexpr char quote_of(dialect kind) noexcept {
 /// Whether `text` will do as the name of a table or column.
 bool is_sql_name(std::string_view text);
 
-/// What is wrong with a table name, or an empty string. Sets `out` if it is
-/// good.
+/// The problem with a table name, or an empty string. Sets `out` if it is good.
 std::string parse_table_name(std::string_view text, dialect kind,
                              table_name& out);
 
-/// What makes the tables, to be pasted. Nobody sees passwords, so a URL with
-/// one is not repeated.
+/// The command that creates the tables, ready to paste. It leaves out a URL
+/// that has a password.
 std::string apply_command(const std::string& url);
 
-/// What to do about a table of that name that is somebody else's.
+/// The advice for a table of that name that belongs to another program.
 std::string foreign_table(const table_name& table);
 
 /// Of a row that somebody else wrote without a column that says who has it, or

@@ -61,7 +61,8 @@ std::string_view bare(std::string_view text) {
 
 /// The path of a file with its home folder, as a shell would put it there.
 std::string tidy_path(std::string_view text) {
-  // What hides that a path is absolute, or would be a part of its folder.
+  // Stray characters would hide that a path is absolute, or join its folder
+  // name.
   auto path = bare(text.substr(0, text.find('?')));
   auto is_hidden
     = !path.empty() && path[0] != text[0]
@@ -97,7 +98,7 @@ std::string_view without_key(std::string_view text) {
   return rest;
 }
 
-/// What text around a path leaves at its end, where no name has it.
+/// Strips the punctuation that pasting leaves at the end of a path.
 std::string_view without_stray_end(std::string_view path) {
   constexpr std::array<std::string_view, 20> strays{
     "\\n", "\\r", "\\t", "\\",     "%0A",    "%0a",   "%0D",

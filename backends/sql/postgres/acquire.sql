@@ -2,6 +2,9 @@
 -- Generated from ../templates/postgres/acquire.sql.in; see ../README.md.
 --
 -- PostgreSQL: acquiring leases. A ttl is in microseconds here.
+-- `acquire` is the general statement, and `retake` is tried first where the rows
+-- are likely to exist. `many` takes arrays, for a batch. `extended` is for
+-- acquires with a contact or a due rule.
 
 -- acquire
 -- Grants each lease that is free. `answer` is 0 for a repeated grant, 1 for a

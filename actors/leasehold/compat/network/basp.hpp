@@ -26,9 +26,9 @@ struct packet {
   std::size_t bytes = 0;
 };
 
-/// CAF's protocol engine behind a gate. The engine trusts its input, so the
-/// gate passes only the messages of `backend_actor`, addressed to the one actor
-/// of this connection. Not thread-safe.
+/// CAF's protocol engine behind a filter. The engine trusts its input, so the
+/// filter passes only the messages of `backend_actor`, addressed to the one
+/// actor of this connection. Not thread-safe.
 class basp_session {
 public:
   /// Starts what all sessions share. The first session does so otherwise.
@@ -65,7 +65,7 @@ private:
 
   side side_;
   std::size_t max_message_bytes_;
-  /// What is left of a message that is being discarded.
+  /// The remaining bytes of a message that is being discarded.
   std::size_t skipping_ = 0;
   /// A server has none until the client has introduced itself.
   std::unique_ptr<engine> engine_;

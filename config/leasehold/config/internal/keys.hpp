@@ -37,7 +37,7 @@ struct key_advice {
   std::string intended;
 };
 
-/// What to tell the author of an unknown key.
+/// The advice for an unknown key.
 key_advice advise_on_key(const std::string& group, const std::string& typed);
 
 /// The parts of a file that the caller needs; see `load_part`.
