@@ -1,4 +1,4 @@
-# What leasehold is built on, for its own build and for find_package(leasehold).
+# The dependencies of leasehold, for its own build and for find_package(leasehold).
 #
 #   leasehold_find(MISSING TARGET...)
 #
@@ -8,19 +8,19 @@
 set(_leasehold_modules "${CMAKE_CURRENT_LIST_DIR}")
 include("${_leasehold_modules}/LeaseholdDebian.cmake")
 
-# TARGET, and the arguments of find_package.
+# Calls find_package with the further arguments, if TARGET is the one to find.
 macro(_leasehold_dependency target)
   if(_leasehold_wanted STREQUAL "${target}" AND NOT TARGET ${target})
     find_package(${ARGN})
     if(NOT TARGET ${target})
       leasehold_debian_packages(_leasehold_packages ${target})
-      list(APPEND _leasehold_lacks ${_leasehold_packages})
+      list(APPEND _leasehold_missing_packages ${_leasehold_packages})
     endif()
   endif()
 endmacro()
 
 macro(leasehold_find missing)
-  set(_leasehold_lacks)
+  set(_leasehold_missing_packages)
   set(_leasehold_soci
     SOCI 4.0 QUIET OPTIONAL_COMPONENTS mysql postgresql sqlite3)
   set(_leasehold_path "${CMAKE_MODULE_PATH}")
@@ -47,6 +47,6 @@ macro(leasehold_find missing)
     _leasehold_dependency(yaml-cpp yaml-cpp QUIET)
   endforeach()
   set(CMAKE_MODULE_PATH "${_leasehold_path}")
-  list(APPEND ${missing} ${_leasehold_lacks})
+  list(APPEND ${missing} ${_leasehold_missing_packages})
   list(REMOVE_DUPLICATES ${missing})
 endmacro()

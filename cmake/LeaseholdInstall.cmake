@@ -66,7 +66,7 @@ endfunction()
 function(leasehold_install_component name kind suffix)
   leasehold_libraries_of(libraries ${name} "${suffix}")
   leasehold_install_if_built(${libraries})
-  # Beside a static library no link, so that -lNAME keeps meaning that one.
+  # A second, shared library gets no .so symlink, so -lNAME links the static one.
   set(link NAMELINK_COMPONENT development)
   if(suffix)
     set(link NAMELINK_SKIP)
@@ -121,7 +121,7 @@ write_basic_package_version_file(leaseholdConfigVersion.cmake
   COMPATIBILITY SameMajorVersion)
 
 leasehold_install_if_built(leasehold_backends)
-# Debian ships no CMake packages with targets for these: our users need ours.
+# The find modules stand in for CMake packages that Debian does not ship.
 install(FILES
   "${PROJECT_BINARY_DIR}/leaseholdConfig.cmake"
   "${PROJECT_BINARY_DIR}/leaseholdConfigVersion.cmake"

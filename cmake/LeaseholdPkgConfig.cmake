@@ -1,7 +1,7 @@
-# Writes leasehold-COMPONENT.pc from what a component links.
+# Writes leasehold-COMPONENT.pc from a component's dependencies.
 
-# Appends the flags of imported targets, and of what they link, to `cflags` and
-# `libs`.
+# Appends the flags of imported targets, and of their dependencies, to `cflags`
+# and `libs`.
 function(leasehold_add_flags)
   foreach(item IN LISTS ARGN)
     if(item STREQUAL "Threads::Threads")
@@ -33,7 +33,7 @@ function(leasehold_add_flags)
   set(libs ${libs} PARENT_SCOPE)
 endfunction()
 
-# Sets `requires` to our own among the targets, and the flags of the others.
+# Sets `requires` to leasehold's components, and adds the flags of other targets.
 macro(leasehold_split_links)
   set(requires ${ARGN})
   set(others ${ARGN})
@@ -43,7 +43,7 @@ macro(leasehold_split_links)
   leasehold_add_flags(${others})
 endmacro()
 
-# `kind` is static or shared. Sets `files` to what was written.
+# `kind` is static or shared. Sets `files` to the paths of the .pc files.
 function(leasehold_write_pkg_config files name kind)
   foreach(property TYPE leasehold_about leasehold_is_store leasehold_public
           leasehold_private)

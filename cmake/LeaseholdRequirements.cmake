@@ -1,5 +1,5 @@
-# Decides which stores are built, and finds what this build cannot do without.
-# One message names all that is missing.
+# Decides which stores are built, and finds the required dependencies.
+# One error message names all missing packages.
 
 set(required CAF::core date::date-tz SOCI::core Threads::Threads)
 set(advice "")

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Two ways to see what happens. An observer hears of each lease operation of
+// Two ways to observe leases. An observer is called for each lease operation of
 // this client, for logs and metrics. The history in the store tells any process
 // how the last runs ended.
 #include "leasehold/blocking.hpp"

@@ -14,7 +14,7 @@ namespace {
 constexpr std::array steps{"add column", "fill column", "add index"};
 
 work_result migrate(work_context& job, bool disk_is_full) {
-  // Retired work can be acquired again, so it is for the work to look.
+  // Retired work can be acquired again, so the work must check for that.
   if (job.found().exit == leasehold::exit_mode::retired) {
     std::cout << " skipped;";
     return retired();

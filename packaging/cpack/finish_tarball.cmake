@@ -1,6 +1,6 @@
 # Run by cpack on the files of the tarball.
 set(root "${CPACK_TEMPORARY_DIRECTORY}")
-# The units name the place of the program, which a tarball cannot know.
+# The systemd units need the program's absolute path, which a tarball lacks.
 file(REMOVE_RECURSE "${root}/lib/systemd")
 file(COPY "${CPACK_LEASEHOLD_SOURCE}/LICENSE"
   "${CPACK_LEASEHOLD_SOURCE}/README.md" "${CPACK_LEASEHOLD_SOURCE}/docs"

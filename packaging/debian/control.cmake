@@ -35,7 +35,7 @@ set(CPACK_DEBIAN_PROGRAM_PACKAGE_DEPENDS "${runtime_packages}")
 if(CPACK_LEASEHOLD_SHARED)
   string(APPEND CPACK_DEBIAN_PROGRAM_PACKAGE_DEPENDS ", ${same_library}")
 endif()
-# dpkg-shlibdeps does not see these.
+# dpkg-shlibdeps does not see libraries that are loaded on demand.
 foreach(file IN LISTS CPACK_LEASEHOLD_ON_DEMAND)
   cmake_path(GET file FILENAME name)
   execute_process(COMMAND dpkg-query --search "*/${name}"

@@ -69,6 +69,6 @@ foreach(file IN LISTS files)
   replace_in("${file}" " -Wl,-rpath,[$]{libdir}" "")
 endforeach()
 
-# Whatever the umask and the checkout were.
+# Permissions must not depend on the umask or the checkout.
 execute_process(COMMAND chmod -R u+w,go-w,a+rX "${stage}"
   COMMAND_ERROR_IS_FATAL ANY)

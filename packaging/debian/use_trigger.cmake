@@ -1,5 +1,5 @@
-# Run by cpack on the finished packages. It has given that of the libraries
-# scripts that call ldconfig, where Debian's policy wants a trigger.
+# Run by cpack on the finished packages. In the library package, replaces cpack's
+# ldconfig scripts with the trigger that Debian's policy requires.
 set(package ${CPACK_PACKAGE_FILES})
 list(FILTER package INCLUDE REGEX "/libleasehold[0-9][^/]*$")
 set(files "${CPACK_TOPLEVEL_DIRECTORY}/library")

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the look at the window costs a worker: the same class handles a full
-// mailbox with and without a gate, by turns.
+// The cost of a worker's window check: the same class handles a full mailbox,
+// alternately with and without a gate.
 #include "leasehold/backend/memory.hpp"
 #include "leasehold/leasehold.hpp"
 

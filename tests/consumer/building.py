@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Installs leasehold, and builds and runs what its users write."""
+"""Installs leasehold, and builds and runs projects that use it."""
 
 import os
 import re

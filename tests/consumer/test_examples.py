@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Each installed example builds alone, and prints what it says."""
+"""Each installed example builds alone, and prints its expected.txt."""
 
 import sys
 from concurrent.futures import ThreadPoolExecutor

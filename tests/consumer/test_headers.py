@@ -57,7 +57,7 @@ class Headers(BuildTest):
             self.assertIn(name.split("<")[0], guide)
 
     def test_they_cost_little_more_than_what_they_build_on(self):
-        # Memory of the compiler: it goes with time, but not with the load.
+        # The compiler's memory tracks compile time, whatever the load is.
         def cost(header):
             report = self.compile(f"#include <{header}>\n", "g++",
                                   "-fsyntax-only", "-ftime-report")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Each way to link leasehold works, and brings only what was asked for."""
+"""Each way to link leasehold works, and brings only the chosen components."""
 
 from building import (BUILD, PROJECT, QUICKSTART_LINES, ROOT, SOVERSION,
                       VERSION, BuildTest, attempt, cached, copy_sources,

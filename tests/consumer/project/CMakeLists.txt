@@ -1,4 +1,4 @@
-# What a user writes. Configured by the tests, not by the build of leasehold.
+# A user's project. Configured by the tests, not by the build of leasehold.
 cmake_minimum_required(VERSION 3.25)
 project(consumer CXX)
 
@@ -15,7 +15,7 @@ elseif(GIT_URL)
   FetchContent_MakeAvailable(leasehold)
 elseif(QUICKSTART)
   find_package(leasehold 0.1 REQUIRED COMPONENTS actors ${STORE})
-  # Debian has no CMake package for it, so this relies on ours.
+  # Debian has no CMake package for it, so this uses leasehold's find module.
   find_package(CAF 0.17.6 REQUIRED COMPONENTS core)
   find_package(CAF REQUIRED COMPONENTS io)
   find_package(leasehold REQUIRED COMPONENTS actors)
@@ -26,7 +26,7 @@ if(NOT before STREQUAL "${CMAKE_MODULE_PATH}/${CMAKE_BUILD_TYPE}")
   message(FATAL_ERROR "leasehold has changed a setting of this project")
 endif()
 
-# Which store there is, is for those to say who link this.
+# The targets that link these objects choose the store.
 add_library(objects OBJECT try_store.cpp)
 set_target_properties(objects PROPERTIES POSITION_INDEPENDENT_CODE ON)
 target_link_libraries(objects PRIVATE leasehold::stores)
