@@ -18,7 +18,6 @@ extern const char* const built_commit;
 void add_version(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd = app.add_subcommand(
     "version", "Show the version, store format and libraries");
-  cmd->group("Set up");
   cmd->footer("Example:\n  leasehold version -o json");
   set_action(*cmd, run, [&flags] {
     nlohmann::ordered_json document;
