@@ -70,6 +70,7 @@ leasehold_add_component(actors
     internal/hold=renewal/hold
     internal/inspectors=protocol/inspectors
     internal/messages=protocol/private_messages
+    internal/overruns=renewal/overruns
     internal/renewal=renewal/renewal
     internal/router=backend/router
     internal/run_end=protocol/run_end

@@ -26,6 +26,9 @@ struct model {
   bool is_renewed = false;
   bool is_giving_up = false;
   bool is_finished = false;
+  /// A stop has overtaken a delayed poll, which still comes.
+  bool has_stale_poll = false;
+  bool has_delayed_poll = false;
 
   bool is_interrupted() const {
     return was_asked || has_lease_ended;
@@ -39,10 +42,19 @@ struct model {
       result.push_back(event::lease_ended);
     if (has_child && !is_stalled && !is_interrupted())
       result.push_back(event::progress_overdue);
+    if (has_stale_poll && is_renewed)
+      result.insert(result.end(), {event::renewed, event::not_renewed});
     return result;
   }
 
   void on_event(event x) {
+    if (x == event::renewed || x == event::not_renewed) {
+      has_delayed_poll = false;
+      if (is_renewed) {
+        has_stale_poll = false;
+        return;
+      }
+    }
     if (x == event::stop_requested || x == event::kill_requested)
       was_asked = true;
     else if (x == event::lease_ended)
@@ -77,6 +89,8 @@ struct model {
         BOOST_TEST_REQUIRE((is_lost && !has_lease_ended));
         BOOST_TEST_REQUIRE((x == effect::poll_window || !was_asked));
         pending = {event::renewed, event::not_renewed};
+        has_stale_poll = has_stale_poll || has_delayed_poll;
+        has_delayed_poll = x == effect::poll_window_later;
         break;
       case effect::save:
         BOOST_TEST_REQUIRE(is_renewed);

@@ -46,8 +46,10 @@ void slot::conclude() {
   if (state_.phase == unit_phase::returning
       && x.plan.release != exit_mode::none)
     x.plan.release = unused_exit(x.held.found.exit);
-  // Work that retires is complete, whatever it was asked.
-  if (x.result->reason == release_reason::none && x.result->code != ec::retire)
+  // Work that retires is complete, whatever it was asked. Work that names its
+  // exit also names the reason.
+  if (x.result->reason == release_reason::none && x.result->code != ec::retire
+      && x.result->exit == exit_mode::none)
     x.result->reason = x.control->stop_reason();
   // Never renew after the work has ended; and a renewal in flight is ignored.
   post(this, stop_request{x.held.tok}).send(options_->lease);
@@ -108,7 +110,7 @@ run_note slot::note() const {
   auto result = run_->result->note;
   if (result.detail.empty() && run_->plan.result != ec::none)
     result.detail = run_->detail;
-  if (!run_->interruption.empty())
+  if (!run_->interruption.empty() && run_->result->exit == exit_mode::none)
     result.reason = run_->interruption;
   if (single_) {
     result.period = single_->call.at_most_every;

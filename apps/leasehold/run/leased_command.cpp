@@ -179,9 +179,11 @@ term_report leased_command::end_term(const run_report& run,
     x.lost = is_loss;
     return x;
   }
-  // The supervisor stops a command shortly before its window closes.
-  auto was_cut_off
-    = (x.child->stop_requested || x.child->killed) && !killed_by_user;
+  // The supervisor stops a command shortly before its window closes. A lock
+  // that a wish has stopped is not lost, even if its release fails.
+  auto was_stopped = x.child->stop_requested || x.child->killed;
+  auto was_cut_off = !killed_by_user
+                     && (settings_.is_lock ? x.child->is_cut_off : was_stopped);
   x.lost = x.code != ec::none && !x.obeyed_wish()
            && (x.lost || was_cut_off || is_loss || x.code == ec::lease_expired);
   // After a fence, the RUNNER names the new holder.

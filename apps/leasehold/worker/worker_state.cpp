@@ -23,6 +23,10 @@ std::optional<worker_step> next(worker_state state, worker_event event) {
   }
   if (is_stop)
     state.interrupt = std::max(state.interrupt, worker_interrupt::stop);
+  // A stop polls at once, and may overtake the timer of an earlier poll.
+  if ((event == renewed || event == not_renewed)
+      && (now == phase::saving || now == phase::giving_up))
+    return go(now);
   auto is_interrupted = state.interrupt != worker_interrupt::none;
   switch (now) {
     case phase::running:

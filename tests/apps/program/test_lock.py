@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Scripts that know flock: `leasehold lock`."""
 
+import contextlib
+import sqlite3
 import subprocess
 
 import worlds
@@ -81,6 +83,34 @@ class Lock(RunTest):
         self.assertEqual(self.world.run("lock", "w", "--", "true").code, 0)
         self.assertEqual(self.world.pool(config).await_end(), 0)
         self.assertEqual(self.world.read("runs"), b"\n")
+
+
+class PausedLock(RunTest):
+    stores = ("sqlite",)
+
+    def pause(self, script, *options):
+        process = self.start(
+            "w", *options, "--", "sh", "-c",
+            f'cd "$OUT"; {script}; echo >up; sleep 999 & wait', verb="lock",
+            stdin=subprocess.PIPE)
+        self.await_file("up")
+        self.world.run("pause", "w", "--stop", "--wait", "1ms")
+        return process
+
+    def test_stays_a_lock_in_the_history(self):
+        self.end_of(self.pause("echo 1 | leasehold checkpoint put"))
+        self.assertIn("it served as a lock",
+                      self.world.run("history", "w").out)
+
+    def test_is_not_lost_because_its_release_fails(self):
+        process = self.pause('trap "echo >asked; read x; exit 3" TERM',
+                             "--timeout", "1s", "--ttl", "10m")
+        self.await_file("asked")
+        with contextlib.closing(sqlite3.connect(
+                self.world.path("leases.db"), timeout=60)) as db:
+            db.execute("begin immediate")
+            got = self.end_of(process, 30)
+        self.assertEqual(got.code, 3, got.err)
 
 
 class TableOfLocks(worlds.ProgramTest):
