@@ -1,3 +1,6 @@
+# Builds the tests with the label `unit`: no network, no processes, no real time.
+add_custom_target(unit-tests)
+
 # leasehold_add_test(actors SOURCES ... LINK ... LABELS unit)
 #
 # One executable; CTest gets one entry per Boost.Test suite it contains. WRAPPER
@@ -15,6 +18,9 @@ function(leasehold_add_test name)
     target_link_libraries(${target} PRIVATE caf_for_tsan)
   endif()
   target_compile_features(${target} PRIVATE cxx_std_20)
+  if("unit" IN_LIST arg_LABELS)
+    add_dependencies(unit-tests ${target})
+  endif()
   # Suites are found in the sources, so that a new one cannot be forgotten.
   set(suites)
   foreach(source IN LISTS arg_SOURCES)

@@ -73,7 +73,3 @@ if(TARGET leasehold AND NOT LEASEHOLD_SANITIZE)
       TIMEOUT 900 SKIP_RETURN_CODE 77)
   endforeach()
 endif()
-
-# What the label `unit` runs: no network, no processes, no real time.
-add_custom_target(unit-tests DEPENDS actors_test backends_test checker_test
-  config_test fleet_test)

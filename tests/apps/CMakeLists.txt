@@ -33,8 +33,11 @@ leasehold_add_test(changes
 
 leasehold_add_test(worker_state
   SOURCES worker_state_test.cpp
-  LINK leasehold_app
+          "${PROJECT_SOURCE_DIR}/apps/leasehold/worker/worker_state.cpp"
+  # Without the whole program, which would have to be built with sanitizers.
+  LINK leasehold::backends
   LABELS unit)
+target_include_directories(worker_state_test PRIVATE "${PROJECT_SOURCE_DIR}/apps")
 
 # The program as its users run it: in Python, on each store.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
