@@ -237,7 +237,7 @@ void slot::on_grace_over() {
 }
 
 void slot::settle(ec result) {
-  auto ended = std::move(run_);
+  auto ended = std::exchange(run_, nullptr);
   if (state_.phase == unit_phase::returning) {
     // As if there had been no grant: nobody worked with it.
     on_refusal(fail(ended->result->code, ended->result->detail));

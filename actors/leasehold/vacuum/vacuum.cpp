@@ -95,7 +95,7 @@ private:
     sweep_request request;
     request.query = {options_.retention, options_.include_expired};
     request.not_after = limit_for(this, options_.store, options_.timeout);
-    post(this, std::move(request))
+    post(this, request)
       .request(options_.store, options_.timeout + answer_slack)
       .then(settle, [settle](const caf::error& err) {
         backend::sweep_result none;

@@ -408,7 +408,7 @@ mysql_reply mysql_connection::run(std::string_view sql,
 mysql_reply mysql_connection::upload(std::string_view bytes,
                                      limit_clock::time_point end) {
   constexpr std::string_view sql = "set @lh_state = ?";
-  constexpr std::size_t piece = 512 * 1024;
+  constexpr std::size_t piece = std::size_t{512} * 1024;
   wait_end = end;
   std::unique_ptr<MYSQL_STMT, decltype(&mysql_stmt_close)> stmt{
     mysql_stmt_init(conn()), mysql_stmt_close};

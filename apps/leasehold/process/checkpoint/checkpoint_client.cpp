@@ -24,7 +24,7 @@ namespace {
 using steady = std::chrono::steady_clock;
 
 // Far above any state that a store takes, so no runner sends more.
-constexpr std::size_t max_reply_bytes = 1024u * 1024 * 1024;
+constexpr std::size_t max_reply_bytes = std::size_t{1024} * 1024 * 1024;
 
 // A runner recreates a socket that was removed from /tmp, usually within 1 s.
 constexpr auto socket_return_timeout = 3s;
