@@ -173,10 +173,11 @@ class Demo:
         say()
         say(f"The task: count the words in {len(self.files)} text files "
             f"({lines} lines) in {self.texts}.")
-        say("Two processes, node-a and node-b, share the work. Only the "
-            "holder of a file's")
-        say("lease works on that file, and it stores a checkpoint every "
-            "ten lines.")
+        say("Two processes, node-a and node-b, share the work. A lease gives "
+            "one of them")
+        say("a file for a limited time. Every ten lines its holder stores a "
+            "checkpoint:")
+        say("the line that it has reached, and the words up to there.")
         say()
         say("1. node-a starts and takes its limit of files, then node-b starts.")
         a = Node(self, "node-a")

@@ -11,28 +11,32 @@
 
 namespace leasehold {
 
-#if !LEASEHOLD_CAF_017
 namespace detail {
+
+#if LEASEHOLD_CAF_017
+using passive_base = caf::monitorable_actor;
+#else
+using passive_base = caf::abstract_actor;
 
 /// The passive actor for which this thread is sending down messages.
 extern thread_local const caf::abstract_actor* ending_actor;
+#endif
 
 } // namespace detail
-#endif
 
 /// Base of an actor that exists to be monitored: it ends by an exit message,
 /// whatever the reason, and may answer one kind of request. It is a tenth of
 /// the size of an event-based actor, because it has no mailbox and is never
 /// scheduled: a message is handled in the thread of its sender. So `answer`
 /// must be safe to call from any thread.
-#if LEASEHOLD_CAF_017
 template <class Question, class Answer>
-class passive_actor : public caf::monitorable_actor {
+class passive_actor : public detail::passive_base {
 public:
-  explicit passive_actor(caf::actor_config& cfg) : caf::monitorable_actor(cfg) {
+  explicit passive_actor(caf::actor_config& cfg) : detail::passive_base(cfg) {
     // nop
   }
 
+#if LEASEHOLD_CAF_017
   void enqueue(caf::mailbox_element_ptr what,
                caf::execution_unit* host) override {
     if (what->content().template match_elements<caf::exit_msg>()) {
@@ -57,31 +61,7 @@ public:
       cleanup(caf::exit_reason::unreachable, nullptr);
     caf::monitorable_actor::on_destroy();
   }
-
-  /// Whether it has more than one monitor or attached function. CAF does not
-  /// reveal whether a monitor is still alive.
-  bool has_many_monitors() {
-    return locked(
-      [this] { return attachables_head_ && attachables_head_->next; });
-  }
-
-protected:
-  virtual Answer answer() const = 0;
-
-  /// Calls `fn` under the mutex of this actor.
-  template <class F>
-  auto locked(F fn) {
-    return exclusive_critical_section(fn);
-  }
-};
 #else
-template <class Question, class Answer>
-class passive_actor : public caf::abstract_actor {
-public:
-  explicit passive_actor(caf::actor_config& cfg) : caf::abstract_actor(cfg) {
-    // nop
-  }
-
   bool enqueue(caf::mailbox_element_ptr what, caf::scheduler* host) override {
     if (what->payload.match_elements<caf::exit_msg>()) {
       auto reason = what->payload.get_as<caf::exit_msg>(0).reason;
@@ -108,6 +88,7 @@ public:
   void setup_metrics() {
     // CAF calls it on every actor that it makes.
   }
+#endif
 
   /// Whether it has more than one monitor or attached function. CAF does not
   /// reveal whether a monitor is still alive.
@@ -125,12 +106,13 @@ protected:
     return exclusive_critical_section(fn);
   }
 
+#if !LEASEHOLD_CAF_017
 private:
   void force_close_mailbox() override {
     // There is none.
   }
-};
 #endif
+};
 
 /// Creates a passive actor. The system does not wait for it at shutdown.
 template <class Impl, class Handle, class... Ts>

@@ -76,6 +76,7 @@ public:
     });
   }
 
+  // For an actor whose constructor threw, which therefore never ends.
   ~on_own_thread() override {
     slot_->close();
   }

@@ -126,7 +126,7 @@ std::string_view work_id_problem(std::string_view id) noexcept {
 std::string record_id(const wish& x) {
   // The subject itself might not fit into a work ID.
   return std::string{wish_prefix} + to_string(x.kind) + '/'
-         + internal::hex_digits(digest_of(x.subject));
+         + internal::hex_digits(internal::digest_of(x.subject));
 }
 
 std::string encode(member x) {

@@ -33,7 +33,7 @@ fleet_screen::fleet_screen(const access_rules& rules) : rules_(rules) {
   std::string all;
   for (auto& prefix : rules.visible_parts(""))
     all.append(prefix).append(1, '\0');
-  group_ = internal::hex_digits(fleet::digest_of(all));
+  group_ = internal::hex_digits(internal::digest_of(all));
 }
 
 std::string fleet_screen::admit(backend::operation& op) const {

@@ -6,7 +6,10 @@
 namespace leasehold::fleet {
 
 void dispatcher::open(unit& x) {
-  x = {.id = x.id, .index = x.index, .state = {}, .digest = digest_of(*x.id)};
+  x = {.id = x.id,
+       .index = x.index,
+       .state = {},
+       .digest = internal::digest_of(*x.id)};
 }
 
 internal::unit_effect dispatcher::step(unit& x, const unit_events::any& event) {

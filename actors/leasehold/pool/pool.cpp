@@ -356,7 +356,7 @@ private:
 
   void on_sleep(const slot_sleeps& x) {
     follow(x.index, {unit_phase::resting});
-    if (stopping_ || !slots_[x.index].leaving.empty())
+    if (stopping_ || permits_.units[x.index].state.stop)
       return;
     if (agent_ && !agent_->on_sleep(x)) {
       hand_out_permits();

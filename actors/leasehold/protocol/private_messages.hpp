@@ -120,4 +120,8 @@ inline run_report failed_run(ec code, std::string detail, ec also = ec::none) {
   return {token{}, code, also, std::move(detail)};
 }
 
+inline run_report stopped_before_start() {
+  return failed_run(ec::cancelled, "it was stopped before it began");
+}
+
 } // namespace leasehold::internal

@@ -15,8 +15,9 @@ const char* hold::name() const {
   return "leasehold.hold";
 }
 
-bool hold::is_watched() {
-  return has_many_monitors();
+bool hold::is_watched(const hold_actor& whom) {
+  auto* ours = object_of<hold>(whom);
+  return ours == nullptr || ours->has_many_monitors();
 }
 
 std::shared_ptr<std::atomic<bool>> hold::new_busy_flag(const hold_actor& whom) {

@@ -18,7 +18,8 @@ public:
   const char* name() const override;
 
   /// Whether anything besides its LEASE monitors it or is attached to it.
-  bool is_watched();
+  /// True for an actor of another class, whose monitors are unknown.
+  static bool is_watched(const hold_actor& whom);
 
   /// For a worker under this lease, to set while it runs a handler.
   static std::shared_ptr<std::atomic<bool>>

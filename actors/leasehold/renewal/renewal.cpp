@@ -358,7 +358,7 @@ bool renewal::is_abandoned() const {
     const keep& x = item.second.held;
     // Handles before monitors: a user may monitor, then drop the handle.
     return x.window.use_count() > ours || references_to(x.hold) > ours
-           || object_of<hold>(x.hold)->is_watched();
+           || hold::is_watched(x.hold);
   };
   // Any message from or to the LEASE counts as a reference, so entries_ is up
   // to date if ours is the only one.

@@ -217,8 +217,7 @@ private:
   /// Attempts, waits or gives up, by the last read of the wishes.
   void decide(call& x) {
     if (x.is_stopped)
-      return end_run(
-        x, failed_run(ec::cancelled, "it was stopped before it began"));
+      return end_run(x, stopped_before_start());
     if (policy_.reads_wishes_first && is_outage(last_read_.code))
       return on_report(x, last_read_);
     auto veto = fleet::veto_of(obstacle_to(x), x.request.work_id);

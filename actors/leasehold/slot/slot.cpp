@@ -290,13 +290,11 @@ void slot::perform(unit_effect effect, const run_report& cause,
            slot_asks{index_, run_->held.tok.number(), run_->held.due_ignored})
         .send(admission_);
       return;
-    case unit_effect::return_grant:
-      run_->result = {cause.code, cause.detail, {}, release_reason::unused};
-      if (cause.code == ec::none) {
-        run_->result->code = ec::cancelled;
-        run_->result->detail = "it was stopped before it began";
-      }
+    case unit_effect::return_grant: {
+      auto why = cause.code == ec::none ? stopped_before_start() : cause;
+      run_->result = {why.code, why.detail, {}, release_reason::unused};
       return conclude();
+    }
     case unit_effect::start_worker:
       return start_worker();
     case unit_effect::interrupt_worker:

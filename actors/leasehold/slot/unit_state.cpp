@@ -215,11 +215,11 @@ private:
   }
 };
 
-constexpr std::array<const char*, std::variant_size_v<unit_events::any>>
-  unit_event_names{
-    "queue",     "bar",    "park",    "withdraw",   "follow",      "permit",
-    "interrupt", "recall", "granted", "refused",    "start",       "give_back",
-    "yield",     "stop",   "lost",    "grace_over", "worker_down", "released"};
+constexpr std::array unit_event_names{
+  "queue",     "bar",    "park",    "withdraw",   "follow",      "permit",
+  "interrupt", "recall", "granted", "refused",    "start",       "give_back",
+  "yield",     "stop",   "lost",    "grace_over", "worker_down", "released"};
+static_assert(unit_event_names.size() == std::variant_size_v<unit_events::any>);
 
 constexpr enum_names<12> unit_phases{
   "unit_phase",

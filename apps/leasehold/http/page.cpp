@@ -211,8 +211,8 @@ std::string make_page(const process_status& x) {
     add_pool(body, pool, x.now);
   add_elections(body, x);
   html newest_first;
-  for (auto& line : x.events)
-    newest_first = markup("{}\n{}", line, newest_first);
+  for (auto line = x.events.rbegin(); line != x.events.rend(); ++line)
+    newest_first += markup("{}\n", *line);
   add_lines(body, "Recent events", newest_first);
   return make_document(x, {.title = x.holder_id, .body = std::move(body)});
 }

@@ -225,7 +225,7 @@ schedule::schedule(std::string_view cron, std::string_view zone) {
     meaning += set.to_string();
   meaning += x->either_day ? '|' : '&';
   // 52 bits, which every store keeps exactly.
-  x->id = static_cast<std::int64_t>(digest_of(meaning) >> 12) | 1;
+  x->id = static_cast<std::int64_t>(internal::digest_of(meaning) >> 12) | 1;
   rules_ = std::move(x);
 }
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
-namespace leasehold::fleet {
+namespace leasehold::internal {
 
 /// FNV-1a with a final mix, so that digests can be summed. Stored in records,
 /// so it must never change.
@@ -16,4 +16,4 @@ constexpr std::uint64_t digest_of(std::string_view text) noexcept {
   return x ^ (x >> 31);
 }
 
-} // namespace leasehold::fleet
+} // namespace leasehold::internal
