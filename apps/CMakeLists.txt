@@ -3,6 +3,7 @@ leasehold_sources(sources leasehold/process)
 list(FILTER sources EXCLUDE REGEX "guard_main|service_end")
 add_library(leasehold_process STATIC ${sources})
 leasehold_unity(leasehold_process)
+leasehold_shared_unit(process leasehold/process)
 target_include_directories(leasehold_process PUBLIC
   "${CMAKE_CURRENT_SOURCE_DIR}")
 target_link_libraries(leasehold_process
@@ -28,6 +29,12 @@ leasehold_sources(sources leasehold)
 list(FILTER sources EXCLUDE REGEX "^leasehold/(process/|main.cpp)")
 add_library(leasehold_app STATIC ${sources})
 leasehold_unity(leasehold_app)
+# The first unit instantiates the templates of CLI11, the second those of CAF.
+leasehold_shared_unit(commands leasehold/cli leasehold/command
+  leasehold/config_text leasehold/overview leasehold/store leasehold/text
+  leasehold/top)
+leasehold_shared_unit(service leasehold/bench leasehold/http leasehold/log
+  leasehold/metrics leasehold/pool leasehold/run leasehold/worker)
 target_compile_definitions(leasehold_app PUBLIC
   LEASEHOLD_VERSION="${PROJECT_VERSION}" LEASEHOLD_BUILT_ON_CAF="${CAF_VERSION}")
 target_link_libraries(leasehold_app

@@ -24,6 +24,15 @@ function(leasehold_unity target)
     UNITY_BUILD ${LEASEHOLD_UNITY} UNITY_BUILD_MODE GROUP)
 endfunction()
 
+# leasehold_shared_unit(NAME FOLDER...)
+#
+# After leasehold_unity: makes one translation unit of several folders, with
+# their subfolders, that instantiate the same templates.
+function(leasehold_shared_unit name)
+  leasehold_sources(sources ${ARGN})
+  set_source_files_properties(${sources} PROPERTIES UNITY_GROUP ${name}_all)
+endfunction()
+
 # One library that users can link.
 #
 #   leasehold_add_component(actors

@@ -9,3 +9,4 @@ leasehold_add_component(config
   SOURCES ${sources}
   PUBLIC leasehold::backends
   PRIVATE leasehold::schedule leasehold::sql yaml-cpp)
+leasehold_shared_unit(config leasehold)

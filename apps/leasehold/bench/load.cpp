@@ -23,7 +23,7 @@ using std::chrono::duration_cast;
 using std::chrono::steady_clock;
 
 // Longer than any measurement takes to begin.
-constexpr duration ttl = 1min;
+constexpr duration bench_ttl = 1min;
 
 double cpu_seconds() {
   rusage use{};
@@ -355,7 +355,7 @@ public:
                  options.sessions, host.unit)) {
     lease_options terms;
     terms.holder_id = holder_id;
-    terms.ttl = ttl;
+    terms.ttl = bench_ttl;
     auto made = spawn_lease(host.sys, store_, terms);
     if (!made)
       throw std::runtime_error("cannot start: " + render(made.error()));

@@ -35,7 +35,7 @@ using process::read_result;
 constexpr duration default_put_timeout = std::chrono::seconds{30};
 
 // More than any pool takes.
-constexpr std::size_t largest_state = 512u * 1024 * 1024;
+constexpr std::size_t max_input_bytes = 512u * 1024 * 1024;
 
 /// Fails with the runner's error, if it has replied with one.
 checkpoint_result require_reply(checkpoint_result got) {
@@ -112,7 +112,7 @@ int put(const checkpoint_client& runner, bool may_be_empty,
   auto found = require_reply(runner.window());
   // A runner that was started before an upgrade does not say it.
   auto limit
-    = found.max_state_bytes > 0 ? found.max_state_bytes : largest_state;
+    = found.max_state_bytes > 0 ? found.max_state_bytes : max_input_bytes;
   require_reply(
     runner.put_with_retry(read_input(limit, may_be_empty, &runner), progress));
   return exit_code::ok;
@@ -188,7 +188,7 @@ int put_stored(const globals& flags, const put_options& options) {
   auto found = find_lease(flags, options.work_id);
   check_put(flags, found, options);
   backend::operation op;
-  op.state = read_input(largest_state, options.may_be_empty);
+  op.state = read_input(max_input_bytes, options.may_be_empty);
   op.kind = backend::op_kind::checkpoint;
   // A time in the past: the state changes, and the expiry stays as it is.
   op.ttl = -max_duration;

@@ -16,7 +16,7 @@ namespace leasehold::app {
 
 namespace {
 
-using kind = process::child_exit::kind;
+using exit_kind = process::child_exit::kind;
 
 /// The `cause` in the report.
 std::string cause_of(const term_report& x) {
@@ -30,9 +30,9 @@ std::string cause_of(const term_report& x) {
     return "state_file";
   if (x.child)
     switch (x.child->how) {
-      case kind::not_started:
+      case exit_kind::not_started:
         return "not_started";
-      case kind::signalled:
+      case exit_kind::signalled:
         return "signalled";
       default:
         return x.child->code == 0 && x.code != ec::none ? "store" : "exited";
@@ -45,10 +45,11 @@ std::string cause_of(const term_report& x) {
 std::string loss_message(const term_report& x, const process::child_exit& end,
                          const std::string& work) {
   // A loss that came after the work must not look as if it had cut it short.
-  auto effect = end.stop_requested || end.killed || end.how == kind::not_started
-                  ? "the command was stopped"
-                  : fmt::format("the command had already exited with {}",
-                                process::shell_exit_code(end));
+  auto effect
+    = end.stop_requested || end.killed || end.how == exit_kind::not_started
+        ? "the command was stopped"
+        : fmt::format("the command had already exited with {}",
+                      process::shell_exit_code(end));
   auto why = x.detail.empty() ? std::string{explain(x.code)} : x.detail;
   if (x.recorded != exit_mode::none)
     return fmt::format("the lease on {} (token {}) was about to expire: {}; "
@@ -155,9 +156,9 @@ std::string to_json_line(const term_report& x, const run_settings& settings,
   line["exit_code"] = exit_code;
   line["child_exit_code"] = nullptr;
   line["child_signal"] = nullptr;
-  if (x.child && x.child->how == kind::exited)
+  if (x.child && x.child->how == exit_kind::exited)
     line["child_exit_code"] = x.child->code;
-  if (x.child && x.child->how == kind::signalled)
+  if (x.child && x.child->how == exit_kind::signalled)
     line["child_signal"] = x.child->code;
   line["prior_exit"] = to_string(x.prior);
   line["prior_holder"] = x.prior_holder;
