@@ -13,9 +13,11 @@ leasehold_add_component(actors
     leasehold/compat/gate.hpp
     leasehold/compat/inspection.hpp
     leasehold/compat/messaging.hpp
+    leasehold/compat/parcel.hpp
     leasehold/compat/passive_actor.hpp
     leasehold/compat/threads.hpp
     leasehold/compat/version.hpp
+    leasehold/entities.hpp
     leasehold/errors.hpp
     leasehold/event_sender.hpp
     leasehold/event_stream.hpp
@@ -37,6 +39,7 @@ leasehold_add_component(actors
     leasehold/lock_view.hpp
     leasehold/messages.hpp
     leasehold/open_lease.hpp
+    leasehold/peers.hpp
     leasehold/pool.hpp
     leasehold/pool_main.hpp
     leasehold/retry.hpp
@@ -51,6 +54,7 @@ leasehold_add_component(actors
     leasehold/backend/router.hpp
     leasehold/backend/store_requests.hpp
     leasehold/protocol/alarms.hpp
+    leasehold/protocol/entity_messages.hpp
     leasehold/protocol/inspectors.hpp
     leasehold/protocol/private_messages.hpp
     leasehold/protocol/run_end.hpp

@@ -7,6 +7,7 @@
 #include "leasehold/identifier.hpp"
 #include "leasehold/lease_terms.hpp"
 #include "leasehold/observer.hpp"
+#include "leasehold/peers.hpp"
 #include "leasehold/random.hpp"
 #include "leasehold/retry.hpp"
 
@@ -30,14 +31,14 @@ struct lease_options {
 
   /// Taken off the lease window to allow for clocks that run at different
   /// rates. Absent means ttl / 100 + 10 ms, but never more than ttl / 4.
-  std::optional<duration> margin;
+  std::optional<duration> margin{};
 
   /// Below what is left of a window an early warning goes to the observer.
   /// Absent means half of what a renewal in time leaves, (ttl - margin -
   /// renew) / 2; zero means none.
-  std::optional<duration> warn_below;
+  std::optional<duration> warn_below{};
 
-  retry_policy retry;
+  retry_policy retry{};
 
   /// Longest wait for one answer of the store. Should be well below ttl. This
   /// and the interval are cut to 100 years, so that "for ever" is a value.
@@ -46,14 +47,14 @@ struct lease_options {
   std::size_t max_state_bytes = default_max_state_bytes;
 
   /// May be null.
-  lease_observer_ptr observer;
+  lease_observer_ptr observer{};
 
   /// What windows are judged by; tests bring their own. Must outlive every
   /// actor and window made with it.
   const window_clock* clock = &system_window_clock();
 
   /// Null means the system's.
-  random_source_ptr random;
+  random_source_ptr random{};
 
   /// Where this holder can be reached, for example a URL. Published with each
   /// lease while it is held: see find_holder. At most 512 bytes.
@@ -67,6 +68,11 @@ struct lease_options {
   /// delay them. Turn it off only where no actor ever blocks. In virtual time
   /// it has no effect.
   bool own_threads = true;
+
+  /// The way to the entities and singletons of other processes; null in a
+  /// program of one process. If they listen, `contact` is their address: set it
+  /// only where others must use another.
+  peers_ptr peers{};
 };
 
 /// config_invalid with its own code (ttl_invalid, holder_invalid), or no error.

@@ -9,6 +9,7 @@
 // Programs without actors include blocking.hpp or lock.hpp instead.
 #pragma once
 
+#include "leasehold/entities.hpp"
 #include "leasehold/fleet_actor.hpp"
 #include "leasehold/leader.hpp"
 #include "leasehold/lease_system.hpp"

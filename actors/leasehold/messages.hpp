@@ -491,6 +491,25 @@ using fleet_actor
                 caf::result<fleet::resume_report>(fleet::resume_request),
                 caf::result<fleet::handover_report>(fleet::handover_request)>;
 
+// -- REGION -------------------------------------------------------------------
+
+/// Gives up the shards of this process, and ends the REGION. Unless `how` is
+/// `now`, each entity first answers the request that it is handling.
+struct stop_entities {
+  stop_mode how = stop_mode::stop;
+};
+
+/// The leases of the shards and entities are released.
+struct entities_stopped {};
+
+/// The entities of one type, as one process sees them: see entities.hpp. An
+/// exit message stops it, and so does the loss of its last handle once all
+/// requests are answered. It ends with `cancelled` if it serves under a LEASE
+/// that ends.
+using region_actor = typed_actor<
+  // never fails
+  caf::result<entities_stopped>(stop_entities)>;
+
 // -- VACUUM -------------------------------------------------------------------
 
 /// Sweeps now, in addition to the schedule.

@@ -70,6 +70,7 @@ constexpr std::array entries{
   entry{"handover", "the work is handed over to another holder"},
   entry{"schema_outdated", "the table is from an older version; run "
                            "`leasehold schema apply`"},
+  entry{"not_delivered", "the message did not reach its entity; send it again"},
 };
 
 static_assert(entries.size() == static_cast<std::size_t>(last_ec) + 1);

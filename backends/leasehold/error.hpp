@@ -48,7 +48,8 @@ enum class ec : std::uint8_t {
   /// The store did not do it and could not be asked. Retry later.
   unavailable,
   /// The reply was lost: the operation may or may not have been applied.
-  /// Repeat the same call with the same arguments; that is idempotent.
+  /// Repeat the same call with the same arguments; that is idempotent. A
+  /// request to an entity is not, unless the entity recognizes repeats.
   unknown_outcome,
   /// The store refused for a reason that a retry does not cure (permission,
   /// missing table, broken file). A person has to look.
@@ -142,10 +143,16 @@ enum class ec : std::uint8_t {
   /// Secondary to store_failed: the table lacks the columns for this call. Run
   /// `leasehold schema apply`, or repeat the call without its due rule.
   schema_outdated,
+
+  // -- entities ---------------------------------------------------------------
+
+  /// The message did not reach its entity, and never will. It is safe to send
+  /// it again.
+  not_delivered,
 };
 
 /// The highest code, for walking all of them.
-inline constexpr auto last_ec = ec::schema_outdated;
+inline constexpr auto last_ec = ec::not_delivered;
 
 /// Name of a code as it is spelled in print, for example "lease_held".
 std::string to_string(ec code);

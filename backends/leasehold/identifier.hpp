@@ -22,6 +22,10 @@ inline constexpr std::string_view member_prefix = "leasehold:member/";
 /// Pauses, handovers and drains. They stay in force when their writer dies.
 inline constexpr std::string_view wish_prefix = "leasehold:wish/";
 
+/// The records of entities: this, their type, `:` and their ID. It is not part
+/// of `reserved_prefix`, all of whose records each pool reads every second.
+inline constexpr std::string_view entity_prefix = "leasehold.entity/";
+
 /// Says what is wrong with a work ID or holder ID, or returns an empty view if
 /// it is good: valid UTF-8 without NUL, 1 to 512 bytes. IDs are compared byte
 /// by byte on every store: no case folding, no normalisation, no trimming.

@@ -133,6 +133,11 @@ public:
   /// An in-process work function did not return in its grace time and cannot
   /// be killed. Its token is dead; its slot waits for it.
   virtual void on_slot_stuck(const token& tok, duration since);
+
+  /// An entity ended with an error, or a message to one failed that was no
+  /// request, so that its sender is not told.
+  virtual void on_entity_failed(std::string_view work_id, ec cause,
+                                std::string_view detail);
 };
 
 /// Learns of what a leader goes through. Same rules as lease_observer. Of each

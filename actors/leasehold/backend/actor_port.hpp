@@ -3,6 +3,7 @@
 
 #include "leasehold/backend/store_requests.hpp"
 #include "leasehold/fleet/port.hpp"
+#include "leasehold/peers.hpp"
 
 #include <string>
 #include <unordered_map>
@@ -19,6 +20,7 @@ struct lease_facts {
   duration ttl;
   std::string holder_id;
   std::string contact;
+  peers_ptr peers;
 };
 
 /// Null for a user's own implementation of the interface.

@@ -50,6 +50,11 @@ std::shared_ptr<gate> gate::make(caf::strong_actor_ptr hold,
   return result;
 }
 
+const gate* gate::of(const caf::actor& worker) {
+  auto* owner = internal::object_of<gate_owner>(worker);
+  return owner != nullptr ? owner->leasehold_gate : nullptr;
+}
+
 gate::~gate() {
   leave();
 }

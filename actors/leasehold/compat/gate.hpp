@@ -56,8 +56,25 @@ public:
   }
 
   verdict enter(caf::mailbox_element& x) {
-    return enter() ? verdict::handle : judge(x);
+    if (!enter())
+      return judge(x);
+    if (auto id = x.mid.integer_value(); (id & tracked) != 0)
+      last_tracked_.store(id & caf::message_id::request_id_mask,
+                          std::memory_order_release);
+    return verdict::handle;
   }
+
+  /// A bit in the number of a request, beyond those that CAF counts up to.
+  static constexpr std::uint64_t tracked = std::uint64_t{1} << 59;
+
+  /// The last such request that passed. CAF's error for a request does not say
+  /// whether its receiver ended before it, or had passed it on.
+  std::uint64_t last_tracked() const noexcept {
+    return last_tracked_.load(std::memory_order_acquire);
+  }
+
+  /// Null if `worker` is not behind one.
+  static const gate* of(const caf::actor& worker);
 
   void leave() noexcept {
     busy_->store(false, std::memory_order_relaxed);
@@ -78,6 +95,7 @@ private:
   std::int64_t safe_tick_ = 0;
   std::shared_ptr<std::atomic<bool>> busy_;
   std::atomic<bool> hold_failed_{false};
+  std::atomic<std::uint64_t> last_tracked_{0};
 
   std::mutex mtx_;
   caf::actor_addr worker_;
@@ -93,16 +111,22 @@ caf::invoke_message_result end_now(caf::scheduled_actor* self,
                                    caf::error reason);
 #endif
 
+/// Lets gate::of find the gate of any `gated` class.
+struct gate_owner {
+  const gate* leasehold_gate;
+};
+
 /// `Impl` behind a gate.
 template <class Impl>
-class gated final : public Impl {
+class gated final : public Impl, public gate_owner {
   // `Impl` may hide any name of CAF's.
   using base = caf::scheduled_actor;
 
 public:
   template <class... Ts>
   gated(caf::actor_config& cfg, std::shared_ptr<gate> own, Ts&&... xs)
-    : Impl(cfg, std::forward<Ts>(xs)...), gate_(std::move(own)) {
+    : Impl(cfg, std::forward<Ts>(xs)...), gate_owner{own.get()},
+      gate_(std::move(own)) {
     gate_->install(this);
     is_new_.store(true, std::memory_order_release);
   }

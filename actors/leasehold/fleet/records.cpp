@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/records.hpp"
 
+#include "leasehold/fleet/lines.hpp"
 #include "leasehold/fleet/options.hpp"
 #include "leasehold/support/digest.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 namespace leasehold::fleet {
 
 namespace {
-
-using internal::replace_all;
 
 constexpr std::string_view group_mark = "\ngroup ";
 
@@ -51,69 +49,6 @@ void each_key(transfer& x, F&& f) {
   f("token", x.number);
   f("to", x.to);
 }
-
-struct line_writer {
-  std::string text;
-
-  void operator()(std::string_view key, const std::string& value) {
-    text.append(key).append(" ");
-    text.append(replace_all(replace_all(value, "%", "%25"), "\n", "%0A"));
-    text += '\n';
-  }
-
-  void operator()(std::string_view key, duration value) {
-    (*this)(key, format_duration(value));
-  }
-
-  template <class Number>
-  void operator()(std::string_view key, const Number& value) {
-    (*this)(key, std::to_string(value));
-  }
-};
-
-/// Assigns the value of the current line to the field that has its key.
-struct line_reader {
-  std::string_view rest;
-  std::string_view key{};
-  std::string_view value{};
-
-  bool next() {
-    auto end = rest.find('\n');
-    if (end == rest.npos)
-      return false;
-    auto line = rest.substr(0, end);
-    rest.remove_prefix(end + 1);
-    key = line.substr(0, line.find(' '));
-    value = line.substr(std::min(key.size() + 1, line.size()));
-    return true;
-  }
-
-  std::string text() const {
-    return replace_all(replace_all(value, "%0A", "\n"), "%25", "%");
-  }
-
-  void operator()(std::string_view name, std::string& to) const {
-    if (name == key && internal::is_utf8(value))
-      to = text();
-  }
-
-  void operator()(std::string_view name, bool& to) const {
-    if (name == key)
-      to = value == "1";
-  }
-
-  void operator()(std::string_view name, duration& to) const {
-    if (name == key)
-      to = parse_duration(value).value_or(to);
-  }
-
-  /// No number is negative.
-  template <class Number>
-  void operator()(std::string_view name, Number& to) const {
-    if (name == key && !value.starts_with('-'))
-      std::from_chars(value.data(), value.data() + value.size(), to);
-  }
-};
 
 } // namespace
 

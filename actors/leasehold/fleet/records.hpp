@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Members and wishes as records of the store. A state is lines of `key value`;
-// readers skip keys that they do not know.
+// Members and wishes as records of the store; lines.hpp has their format.
 #pragma once
 
 #include "leasehold/fleet/view.hpp"

@@ -54,8 +54,8 @@ class lease : public lease_impl::base {
 public:
   lease(caf::actor_config& cfg, backend_actor store, lease_options options)
     : lease_impl::base(cfg), facts{store.address(), options.store_timeout,
-                                   options.ttl, options.holder_id,
-                                   options.contact},
+                                   options.ttl,     options.holder_id,
+                                   options.contact, options.peers},
       options_(std::move(options)), outbox_(this, std::move(store), options_),
       acquirer_(this, outbox_, options_,
                 std::bind_front(&lease::install, this)),

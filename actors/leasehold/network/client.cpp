@@ -44,13 +44,8 @@ std::optional<tls_session> node_list::start_tls(const endpoint& to) {
   std::lock_guard lock{mtx_};
   if (!tls_)
     tls_.emplace(options.tls, false);
-  try {
-    tls_->refresh();
-  } catch (const certificate_error&) {
-    // The files may be half renewed. The old ones stay in use.
-  }
   auto& name = options.server_name;
-  return tls_session{*tls_, name.empty() ? to.host : name};
+  return tls_session{tls_->current(), name.empty() ? to.host : name};
 }
 
 client::client(std::shared_ptr<node_list> nodes, int stop)

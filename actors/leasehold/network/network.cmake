@@ -1,12 +1,13 @@
-# Nodes are a library of their own, because only they need CAF::io and OpenSSL.
+# A library of its own, because nothing else needs CAF::io and OpenSSL.
 leasehold_sources(sources leasehold)
 list(FILTER sources INCLUDE REGEX "/network/")
 leasehold_add_component(network
-  ABOUT "Nodes and their clients"
+  ABOUT "Nodes, their clients, and entities across processes"
   HEADERS
     leasehold/network/connect.hpp
     leasehold/network/node.hpp
     leasehold/network/options.hpp
+    leasehold/network/peers.hpp
   SOURCES ${sources}
   PUBLIC leasehold::actors leasehold::sql
   PRIVATE CAF::io OpenSSL::SSL)

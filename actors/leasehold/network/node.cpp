@@ -3,7 +3,7 @@
 // The thread of a node: accepts connections and bounds their resources.
 #include "leasehold/network/node.hpp"
 
-#include "leasehold/compat/network/inbox.hpp"
+#include "leasehold/compat/inbox.hpp"
 #include "leasehold/network/connection.hpp"
 #include "leasehold/network/request_filter.hpp"
 #include "leasehold/support/threads.hpp"

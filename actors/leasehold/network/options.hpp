@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The options of nodes and their clients. Does not include CAF.
+// The options of nodes, their clients, and peers. Does not include CAF.
 #pragma once
 
 #include "leasehold/duration.hpp"
@@ -9,6 +9,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <vector>
@@ -80,6 +81,24 @@ struct connect_options {
   duration timeout = std::chrono::seconds{3};
 
   std::size_t max_state_bytes = default_max_state_bytes;
+};
+
+inline constexpr std::uint16_t default_peer_port = 4801;
+
+struct peer_options {
+  /// "ADDRESS:PORT"; port 0 picks a free one. Empty in a process that only
+  /// sends. Any address other than loopback needs `tls` or `trusted_network`.
+  std::string listen = {};
+
+  /// The certificate serves as a client's and, with `listen`, as a server's.
+  tls_files tls = {};
+
+  /// The name that the certificates of other processes must have. Empty: the
+  /// host in their contact.
+  std::string server_name = {};
+
+  /// Accepts that anyone who can reach `listen` controls this process.
+  bool trusted_network = false;
 };
 
 /// Lets `backend::store_source`, and so the blocking API, open URLs such as

@@ -3,7 +3,7 @@
 // The store contract on top of requests to a node.
 #include "leasehold/network/remote_store.hpp"
 
-#include "leasehold/compat/network/inbox.hpp"
+#include "leasehold/compat/inbox.hpp"
 #include "leasehold/messages.hpp"
 #include "leasehold/network/rules.hpp"
 #include "leasehold/session/server_io.hpp"
@@ -239,7 +239,7 @@ private:
     auto got = client_.wait(end);
     if (!got)
       throw std::runtime_error{std::string{internal::too_late}};
-    if (inbox::answered(got->id) != last_id_)
+    if (internal::answered_request(got->id) != last_id_)
       throw std::runtime_error{"it answered a request that was not made"};
     return std::move(got->content);
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/network/request_filter.hpp"
 
-#include "leasehold/compat/network/inbox.hpp"
+#include "leasehold/compat/inbox.hpp"
 #include "leasehold/session/store_call.hpp"
 
 #include <algorithm>
@@ -88,11 +88,13 @@ request_filter::request_filter(caf::actor_system& sys,
   : rules_(options.rights), max_state_bytes_(options.max_state_bytes),
     on_store_(options.on_store), announce_(std::move(announce)),
     store_(caf::actor_cast<caf::strong_actor_ptr>(store)),
-    self_(inbox::make(sys, [this, thread](std::uint64_t id, caf::message x) {
-      thread->post([this, id, what = std::move(x)]() mutable {
-        deliver(id, std::move(what));
-      });
-    })) {
+    self_(
+      inbox::make(sys, [this, thread](inbox&, mail& x, internal::executor*) {
+        thread->post([this, id = internal::answered_request(x.id),
+                      what = std::move(x.content)]() mutable {
+          deliver(id, std::move(what));
+        });
+      })) {
   if (!store)
     throw std::runtime_error{std::string{explain(ec::nil_backend)}};
   if (rules_.hides_work())
@@ -253,14 +255,14 @@ void request_filter::list_next(const std::shared_ptr<partial_list>& job) {
 
 void request_filter::ask(caf::message request, on_reply then) {
   waiting_.emplace(++last_id_, std::move(then));
-  inbox::send(self_, store_, last_id_, std::move(request));
+  internal::deliver(
+    store_, {self_, caf::make_message_id(last_id_), std::move(request)});
 }
 
 void request_filter::watch_releases() {
   if (!std::exchange(is_watching_, true))
-    inbox::send(
-      nullptr, store_, 0,
-      caf::make_message(watch_freed{caf::actor_cast<freed_sink>(self_)}));
+    internal::deliver(store_, nullptr,
+                      watch_freed{caf::actor_cast<freed_sink>(self_)});
 }
 
 template <class Answer>

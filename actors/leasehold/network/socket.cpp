@@ -62,12 +62,12 @@ void switch_on(const descriptor& fd, int level, int option) {
 
 } // namespace
 
-endpoint parse_endpoint(std::string_view text) {
+endpoint parse_endpoint(std::string_view text, std::uint16_t default_port) {
   auto bare = text.substr(std::min(text.find_first_not_of(' '), text.size()));
   auto address
     = internal::split_address(bare.substr(0, bare.find_last_not_of(' ') + 1));
   endpoint result{address.bare_host()};
-  result.port = address.port_number().value_or(result.port);
+  result.port = address.port_number().value_or(default_port);
   auto ok = !address.port || address.port_number();
   std::string_view signs = address.is_bracketed() ? ".:%" : ".-_";
   for (auto c : result.host)
@@ -78,6 +78,10 @@ endpoint parse_endpoint(std::string_view text) {
                              + " is not a host and a port, as in "
                                "127.0.0.1:4800, [::1]:4800 or node-a:4800"};
   return result;
+}
+
+bool is_loopback(const endpoint& x) {
+  return x.host == "::1" || x.host.starts_with("127.");
 }
 
 std::string to_string(const endpoint& x) {
@@ -95,8 +99,7 @@ descriptor listen_on(endpoint& where, bool has_tls) {
     where.host = "127.0.0.1";
   auto address
     = resolve(where, limit_clock::now() + std::chrono::seconds{10}).front();
-  if (auto host = address.host();
-      !has_tls && host != "::1" && !host.starts_with("127."))
+  if (!has_tls && !is_loopback({address.host()}))
     throw std::runtime_error{
       "without TLS, anyone who can reach this address could take and change "
       "leases; set a CA, a certificate and a key, or listen on 127.0.0.1"};

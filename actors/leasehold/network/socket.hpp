@@ -22,7 +22,11 @@ struct endpoint {
 };
 
 /// Reads "HOST", "HOST:PORT" or "[IPv6]:PORT".
-endpoint parse_endpoint(std::string_view text);
+endpoint parse_endpoint(std::string_view text,
+                        std::uint16_t default_port = endpoint{}.port);
+
+/// @pre `x` has an address, not a name.
+bool is_loopback(const endpoint& x);
 
 std::string to_string(const endpoint& x);
 

@@ -105,6 +105,15 @@ void tls_context::refresh() {
   stamps_ = std::move(stamps);
 }
 
+const tls_context& tls_context::current() {
+  try {
+    refresh();
+  } catch (const certificate_error&) {
+    // The next connection tries again.
+  }
+  return *this;
+}
+
 tls_session::tls_session(const tls_context& context,
                          const std::string& server_name)
   : native_(SSL_new(context.native_.get()), SSL_free) {

@@ -29,6 +29,10 @@ public:
   /// @throws certificate_error, and then keeps the old ones.
   void refresh();
 
+  /// As `refresh`, but the old files silently stay in use: the new ones may be
+  /// half written.
+  const tls_context& current();
+
 private:
   friend class tls_session;
 

@@ -7,7 +7,6 @@
 #include <atomic>
 #include <cstdio>
 #include <memory>
-#include <optional>
 #include <utility>
 
 namespace leasehold {
@@ -128,17 +127,13 @@ int pool_main(caf::actor_system& sys, const caf::expected<lease_actor>& lease,
   options.work = std::move(work);
   auto seen = std::make_shared<complaining_observer>();
   options.observer = seen;
-  std::optional<caf::actor_clock::time_point> first;
   auto is_cut_short = false;
   auto got = run_pool_here(sys, std::move(options), [&](auto stop_it) {
-    return internal::stop_signals{[&, stop_it] {
-      auto now = sys.clock().now();
-      // A terminal and a wrapper script may pass on the same signal.
-      is_cut_short = first && now - *first >= std::chrono::seconds{1};
-      first = first.value_or(now);
-      stop_it(is_cut_short ? stop_mode::now : stop_mode::stop);
-      return !is_cut_short;
-    }};
+    return internal::stop_signals{
+      internal::stop_in_steps(sys, [&, stop_it](stop_mode how) {
+        is_cut_short = how == stop_mode::now;
+        stop_it(how);
+      })};
   });
   caf::anon_send_exit(*lease, caf::exit_reason::user_shutdown);
   if (!got)

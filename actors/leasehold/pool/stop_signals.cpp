@@ -93,4 +93,17 @@ stop_signals::~stop_signals() {
   ring_signal_bell();
 }
 
+std::function<bool()> stop_in_steps(caf::actor_system& sys,
+                                    std::function<void(stop_mode)> stop) {
+  return [&sys, stop = std::move(stop),
+          first = std::optional<caf::actor_clock::time_point>{}]() mutable {
+    auto now = sys.clock().now();
+    // A terminal and a wrapper script may pass on the same signal.
+    auto is_second = first && now - *first >= std::chrono::seconds{1};
+    first = first.value_or(now);
+    stop(is_second ? stop_mode::now : stop_mode::stop);
+    return !is_second;
+  };
+}
+
 } // namespace leasehold::internal

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/messages.hpp"
+
 #include <functional>
 #include <thread>
 
@@ -22,5 +24,10 @@ public:
 private:
   std::jthread thread_;
 };
+
+/// A function for stop_signals. The first signal calls `stop` with
+/// stop_mode::stop, and another one at least a second later with `now`.
+std::function<bool()> stop_in_steps(caf::actor_system& sys,
+                                    std::function<void(stop_mode)> stop);
 
 } // namespace leasehold::internal

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/messages.hpp"
+#include "leasehold/protocol/entity_messages.hpp"
 #include "leasehold/protocol/private_messages.hpp"
 
 #include <utility>
@@ -199,6 +200,8 @@ LEASEHOLD_INSPECT(added_work, field("count", x.count))
 LEASEHOLD_INSPECT(removed_work, field("count", x.count))
 LEASEHOLD_INSPECT(get_active_slots)
 LEASEHOLD_INSPECT(active_slots, field("work_ids", x.work_ids))
+LEASEHOLD_INSPECT(stop_entities, field("how", x.how))
+LEASEHOLD_INSPECT(entities_stopped)
 LEASEHOLD_INSPECT(sweep_now)
 LEASEHOLD_INSPECT(freed, field("work_ids", x.work_ids))
 LEASEHOLD_INSPECT(watch_freed, field("whom", x.whom))
@@ -310,6 +313,20 @@ LEASEHOLD_INSPECT(run_once, field("call", x.call))
 LEASEHOLD_INSPECT(run_report, field("tok", x.tok), field("code", x.code),
                   field("also", x.also), field("detail", x.detail),
                   field("recorded", x.recorded), field("lost", x.lost))
+LEASEHOLD_INSPECT(find_host, field("work_id", x.work_id),
+                  field("holder_id", x.holder_id), field("number", x.number))
+LEASEHOLD_INSPECT(host_found, field("work_id", x.work_id),
+                  field("number", x.number), field("session", x.session),
+                  field("shards", x.shards))
+LEASEHOLD_INSPECT(entity_request, field("id", x.id),
+                  field("session", x.session), field("entity", x.entity),
+                  field("time_left", x.time_left), field("body", x.body))
+LEASEHOLD_INSPECT(entity_requests, field("items", x.items),
+                  field("is_last", x.is_last))
+LEASEHOLD_INSPECT(entity_reply, field("id", x.id),
+                  field("is_returned", x.is_returned), field("body", x.body))
+LEASEHOLD_INSPECT(entity_replies, field("items", x.items),
+                  field("is_last", x.is_last))
 
 } // namespace internal
 

@@ -49,6 +49,9 @@ caf::error check(const lease_options& options) {
       !options.contact.empty() && !problem.empty())
     return fail(ec::config_invalid, "contact " + printable(options.contact)
                                       + " " + std::string{problem});
+  if (options.peers)
+    if (auto contact = options.peers->contact(options.contact); !contact)
+      return contact.error();
   if (options.store_timeout <= duration::zero())
     return fail(ec::config_invalid, "a store_timeout of "
                                       + format_duration(options.store_timeout)
@@ -64,6 +67,9 @@ lease_options completed(lease_options options) {
   options.warn_below = terms.warn_below;
   options.store_timeout = std::min(options.store_timeout, max_duration);
   options.retry = normalized(options.retry);
+  if (options.peers)
+    if (auto contact = options.peers->contact(options.contact))
+      options.contact = std::move(*contact);
   if (!options.observer)
     options.observer = std::make_shared<lease_observer>();
   if (!options.random)

@@ -10,6 +10,7 @@
 #include "leasehold/token.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -21,6 +22,11 @@ struct flush {};
 
 /// An alarm went off; the state says what for.
 struct wake {};
+
+/// To a REGION or a HOST: work for its next turn, from outside any actor.
+struct task {
+  std::function<void()> run;
+};
 
 /// POOL to SLOT: the permit to acquire.
 struct slot_go {

@@ -7,12 +7,15 @@
 #include "leasehold/messages.hpp"
 #include "leasehold/protocol/private_messages.hpp"
 
-// These carry windows and never leave the process.
+// These carry windows or code, and never leave the process.
 LEASEHOLD_LOCAL_MESSAGE(leasehold::lock_grant)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::grant)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::keep)
+LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::task)
 
 namespace leasehold::internal {
+
+using leasehold::inspect;
 
 // CAF 0.17 knows a type by its name as it is spelled below. Under their plain
 // names, version 0.1 accepts these messages and ignores their fields.
@@ -129,6 +132,14 @@ CAF_BEGIN_TYPE_ID_BLOCK(leasehold, LEASEHOLD_FIRST_TYPE_ID)
   CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet_actor))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::drop_hold))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::close_run))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::stop_entities))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::entities_stopped))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::region_actor))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::task))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::find_host))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::host_found))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::entity_requests))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::entity_replies))
 CAF_END_TYPE_ID_BLOCK(leasehold)
 
 extern template void

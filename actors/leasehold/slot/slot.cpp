@@ -2,9 +2,9 @@
 #include "leasehold/slot/slot.hpp"
 
 #include "leasehold/retry.hpp"
+#include "leasehold/worker/start.hpp"
 
 #include <algorithm>
-#include <exception>
 #include <utility>
 
 namespace leasehold::internal {
@@ -16,18 +16,6 @@ using namespace std::chrono_literals;
 
 // Added to the grace period, so that a worker that stops on time is not killed.
 constexpr duration kill_slack = 500ms;
-
-// How a worker that sent no result ended, by its exit reason.
-work_result result_of(const caf::error& reason) {
-  if (!reason)
-    return {};
-  if (auto code = error_as<ec>(reason))
-    return {*code, detail_of(reason), std::nullopt};
-  if (reason == caf::sec::runtime_error)
-    return {ec::work_threw, "the worker threw an exception", std::nullopt};
-  return {ec::work_failed, "the worker ended: " + caf::to_string(reason),
-          std::nullopt};
-}
 
 } // namespace
 
@@ -223,7 +211,7 @@ void slot::on_worker_down(const caf::error& reason) {
     run_->result
       = state_.force >= escalation::killed
           ? work_result{ec::work_threw, "the worker had to be killed", {}}
-          : result_of(reason);
+          : result_of_exit(reason);
   step(unit_events::worker_down{});
 }
 
@@ -385,28 +373,14 @@ void slot::acquire() {
 
 void slot::start_worker() {
   auto& held = run_->held;
-  // On the thread that ends the HOLD: this actor's turn may come much later.
-  held.hold->attach_functor([control = run_->control](const caf::error& why) {
-    if (why)
-      control->request_stop();
-  });
   watches_.add(this, held.hold,
                [this](const caf::error& reason) { on_hold_down(reason); });
   options_->observer->on_slot_acquired(held.tok, held.found);
   assignment job{held.tok,     held.found,      held.hold,
                  held.window,  options_->lease, slot_actor{slot_impl{this}},
                  run_->control};
-  try {
-    run_->worker = options_->work(system(), std::move(job));
-    if (!run_->worker)
-      run_->result = work_result{
-        ec::work_threw, "the worker factory returned no actor", {}};
-  } catch (const std::exception& x) {
-    run_->result = work_result{ec::work_threw, x.what(), {}};
-  } catch (...) {
-    run_->result
-      = work_result{ec::work_threw, "an exception of unknown type", {}};
-  }
+  run_->worker
+    = start_work(options_->work, system(), std::move(job), run_->result);
   if (run_->worker)
     watches_.add(this, run_->worker,
                  [this](const caf::error& reason) { on_worker_down(reason); });

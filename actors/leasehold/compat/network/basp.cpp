@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/compat/network/basp.hpp"
 
-#include "leasehold/compat/network/inbox.hpp"
+#include "leasehold/compat/inbox.hpp"
+#include "leasehold/compat/network/middleman.hpp"
 #include "leasehold/messages.hpp"
+#include "leasehold/network/peers.hpp"
 #include "leasehold/support/threads.hpp"
 
 #include <caf/io/basp/instance.hpp>
@@ -48,10 +50,7 @@ std::string text_of(const wire_buffer& x) {
 
 struct wire_config : config_base<caf::id_block::leasehold> {
   wire_config() {
-#if !LEASEHOLD_CAF_017
-    caf::io::middleman::init_global_meta_objects();
-#endif
-    load<caf::io::middleman>();
+    load_middleman(*this);
     // Without workers, the engine delivers a message before it returns.
     if (auto err = apply(
           {"caf.middleman.workers=0", "caf.middleman.heartbeat-interval=0s",
@@ -65,12 +64,7 @@ struct wire_config : config_base<caf::id_block::leasehold> {
 struct wire_system {
   wire_config cfg;
   caf::actor_system sys{cfg};
-#if LEASEHOLD_CAF_017
-  caf::actor broker
-    = sys.middleman().named_broker<caf::io::basp_broker>(caf::atom("BASP"));
-#else
-  caf::actor broker = sys.middleman().get_named_broker("BASP");
-#endif
+  caf::actor broker = basp_broker_of(sys);
   std::string node_id = bytes_of(sys.node());
   std::set<std::string> signatures = sys.message_types<backend_actor>();
   std::string subscription = prefix_of<watch_freed>();
@@ -126,8 +120,8 @@ public:
   engine(wire_system& shared, side ours)
     : basp::instance::callee(shared.sys, *this), shared_(shared), side_(ours),
       self_(inbox::make(shared.sys,
-                        [this](std::uint64_t, caf::message what) {
-                          delivered_ = std::move(what);
+                        [this](inbox&, mail& what, internal::executor*) {
+                          delivered_ = std::move(what.content);
                         })),
       instance_(static_cast<caf::io::abstract_broker*>(
                   caf::actor_cast<caf::abstract_actor*>(shared.broker)),

@@ -3,7 +3,7 @@
 // CAF's network protocol, BASP, for one connection and without any I/O.
 #pragma once
 
-#include "leasehold/compat/version.hpp"
+#include "leasehold/compat/inbox.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -13,6 +13,10 @@
 #include <string_view>
 
 namespace leasehold::network {
+
+using internal::content_as;
+using internal::inbox;
+using internal::mail;
 
 enum class side : std::uint8_t { client, server };
 

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Messages of any type, sent and received without handlers.
+#pragma once
+
+#include "leasehold/compat/passive_actor.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <utility>
+
+namespace leasehold::internal {
+
+using detail::executor;
+
+/// A message with its envelope.
+struct mail {
+  caf::strong_actor_ptr sender;
+  caf::message_id id;
+  caf::message content;
+};
+
+/// The number of the request that a message answers, or 0.
+inline std::uint64_t answered_request(caf::message_id id) {
+  return id.is_response()
+           ? id.integer_value() & caf::message_id::request_id_mask
+           : 0;
+}
+
+/// Does nothing if `to` is null. With `from`, the context of the calling actor,
+/// the receiver runs on the same thread, and no other has to wake up.
+inline void deliver(const caf::strong_actor_ptr& to, mail what,
+                    executor* from = nullptr) {
+  if (!to)
+    return;
+#if LEASEHOLD_CAF_017
+  auto item = caf::make_mailbox_element(std::move(what.sender), what.id, {},
+                                        std::move(what.content));
+#else
+  auto item = caf::make_mailbox_element(std::move(what.sender), what.id,
+                                        std::move(what.content));
+#endif
+  to->enqueue(std::move(item), from);
+}
+
+/// Delivers a message that is no request.
+template <class T>
+void deliver(const caf::strong_actor_ptr& to, caf::strong_actor_ptr sender,
+             T what, executor* from = nullptr) {
+  deliver(to,
+          {std::move(sender), caf::make_message_id(),
+           caf::make_message(std::move(what))},
+          from);
+}
+
+/// Whether CAF has answered a request because its receiver did not.
+inline bool is_broken_request(const caf::error& why) {
+#if !LEASEHOLD_CAF_017
+  if (why == caf::sec::broken_promise)
+    return true;
+#endif
+  return why == caf::sec::request_receiver_down;
+}
+
+/// An actor without a mailbox that passes each message to a function, on the
+/// sender's thread. No message can end it.
+class inbox : public caf::actor_proxy {
+public:
+  using receiver = std::function<void(inbox& self, mail&, executor* from)>;
+
+  inbox(caf::actor_config& cfg, receiver fn)
+    : caf::actor_proxy(cfg), fn_(std::move(fn)) {
+    // nop
+  }
+
+  static caf::strong_actor_ptr make(caf::actor_system& sys, receiver fn) {
+    return make_passive<inbox, caf::strong_actor_ptr>(sys, std::move(fn));
+  }
+
+  /// Ends an inbox for its monitors, and for the middleman, which keeps each
+  /// sender alive until then. Later messages still reach its function.
+  static void close(const caf::strong_actor_ptr& whom, caf::error reason = {}) {
+    if (whom)
+      static_cast<inbox*>(whom->get())->cleanup(std::move(reason), nullptr);
+  }
+
+  caf::strong_actor_ptr handle() {
+    return ctrl();
+  }
+
+  const char* name() const override {
+    return "leasehold.inbox";
+  }
+
+#if LEASEHOLD_CAF_017
+  void enqueue(caf::mailbox_element_ptr what, executor* from) override {
+    mail got{std::move(what->sender), what->mid,
+             what->move_content_to_message()};
+    fn_(*this, got, from);
+  }
+
+  void on_destroy() override {
+    cleanup(caf::exit_reason::unreachable, nullptr);
+    caf::actor_proxy::on_destroy();
+  }
+#else
+  bool enqueue(caf::mailbox_element_ptr what, executor* from) override {
+    mail got{std::move(what->sender), what->mid, std::move(what->payload)};
+    fn_(*this, got, from);
+    return true;
+  }
+
+  void force_close_mailbox() override {
+    // There is none.
+  }
+#endif
+
+  void kill_proxy(executor*, caf::error) override {
+    // nop
+  }
+
+private:
+  receiver fn_;
+};
+
+/// The content of `x` if it is a single `T`, otherwise null.
+template <class T>
+T* content_as(caf::message& x) {
+  return x.match_elements<T>() ? &x.get_mutable_as<T>(0) : nullptr;
+}
+
+} // namespace leasehold::internal

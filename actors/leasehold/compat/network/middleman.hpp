@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Gives connected sockets to the middleman of an application. It then neither
+// listens nor connects by itself, which would block it on a dead host.
+#pragma once
+
+#include "leasehold/compat/inbox.hpp"
+#include "leasehold/support/descriptor.hpp"
+
+#include <cstdint>
+#include <functional>
+
+namespace leasehold::network {
+
+/// The actor of a middleman that speaks CAF's protocol.
+caf::actor basp_broker_of(caf::actor_system& sys);
+
+class middleman {
+public:
+  using on_published = std::function<void(caf::expected<caf::actor>)>;
+
+  /// @pre `sys` has CAF's middleman.
+  explicit middleman(caf::actor_system& sys);
+
+  /// Offers `published` to the client at the other end.
+  void serve(internal::descriptor fd, std::uint16_t port,
+             const caf::actor& published);
+
+  /// Calls `then`, on any thread, with the actor that the other end offers.
+  void join(internal::descriptor fd, std::uint16_t port, on_published then);
+
+private:
+  caf::actor_system& sys_;
+  caf::strong_actor_ptr broker_;
+};
+
+} // namespace leasehold::network

@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Entities and singletons: workers that any actor reaches by name, in whichever
+// process holds them.
+//
+//   auto customers = *spawn_entities(
+//     sys, {.type = "customer", .lease = me, .make = worker_from(customer)});
+//   post(self, deposit{10}).request(entity(customers, "17"), caf::infinite)
+//
+// Each request gets one answer: the entity's reply; not_delivered, after which
+// it is safe to repeat; or unknown_outcome.
+#pragma once
+
+#include "leasehold/codec/work.hpp"
+#include "leasehold/messages.hpp"
+#include "leasehold/observer.hpp"
+#include "leasehold/random.hpp"
+#include "leasehold/work.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+namespace leasehold {
+
+inline constexpr std::uint32_t max_shards = 4096;
+
+inline constexpr duration default_entity_timeout = std::chrono::seconds{10};
+
+/// The options of one type of entities in one process.
+struct entity_options {
+  /// At most 200 bytes, without `:` and `#`.
+  std::string type{};
+
+  /// Gives the store, the holder and the way to other processes: see
+  /// lease_options::peers.
+  lease_actor lease{};
+
+  /// Starts an entity; `job.found.state` is what it stored last. Leave it out
+  /// in a process that only sends.
+  worker_factory make{};
+
+  /// The number of shards, up to max_shards. Equal in all processes.
+  std::uint32_t shards = 64;
+
+  /// Each request is answered within this time. An entity that takes this long
+  /// for one is ended.
+  duration timeout = default_entity_timeout;
+
+  /// An entity ends after this time without a request.
+  duration idle = std::chrono::minutes{2};
+
+  /// Unanswered requests for one shard, at the sender and again at the holder.
+  /// One entity may have half of them.
+  std::uint32_t max_pending = 20'000;
+
+  /// Active entities in this process.
+  std::uint32_t max_active = 250'000;
+
+  /// The relative size of this process's share of the shards, up to 1000.
+  std::uint32_t weight = 1;
+
+  /// Hears of shards as of any units, and of entities that fail. May be null.
+  pool_observer_ptr observer{};
+
+  /// Null means the system's random source.
+  random_source_ptr random{};
+};
+
+/// Spawns the REGION of a type, and starts to take shards if there is a `make`.
+/// Fails with config_invalid.
+spawned<region_actor> spawn_entities(caf::actor_system& sys,
+                                     entity_options options);
+
+/// The rest of a `main`: waits until one of `regions` ends, or for TERM, INT or
+/// QUIT, and stops them all. A second signal does not wait for requests.
+///
+/// Returns 0 after a single signal or a stop. Otherwise it returns 1, and
+/// writes any error to standard error.
+[[nodiscard]] int entities_main(caf::actor_system& sys,
+                                const std::vector<region_actor>& regions);
+
+namespace detail {
+
+caf::actor entity_handle(const region_actor& region, std::string id);
+
+caf::actor entity_handle(const assignment& job, std::string id);
+
+spawned<caf::actor> singleton_handle(caf::actor_system& sys,
+                                     const lease_actor& lease,
+                                     std::string work_id, duration timeout);
+
+/// The answer to a request whose state could not be stored.
+caf::error not_stored(const token& tok, const caf::error& why);
+
+} // namespace detail
+
+/// A handle to the entity `id`, valid wherever and whenever that runs. It is
+/// cheap to make, and keeps the REGION alive. Send other processes the ID, not
+/// the handle.
+/// @throws std::invalid_argument if `region` is null.
+template <class Handle = caf::actor>
+Handle entity(const region_actor& region, std::string id) {
+  return caf::actor_cast<Handle>(detail::entity_handle(region, std::move(id)));
+}
+
+/// In an entity: the same for another one of its type.
+/// @throws std::invalid_argument if `job` is not that of an entity.
+template <class Handle = caf::actor>
+Handle entity(const assignment& job, std::string id) {
+  return caf::actor_cast<Handle>(detail::entity_handle(job, std::move(id)));
+}
+
+/// In an entity: its own ID. Empty in other workers.
+std::string entity_id(const assignment& job);
+
+/// Makes the workers of a pool, a runner or a leader singletons that `reach`
+/// can send to. A stop waits for the request that one is handling.
+worker_factory reachable(worker_factory work);
+
+/// A handle to the worker of `work_id`, whichever process runs it. Requests
+/// wait up to `timeout` for one. Fails with config_invalid.
+template <class Handle = caf::actor>
+spawned<Handle> reach(caf::actor_system& sys, const lease_actor& lease,
+                      std::string work_id,
+                      duration timeout = default_entity_timeout) {
+  auto got = detail::singleton_handle(sys, lease, std::move(work_id), timeout);
+  if (!got)
+    return got.error();
+  return caf::actor_cast<Handle>(*got);
+}
+
+/// Stores `state`, and only then answers the current request with `reply`, or
+/// with nothing. Return its result from the handler.
+///
+/// If that fails, the worker ends, because its memory is ahead of the store.
+/// The request then fails with unknown_outcome, or with the store's refusal.
+template <class Self, class... Reply>
+
+requires(sizeof...(Reply)
+         <= 1) auto store_then(Self* self, const assignment& job,
+                               std::optional<std::string> state,
+                               Reply... reply) {
+  auto promise = static_cast<caf::local_actor*>(self)->make_response_promise();
+  // A LEASE answers each call, and CAF's timers are slow in large numbers.
+  post(self, checkpoint_request{job.tok, std::move(state)})
+    .request(job.lease, caf::infinite)
+    .then(
+      [promise, answer = caf::make_message(std::move(reply)...)](
+        const confirmation&) mutable { promise.deliver(std::move(answer)); },
+      [self, promise, tok = job.tok](const caf::error& why) mutable {
+        promise.deliver(detail::not_stored(tok, why));
+        self->quit(why);
+      });
+  if constexpr (sizeof...(Reply) == 0)
+    return caf::result<void>{caf::delegated<void>{}};
+  else
+    return caf::result<Reply...>{caf::delegated<Reply...>{}};
+}
+
+/// As above for a value that `codec` encodes. If the codec fails, the worker
+/// ends and the request fails with that error.
+template <class Self, class T, codec_for<T> Codec, class... Reply>
+auto store_then(Self* self, const assignment& job, const T& value,
+                const Codec& codec, Reply... reply)
+  -> decltype(store_then(self, job, std::nullopt, reply...)) {
+  auto bytes = encode(value, codec);
+  if (bytes)
+    return store_then(self, job, std::optional{std::move(*bytes)},
+                      std::move(reply)...);
+  auto why = internal::as_caf_error(bytes.error());
+  self->quit(why);
+  return why;
+}
+
+} // namespace leasehold

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The limits and errors that a REGION and a HOST have in common.
+#pragma once
+
+#include "leasehold/errors.hpp"
+
+#include <cstddef>
+#include <string>
+
+namespace leasehold::internal {
+
+/// A batch is sent when the mailbox is empty, or at this size.
+inline constexpr std::size_t max_entity_batch = 256;
+
+/// Why one more request would exceed entity_options::max_pending, or nothing.
+inline std::string overload(std::size_t of_shard, std::size_t of_entity,
+                            std::size_t max_pending) {
+  auto is_shard_full = of_shard >= max_pending;
+  if (!is_shard_full && of_entity < (max_pending + 1) / 2)
+    return {};
+  return std::to_string(is_shard_full ? of_shard : of_entity) + " requests to "
+         + (is_shard_full ? "its shard" : "it")
+         + " are unanswered; send fewer at once, or raise max_pending";
+}
+
+inline caf::error undelivered(std::string_view name, const std::string& why,
+                              ec also = ec::none) {
+  return fail(ec::not_delivered,
+              "a message to " + printable(name) + " was not delivered: " + why,
+              also);
+}
+
+inline caf::error perhaps_handled(std::string_view name, const std::string& why,
+                                  ec also = ec::none) {
+  return fail(ec::unknown_outcome,
+              printable(name) + " may have handled the message: " + why, also);
+}
+
+/// The detail of one of our errors, or the name of another.
+inline std::string describe_error(const caf::error& x) {
+  return error_as<ec>(x) ? detail_of(x) : caf::to_string(x);
+}
+
+/// "customer:17" for the work ID of an entity; any other stays as it is.
+inline std::string_view entity_name(std::string_view work_id) {
+  if (work_id.starts_with(entity_prefix))
+    work_id.remove_prefix(entity_prefix.size());
+  return work_id;
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/backend/actor_port.hpp"
+#include "leasehold/fleet/view.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace leasehold::internal {
+
+/// Where the requests for one shard go.
+struct route {
+  /// As the store showed it last.
+  fleet::holder_info holder;
+
+  /// Null until the holder has confirmed that it serves this grant.
+  caf::actor host;
+  std::uint64_t session = 0;
+
+  /// Grows with each new `host`.
+  std::uint64_t epoch = 0;
+
+  /// Why there is no `host`, for people.
+  std::string problem = "the store has not said who holds it";
+
+  /// Until when a question to the holder may still be answered.
+  fleet::moment asked_until = fleet::long_ago;
+};
+
+/// The part of a REGION that finds the HOST of each shard: it lists the shards
+/// in the store, connects to their holders, and asks those.
+class routes {
+public:
+  /// `name` is a type with `shards`, or the work ID of a singleton with none.
+  /// `owner` must accept tasks, and pass on each host_found that `port` gets.
+  routes(fleet::port& io, const fleet::lease_facts& facts, std::string name,
+         std::uint32_t shards, caf::actor_addr owner,
+         caf::strong_actor_ptr port);
+
+  std::uint32_t size() const noexcept {
+    return static_cast<std::uint32_t>(all_.size());
+  }
+
+  const route& operator[](std::uint32_t shard) const {
+    return all_[shard];
+  }
+
+  /// Call it on each tick while a request lacks a route, and when one begins
+  /// to. The store is asked often at first, and then less.
+  void search(bool is_new);
+
+  /// Returns the shard that has a route now, if any.
+  std::optional<std::uint32_t> on_found(const host_found& what,
+                                        caf::actor sender);
+
+  void drop(std::uint32_t shard, std::string problem);
+
+private:
+  std::optional<std::uint32_t> index_of(const std::string& work_id) const;
+
+  void on_listing(const backend::listing& got);
+
+  void ask(std::uint32_t shard);
+
+  /// The holder of this grant cannot be asked.
+  void on_failure(std::uint32_t shard, std::int64_t number,
+                  const std::string& why);
+
+  fleet::port& io_;
+  const fleet::lease_facts& facts_;
+  std::string name_;
+  std::uint32_t shards_;
+  caf::actor_addr owner_;
+  caf::strong_actor_ptr port_;
+  std::vector<route> all_;
+  bool is_listing_ = false;
+  fleet::moment searching_since_ = fleet::long_ago;
+  fleet::moment listed_at_ = fleet::long_ago;
+};
+
+} // namespace leasehold::internal

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The records of entities, and of the shards that place them.
+#pragma once
+
+#include "leasehold/backend/store.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace leasehold::fleet {
+
+/// "leasehold.entity/customer:17".
+std::string entity_work_id(std::string_view type, std::string_view id);
+
+/// The ID in such a work ID; empty for other work.
+std::string_view entity_id_in(std::string_view work_id) noexcept;
+
+/// "customer#3".
+std::string shard_work_id(std::string_view type, std::uint32_t index);
+
+/// The index in the work ID of a shard of `type`.
+std::optional<std::uint32_t> shard_index_in(std::string_view work_id,
+                                            std::string_view type) noexcept;
+
+/// The index of an entity's shard. All versions agree on it.
+std::uint32_t shard_of(std::string_view id, std::uint32_t shards) noexcept;
+
+/// The state of a shard's record: what its holder reported last.
+struct shard_report {
+  /// The fencing token of the grant that it is about.
+  std::int64_t number = 0;
+
+  /// Active entities.
+  std::uint64_t entities = 0;
+
+  /// Requests under this grant: in all, and within the last `period`.
+  std::uint64_t requests = 0;
+  std::uint64_t recent = 0;
+  duration period{0};
+
+  friend bool operator==(const shard_report&, const shard_report&) = default;
+};
+
+std::string encode(shard_report x);
+
+/// Nothing unless the record is a shard. All counts are 0 unless it is held,
+/// and its holder has reported.
+std::optional<shard_report> decode_shard(const backend::row& record,
+                                         std::int64_t now_us);
+
+} // namespace leasehold::fleet

@@ -1,0 +1,328 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The thread that accepts and makes the connections between peers.
+#include "leasehold/network/peers.hpp"
+
+#include "leasehold/compat/network/middleman.hpp"
+#include "leasehold/network/tunnel.hpp"
+#include "leasehold/support/threads.hpp"
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/epoll.h>
+
+#include <map>
+#include <optional>
+#include <thread>
+#include <utility>
+#include <vector>
+
+namespace leasehold {
+
+namespace network {
+
+namespace {
+
+using internal::event_loop;
+
+// For a connection with its handshakes, and for the acknowledgement of bytes.
+constexpr std::chrono::seconds peer_limit{5};
+
+/// Accepted connections that have not shown a certificate yet.
+constexpr std::size_t max_strangers = 256;
+
+/// CAF's heartbeats are the application's business, and off on CAF 0.17.
+void notice_dead_hosts(const descriptor& fd) {
+  auto set = [&](int level, int option, std::int64_t value) {
+    auto narrow = static_cast<int>(value);
+    ::setsockopt(fd.get(), level, option, &narrow, sizeof narrow);
+  };
+  set(SOL_SOCKET, SO_KEEPALIVE, 1);
+  set(IPPROTO_TCP, TCP_KEEPIDLE, 2);
+  set(IPPROTO_TCP, TCP_KEEPINTVL, 1);
+  set(IPPROTO_TCP, TCP_USER_TIMEOUT, peer_limit.count() * 1000);
+}
+
+/// Everything that belongs to the thread.
+class switchboard {
+public:
+  switchboard(caf::actor_system& sys, peer_options options,
+              caf::actor directory)
+    : options_(std::move(options)), middleman_(sys),
+      directory_(std::move(directory)) {
+    if (!options_.tls.empty())
+      client_tls_.emplace(options_.tls, false);
+    else if (!options_.server_name.empty())
+      throw std::runtime_error{
+        "a server name needs TLS; set a CA, a certificate and a key"};
+    if (options_.listen.empty())
+      return;
+    if (client_tls_)
+      server_tls_.emplace(options_.tls, true);
+    where = parse_endpoint(options_.listen, default_peer_port);
+    listener_ = listen_on(*where, true);
+    if (!server_tls_ && !options_.trusted_network && !is_loopback(*where))
+      throw std::runtime_error{
+        "without TLS, anyone who can reach this address controls the process; "
+        "set a CA, a certificate and a key, or else trusted_network"};
+    accepting_ = loop.add(listener_.get(), EPOLLIN, [this](auto) { accept(); });
+    or_errno(accepting_ ? 0 : -1);
+  }
+
+  switchboard(const switchboard&) = delete;
+  switchboard& operator=(const switchboard&) = delete;
+
+  ~switchboard() {
+    loop.inbox()->close();
+    internal::inbox::close(caf::actor_cast<caf::strong_actor_ptr>(directory_));
+  }
+
+  void connect(const std::string& contact, peers::on_connect then) {
+    auto [pos, is_new] = peers_.try_emplace(contact);
+    auto& x = pos->second;
+    if (x.directory)
+      return then(x.directory);
+    x.callers.push_back(std::move(then));
+    if (!is_new)
+      return;
+    x.attempt = ++last_id_;
+    loop.arm(x.limit, loop.now() + peer_limit, [this, contact, id = x.attempt] {
+      refuse(contact, id,
+             "it did not answer within " + format_duration(peer_limit));
+    });
+    try {
+      dial_aside(contact, x.attempt);
+    } catch (const std::runtime_error& error) {
+      refuse(contact, x.attempt, error.what());
+    }
+  }
+
+  event_loop loop;
+  /// Absent if it does not listen. Constant.
+  std::optional<endpoint> where;
+
+private:
+  /// A process that this one connects to.
+  struct remote {
+    std::uint64_t attempt = 0;
+    /// Null during the attempt.
+    caf::actor directory;
+    std::vector<peers::on_connect> callers;
+    event_loop::timer limit;
+    /// The middleman has the original. Through this copy, an attempt is ended.
+    descriptor socket;
+  };
+
+  /// On a thread of its own, which may outlive this object.
+  void dial_aside(const std::string& contact, std::uint64_t id) {
+    internal::start_thread([this, contact, id, home = loop.inbox(),
+                            to = parse_endpoint(contact, default_peer_port)] {
+      try {
+        auto fd = std::make_shared<descriptor>(
+          dial(to, limit_clock::now() + peer_limit, -1));
+        home->post([=, this] { on_dialed(contact, id, to, std::move(*fd)); });
+      } catch (const std::runtime_error& error) {
+        home->post([=, this, why = std::string{error.what()}] {
+          refuse(contact, id, why);
+        });
+      }
+    }).detach();
+  }
+
+  remote* find(const std::string& contact, std::uint64_t id) {
+    auto pos = peers_.find(contact);
+    return pos != peers_.end() && pos->second.attempt == id ? &pos->second
+                                                            : nullptr;
+  }
+
+  void on_dialed(const std::string& contact, std::uint64_t id,
+                 const endpoint& to, descriptor fd) {
+    auto* x = find(contact, id);
+    if (x == nullptr)
+      return;
+    notice_dead_hosts(fd);
+    x->socket.reset(::fcntl(fd.get(), F_DUPFD_CLOEXEC, 3));
+    auto join = [this, contact, id, port = to.port](descriptor plain) {
+      middleman_.join(std::move(plain), port,
+                      [=, this, home = loop.inbox()](auto got) {
+                        home->post([=, this] { on_joined(contact, id, got); });
+                      });
+    };
+    if (!client_tls_)
+      return join(std::move(fd));
+    auto on_end = [this, contact, id](const std::string& why) {
+      refuse(contact, id,
+             why.empty() ? "it closed the connection; check that it uses TLS"
+                         : why);
+      tunnels_.erase(id);
+    };
+    try {
+      auto& name = options_.server_name;
+      tunnels_.try_emplace(
+        id, loop, std::move(fd),
+        tls_session{client_tls_->current(), name.empty() ? to.host : name},
+        tunnel::events{join, on_end});
+    } catch (const std::runtime_error& error) {
+      refuse(contact, id, error.what());
+    }
+  }
+
+  void on_joined(const std::string& contact, std::uint64_t id,
+                 const caf::expected<caf::actor>& got) {
+    auto* x = find(contact, id);
+    if (x == nullptr)
+      return;
+    if (!got)
+      return refuse(contact, id, detail_of(got.error()));
+    x->directory = *got;
+    x->limit.reset();
+    x->socket.reset();
+    x->directory->attach_functor([this, contact, id, home = loop.inbox()] {
+      home->post([=, this] {
+        if (find(contact, id) != nullptr)
+          peers_.erase(contact);
+      });
+    });
+    for (auto& then : std::exchange(x->callers, {}))
+      then(*got);
+  }
+
+  /// Ends an attempt, unless it is over.
+  void refuse(const std::string& contact, std::uint64_t id,
+              const std::string& why) {
+    auto* x = find(contact, id);
+    if (x == nullptr || x->directory)
+      return;
+    if (x->socket)
+      ::shutdown(x->socket.get(), SHUT_RDWR);
+    auto error = fail(ec::unavailable, printable(contact) + ": " + why);
+    auto callers = std::move(x->callers);
+    peers_.erase(contact);
+    for (auto& then : callers)
+      then(error);
+  }
+
+  void accept() {
+    endpoint from;
+    auto fd = accept_from(listener_.get(), from);
+    if (!fd) {
+      // Out of descriptors or memory: the listener would be ready at once.
+      if (errno != EAGAIN && errno != ECONNABORTED) {
+        accepting_.change(0);
+        loop.arm(pause_, loop.now() + std::chrono::milliseconds{100},
+                 [this] { accepting_.change(EPOLLIN); });
+      }
+      return;
+    }
+    notice_dead_hosts(fd);
+    if (!server_tls_)
+      return middleman_.serve(std::move(fd), where->port, directory_);
+    if (strangers_.size() >= max_strangers)
+      turn_away(strangers_.begin()->first);
+    auto id = ++last_id_;
+    loop.arm(strangers_[id], loop.now() + peer_limit,
+             [this, id] { turn_away(id); });
+    auto on_open = [this, id](descriptor plain) {
+      strangers_.erase(id);
+      middleman_.serve(std::move(plain), where->port, directory_);
+    };
+    try {
+      tunnels_.try_emplace(
+        id, loop, std::move(fd), tls_session{server_tls_->current(), ""},
+        tunnel::events{on_open, [this, id](auto&) { turn_away(id); }});
+    } catch (const std::runtime_error&) {
+      turn_away(id);
+    }
+  }
+
+  void turn_away(std::uint64_t id) {
+    strangers_.erase(id);
+    tunnels_.erase(id);
+  }
+
+  peer_options options_;
+  middleman middleman_;
+  caf::actor directory_;
+  std::optional<tls_context> client_tls_;
+  std::optional<tls_context> server_tls_;
+  descriptor listener_;
+  event_loop::watch accepting_;
+  event_loop::timer pause_;
+  std::uint64_t last_id_ = 0;
+  /// By contact.
+  std::map<std::string, remote> peers_;
+  std::map<std::uint64_t, tunnel> tunnels_;
+  /// The tunnels that have not opened yet, and when they are closed.
+  std::map<std::uint64_t, event_loop::timer> strangers_;
+};
+
+class socket_peers final : public peers {
+public:
+  socket_peers(caf::actor_system& sys, peer_options options)
+    : board_(std::make_shared<switchboard>(sys, std::move(options),
+                                           make_directory(sys))),
+      thread_(internal::start_thread([board = board_] { board->loop.run(); })) {
+    // nop
+  }
+
+  ~socket_peers() override {
+    board_->loop.inbox()->post([board = board_.get()] { board->loop.stop(); });
+    // A caller of `connect` may have held the last reference.
+    if (thread_.get_id() == std::this_thread::get_id())
+      thread_.detach();
+    else
+      thread_.join();
+  }
+
+  caf::expected<std::string> contact(const std::string& wanted) const override {
+    auto& where = board_->where;
+    if (!where)
+      return wanted;
+    try {
+      if (!wanted.empty())
+        return to_string(parse_endpoint(wanted, where->port));
+    } catch (const std::runtime_error& error) {
+      return fail(ec::config_invalid,
+                  std::string{"the contact is the address of the peers, but "}
+                    + error.what());
+    }
+    if (where->host == "0.0.0.0" || where->host == "::")
+      return fail(ec::config_invalid,
+                  "the peers listen on all addresses, " + to_string(*where)
+                    + "; set the contact to the one that others must use");
+    return to_string(*where);
+  }
+
+  void connect(const std::string& contact, on_connect then) override {
+    board_->loop.inbox()->post(
+      [board = board_.get(), contact, fn = std::move(then)] {
+        board->connect(contact, fn);
+      });
+  }
+
+private:
+  std::shared_ptr<switchboard> board_;
+  std::thread thread_;
+};
+
+} // namespace
+
+} // namespace network
+
+spawned<peers_ptr> open_peers(caf::actor_system& sys, peer_options options) {
+  if (!sys.has_middleman())
+    return fail(ec::config_invalid,
+                "peers need CAF's middleman; use a peer_system, or call "
+                "load_middleman with your configuration");
+  auto start = options.listen.empty() ? std::string{"cannot connect to peers: "}
+                                      : "cannot listen for peers on "
+                                          + printable(options.listen) + ": ";
+  try {
+    return peers_ptr{
+      std::make_shared<network::socket_peers>(sys, std::move(options))};
+  } catch (const std::runtime_error& error) {
+    return fail(ec::config_invalid, start + error.what());
+  }
+}
+
+} // namespace leasehold
