@@ -17,9 +17,10 @@ endforeach()
 # The limits that benchmarks compare with.
 add_subdirectory(bench/limit)
 
-# Only so that clang-tidy knows its flags.
+# Only so that clang-tidy knows their flags.
 if(NOT LEASEHOLD_BUILD_BENCH)
-  add_library(gate_cost OBJECT EXCLUDE_FROM_ALL bench/gate_cost.cpp)
+  add_library(gate_cost OBJECT EXCLUDE_FROM_ALL
+    bench/entity_bars.cpp bench/gate_cost.cpp)
   target_link_libraries(gate_cost PRIVATE leasehold::actors)
 endif()
 

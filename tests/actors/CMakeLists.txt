@@ -33,6 +33,11 @@ leasehold_add_test(fleet
   LINK leasehold::actors $<TARGET_NAME_IF_EXISTS:CAF::test>
   LABELS unit)
 
+leasehold_add_test(entities
+  SOURCES entities_test.cpp
+  LINK leasehold::actors $<TARGET_NAME_IF_EXISTS:CAF::test>
+  LABELS unit)
+
 # Callers run actors only on CAF 0.17. These cases disable themselves elsewhere,
 # but naming their suite on the command line enables them again.
 if(CAF_VERSION VERSION_GREATER_EQUAL 1)

@@ -3,6 +3,11 @@ leasehold_add_test(network
   LINK leasehold::network CAF::io
   LABELS network realtime)
 
+leasehold_add_test(peers
+  SOURCES peers_test.cpp
+  LINK leasehold::network
+  LABELS network realtime)
+
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 if(TARGET leasehold)
   add_test(NAME network.program

@@ -13,8 +13,8 @@ namespace leasehold::internal {
 
 using detail::executor;
 
-/// A message with its envelope.
-struct mail {
+/// A message with its sender and its ID.
+struct envelope {
   caf::strong_actor_ptr sender;
   caf::message_id id;
   caf::message content;
@@ -29,7 +29,7 @@ inline std::uint64_t answered_request(caf::message_id id) {
 
 /// Does nothing if `to` is null. With `from`, the context of the calling actor,
 /// the receiver runs on the same thread, and no other has to wake up.
-inline void deliver(const caf::strong_actor_ptr& to, mail what,
+inline void deliver(const caf::strong_actor_ptr& to, envelope what,
                     executor* from = nullptr) {
   if (!to)
     return;
@@ -66,7 +66,7 @@ inline bool is_broken_request(const caf::error& why) {
 /// sender's thread. No message can end it.
 class inbox : public caf::actor_proxy {
 public:
-  using receiver = std::function<void(inbox& self, mail&, executor* from)>;
+  using receiver = std::function<void(inbox& self, envelope&, executor* from)>;
 
   inbox(caf::actor_config& cfg, receiver fn)
     : caf::actor_proxy(cfg), fn_(std::move(fn)) {
@@ -94,8 +94,8 @@ public:
 
 #if LEASEHOLD_CAF_017
   void enqueue(caf::mailbox_element_ptr what, executor* from) override {
-    mail got{std::move(what->sender), what->mid,
-             what->move_content_to_message()};
+    envelope got{std::move(what->sender), what->mid,
+                 what->move_content_to_message()};
     fn_(*this, got, from);
   }
 
@@ -105,7 +105,7 @@ public:
   }
 #else
   bool enqueue(caf::mailbox_element_ptr what, executor* from) override {
-    mail got{std::move(what->sender), what->mid, std::move(what->payload)};
+    envelope got{std::move(what->sender), what->mid, std::move(what->payload)};
     fn_(*this, got, from);
     return true;
   }

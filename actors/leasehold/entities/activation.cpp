@@ -288,6 +288,9 @@ void entity_host::dispatch(activation& x) {
   x.has_call = true;
   ++x.calls;
   x.due = clock().now() + options_.timeout;
+  // Only the senders of a singleton have a timeout of their choice.
+  if (is_singleton())
+    x.due = std::max(x.due, x.queue.front().deadline);
   deliver(
     caf::actor_cast<caf::strong_actor_ptr>(x.worker),
     {replies_, caf::make_message_id(current_call(x)), x.queue.front().content},
@@ -316,9 +319,10 @@ void entity_host::on_answer(activation& x, caf::message content) {
 }
 
 void entity_host::on_overdue(activation& x) {
-  auto why = is_hurried_ ? std::string{"it was stopped at once"}
-                         : "it did not answer within "
-                             + format_duration(options_.timeout);
+  auto why = is_singleton() ? std::string{"it did not answer in time"}
+             : is_hurried_  ? std::string{"it was stopped at once"}
+                            : "it did not answer within "
+                               + format_duration(options_.timeout);
   x.has_served = true;
   answer(x,
          caf::make_message(perhaps_handled(entity_name(x.tok.work_id()), why)));

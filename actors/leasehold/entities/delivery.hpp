@@ -24,17 +24,24 @@ inline std::string overload(std::size_t of_shard, std::size_t of_entity,
          + " are unanswered; send fewer at once, or raise max_pending";
 }
 
+/// A second code must not make one of the two failures match the other.
+inline ec as_second_code(ec code) {
+  return code == ec::not_delivered || code == ec::unknown_outcome ? ec::none
+                                                                  : code;
+}
+
 inline caf::error undelivered(std::string_view name, const std::string& why,
                               ec also = ec::none) {
   return fail(ec::not_delivered,
               "a message to " + printable(name) + " was not delivered: " + why,
-              also);
+              as_second_code(also));
 }
 
 inline caf::error perhaps_handled(std::string_view name, const std::string& why,
                                   ec also = ec::none) {
   return fail(ec::unknown_outcome,
-              printable(name) + " may have handled the message: " + why, also);
+              printable(name) + " may have handled the message: " + why,
+              as_second_code(also));
 }
 
 /// The detail of one of our errors, or the name of another.

@@ -137,8 +137,7 @@ caf::error detail::not_stored(const token& tok, const caf::error& why) {
     return why;
   return internal::perhaps_handled(
     internal::entity_name(tok.work_id()),
-    "the store did not confirm its state: " + render(why),
-    code == ec::unknown_outcome ? ec::none : code);
+    "the store did not confirm its state: " + render(why), code);
 }
 
 worker_factory reachable(worker_factory work) {
@@ -155,7 +154,7 @@ worker_factory reachable(worker_factory work) {
 caf::actor peers::make_directory(caf::actor_system& sys) {
   using namespace internal;
   return caf::actor_cast<caf::actor>(
-    inbox::make(sys, [&sys](inbox& self, mail& what, executor* from) {
+    inbox::make(sys, [&sys](inbox& self, envelope& what, executor* from) {
       if (!what.content.match_elements<find_host>() || !what.sender)
         return;
       auto& grant = what.content.get_as<find_host>(0);

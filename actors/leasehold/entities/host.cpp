@@ -40,7 +40,7 @@ entity_host::entity_host(caf::actor_config& cfg, entity_options options,
   for (std::uint32_t i = 0; i < shards_.size(); ++i)
     shards_[i].index = i;
   replies_ = inbox::make(
-    system(), [this, self = address()](inbox&, mail& what, executor* from) {
+    system(), [this, self = address()](inbox&, envelope& what, executor* from) {
       if (auto number = answered_request(what.id))
         run_on(
           self,
@@ -79,7 +79,7 @@ caf::actor entity_host::serve(const caf::actor& host, assignment job) {
   auto* self = object_of<entity_host>(host);
   auto worker = inbox::make(
     self->home_system(),
-    [self, to = host.address()](inbox& own, mail& what, executor* from) {
+    [self, to = host.address()](inbox& own, envelope& what, executor* from) {
       if (auto* exit = content_as<caf::exit_msg>(what.content))
         run_on(
           to,
@@ -106,6 +106,7 @@ void entity_host::stop(const caf::actor& host, stop_mode how) {
 }
 
 entity_host::behavior_type entity_host::make_behavior() {
+  keep_alive_ = caf::actor_cast<caf::strong_actor_ptr>(this);
   if (!is_singleton())
     start_pool();
   return {
@@ -182,6 +183,7 @@ void entity_host::on_exit() {
   scan_.reset();
   io_.reset();
   options_ = {};
+  keep_alive_ = nullptr;
 }
 
 // -- shards -------------------------------------------------------------------

@@ -265,6 +265,8 @@ private:
   void on_cleaned_up(activation& x, const caf::error& why);
 
   entity_options options_;
+  /// Its workers, timers and clients refer to it only weakly.
+  caf::strong_actor_ptr keep_alive_;
   /// The sender of all requests to entities and to the LEASE. CAF would search
   /// its own outstanding requests one by one.
   caf::strong_actor_ptr replies_;

@@ -25,7 +25,7 @@ constexpr const char* region_is_ending = "the sender's entities were stopped";
 } // namespace
 
 region::call::call(caf::strong_actor_ptr to, const std::string& id,
-                   mail message)
+                   envelope message)
   : handle(std::move(to)), entity(id), what(std::move(message)) {
   // nop
 }
@@ -55,13 +55,13 @@ region::region(caf::actor_config& cfg, entity_options options)
     // A restarted container may have the IDs of its predecessor, whose replies
     // must not be taken for its own.
     last_serial_(options_.random->next() >> 2) {
-  port_ = inbox::make(system(),
-                      [owner = address()](inbox&, mail& what, executor* from) {
-                        if (what.content.match_elements<entity_replies>()
-                            || what.content.match_elements<host_found>())
-                          deliver(caf::actor_cast<caf::strong_actor_ptr>(owner),
-                                  std::move(what), from);
-                      });
+  port_ = inbox::make(
+    system(), [owner = address()](inbox&, envelope& what, executor* from) {
+      if (what.content.match_elements<entity_replies>()
+          || what.content.match_elements<host_found>())
+        deliver(caf::actor_cast<caf::strong_actor_ptr>(owner), std::move(what),
+                from);
+    });
   auto& facts = *fleet::facts_of(options_.lease);
   routes_.emplace(io_.emplace(this, facts), facts, options_.type,
                   options_.shards, address(), port_);
@@ -77,7 +77,7 @@ caf::actor region::make_handle(caf::actor_system& sys,
   auto* self = owner ? object_of<region>(owner) : nullptr;
   return caf::actor_cast<caf::actor>(
     inbox::make(sys, [self, owner = std::move(owner), id = std::move(id)](
-                       inbox& handle, mail& what, executor* from) {
+                       inbox& handle, envelope& what, executor* from) {
       // A handle outlives its entity, so nothing ends with it.
       if (what.id.is_response() || what.content.match_elements<caf::exit_msg>())
         return;
@@ -89,7 +89,7 @@ caf::actor region::make_handle(caf::actor_system& sys,
 region::behavior_type region::make_behavior() {
   if (options_.make) {
     host_ = entity_host::spawn(system(), options_, address());
-    watch(host_);
+    watch_host(host_);
   }
   return exit_aware(
     this,
@@ -268,7 +268,7 @@ void region::on_found(const host_found& what) {
     return;
   auto& to = links_[sender.address()];
   if (!std::exchange(to.host, sender) && sender != host_)
-    watch(sender);
+    watch_host(sender);
   to.heard_at = io_->now();
   shards_[*shard].is_searching = false;
   for (auto& [id, x] : shards_[*shard].lanes)
@@ -322,7 +322,7 @@ void region::drop_routes(const link& to, const std::string& problem) {
   }
 }
 
-void region::watch(const caf::actor& host) {
+void region::watch_host(const caf::actor& host) {
   watches_.add(this, host, [this, id = host.address()](const caf::error& why) {
     if (auto pos = links_.find(id); pos != links_.end()) {
       constexpr const char* problem = "the connection to its holder was lost";
@@ -383,11 +383,12 @@ void region::probe(link& to) {
 
 void region::stop(stop_mode how) {
   // Entities that finish their requests may still send to others.
+  urgency_ = std::max(urgency_, how);
   if (host_)
-    return entity_host::stop(host_, how);
+    return entity_host::stop(host_, urgency_);
   is_closing_ = true;
-  give_up(region_is_ending, [how](const call& x) {
-    return x.via == nullptr || how == stop_mode::now;
+  give_up(region_is_ending, [this](const call& x) {
+    return x.via == nullptr || urgency_ == stop_mode::now;
   });
   proceed();
 }

@@ -74,7 +74,7 @@ private:
   /// A message from a handle. It is answered at the latest when it is
   /// destroyed, which may be in the mailbox of a REGION that has ended.
   struct call {
-    call(caf::strong_actor_ptr to, const std::string& id, mail message);
+    call(caf::strong_actor_ptr to, const std::string& id, envelope message);
     call(const call&) = delete;
     call& operator=(const call&) = delete;
     ~call();
@@ -87,7 +87,7 @@ private:
     caf::strong_actor_ptr handle;
     /// Lives as long as `handle`.
     const std::string& entity;
-    mail what;
+    envelope what;
     fleet::moment deadline{0};
     std::uint64_t serial = 0;
     std::uint32_t shard = 0;
@@ -134,7 +134,7 @@ private:
 
   void drop_routes(const link& to, const std::string& problem);
 
-  void watch(const caf::actor& host);
+  void watch_host(const caf::actor& host);
 
   void tick();
 
@@ -161,6 +161,7 @@ private:
   bool expects_flush_ = false;
   /// The HOST of this process, while it lives.
   caf::actor host_;
+  stop_mode urgency_ = stop_mode::stop;
   /// Only the requests in flight are still awaited.
   bool is_closing_ = false;
   caf::error exit_reason_;

@@ -88,8 +88,8 @@ request_filter::request_filter(caf::actor_system& sys,
   : rules_(options.rights), max_state_bytes_(options.max_state_bytes),
     on_store_(options.on_store), announce_(std::move(announce)),
     store_(caf::actor_cast<caf::strong_actor_ptr>(store)),
-    self_(
-      inbox::make(sys, [this, thread](inbox&, mail& x, internal::executor*) {
+    self_(inbox::make(
+      sys, [this, thread](inbox&, envelope& x, internal::executor*) {
         thread->post([this, id = internal::answered_request(x.id),
                       what = std::move(x.content)]() mutable {
           deliver(id, std::move(what));

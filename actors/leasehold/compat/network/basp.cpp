@@ -120,7 +120,7 @@ public:
   engine(wire_system& shared, side ours)
     : basp::instance::callee(shared.sys, *this), shared_(shared), side_(ours),
       self_(inbox::make(shared.sys,
-                        [this](inbox&, mail& what, internal::executor*) {
+                        [this](inbox&, envelope& what, internal::executor*) {
                           delivered_ = std::move(what.content);
                         })),
       instance_(static_cast<caf::io::abstract_broker*>(

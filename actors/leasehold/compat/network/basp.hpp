@@ -15,8 +15,8 @@
 namespace leasehold::network {
 
 using internal::content_as;
+using internal::envelope;
 using internal::inbox;
-using internal::mail;
 
 enum class side : std::uint8_t { client, server };
 

@@ -53,7 +53,7 @@ void middleman::join(internal::descriptor fd, std::uint16_t port,
   using caf::strong_actor_ptr;
   auto caller = internal::inbox::make(
     sys_, [ours = sys_.node(), fn = std::move(then)](
-            internal::inbox&, internal::mail& got, internal::executor*) {
+            internal::inbox&, internal::envelope& got, internal::executor*) {
       auto& x = got.content;
       if (!x.match_elements<caf::node_id, strong_actor_ptr,
                             std::set<std::string>>())

@@ -1,0 +1,544 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/entities.hpp"
+#include "leasehold/fleet/shards.hpp"
+#include "leasehold/leader.hpp"
+#include "leasehold/worker.hpp"
+
+#include "support/fleet_world.hpp"
+
+#include <deque>
+#include <map>
+#include <set>
+#include <stdexcept>
+
+namespace entities_test {
+
+using namespace leasehold;
+using namespace std::chrono_literals;
+
+using counter_actor = typed_actor<caf::result<int>(int)>;
+
+struct response {
+  std::optional<int> value;
+  caf::error error;
+  int count = 0;
+  duration took{0};
+};
+
+struct entity_world : test::fleet_world {
+  struct failures : pool_observer {
+    std::vector<std::string> all;
+
+    void on_entity_failed(std::string_view work_id, ec cause,
+                          std::string_view) override {
+      all.push_back(std::string{work_id} + ' ' + to_string(cause));
+    }
+  };
+
+  ~entity_world() override {
+    for (auto& [holder, lease] : leases)
+      caf::anon_send_exit(lease, caf::exit_reason::user_shutdown);
+    for (auto& x : regions)
+      post_anon(x, stop_entities{stop_mode::now});
+    advance(1min);
+    end_all();
+  }
+
+  /// Adds numbers and stores the sum. Strings are orders to misbehave.
+  caf::behavior counter(caf::event_based_actor* me, const assignment& job) {
+    ++starts;
+    auto sum = std::make_shared<int>(std::stoi(job.found.state.value_or("0")));
+    auto open = std::make_shared<caf::typed_response_promise<int>>();
+    // The promise holds a reference to the actor.
+    me->attach_functor([open] { *open = {}; });
+    return {
+      [open](bool) { std::exchange(*open, {}).deliver(-1); },
+      [=, this](int n) {
+        handled[entity_id(job)].push_back(n);
+        *sum += n;
+        return store_then(me, job, std::to_string(*sum), *sum);
+      },
+      [=, this](const std::string& order) -> caf::result<int> {
+        if (order == "throw")
+          throw std::runtime_error{"as ordered"};
+        if (order == "give up") {
+          me->quit(fail(ec::not_delivered));
+          return caf::delegated<int>{};
+        }
+        if (order == "hang") {
+          hanging = caf::actor{me};
+          return *open = me->make_response_promise<int>();
+        }
+        if (order == "quit")
+          me->quit();
+        else if (order == "retire")
+          finish(me, job, retired("7"));
+        else if (order == "relay")
+          return fail(ec::not_delivered, "another was not reached");
+        else
+          return post(me, 1).delegate(entity<counter_actor>(job, order));
+        return 0;
+      },
+    };
+  }
+
+  worker_factory counters() {
+    return worker_from(
+      [this](caf::event_based_actor* me, const assignment& job) {
+        return counter(me, job);
+      });
+  }
+
+  region_actor serve(const std::string& holder, bool makes = true) {
+    auto own = options;
+    own.lease = leases[holder] = node(holder);
+    own.random = options_for(holder).random;
+    own.make = makes ? counters() : nullptr;
+    regions.push_back(track(*spawn_entities(sys, own)));
+    run();
+    return regions.back();
+  }
+
+  /// Does not wait for the answer.
+  template <class T>
+  const response& call(const caf::actor& whom, T what) {
+    auto& x = answers.emplace_back();
+    auto began = elapsed();
+    auto count = [&x, began, this] {
+      ++x.count;
+      x.took = std::chrono::duration_cast<duration>(elapsed() - began);
+    };
+    spawn_fn([&x, count, whom, what](caf::event_based_actor* me) {
+      post(me, what)
+        .request(whom, caf::infinite)
+        .then(
+          [&x, count](int n) {
+            x.value = n;
+            count();
+          },
+          [&x, count](const caf::error& why) {
+            x.error = why;
+            count();
+          });
+    });
+    run();
+    return x;
+  }
+
+  template <class T>
+  const response& call(const region_actor& via, const std::string& id, T what) {
+    return call(entity(via, id), std::move(what));
+  }
+
+  /// Lets time pass until the answer is there.
+  const response& await(const response& x) {
+    for (int i = 0; i < 6000 && x.count == 0; ++i)
+      advance(10ms);
+    BOOST_TEST_REQUIRE(x.count == 1);
+    return x;
+  }
+
+  template <class... Ts>
+  int value(Ts... xs) {
+    auto& x = await(call(std::move(xs)...));
+    BOOST_TEST_REQUIRE(x.value.has_value(), render(x.error));
+    return *x.value;
+  }
+
+  backend::row record(const std::string& id) {
+    return row_of(fleet::entity_work_id("n", id)).value();
+  }
+
+  /// Answers the last request that an entity was ordered to leave open.
+  void finish_hanging() {
+    post_anon(hanging, true);
+    run();
+  }
+
+  std::shared_ptr<failures> failed = std::make_shared<failures>();
+  entity_options options{.type = "n", .shards = 4, .observer = failed};
+  std::map<std::string, lease_actor> leases;
+  std::vector<region_actor> regions;
+  std::deque<response> answers;
+  std::map<std::string, std::vector<int>> handled;
+  caf::actor hanging;
+  int starts = 0;
+};
+
+bool says(const response& x, ec code, std::string_view text) {
+  BOOST_TEST_INFO(render(x.error));
+  return code_of(x.error) == code
+         && detail_of(x.error).find(text) != std::string::npos;
+}
+
+using order = std::string;
+
+BOOST_FIXTURE_TEST_SUITE(entities_suite, entity_world)
+
+// contract 352, 359
+BOOST_AUTO_TEST_CASE(an_entity_starts_on_demand_and_ends_when_idle) {
+  auto a = serve("a");
+  BOOST_TEST(value(a, "x", 2) == 2);
+  BOOST_TEST(value(a, "x", 3) == 5);
+  BOOST_TEST(value(a, "y", 1) == 1);
+  BOOST_TEST(starts == 2);
+  advance(options.idle - 1s);
+  BOOST_TEST(record("x").exit == exit_mode::none);
+  advance(2s);
+  BOOST_TEST(record("x").exit == exit_mode::finished);
+  script->seen.clear();
+  BOOST_TEST(call(a, "x", 1).value.value_or(0) == 6);
+  BOOST_TEST(script->count(backend::op_kind::acquire) == 1u);
+  BOOST_TEST(failed->all.empty());
+}
+
+BOOST_AUTO_TEST_CASE(the_hash_of_an_id_is_fixed) {
+  BOOST_TEST(fleet::shard_of("17", 4096) == 692u);
+  BOOST_TEST(fleet::entity_work_id("a/b", "c:d") == "leasehold.entity/a/b:c:d");
+  BOOST_TEST(fleet::entity_id_in("leasehold.entity/a/b:c:d") == "c:d");
+  for (const auto* other : {"n#", "n#01", "n#1x", "n#-1", "nn#1", "n"})
+    BOOST_TEST(!fleet::shard_index_in(other, "n"));
+}
+
+BOOST_AUTO_TEST_CASE(a_shard_reports_its_entities_and_requests) {
+  options.shards = 1;
+  auto a = serve("a");
+  for (const auto* id : {"x", "y", "x"})
+    value(a, id, 1);
+  advance(5s);
+  auto got = fleet::decode_shard(*row_of("n#0"), store_now()).value();
+  BOOST_TEST(got.entities == 2u);
+  BOOST_TEST(got.requests == 3u);
+  BOOST_TEST(got.recent == 0u);
+  script->seen.clear();
+  advance(10s);
+  BOOST_TEST(script->count(backend::op_kind::checkpoint) == 0u);
+}
+
+// contract 353
+BOOST_AUTO_TEST_CASE(a_state_that_is_not_confirmed_ends_its_entity) {
+  auto a = serve("a");
+  value(a, "x", 1);
+  script->only = backend::op_kind::checkpoint;
+  script->refuse = ec::unavailable;
+  BOOST_TEST(says(await(call(a, "x", 10)), ec::unknown_outcome, "not confirm"));
+  script->refuse = ec::none;
+  BOOST_TEST(value(a, "x", 100) == 101);
+}
+
+// contract 352
+BOOST_AUTO_TEST_CASE(a_fenced_entity_stores_nothing) {
+  auto a = serve("a");
+  value(a, "x", 1);
+  steal(fleet::entity_work_id("n", "x"));
+  BOOST_TEST(code_of(await(call(a, "x", 1)).error) == ec::unknown_outcome);
+  BOOST_TEST(says(await(call(a, "x", 1)), ec::not_delivered, "was not free"));
+  BOOST_TEST(record("x").state.value() == "1");
+}
+
+// contract 355, 360
+BOOST_AUTO_TEST_CASE(an_entity_that_fails_fails_only_its_current_request) {
+  auto a = serve("a");
+  value(a, "x", 1);
+  call(a, "x", order{"hang"});
+  auto& thrown = call(a, "x", order{"throw"});
+  auto& before_quit = call(a, "x", 1);
+  call(a, "x", order{"quit"});
+  auto& relayed = call(a, "x", order{"relay"});
+  auto& last = call(a, "x", 1);
+  BOOST_TEST(before_quit.count == 0);
+  finish_hanging();
+  BOOST_TEST(says(thrown, ec::unknown_outcome, "threw"));
+  BOOST_TEST(says(relayed, ec::unknown_outcome, "another was not reached"));
+  BOOST_TEST(!matches(relayed.error, ec::not_delivered));
+  BOOST_TEST(await(last).value.value_or(0) == 3);
+  BOOST_TEST(failed->all.at(0) == "leasehold.entity/n:x work_threw");
+  auto& begun = await(call(a, "x", order{"give up"}));
+  BOOST_TEST(code_of(begun.error) == ec::unknown_outcome);
+  BOOST_TEST(!matches(begun.error, ec::not_delivered));
+}
+
+// contract 360
+BOOST_AUTO_TEST_CASE(an_unreadable_state_fails_only_its_entity) {
+  auto a = serve("a");
+  auto other = node("other");
+  auto won = acquire(other, fleet::entity_work_id("n", "bad"));
+  ask<confirmation>(other, checkpoint_request{won.tok, "no number"});
+  ask<confirmation>(other, release_request{won.tok, exit_mode::finished});
+  BOOST_TEST(says(await(call(a, "bad", 1)), ec::not_delivered, "work_threw"));
+  BOOST_TEST(starts == 1);
+  BOOST_TEST(record("bad").state.value() == "no number");
+  BOOST_TEST(says(await(call(a, std::string(600, 'x'), 1)), ec::not_delivered,
+                  "invalid_argument"));
+  BOOST_TEST(value(a, "good", 1) == 1);
+}
+
+// contract 355, 360
+BOOST_AUTO_TEST_CASE(an_entity_that_does_not_answer_is_ended) {
+  auto a = serve("a");
+  value(a, "x", 1);
+  auto& stuck = call(a, "x", order{"hang"});
+  auto& behind = call(a, "x", 1);
+  advance(options.timeout);
+  BOOST_TEST(code_of(stuck.error) == ec::unknown_outcome);
+  BOOST_TEST(says(behind, ec::not_delivered, "busy"));
+  BOOST_TEST(value(a, "x", 1) == 2);
+  BOOST_TEST(starts == 2);
+}
+
+BOOST_AUTO_TEST_CASE(an_entity_reaches_others_and_can_retire) {
+  auto a = serve("a");
+  BOOST_TEST(value(a, "x", order{"y"}) == 1);
+  value(a, "y", order{"retire"});
+  BOOST_TEST(record("y").exit == exit_mode::retired);
+  BOOST_TEST(record("y").state.value() == "7");
+}
+
+// contract 355
+BOOST_AUTO_TEST_CASE(a_request_that_finds_nobody_is_told_why) {
+  auto client = serve("client", false);
+  post_anon(entity(client, "x"), 1);
+  auto& lonely = await(call(client, "x", 1));
+  BOOST_TEST(says(lonely, ec::not_delivered, "nobody holds its shard"));
+  BOOST_TEST((lonely.took > options.timeout - 1ms));
+  BOOST_TEST(failed->all.at(0) == "leasehold.entity/n:x not_delivered");
+  options.shards = 8;
+  serve("a");
+  BOOST_TEST(says(await(call(client, "x", 1)), ec::not_delivered, "8 shards"));
+  ask<entities_stopped>(client, stop_entities{});
+  BOOST_TEST(says(call(client, "x", 1), ec::not_delivered, "stopped"));
+  BOOST_TEST(starts == 0);
+}
+
+// contract 358
+BOOST_AUTO_TEST_CASE(requests_beyond_the_limits_are_refused_at_once) {
+  options.shards = 1;
+  options.max_pending = 4;
+  options.max_active = 3;
+  auto a = serve("a");
+  auto b = serve("b", false);
+  for (const auto* id : {"x", "y", "z"})
+    value(b, id, 1);
+  BOOST_TEST(says(call(b, "more", 1), ec::not_delivered, "max_active"));
+  value(a, "x", 1);
+  for (const auto* id : {"x", "y"}) {
+    call(a, id, order{"hang"});
+    call(a, id, 1);
+    for (auto& via : {a, b})
+      BOOST_TEST(says(call(via, id, 1), ec::not_delivered, "max_pending"));
+  }
+  for (auto& via : {a, b})
+    BOOST_TEST(says(call(via, "z", 1), ec::not_delivered, "its shard"));
+}
+
+// contract 354, 356
+BOOST_AUTO_TEST_CASE(a_busy_entity_delays_neither_its_shard_nor_the_order) {
+  options.shards = 1;
+  auto a = serve("a");
+  auto client = serve("client", false);
+  value(client, "x", 1);
+  serve("b");
+  auto& slow = call(client, "x", order{"hang"});
+  call(client, "x", 2);
+  post_anon(a, stop_entities{});
+  auto& last = call(client, "x", 3);
+  BOOST_TEST(value(client, "y", 1) == 1);
+  BOOST_TEST(record("y").holder_id == "b");
+  BOOST_TEST(record("x").holder_id == "a");
+  finish_hanging();
+  BOOST_TEST(slow.value.value_or(0) == -1);
+  BOOST_TEST(await(last).value.value_or(0) == 6);
+  BOOST_TEST((handled["x"] == std::vector{1, 2, 3}));
+}
+
+// contract 354, 356
+BOOST_AUTO_TEST_CASE(a_rolling_restart_fails_no_request) {
+  options.shards = 8;
+  std::deque servers{serve("a"), serve("b"), serve("c")};
+  auto client = serve("client", false);
+  advance(2s);
+  for (int i = 1; i <= 900; ++i) {
+    call(client, std::to_string(i % 10), i);
+    advance(10ms);
+    if (i % 300 == 50) {
+      post_anon(servers.front(), stop_entities{});
+      servers.pop_front();
+    } else if (i % 300 == 100) {
+      servers.push_back(serve("new-" + std::to_string(i)));
+    }
+  }
+  advance(1s);
+  for (auto& x : answers)
+    BOOST_TEST_REQUIRE((x.value && x.took <= 1s), render(x.error));
+  for (auto& [id, numbers] : handled) {
+    BOOST_TEST(numbers.size() == 90u);
+    BOOST_TEST(std::ranges::is_sorted(numbers));
+  }
+}
+
+// contract 357, 361
+BOOST_AUTO_TEST_CASE(after_a_crash_the_new_holder_releases_lapsed_entities) {
+  options.timeout = 1min;
+  auto a = serve("a");
+  auto gone = watch(a);
+  value(a, "x", 1);
+  value(a, "y", 1);
+  auto b = serve("b", false);
+  caf::anon_send_exit(leases["a"], caf::exit_reason::kill);
+  serve("c");
+  auto& late = await(call(b, "x", 1));
+  BOOST_TEST(late.value.value_or(0) == 2);
+  BOOST_TEST((late.took <= 30s + 500ms));
+  BOOST_TEST(code_of(gone->reason.value()) == ec::cancelled);
+  advance(5s);
+  BOOST_TEST(record("y").exit == exit_mode::abandoned);
+  BOOST_TEST(record("y").state.value() == "1");
+}
+
+BOOST_AUTO_TEST_CASE(a_pause_holds_requests_back_until_it_ends) {
+  auto a = serve("a");
+  value(a, "x", 1);
+  BOOST_TEST(fleet::pause(admin, {.prefix = "n#", .stop = true}, waiting).ok());
+  auto& held = call(a, "x", 1);
+  advance(3s);
+  BOOST_TEST(held.count == 0);
+  BOOST_TEST(fleet::resume(admin, {.prefix = "n#"}, waiting).ok());
+  BOOST_TEST(await(held).value.value_or(0) == 2);
+}
+
+// contract 352-356
+BOOST_AUTO_TEST_CASE(a_singleton_is_reached_through_a_change_of_holder) {
+  next.work = reachable(counters());
+  join("a");
+  auto only = track(*reach(sys, node("client"), "w"));
+  BOOST_TEST(value(only, 1) == 1);
+  join("b");
+  auto& slow = call(only, order{"hang"});
+  auto& queued = call(only, 2);
+  leave("a");
+  advance(2s);
+  BOOST_TEST(row_of("w")->holder_id == "a");
+  finish_hanging();
+  BOOST_TEST(slow.value.value_or(0) == -1);
+  BOOST_TEST(await(queued).value.value_or(0) == 3);
+  BOOST_TEST(row_of("w")->holder_id == "b");
+  value(only, order{"retire"});
+  BOOST_TEST(row_of("w")->exit == exit_mode::retired);
+  BOOST_TEST(says(await(call(only, 1)), ec::not_delivered, "nobody runs it"));
+}
+
+BOOST_AUTO_TEST_CASE(a_singleton_need_not_keep_its_assignment) {
+  next.work = reachable(worker_from([](auto*, const assignment&) {
+    return caf::behavior{[](int n) { return n; }};
+  }));
+  join("a");
+  advance(5s);
+  auto number = row_of("w")->number;
+  BOOST_TEST(value(*reach(sys, node("client"), "w"), 5) == 5);
+  advance(5s);
+  BOOST_TEST(row_of("w")->number == number);
+  leave("a");
+}
+
+BOOST_AUTO_TEST_CASE(a_leader_is_reached_only_if_it_is_reachable) {
+  auto lease = node("a");
+  for (const auto* name : {"open", "hidden"}) {
+    leader_options how;
+    how.lease = lease;
+    how.work = name == order{"open"} ? reachable(counters()) : counters();
+    post_anon(track(*spawn_leader(sys, how)), elect{name});
+  }
+  leases["a"] = lease;
+  BOOST_TEST(value(*reach(sys, lease, "open"), 4) == 4);
+  BOOST_TEST(says(await(call(*reach(sys, lease, "hidden"), 1)),
+                  ec::not_delivered, "`reachable`"));
+}
+
+BOOST_AUTO_TEST_CASE(mistakes_in_the_options_are_named) {
+  options.lease = node("a");
+  auto complaint = [&](auto change) {
+    auto own = options;
+    change(own);
+    return detail_of(spawn_entities(sys, own).error());
+  };
+  BOOST_TEST(complaint([](auto& x) { x.type = "a:b"; }).find("another name")
+             != order::npos);
+  BOOST_TEST(complaint([](auto& x) { x.shards = 0; }).ends_with("1 to 4096"));
+  BOOST_TEST(complaint([](auto& x) { x.idle = 0s; }).ends_with("positive"));
+  BOOST_TEST(!reach(sys, {}, "w"));
+  BOOST_CHECK_THROW(entity(region_actor{}, "x"), std::invalid_argument);
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+BOOST_AUTO_TEST_SUITE(entity_faults_suite)
+
+/// Sends numbered requests through stops, crashes, fences and outages.
+void play(entity_world& w, std::uint64_t seed) {
+  auto dice = seeded_random(seed);
+  auto roll = [&](std::size_t sides) { return dice->next() % sides; };
+  w.options.idle = 3s;
+  std::vector<std::pair<std::string, region_actor>> servers;
+  for (const auto* name : {"a", "b"})
+    servers.emplace_back(name, w.serve(name));
+  auto client = w.serve("client", false);
+  for (int i = 1; i <= 300; ++i) {
+    w.call(client, std::to_string(i % 3), i);
+    w.advance(std::chrono::milliseconds{roll(10) == 0 ? roll(4000) : roll(20)});
+    auto& [name, server] = servers[roll(2)];
+    auto fault = roll(40);
+    if (fault == 0)
+      post_anon(server, stop_entities{});
+    if (fault == 1)
+      caf::anon_send_exit(w.leases[name], caf::exit_reason::kill);
+    if (fault <= 1)
+      server = w.serve(name = "new-" + std::to_string(i));
+    if (auto row = w.row_of(fault == 2 ? "n#" + std::to_string(roll(4))
+                                       : fleet::entity_work_id("n", "0"));
+        row && (fault == 2 || fault == 3))
+      w.data.execute(
+        std::vector{backend::operation::fence(internal::token_access::make(
+          row->work_id, row->holder_id, row->number, 0))});
+    w.script->lose_replies = fault == 4;
+    w.script->refuse = fault == 5 ? ec::unavailable : ec::none;
+  }
+  w.advance(w.options.timeout);
+}
+
+// contract 352-355
+BOOST_AUTO_TEST_CASE(no_fault_loses_repeats_or_reorders_an_answered_request) {
+  for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+    BOOST_TEST_INFO_SCOPE("seed " << seed);
+    entity_world w;
+    play(w, seed);
+    std::set<int> handled;
+    for (auto& [id, numbers] : w.handled) {
+      BOOST_TEST((std::ranges::adjacent_find(numbers, std::greater_equal{})
+                  == numbers.end()));
+      handled.insert(numbers.begin(), numbers.end());
+    }
+    // Of each entity: its last reply, and what may have been added since.
+    std::map<int, std::pair<int, int>> sums;
+    auto replies = 0;
+    for (int i = 1; auto& x : w.answers) {
+      auto& [known, doubtful] = sums[i % 3];
+      BOOST_TEST_REQUIRE((x.count == 1 && x.took <= w.options.timeout));
+      if (x.value) {
+        BOOST_TEST((*x.value >= known + i && *x.value <= known + i + doubtful));
+        sums[i % 3] = {*x.value, 0};
+        ++replies;
+      } else if (code_of(x.error) == ec::not_delivered) {
+        BOOST_TEST(!handled.contains(i));
+      } else {
+        BOOST_TEST(code_of(x.error) == ec::unknown_outcome);
+        doubtful += i;
+      }
+      ++i;
+    }
+    BOOST_TEST(replies >= 30);
+  }
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace entities_test

@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/leasehold.hpp"
+#include "leasehold/network/peers.hpp"
+#include "leasehold/network/socket.hpp"
+
+#include "support/printing.hpp"
+#include "support/temporary_folder.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+#include <future>
+
+namespace peers_test {
+
+using namespace leasehold;
+using namespace std::chrono_literals;
+
+caf::behavior counter(caf::event_based_actor* self, const assignment& job) {
+  auto sum = std::make_shared<int>(std::stoi(job.found.state.value_or("0")));
+  return {
+    [=](int n) {
+      *sum += n;
+      return store_then(self, job, std::to_string(*sum), *sum);
+    },
+    [](const std::string& text) { return text; },
+    [self](const caf::actor& whom) { post(self, 42).send(whom); },
+    [](bool) { return grant{}; },
+  };
+}
+
+struct surroundings {
+  test::temporary_folder folder;
+
+  /// A certificate for 127.0.0.1 that is its own authority.
+  tls_files certificate(const std::string& name) const {
+    auto file = folder.path() + '/' + name;
+    auto command = "openssl req -x509 -newkey ed25519 -nodes -subj /CN=" + name
+                   + " -addext subjectAltName=IP:127.0.0.1 -keyout '" + file
+                   + ".key' -out '" + file + ".pem' 2>/dev/null";
+    // NOLINTNEXTLINE(cert-env33-c, concurrency-mt-unsafe)
+    BOOST_TEST_REQUIRE(std::system(command.c_str()) == 0);
+    return {file + ".pem", file + ".pem", file + ".key"};
+  }
+};
+
+/// An actor system that shares nothing with others but the file and the
+/// network.
+struct process {
+  process(const surroundings& all, std::string name, const peer_options& how) {
+    lease_options me{.holder_id = std::move(name)};
+    me.peers = network = *open_peers(sys, how);
+    auto lease = *open_lease(sys, "sqlite:" + all.folder.path() + "/db", me);
+    entity_options options{"n", lease, {}, 4, 60s};
+    if (!how.listen.empty())
+      options.make = worker_from(counter);
+    counters = *spawn_entities(sys, options);
+  }
+
+  template <class Reply, class T>
+  caf::expected<Reply> ask(const std::string& id, T what) {
+    caf::expected<Reply> result{Reply{}};
+    post(self, std::move(what))
+      .request(entity(counters, id), caf::infinite)
+      .receive([&](const Reply& x) { result = x; },
+               [&](const caf::error& why) { result = why; });
+    return result;
+  }
+
+  /// Why no connection to `contact` comes about; empty if one does.
+  std::future<std::string> connect(const std::string& contact) const {
+    auto done = std::make_shared<std::promise<std::string>>();
+    network->connect(contact, [done](const caf::expected<caf::actor>& got) {
+      done->set_value(got ? "" : detail_of(got.error()));
+    });
+    return done->get_future();
+  }
+
+  peer_system<> sys;
+  peers_ptr network;
+  region_actor counters;
+  caf::scoped_actor self{sys};
+};
+
+bool has(const std::string& text, std::string_view part) {
+  BOOST_TEST_INFO(text);
+  return text.find(part) != text.npos;
+}
+
+BOOST_FIXTURE_TEST_SUITE(peers_suite, surroundings)
+
+// contract 360
+BOOST_AUTO_TEST_CASE(messages_and_handles_cross_with_and_without_tls) {
+  auto count = 0;
+  for (const auto& tls : {tls_files{}, certificate("ours")}) {
+    process server{*this, "server", {"127.0.0.1:0", tls}};
+    process client{*this, "client", {"", tls}};
+    BOOST_TEST(client.ask<int>("x", 1).value() == ++count);
+    const std::string large(3'000'000, 'x');
+    BOOST_TEST((client.ask<std::string>("x", large).value() == large));
+    post_anon(entity(client.counters, "x"), caf::actor{client.self});
+    client.self->receive([](int n) { BOOST_TEST(n == 42); });
+    // A grant cannot be written.
+    BOOST_TEST(code_of(client.ask<int>("x", grant{}).error())
+               == ec::not_delivered);
+    BOOST_TEST(code_of(client.ask<int>("x", true).error())
+               == ec::unknown_outcome);
+    BOOST_TEST(client.ask<int>("x", 0).value() == count);
+  }
+}
+
+// contract 354, 356
+BOOST_AUTO_TEST_CASE(a_process_that_exits_fails_no_request) {
+  const peer_options how{"127.0.0.1:0"};
+  std::optional<process> first{std::in_place, *this, "first", how};
+  process client{*this, "client", {}};
+  BOOST_TEST(client.ask<int>("x", 1).value() == 1);
+  const process second{*this, "second", how};
+  std::atomic<bool> is_over{false};
+  auto sender = std::async(std::launch::async, [&] {
+    caf::scoped_actor self{client.sys};
+    auto faults = 0;
+    for (int n = 2, more = 20; !is_over || more-- > 0; ++n)
+      post(self, 1)
+        .request(entity(client.counters, "x"), caf::infinite)
+        .receive([&](int sum) { faults += sum == n ? 0 : 1; },
+                 [&](const caf::error&) { ++faults; });
+    return faults;
+  });
+  first.reset();
+  is_over = true;
+  BOOST_TEST(sender.get() == 0);
+}
+
+BOOST_AUTO_TEST_CASE(two_processes_may_connect_to_each_other_at_once) {
+  process a{*this, "a", {"127.0.0.1:0"}};
+  process b{*this, "b", {"127.0.0.1:0"}};
+  auto add_up = [](process* from) {
+    auto sum = 0;
+    for (int i = 0; i < 20; ++i)
+      if (auto got = from->ask<int>(std::to_string(i), 1))
+        sum += *got;
+    return sum;
+  };
+  auto other = std::async(std::launch::async, add_up, &b);
+  BOOST_TEST(add_up(&a) + other.get() == 20 * (1 + 2));
+}
+
+// contract 357, 362
+BOOST_AUTO_TEST_CASE(strangers_and_silent_peers_keep_nobody_out) {
+  auto ours = certificate("ours");
+  auto theirs = certificate("theirs");
+  const process server{*this, "server", {"127.0.0.1:0", ours}};
+  auto address = server.network->contact("").value();
+  auto silent_client = network::dial(network::parse_endpoint(address),
+                                     network::limit_clock::now() + 60s, -1);
+  network::endpoint silent{"127.0.0.1", 0};
+  auto silent_server = network::listen_on(silent, false);
+  process client{*this, "client", {"", ours}};
+  auto stuck = client.connect(to_string(silent));
+  BOOST_TEST(client.connect(address).get() == "");
+  BOOST_TEST((stuck.wait_for(0s) == std::future_status::timeout));
+  for (auto& [how, text] : std::vector<std::pair<peer_options, std::string>>{
+         {{}, "use TLS"},
+         {{"", theirs}, "not accepted"},
+         {{"", {ours.ca, theirs.certificate, theirs.key}}, "our certificate"},
+         {{"", ours, "other"}, "another name"}}) {
+    const process stranger{*this, "stranger", how};
+    BOOST_TEST(has(stranger.connect(address).get(), text));
+  }
+  BOOST_TEST(has(stuck.get(), "did not answer within 5s"));
+}
+
+// contract 362
+BOOST_AUTO_TEST_CASE(an_open_address_must_be_asked_for) {
+  peer_system sys;
+  BOOST_TEST(
+    has(detail_of(open_peers(sys, {"0.0.0.0:0"}).error()), "trusted_network"));
+  lease_options me{.holder_id = "a"};
+  me.peers = *open_peers(sys, {.listen = "0.0.0.0:0", .tls = certificate("a")});
+  BOOST_TEST(has(detail_of(check(me)), "set the contact"));
+  me.contact = "node-a";
+  BOOST_TEST(completed(me).contact.starts_with("node-a:"));
+  lease_system plain;
+  BOOST_TEST(has(detail_of(open_peers(plain).error()), "peer_system"));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace peers_test
