@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Each installed example builds alone, and prints its expected.txt."""
 
+import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
@@ -18,6 +19,40 @@ class Examples(BuildTest):
         return self.build(name, self.examples / name, [name],
                           leasehold_SHARED_LIBS=True) / name
 
+    def code_lines(self, name):
+        text = (self.examples / name / f"{name}.cpp").read_text()
+        return [x for x in text.splitlines()
+                if x and not x.startswith(("#include", "//"))]
+
+    def check_counter(self, program):
+        folder = self.empty_folder()
+        counts = {}
+
+        def add(name):
+            # A busy machine may fail a request. After unknown_outcome, the
+            # counter may or may not have counted it.
+            possible = [counts.get(name, 0) + 1]
+            for _ in range(10):
+                code, output = attempt(program, name, cwd=folder)
+                if output.startswith("unknown_outcome"):
+                    possible.append(possible[-1] + 1)
+                elif not output.startswith("not_delivered"):
+                    break
+            self.assertEqual(code, 0, output)
+            counts[name] = int(output)
+            self.assertIn(counts[name], possible)
+
+        # The second server goes on where the first one ended.
+        for _ in range(2):
+            with subprocess.Popen([program], cwd=folder) as server:
+                try:
+                    for name in "apples", "apples", "pears":
+                        add(name)
+                    server.terminate()
+                    self.assertEqual(server.wait(120), 0)
+                finally:
+                    server.kill()
+
     def test_each_prints_what_is_expected(self):
         names = sorted(x.parent.name
                        for x in ROOT.glob("examples/*/CMakeLists.txt"))
@@ -29,9 +64,12 @@ class Examples(BuildTest):
             with self.subTest(name):
                 self.assertIn(f"[{name}]",
                               (self.examples / "README.md").read_text())
-                if name == "nodes":
+                if name in ("accounts", "nodes"):
                     # Checks the output of its processes itself.
                     run(sys.executable, source / "demo.py", program)
+                    continue
+                if name == "counter":
+                    self.check_counter(program)
                     continue
                 expected = (source / "expected.txt").read_text()
                 if name == "quickstart":
@@ -56,10 +94,10 @@ class Examples(BuildTest):
                       attempt(self.build("suite", source, [suite]) / suite)[1])
 
     def test_the_quick_start_is_short(self):
-        text = (self.examples / "quickstart/quickstart.cpp").read_text()
-        code = [x for x in text.splitlines()
-                if x and not x.startswith(("#include", "//"))]
-        self.assertLessEqual(len(code), 15)
+        self.assertLessEqual(len(self.code_lines("quickstart")), 15)
+
+    def test_server_and_client_of_a_counter_are_short(self):
+        self.assertLessEqual(len(self.code_lines("counter")), 25)
 
     def test_the_quick_start_explains_a_mistake_in_one_line(self):
         program = self.program("quickstart")

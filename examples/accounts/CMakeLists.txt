@@ -1,0 +1,7 @@
+cmake_minimum_required(VERSION 3.25)
+project(accounts CXX)
+
+find_package(leasehold REQUIRED COMPONENTS network sqlite json)
+
+add_executable(accounts accounts.cpp)
+target_link_libraries(accounts PRIVATE leasehold::network leasehold::sqlite leasehold::json)
