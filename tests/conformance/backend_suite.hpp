@@ -684,6 +684,20 @@ BOOST_AUTO_TEST_CASE(a_sweep_takes_old_retired_rows_and_lapsed_ones_on_demand) {
   BOOST_TEST(sweep(50s, true) == 0u);
 }
 
+BOOST_AUTO_TEST_CASE(a_sweep_takes_an_entity_only_if_it_has_retired) {
+  BOOST_TEST(release(take("leasehold.entity/a:1"), exit_mode::retired)
+             == ec::none);
+  BOOST_TEST(release(take("leasehold.entity/a:2"), exit_mode::finished)
+             == ec::none);
+  take("leasehold.entity/a:3", "ann", 1s);
+  take("leasehold-entity/a:3", "ann", 1s);
+  take("leasehold.entity0", "ann", 1s);
+  pass(100s);
+  BOOST_TEST(sweep(50s, true) == 3u);
+  std::vector<std::string> rest{"leasehold.entity/a:2", "leasehold.entity/a:3"};
+  BOOST_TEST(ids({}) == rest, boost::test_tools::per_element());
+}
+
 // contract 227, 228
 BOOST_AUTO_TEST_CASE(a_sweep_leaves_what_is_not_older_than_the_retention) {
   BOOST_TEST(release(take("job"), exit_mode::retired) == ec::none);

@@ -241,8 +241,9 @@ outcome apply_operation(record& rec, std::int64_t& last_number,
 
 bool is_swept(std::string_view work_id, const record& rec,
               const sweep_query& query, std::int64_t now) {
-  return is_swept(rec, query, now)
-         && (rec.released() || !work_id.starts_with(wish_prefix));
+  auto outlives_holder
+    = work_id.starts_with(wish_prefix) || work_id.starts_with(entity_prefix);
+  return is_swept(rec, query, now) && (rec.released() || !outlives_holder);
 }
 
 bool is_swept(const record& rec, const sweep_query& query, std::int64_t now) {

@@ -453,8 +453,9 @@ return out
 )";
 
 // KEYS: the names, the records. ARGV from 2: the start, the retention, whether
-// to include lapsed leases, the limit for rows, the prefix of wishes. Replies
-// with the time, the last name read, and the number of deleted records.
+// to include lapsed leases, the limit for rows, the prefixes of wishes and of
+// entities. Replies with the time, the last name read, and the number of
+// deleted records.
 constexpr std::string_view sweep_lua = R"(
 local keys = redis.call('ZRANGEBYLEX', KEYS[1], '(' .. ARGV[2], '+', 'LIMIT', 0,
   ARGV[5])
@@ -464,7 +465,8 @@ for _, key in ipairs(keys) do
   if exit and not wrong_type(key, 'hash')
     and now - updated > tonumber(ARGV[3]) and (exit == 'retired'
       or ARGV[4] == '1' and exit == '' and tonumber(expires) < now
-      and key:sub(1, #ARGV[6]) ~= ARGV[6]) then
+      and key:sub(1, #ARGV[6]) ~= ARGV[6]
+      and key:sub(1, #ARGV[7]) ~= ARGV[7]) then
     redis.call('ZREM', KEYS[1], key)
     redis.call('HDEL', KEYS[2], key)
     redis.call('DEL', key)

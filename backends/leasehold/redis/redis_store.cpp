@@ -388,6 +388,7 @@ sweep_result redis_store::sweep(const sweep_query& query) {
     words.add(query.include_expired ? "1" : "0");
     words.add(page);
     words.add(keys_.prefix + std::string{wish_prefix});
+    words.add(keys_.prefix + std::string{entity_prefix});
     auto got = run(sweep_script, table, words);
     if (!got.ok()) {
       auto why = explain(got, true);

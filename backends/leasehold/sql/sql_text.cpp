@@ -66,6 +66,7 @@ sql_text::sql_text(dialect kind, const table_name& table) {
   set("implausible_token", std::to_string(implausible_token));
   set("max_inline_state", std::to_string(max_inline_state));
   set("wish_prefix", wish_prefix);
+  set("entity_prefix", entity_prefix);
 }
 
 void sql_text::set(const std::string& name, std::string_view value) {

@@ -304,7 +304,8 @@ select json_arrayagg(json_array(hex(c.work_id))) into @lh_in from (
   select work_id from `leasehold_leases`
   where work_id > unhex('') and updated_at < @lh_now - 2592000000000
     and (exit_mode = 'retired' or (0 <> 0 and exit_mode is null
-      and expires_at < @lh_now and work_id not like 'leasehold:wish/%'))
+      and expires_at < @lh_now and work_id not like 'leasehold:wish/%'
+      and work_id not like 'leasehold.entity/%'))
   order by work_id limit 500) c;
 start transaction;
 select json_arrayagg(json_array(j.i)),

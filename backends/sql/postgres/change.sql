@@ -320,7 +320,7 @@ returning i.ord, l.expires_at, statement_timestamp() as now,
 
 -- sweep
 -- Deletes up to $4 rows after work ID $1 that are older than $2 microseconds:
--- retired ones, and unless $3 is 0 also lapsed ones that are no wishes.
+-- retired ones, and unless $3 is 0 also lapsed ones but wishes and entities.
 prepare lh_sweep as
 with c as materialized (
   select l.work_id from "leasehold_leases" l
@@ -329,7 +329,8 @@ with c as materialized (
         < statement_timestamp() - $2::bigint * interval '1 microsecond'
       and (l.exit_mode = 'retired' or ($3::bigint <> 0 and l.exit_mode is null
         and l.expires_at < statement_timestamp()
-        and l.work_id collate "C" not like 'leasehold:wish/%'))
+        and l.work_id collate "C" not like 'leasehold:wish/%'
+        and l.work_id collate "C" not like 'leasehold.entity/%'))
       then (select pg_advisory_xact_lock(
           hashoid('"leasehold_leases"'::regclass), 64) is not null)
         and pg_try_advisory_xact_lock(

@@ -91,6 +91,7 @@ delete from "leasehold_leases" where work_id in (
   select work_id from "leasehold_leases"
   where work_id > :start and updated_at < :oldest
     and (exit_mode = 'retired' or (:include_expired <> 0 and exit_mode is null
-      and expires_at < :now and work_id not glob 'leasehold:wish/*'))
+      and expires_at < :now and work_id not glob 'leasehold:wish/*'
+      and work_id not glob 'leasehold.entity/*'))
   order by work_id limit :limit)
 returning work_id;
