@@ -6,7 +6,7 @@
 #include "leasehold/backend/memory.hpp"
 #include "leasehold/backend/open.hpp"
 #include "leasehold/backend_actor.hpp"
-#include "leasehold/compat/network/inbox.hpp"
+#include "leasehold/compat/inbox.hpp"
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/roster.hpp"
@@ -453,6 +453,37 @@ BOOST_AUTO_TEST_CASE(a_group_learns_only_the_wishes_that_concern_it) {
       (seen == std::set<std::string>{"", "a", "a/1", "a-1", "own", "1"}));
     for (auto& x : got.rows)
       BOOST_TEST(x.state.value_or("").find("b/") == std::string::npos);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_work_prefix_covers_its_own_entities_and_no_others) {
+  const std::string entity{entity_prefix};
+  for (auto* id : {"a:1", "a:2", "a:3", "m:1", "z:1", "z:2", "z:3"})
+    take(entity + id, "ann");
+  for (auto* id : {"a#0", "log", "m#0"})
+    take(id, "ann");
+  node_options options;
+  options.rights.work_prefixes = {"m"};
+  for (auto has_l : {false, true}) {
+    if (has_l)
+      options.rights.work_prefixes.emplace_back("l");
+    auto server = serve(options);
+    auto store = open(server->address());
+    auto own = entity + "m:1 ";
+    for (auto limit : {0u, 3u})
+      BOOST_TEST(names(*store, {.limit = limit})
+                 == own + (has_l ? "log m#0 " : "m#0 "));
+    BOOST_TEST(names(*store, {.limit = 1}) == own);
+    BOOST_TEST(names(*store, {.after = entity + "m:1", .limit = 1})
+               == (has_l ? "log " : "m#0 "));
+    BOOST_TEST(names(*store, {entity}) == own);
+    BOOST_TEST(names(*store, {entity + "a"}) == "");
+    BOOST_TEST(names(*store, {.work_id = entity + "m:1"}) == own);
+    BOOST_TEST(names(*store, {.work_id = entity + "a:1"}) == "");
+    auto got = run(*store, operation::acquire(entity + "m:1", "bob", 1h));
+    BOOST_TEST(got.code == ec::lease_held);
+    got = run(*store, operation::acquire(entity + "a:9", "bob", 1h));
+    BOOST_TEST(got.also == not_allowed);
   }
 }
 

@@ -31,7 +31,7 @@ bool selects(const backend::list_query& x, const std::string& work_id) {
 
 fleet_screen::fleet_screen(const access_rules& rules) : rules_(rules) {
   std::string all;
-  for (auto& prefix : rules.visible_parts(""))
+  for (auto& prefix : rules.work_parts())
     all.append(prefix).append(1, '\0');
   group_ = internal::hex_digits(internal::digest_of(all));
 }

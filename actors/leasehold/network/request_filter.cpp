@@ -54,14 +54,17 @@ struct request_filter::partial_list {
     return part;
   }
 
-  void add_work(std::vector<backend::row>& page, bool skips_fleet) {
+  void add_work(std::vector<backend::row>& page, const access_rules& rules) {
     if (rows.size() + page.size() < request.query.limit)
       prefixes.erase(prefixes.begin());
     else
-      cursor = page.back().work_id;
-    // A work prefix such as "l" selects the fleet's records too.
+      cursor = rules.cursor_after(page.back().work_id);
+    // A work prefix such as "l" selects the fleet's records too, and the
+    // entities of others.
     for (auto& x : page)
-      if (!skips_fleet || !x.work_id.starts_with(reserved_prefix))
+      if (!rules.hides_work()
+          || (!x.work_id.starts_with(reserved_prefix)
+              && rules.may_see(x.work_id)))
         rows.push_back(std::move(x));
     if (rows.size() < request.query.limit)
       return;
@@ -239,7 +242,7 @@ void request_filter::list_next(const std::shared_ptr<partial_list>& job) {
       if (job->prefixes.empty() && screen_)
         job->add_fleet(screen_->show(result, job->request.query));
       else
-        job->add_work(result.rows, screen_.has_value());
+        job->add_work(result.rows, rules_);
       if (!job->prefixes.empty() || job->fleet)
         return list_next(job);
       result.rows = std::move(job->rows);

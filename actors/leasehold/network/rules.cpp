@@ -1,12 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/network/rules.hpp"
 
+#include "leasehold/fleet/unit_list.hpp"
+#include "leasehold/support/text.hpp"
+
 #include <algorithm>
 #include <stdexcept>
 #include <unordered_map>
 #include <utility>
 
 namespace leasehold::network {
+
+namespace {
+
+bool is_under(const std::vector<std::string>& prefixes, std::string_view id) {
+  return std::ranges::any_of(prefixes,
+                             [&](auto& x) { return id.starts_with(x); });
+}
+
+std::vector<std::string> disjoint_prefixes(std::vector<std::string> all) {
+  std::ranges::sort(all);
+  std::vector<std::string> result;
+  for (auto& prefix : all)
+    if (!is_under(result, prefix))
+      result.push_back(std::move(prefix));
+  return result;
+}
+
+} // namespace
 
 std::size_t batch_length(std::span<const backend::operation> ops,
                          std::size_t max_bytes) {
@@ -34,10 +55,15 @@ access_rules::access_rules(node_rights rights) : rights_(std::move(rights)) {
         ("the work prefix " + printable(prefix)).append(" ").append(why)};
   if (all.empty())
     all.emplace_back();
-  std::sort(all.begin(), all.end());
+  work_ = disjoint_prefixes(all);
   for (auto& prefix : all)
-    if (!may_see(prefix))
-      visible_.push_back(prefix);
+    if (prefix.starts_with(entity_prefix))
+      entities_.push_back(prefix);
+    else if (entity_prefix.size() + prefix.size() <= max_identifier_bytes)
+      entities_.push_back(std::string{entity_prefix} + prefix);
+  entities_ = disjoint_prefixes(std::move(entities_));
+  all.insert(all.end(), entities_.begin(), entities_.end());
+  visible_ = disjoint_prefixes(std::move(all));
 }
 
 bool access_rules::is_restricted() const noexcept {
@@ -73,13 +99,24 @@ std::string access_rules::refusal_of(const backend::operation& op) const {
 }
 
 bool access_rules::may_see(std::string_view work_id) const {
-  return std::any_of(visible_.begin(), visible_.end(),
-                     [&](auto& x) { return work_id.starts_with(x); });
+  // A work prefix such as "l" must not reveal the entities of others.
+  return is_under(work_id.starts_with(entity_prefix) ? entities_ : work_,
+                  work_id);
+}
+
+std::string access_rules::cursor_after(const std::string& work_id) const {
+  if (!work_id.starts_with(entity_prefix) || may_see(work_id))
+    return work_id;
+  auto next = std::ranges::upper_bound(entities_, work_id);
+  if (next == entities_.end())
+    return std::max(work_id, fleet::cursor_after_entities());
+  return std::max(work_id,
+                  std::string{internal::utf8_prefix(*next, next->size() - 1)});
 }
 
 std::vector<std::string>
 access_rules::visible_parts(const std::string& prefix) const {
-  if (may_see(prefix))
+  if (is_under(visible_, prefix))
     return {prefix};
   auto result = visible_;
   std::erase_if(result, [&](auto& x) { return !x.starts_with(prefix); });

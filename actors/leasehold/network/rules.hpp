@@ -69,15 +69,26 @@ public:
   /// Whether `holder_id` has the holder prefix, if there is one at all.
   bool owns_holder(std::string_view holder_id) const;
 
-  /// For work. `fleet_screen` decides about the fleet's records.
+  /// For work. An entity counts as "TYPE:ID". `fleet_screen` decides about the
+  /// fleet's records.
   bool may_see(std::string_view work_id) const;
 
   /// Disjoint prefixes, in byte order, that cover what is visible of `prefix`.
   std::vector<std::string> visible_parts(const std::string& prefix) const;
 
+  /// Where a list goes on after `work_id`, passing over hidden entities.
+  std::string cursor_after(const std::string& work_id) const;
+
+  /// The work prefixes, sorted and disjoint.
+  const std::vector<std::string>& work_parts() const noexcept {
+    return work_;
+  }
+
 private:
   node_rights rights_;
-  /// Sorted and disjoint.
+  /// Each is sorted and disjoint. `visible_` covers the other two.
+  std::vector<std::string> work_;
+  std::vector<std::string> entities_;
   std::vector<std::string> visible_;
 };
 

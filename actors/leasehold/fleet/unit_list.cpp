@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/fleet/unit_list.hpp"
+
+#include "leasehold/identifier.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <iterator>
+#include <utility>
+#include <vector>
+
+namespace leasehold::fleet {
+
+std::string cursor_after_entities() {
+  // The last character of Unicode.
+  return std::string{entity_prefix} + "\xF4\x8F\xBF\xBF";
+}
+
+backend::listing list_without_entities(
+  backend::list_query query,
+  const std::function<backend::listing(const backend::list_query&)>& list) {
+  if (!query.work_id.empty() || query.prefix.starts_with(entity_prefix))
+    return list(query);
+  auto is_entity = [](const backend::row& x) {
+    return x.work_id.starts_with(entity_prefix);
+  };
+  std::vector<backend::row> before;
+  for (;;) {
+    auto page = list(query);
+    if (page.code != ec::none)
+      return page;
+    auto is_full = query.limit != 0 && page.rows.size() == query.limit;
+    if (is_full)
+      query.after = std::max(page.rows.back().work_id, cursor_after_entities());
+    auto dropped = std::erase_if(page.rows, is_entity);
+    page.rows.insert(page.rows.begin(), std::make_move_iterator(before.begin()),
+                     std::make_move_iterator(before.end()));
+    if (!is_full || dropped == 0)
+      return page;
+    before = std::move(page.rows);
+    query.limit = static_cast<std::uint32_t>(dropped);
+  }
+}
+
+backend::listing list_without_entities(backend::store& from,
+                                       const backend::list_query& query) {
+  return list_without_entities(
+    query, [&from](const backend::list_query& x) { return from.list(x); });
+}
+
+} // namespace leasehold::fleet

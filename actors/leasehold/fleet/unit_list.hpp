@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Lists that pass over the records of entities, of which there can be millions.
+#pragma once
+
+#include "leasehold/backend/store.hpp"
+
+#include <functional>
+#include <string>
+
+namespace leasehold::fleet {
+
+/// A cursor that follows the records of entities, and precedes all later ones.
+std::string cursor_after_entities();
+
+/// Answers `query` as if the store had no entities, unless its prefix or work
+/// ID asks for them. Calls `list` once more if a page ends among them, so it
+/// reads at most one page of them.
+backend::listing list_without_entities(
+  backend::list_query query,
+  const std::function<backend::listing(const backend::list_query&)>& list);
+
+backend::listing list_without_entities(backend::store& from,
+                                       const backend::list_query& query);
+
+} // namespace leasehold::fleet
