@@ -42,6 +42,8 @@ struct counting_store : backend::store {
 struct digesting_store final : counting_store, internal::digest_source {
   std::optional<std::vector<internal::digest>>
   digests(std::span<const std::string> bounds) override {
+    BOOST_TEST(
+      !(bounds.front() < entity_prefix && entity_prefix < bounds.back()));
     std::vector<internal::digest> result(bounds.size() - 1);
     for (auto& x : real.list({.after = bounds.front()}).rows)
       if (auto pos = std::ranges::lower_bound(bounds, x.work_id);
@@ -149,6 +151,28 @@ BOOST_FIXTURE_TEST_CASE(reads_little_more_than_has_changed,
   change("w13000", 4);
   look_and_compare();
   BOOST_TEST(store.rows_listed < 1100u);
+}
+
+BOOST_FIXTURE_TEST_CASE(passes_over_entities, mirror<digesting_store>) {
+  for (int i = 10'000; i < 13'000; ++i)
+    for (auto prefix : {"a", "leasehold.entity/a:", "leasehold.entity/b:",
+                        "leasehold.entity/c:", "w"})
+      change(prefix + std::to_string(i), 0);
+  std::map<std::string, exit_mode> seen;
+  app::change_finder all{store, "", [&](auto*, auto* after) {
+                           seen[after->row.work_id] = after->row.exit;
+                         }};
+  all.look();
+  BOOST_TEST(seen.size() == 6000u);
+  BOOST_TEST(store.rows_listed <= 6000u + backend::history_page_rows);
+  for (auto id : {"a11000", "a12999", "w10000", "w12000"}) {
+    store.rows_listed = 0;
+    change(id, 4);
+    all.look();
+    BOOST_TEST((seen.at(id) == exit_mode::finished));
+    BOOST_TEST(store.rows_listed < 2500u);
+  }
+  BOOST_TEST(seen.size() == 6000u);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

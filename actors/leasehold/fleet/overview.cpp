@@ -3,6 +3,7 @@
 
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/roster.hpp"
+#include "leasehold/fleet/shards.hpp"
 #include "leasehold/support/enum_names.hpp"
 
 #include <algorithm>
@@ -202,6 +203,12 @@ unit_report unit_judge::judge(backend::row record, std::int64_t now_us) const {
   unit_report result{record.work_id};
   result.runs = runs_of(record, now_us);
   result.progress = progress_of(result, record);
+  if (auto report = decode_shard(record, now_us)) {
+    auto seconds = std::chrono::duration<double>{report->period}.count();
+    result.shard
+      = {report->entities,
+         seconds > 0 ? static_cast<double>(report->recent) / seconds : 0};
+  }
   record.state.reset();
   record.history.reset();
   result.record = std::move(record);

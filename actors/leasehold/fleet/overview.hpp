@@ -49,6 +49,12 @@ inline bool is_trouble(unit_condition x) noexcept {
 /// Work is late after a tenth of its interval, but not before this.
 inline constexpr duration least_lateness = std::chrono::seconds{10};
 
+/// What the holder of a shard of entities reported last; 0 without a holder.
+struct shard_load {
+  std::uint64_t active_entities = 0;
+  double requests_per_second = 0;
+};
+
 struct unit_report {
   std::string work_id{};
 
@@ -70,6 +76,9 @@ struct unit_report {
   bool is_late = false;
 
   std::optional<run_progress> progress{};
+
+  /// Only for a shard whose record was listed with its state.
+  std::optional<shard_load> shard{};
 
   /// The newest run that went wrong; null if none is known.
   const run_record* last_failure() const;

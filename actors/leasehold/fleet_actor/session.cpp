@@ -3,6 +3,7 @@
 
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/row_finder.hpp"
+#include "leasehold/fleet/unit_list.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -33,7 +34,8 @@ void session::each_held(const std::string& prefix,
   query.prefix = prefix;
   query.limit = page_rows;
   for (;;) {
-    auto page = list(query);
+    auto page = list_without_entities(
+      query, [this](const backend::list_query& x) { return list(x); });
     for (auto& x : page.rows)
       if (is_held(x, page.now_us) && !x.work_id.starts_with(reserved_prefix))
         visit(x);

@@ -4,6 +4,7 @@
 #include "leasehold/cli/help.hpp"
 #include "leasehold/cli/words.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/fleet/unit_list.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/text/escape.hpp"
@@ -78,7 +79,7 @@ backend::listing ask_store(const reading& at,
   if (flags.store.empty() && flags.config.empty())
     return {};
   try {
-    return choose_store(flags).open()->list(query);
+    return fleet::list_without_entities(*choose_store(flags).open(), query);
   } catch (const command_failed&) {
     return {};
   }

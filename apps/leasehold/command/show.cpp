@@ -43,8 +43,8 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
   line("state", to_text(state_cell(state_of(unit, now_us), on), on));
   if (is_trouble(unit.condition))
     line("problem", on_one_line(condition_text(unit, view)));
-  if (unit.progress)
-    line("progress", progress_text(unit.progress));
+  if (unit.shard || unit.progress)
+    line(unit.shard ? "entities" : "progress", activity_text(unit));
   line(x.exit == exit_mode::none ? "holder" : "last holder",
        shown_id(x.holder_id));
   if (!x.details.contact.empty())
@@ -84,7 +84,7 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
 }
 
 int show_lease(const globals& flags, const show_options& options) {
-  auto found = find_lease(flags, options.work_id, !options.hide_state);
+  auto found = find_lease(flags, options.work_id, !options.hide_state, true);
   warn_about(flags, found.source, found.got);
   auto& x = found.lease();
   auto view = try_view(found.source, *found.session);
@@ -112,7 +112,8 @@ void add_show(CLI::App& app, globals& flags, chosen& run) {
   leasehold show shard-7 -c leasehold.yaml
 
 Prints the first 200 bytes of the checkpoint by default. Exits 1 if there is
-no such lease.)");
+no such lease. TYPE:ID, such as customer:17, shows that entity unless a unit
+has this work ID.)");
   auto& options = set_action(*cmd, flags, run, show_lease);
   cmd->add_option("work", options.work_id, "The work ID")->required();
   auto* state = cmd->add_flag("--state", options.whole_state,

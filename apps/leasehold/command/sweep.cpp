@@ -27,7 +27,7 @@ int show_swept(const globals& flags, const backend::store_source& source,
   backend::list_query query{.limit = backend::history_page_rows,
                             .with_details = true};
   std::vector<backend::row> rows;
-  auto got = list_pages(*source.open(), query, [&](backend::listing& page) {
+  auto take = [&](backend::listing& page) {
     hide_reserved(page.rows, {});
     backend::record rec;
     for (auto& x : page.rows) {
@@ -38,7 +38,8 @@ int show_swept(const globals& flags, const backend::store_source& source,
         rows.push_back(std::move(x));
     }
     return true;
-  });
+  };
+  auto got = list_pages(*source.open(), query, take, {.with_entities = true});
   require_ok(source, got);
   got.rows = std::move(rows);
   if (flags.output == "name") {
@@ -118,8 +119,8 @@ void add_sweep(CLI::App& app, globals& flags, chosen& run) {
     "Examples:\n"
     "  leasehold sweep --older 30d --dry-run\n"
     "  leasehold sweep --older 30d --yes\n\n"
-    "Held leases are never deleted. Once swept, a retired work ID looks\n"
-    "new to its next holder.");
+    "Held leases are never deleted, and entities only if they have retired.\n"
+    "Once swept, a retired work ID looks new to its next holder.");
   auto& options = set_action(*cmd, flags, run, sweep);
   cmd
     ->add_option("--older", options.older,

@@ -3,6 +3,7 @@
 
 #include "leasehold/http/page_query.hpp"
 #include "leasehold/text/escape.hpp"
+#include "leasehold/text/fleet.hpp"
 #include "leasehold/text/runs.hpp"
 
 namespace leasehold::app::http {
@@ -26,6 +27,8 @@ html unit_link(const fleet::unit_report& x) {
 }
 
 html progress_bar(const fleet::unit_report& x) {
+  if (x.shard)
+    return markup("<div class=\"progress small\">{}</div>", activity_text(x));
   if (!x.progress)
     return {};
   auto percent = percent_of(*x.progress);

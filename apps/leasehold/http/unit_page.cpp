@@ -20,8 +20,8 @@ html unit_facts(const fleet::unit_report& x, const fleet::view& all) {
                      name, value);
   };
   add("condition", badge(x.condition) + " " + condition_text(x, all));
-  if (x.progress)
-    add("progress", progress_bar(x));
+  if (x.shard || x.progress)
+    add(x.shard ? "entities" : "progress", progress_bar(x));
   for (auto& [name, text] : facts_of(x, all.now_us))
     add(name, text);
   return result;

@@ -164,6 +164,22 @@ void add_wishes(families& to, const fleet::view& view) {
   }
 }
 
+void add_shards(families& to, const fleet::overview& all) {
+  constexpr std::size_t most_shards = 4096;
+  std::vector<std::pair<std::string, fleet::shard_load>> shards;
+  for (auto& x : all.units)
+    if (x.shard && shards.size() < most_shards)
+      shards.emplace_back(on_one_line(x.work_id), *x.shard);
+  auto& entities
+    = family(to, "leasehold_shard_entities", "Active entities of a shard.");
+  for (auto& [id, x] : shards)
+    add(entities, static_cast<double>(x.active_entities), {{"shard", id}});
+  auto& rates = family(to, "leasehold_shard_requests_per_second",
+                       "Recent rate of requests to the entities of a shard.");
+  for (auto& [id, x] : shards)
+    add(rates, x.requests_per_second, {{"shard", id}});
+}
+
 void add_fleet(families& to, const fleet::overview& all) {
   using counts = std::array<std::size_t, fleet::unit_condition_count>;
   std::map<std::string_view, counts> pools{{"", {}}};
@@ -182,6 +198,7 @@ void add_fleet(families& to, const fleet::overview& all) {
     to, "leasehold_fleet_complete",
     "0 if the store has more records than leasehold_fleet_units counts.",
     all.is_complete ? 1 : 0);
+  add_shards(to, all);
 }
 
 void add_elections(families& to, const process_status& now) {

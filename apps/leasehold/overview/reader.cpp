@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/overview/reader.hpp"
 
+#include "leasehold/fleet/unit_list.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/support/threads.hpp"
 
@@ -52,7 +53,7 @@ backend::listing add_named_units(backend::store& from, const fleet::view& view,
     --query.after.back();
     query.after += '\x7F';
     ++statements;
-    page = from.list(query);
+    page = fleet::list_without_entities(from, query);
     next = page.rows.size() < query.limit
              ? named.end()
              : named.upper_bound(page.rows.back().work_id);

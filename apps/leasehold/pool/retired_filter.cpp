@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/pool/retired_filter.hpp"
 
+#include "leasehold/fleet/unit_list.hpp"
+
 #include <algorithm>
 #include <future>
 #include <thread>
@@ -27,7 +29,7 @@ std::vector<backend::row> find_retired(const backend::store_source& source,
   backend::list_query query;
   query.limit = page;
   auto fetch = [&] {
-    auto got = session->list(query);
+    auto got = fleet::list_without_entities(*session, query);
     for (auto& x : got.rows)
       if (x.exit == exit_mode::retired && wanted.contains(x.work_id))
         result.push_back(x);

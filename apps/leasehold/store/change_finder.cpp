@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/store/change_finder.hpp"
 
+#include "leasehold/identifier.hpp"
 #include "leasehold/store/query.hpp"
 
 #include <algorithm>
@@ -44,11 +45,22 @@ std::vector<change_finder::id_range> change_finder::suspect_ranges() {
     result.back().last = std::move(next.last);
     result.back().known_rows += next.known_rows;
   };
+  // For a digest of such a range, the server would read all entities.
+  auto spans_entities = [](std::string_view after, std::string_view last) {
+    return after < entity_prefix && entity_prefix < last;
+  };
   while (std::next(pos) != blocks_.end()) {
-    std::vector<std::string> bounds;
-    for (auto i = pos;
-         i != blocks_.end() && bounds.size() <= blocks_per_statement; ++i)
+    std::vector<std::string> bounds{pos->first};
+    for (auto i = std::next(pos);
+         i != blocks_.end() && bounds.size() <= blocks_per_statement
+         && !spans_entities(bounds.back(), i->first);
+         ++i)
       bounds.push_back(i->first);
+    if (bounds.size() == 1) {
+      ++pos;
+      add({bounds.front(), pos->first, pos->second.digest.rows});
+      continue;
+    }
     auto found = digests_->digests(bounds);
     if (!found)
       return {all};

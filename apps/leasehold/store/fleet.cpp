@@ -62,19 +62,18 @@ for_each_unit(const backend::store_source& source, const std::string& prefix,
               const std::function<void(fleet::unit_report&&)>& take) {
   auto session = source.open();
   std::optional<fleet::unit_judge> judge;
-  return list_pages(
-    *session, fleet::overview_query(prefix),
-    [&](backend::listing& page) {
-      if (!judge)
-        judge.emplace(all = try_view(source, *session));
-      all.now_us = page.now_us;
-      if (!with_reserved)
-        hide_reserved(page.rows, prefix);
-      for (auto& x : page.rows)
-        take(judge->judge(std::move(x), page.now_us));
-      return true;
-    },
-    true);
+  return list_pages(*session, fleet::overview_query(prefix),
+                    [&](backend::listing& page) {
+                      if (!judge)
+                        judge.emplace(all = try_view(source, *session));
+                      all.now_us = page.now_us;
+                      if (!with_reserved)
+                        hide_reserved(page.rows, prefix);
+                      for (auto& x : page.rows)
+                        take(judge->judge(std::move(x), page.now_us));
+                      return true;
+                    },
+                    {.reads_ahead = true});
 }
 
 } // namespace leasehold::app

@@ -2,6 +2,7 @@
 #include "leasehold/store/query.hpp"
 
 #include "leasehold/exit_code.hpp"
+#include "leasehold/fleet/unit_list.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
@@ -18,9 +19,12 @@ using namespace std::chrono_literals;
 
 backend::listing list_pages(backend::store& from, backend::list_query query,
                             const std::function<bool(backend::listing&)>& take,
-                            bool reads_ahead) {
+                            paging how) {
   backend::listing result;
-  auto read = [&] { return from.list(query); };
+  auto read = [&] {
+    return how.with_entities ? from.list(query)
+                             : fleet::list_without_entities(from, query);
+  };
   std::future<backend::listing> next;
   for (auto is_first = true;; is_first = false) {
     auto got = next.valid() ? next.get() : read();
@@ -34,7 +38,7 @@ backend::listing list_pages(backend::store& from, backend::list_query query,
     if (full)
       query.after = got.rows.back().work_id;
     // Deferred if there is no thread to be had.
-    if (full && reads_ahead && !is_first)
+    if (full && how.reads_ahead && !is_first)
       next = std::async(std::launch::async | std::launch::deferred, read);
     if (!take(got) || !full)
       return result;
@@ -122,12 +126,18 @@ int report(const backend::store_source& source, ec code, ec also,
 }
 
 found_lease find_lease(const globals& flags, const std::string& work_id,
-                       bool with_state) {
+                       bool with_state, bool or_entity) {
   require_work_id(work_id);
   found_lease result{choose_store(flags), {}, {}};
   result.session = result.source.open();
   result.got = list_one(*result.session, work_id, with_state);
   require_ok(result.source, result.got);
+  if (auto entity = std::string{entity_prefix} + work_id;
+      or_entity && result.got.rows.empty() && work_id.find(':') != work_id.npos
+      && identifier_problem(entity).empty()) {
+    result.got = list_one(*result.session, entity, with_state);
+    require_ok(result.source, result.got);
+  }
   if (result.got.rows.empty())
     fail(exit_code::no,
          fmt::format("{} has no lease in {}; it was never acquired, or its "

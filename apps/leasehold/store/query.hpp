@@ -24,13 +24,21 @@ struct found_lease {
   }
 };
 
+struct paging {
+  /// Another thread reads on while `take` runs, which may then use `from` only
+  /// for the first page.
+  bool reads_ahead = false;
+
+  /// Includes the records of entities even if the query does not ask for them.
+  bool with_entities = false;
+};
+
 /// Passes `take` each page of what `query` selects, with at most `query.limit`
 /// rows, until it returns false. Returns the first failure, or else a listing
-/// without rows. With `reads_ahead`, another thread reads on while `take` runs,
-/// which may then use `from` only for the first page.
+/// without rows.
 backend::listing list_pages(backend::store& from, backend::list_query query,
                             const std::function<bool(backend::listing&)>& take,
-                            bool reads_ahead = false);
+                            paging how = {});
 
 /// Removes the records of the fleet, unless `prefix` asks for them.
 void hide_reserved(std::vector<backend::row>& rows, std::string_view prefix);
@@ -70,9 +78,10 @@ void require_ok(const backend::store_source& source, const Result& got) {
     throw command_failed{report(source, got.code, got.also, got.detail)};
 }
 
-/// Fails if there is no such lease.
+/// Fails if there is no such lease. With `or_entity`, "TYPE:ID" names an entity
+/// unless it is the work ID of a record.
 found_lease find_lease(const globals& flags, const std::string& work_id,
-                       bool with_state = false);
+                       bool with_state = false, bool or_entity = false);
 
 /// Fails unless the lease has this token and, if one is given, this holder.
 void require_token(const globals& flags, const found_lease& found,

@@ -56,6 +56,14 @@ std::string wish_note(const fleet::view& all, std::string_view work_id) {
   return on_one_line(x->reason.empty() ? text : text + ": " + x->reason);
 }
 
+std::string activity_text(const fleet::unit_report& x) {
+  if (!x.shard)
+    return progress_text(x.progress);
+  auto rate = x.shard->requests_per_second;
+  return fmt::format("{} active, {:.{}f} requests/s", x.shard->active_entities,
+                     rate, rate > 0 && rate < 10 ? 1 : 0);
+}
+
 void write_fields(document_writer& out, const fleet::wish& x) {
   out.text("kind", to_string(x.kind));
   out.text("subject", subject_of(x));

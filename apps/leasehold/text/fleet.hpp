@@ -27,6 +27,10 @@ std::string subject_of(const fleet::wish& x);
 /// The pause or handover of a unit, short enough for a table; or empty.
 std::string wish_note(const fleet::view& all, std::string_view work_id);
 
+/// "12 active, 40 requests/s" for a shard of entities; else the unit's
+/// progress.
+std::string activity_text(const fleet::unit_report& x);
+
 void write_fields(document_writer& out, const fleet::wish& x);
 
 nlohmann::ordered_json to_json(const std::vector<fleet::wish>& all);

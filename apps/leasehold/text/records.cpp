@@ -71,7 +71,7 @@ std::vector<cell> to_cells(const fleet::unit_report& unit,
     exit_cell(x.exit == exit_mode::none ? x.previous_exit : x.exit, on),
     {wide ? rfc3339(x.acquired_us) : ""},
     {wide ? previous : ""},
-    {progress_text(unit.progress)},
+    {activity_text(unit)},
     note_cell(unit, all),
   };
 }

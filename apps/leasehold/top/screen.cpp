@@ -70,7 +70,7 @@ std::string top_note(const unit_report& x, const fleet::view& all) {
     text += fmt::format("{}{} {}", text.empty() ? "" : "; ",
                         ending_text(run->ending),
                         time_ago(run->ended_us, all.now_us));
-  auto progress = progress_text(x.progress);
+  auto progress = activity_text(x);
   return on_one_line(progress + (progress.empty() || text.empty() ? "" : " ")
                      + text);
 }
@@ -324,7 +324,7 @@ screen::lines screen::unit_lines(const canvas& on) const {
   auto why = condition_text(*x, all);
   add_fact(result, "condition",
            to_string(x->condition) + (why.empty() ? "" : ": " + why), on);
-  add_fact(result, "progress", progress_text(x->progress), on);
+  add_fact(result, x->shard ? "entities" : "progress", activity_text(*x), on);
   for (auto& [name, text] : facts_of(*x, all.now_us))
     add_fact(result, name, text, on);
   result.emplace_back();

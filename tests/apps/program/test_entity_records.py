@@ -1,0 +1,97 @@
+# SPDX-License-Identifier: Apache-2.0
+"""How the commands treat the records of entities and of their shards."""
+
+import json
+import time
+
+import worlds
+from test_overview import fetch
+
+ENTITY = "leasehold.entity/customer:"
+
+
+class EntityRecords(worlds.ProgramTest):
+    stores = ("sqlite", "postgres")
+
+    def setUp(self):
+        super().setUp()
+        self.assertEqual(self.world.run("schema", "apply").code, 0)
+
+    def insert(self, work, many=1, *, left=3600, mode="null", state=b""):
+        """Old records; `work` is SQL, in which n counts from 1 to `many`."""
+        def at(seconds):
+            if worlds.STORE == "postgres":
+                return f"now() + interval '{seconds} seconds'"
+            return int((time.time() + seconds) * 1e6)
+        blob = (f"'\\x{state.hex()}'" if worlds.STORE == "postgres"
+                else f"x'{state.hex()}'")
+        self.world.sql(
+            "with recursive c(n) as (select 1 union all select n + 1 from c "
+            f"where n < {many}) insert into {self.world.table} (work_id, "
+            "holder_id, fencing_token, expires_at, exit_mode, prev_exit_mode, "
+            f"acquired_at, updated_at, checkpoint) select {work}, 'ann', n, "
+            f"{at(left)}, {mode}, 'none', {at(-7200)}, {at(-7200)}, {blob} "
+            "from c")
+        self.assertEqual(self.world.run("schema", "apply").code, 0)
+
+    def out(self, *args):
+        got = self.world.run(*args)
+        self.assertEqual(got.code, 0, got.out + got.err)
+        return got.out
+
+    def names(self, *args):
+        return self.out(*args, "-o", "name").split()
+
+    def test_lists_pass_over_entities_unless_they_ask_for_them(self):
+        self.insert(f"'{ENTITY}' || n", 21_000, left=-60)
+        for work in "a", "leasehold.entity0", "z":
+            self.insert(f"'{work}'")
+        self.assertEqual(self.names("list"), ["a", "leasehold.entity0", "z"])
+        self.assertEqual(self.names("list", "l"), ["leasehold.entity0"])
+        self.assertEqual(len(self.names("list", ENTITY + "1")), 11_111)
+        for command in "top", "check", "history":
+            self.assertNotIn("customer", self.out(command))
+        self.assertNotIn("Only the first", self.out("top"))
+        self.assertIn("lapsed", self.out("list", ENTITY + "21000"))
+
+    def test_a_pause_does_not_count_entities(self):
+        self.insert(f"'{ENTITY}' || n", 2500)
+        self.insert("'zebra'")
+        got = self.world.run("pause", "--all", "--yes", "-o", "json")
+        self.assertIn("zebra", got.out, got.err)
+        self.assertNotIn("customer", got.out)
+
+    def test_a_sweep_deletes_only_retired_entities(self):
+        self.insert(f"'{ENTITY}1'", left=-60)
+        self.insert(f"'{ENTITY}2'", left=-60, mode="'retired'")
+        sweep = "sweep", "--older", "1h", "--include-expired"
+        self.assertEqual(self.names(*sweep, "--dry-run"), [ENTITY + "2"])
+        self.out(*sweep, "--yes")
+        self.assertEqual(self.names("list", ENTITY), [ENTITY + "1"])
+
+    def test_show_finds_an_entity_unless_a_unit_has_its_name(self):
+        self.insert(f"'{ENTITY}' || n", 2, state=b"balance 5")
+        self.insert("'customer:2'")
+        self.assertIn("balance 5", self.out("show", "customer:1"))
+        self.assertEqual(self.names("show", "customer:1"), [ENTITY + "1"])
+        self.assertEqual(self.names("show", "customer:2"), ["customer:2"])
+        self.assertEqual(self.world.run("show", "customer:3").code, 1)
+
+    def test_a_shard_shows_its_active_entities_and_requests(self):
+        report = (b"leasehold shard\ntoken 1\nentities 12\nrequests 900\n"
+                  b"recent 200\nperiod 5s\n")
+        self.insert("'customer#3'", state=report)
+        self.insert("'customer#4'", state=report, left=-60)
+        config = self.world.config(command=["sleep", "600"])
+        settings = json.loads(self.world.read(config))
+        settings["http"] = {"listen": "127.0.0.1:0"}
+        pool = self.world.pool(self.world.write(config, json.dumps(settings)))
+        url = "http://" + pool.await_event("http_listening")["address"]
+        wanted = 'leasehold_shard_entities{shard="customer#3"} 12\n'
+        worlds.wait_for(lambda: wanted in fetch(url + "/metrics"), 20, wanted)
+        metrics = fetch(url + "/metrics")
+        self.assertIn('shard_entities{shard="customer#4"} 0\n', metrics)
+        self.assertIn('requests_per_second{shard="customer#3"} 40\n', metrics)
+        for text in (self.out("top"), self.out("show", "customer#3"),
+                     fetch(url + "/"), fetch(url + "/unit?id=customer%233")):
+            self.assertIn("12 active, 40 requests/s", text)
