@@ -75,7 +75,7 @@ bool add_row(listing& to, const list_query& query, const std::string& work_id,
 bool is_swept(std::string_view work_id, const record& rec,
               const sweep_query& query, std::int64_t now);
 
-/// The same for a record that is no wish.
+/// The same for a record that is neither a wish nor an entity.
 bool is_swept(const record& rec, const sweep_query& query, std::int64_t now);
 
 /// A record as bytes, which all later versions will read, on any machine.

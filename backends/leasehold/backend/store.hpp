@@ -313,7 +313,7 @@ struct listing {
 
 /// Selects rows for `store::sweep`: not held, last updated more than
 /// `retention` ago, and retired, or, with `include_expired`, lapsed. Spares
-/// lapsed rows under `wish_prefix`, which may be in force.
+/// lapsed rows under `wish_prefix` or `entity_prefix`, which are still in use.
 struct sweep_query {
   duration retention{0};
   bool include_expired = false;
