@@ -22,6 +22,9 @@ constexpr duration entity_poll = 200ms;
 
 constexpr retry_policy entity_retries{50ms, 500ms, 0.2};
 
+// How long a worker has to end after stop_mode::now.
+constexpr duration hurried_grace = 500ms;
+
 // Requests that expire within this time of each other cost one look at a queue.
 constexpr duration expiry_step = 10ms;
 
@@ -339,8 +342,8 @@ void entity_host::stop(activation& x, const caf::error& reason) {
     x.end = std::make_unique<ending>();
   ++x.end->stops;
   x.state = phase::stopping;
-  x.due = is_singleton() ? time_point::max()
-                         : clock().now() + options_.timeout / x.end->stops;
+  auto grace = is_hurried_ ? hurried_grace : options_.timeout / x.end->stops;
+  x.due = is_singleton() ? time_point::max() : clock().now() + grace;
   x.control->request_stop();
   send_exit(x.worker, reason);
 }
