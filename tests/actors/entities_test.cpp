@@ -192,6 +192,20 @@ BOOST_AUTO_TEST_CASE(an_entity_starts_on_demand_and_ends_when_idle) {
   BOOST_TEST(failed->all.empty());
 }
 
+BOOST_AUTO_TEST_CASE(more_entities_than_can_stop_at_once_all_end) {
+  auto a = serve("a");
+  for (int i = 0; i < 2500; ++i)
+    post_anon(entity(a, std::to_string(i)), 1);
+  advance(2s);
+  BOOST_TEST(starts == 2500);
+  post_anon(a, stop_entities{});
+  advance(1s);
+  BOOST_TEST(
+    std::ranges::count(data.list({.prefix = std::string{entity_prefix}}).rows,
+                       exit_mode::finished, &backend::row::exit)
+    == 2500);
+}
+
 BOOST_AUTO_TEST_CASE(the_hash_of_an_id_is_fixed) {
   BOOST_TEST(fleet::shard_of("17", 4096) == 692u);
   BOOST_TEST(fleet::entity_work_id("a/b", "c:d") == "leasehold.entity/a/b:c:d");

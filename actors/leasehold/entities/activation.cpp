@@ -25,6 +25,10 @@ constexpr retry_policy entity_retries{50ms, 500ms, 0.2};
 // How long a worker has to end after stop_mode::now.
 constexpr duration hurried_grace = 500ms;
 
+// Workers that are stopped at the same time. The scheduler of CAF 0.17 walks
+// its whole queue for each job that it steals.
+constexpr std::size_t max_stopping = 1024;
+
 // Requests that expire within this time of each other cost one look at a queue.
 constexpr duration expiry_step = 10ms;
 
@@ -82,14 +86,17 @@ void entity_host::advance(activation& x) {
     case phase::idle:
       // A worker that has sent its result is about to end by itself.
       if (auto is_usable = !x.end && x.window->held();
-          is_usable && !x.queue.empty())
+          is_usable && !x.queue.empty()) {
         dispatch(x);
-      else if (is_singleton() ? !is_open && x.home->now->stop_reason
-                              : !is_open || !is_usable || is_due)
-        stop(x, is_singleton() ? x.home->now->stop_reason
-                               : caf::exit_reason::user_shutdown);
-      else if (is_singleton())
+      } else if (is_singleton()) {
         x.due = time_point::max();
+        if (!is_open && x.home->now->stop_reason)
+          stop(x, x.home->now->stop_reason);
+      } else if (!is_open || !is_usable || is_due) {
+        if (x.queue.empty() && stopping_ >= max_stopping)
+          return deferred_stops_.push_back(x.serial);
+        stop(x, caf::exit_reason::user_shutdown);
+      }
       break;
     case phase::busy:
       break;
@@ -279,6 +286,7 @@ void entity_host::start(activation& x, assignment job) {
       run_on(self, [this, own, why] {
         if (auto pos = workers_.find(own); pos != workers_.end())
           on_worker_down(*pos->second, why);
+        resume_stops();
       });
     });
   advance(x);
@@ -341,11 +349,30 @@ void entity_host::stop(activation& x, const caf::error& reason) {
   if (!x.end)
     x.end = std::make_unique<ending>();
   ++x.end->stops;
-  x.state = phase::stopping;
+  if (std::exchange(x.state, phase::stopping) != phase::stopping)
+    ++stopping_;
   auto grace = is_hurried_ ? hurried_grace : options_.timeout / x.end->stops;
   x.due = is_singleton() ? time_point::max() : clock().now() + grace;
   x.control->request_stop();
   send_exit(x.worker, reason);
+}
+
+void entity_host::resume_stops() {
+  while (!deferred_stops_.empty() && stopping_ < max_stopping) {
+    auto pos = entities_.find(deferred_stops_.front());
+    deferred_stops_.pop_front();
+    if (pos != entities_.end())
+      advance(pos->second);
+  }
+}
+
+void entity_host::forget_worker(activation& x) {
+  if (x.state == phase::stopping)
+    --stopping_;
+  if (x.worker)
+    workers_.erase(std::exchange(x.worker, nullptr).id());
+  x.gate = nullptr;
+  x.control = nullptr;
 }
 
 void entity_host::insist(activation& x) {
@@ -357,8 +384,7 @@ void entity_host::insist(activation& x) {
   options_.observer->on_slot_stuck(x.tok, options_.timeout);
   post(this, stop_request{x.tok}).send(options_.lease);
   x.window->lose(ec::lease_window_exhausted);
-  workers_.erase(std::exchange(x.worker, nullptr).id());
-  x.gate = nullptr;
+  forget_worker(x);
   x.end->plan = {};
   scan_->add(x.home->index);
   clean_up(x);
@@ -385,10 +411,7 @@ void entity_host::on_worker_down(activation& x, const caf::error& reason) {
   // A request that it has not begun waits like the others.
   if (std::exchange(x.has_call, false))
     x.first_deadline = clock().now();
-  if (x.worker)
-    workers_.erase(std::exchange(x.worker, nullptr).id());
-  x.gate = nullptr;
-  x.control = nullptr;
+  forget_worker(x);
   if (is_singleton()) {
     auto& home = *x.home;
     x.state = phase::waiting;

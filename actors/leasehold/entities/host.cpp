@@ -151,6 +151,7 @@ entity_host::behavior_type entity_host::make_behavior() {
         x.alarm = time_point::max();
         advance(x);
       }
+      resume_stops();
       alarms_.arm(this, host_impl{this});
     },
   };

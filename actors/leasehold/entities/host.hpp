@@ -10,6 +10,7 @@
 #include "leasehold/protocol/run_end.hpp"
 
 #include <cstdint>
+#include <deque>
 #include <list>
 #include <map>
 #include <memory>
@@ -252,6 +253,10 @@ private:
 
   void stop(activation& x, const caf::error& reason);
 
+  void resume_stops();
+
+  void forget_worker(activation& x);
+
   /// Kills a worker that has not stopped, and the next time leaves it behind.
   void insist(activation& x);
 
@@ -282,6 +287,9 @@ private:
   std::unordered_map<std::uint64_t, activation> entities_;
   std::unordered_map<caf::actor_id, activation*> workers_;
   std::uint64_t last_serial_ = 0;
+  /// How many entities are stopping, and those that wait their turn.
+  std::size_t stopping_ = 0;
+  std::deque<std::uint64_t> deferred_stops_;
   /// Plus a serial number, it names an acquire.
   std::uint64_t first_ticket_;
   alarms<std::uint64_t> alarms_;
