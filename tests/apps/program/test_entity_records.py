@@ -10,6 +10,7 @@ from test_overview import fetch
 ENTITY = "leasehold.entity/customer:"
 
 
+# contract 363
 class EntityRecords(worlds.ProgramTest):
     stores = ("sqlite", "postgres")
 
