@@ -413,10 +413,10 @@ void entity_host::on_requests(entity_requests& batch) {
 }
 
 void entity_host::accept(const client_ptr& from, entity_request& what) {
-  auto session = sessions_.find(what.session);
-  if (session == sessions_.end() || !session->second->is_open())
+  auto found = sessions_.find(what.session);
+  if (found == sessions_.end() || !found->second->is_open())
     return reply(from, {what.id, true, {}});
-  auto& home = *session->second;
+  auto& home = *found->second;
   auto pos = home.entities.find(what.entity);
   auto is_new = pos == home.entities.end();
   auto why = overload(home.pending, is_new ? 0 : pos->second->queue.size(),

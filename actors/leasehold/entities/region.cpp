@@ -262,13 +262,13 @@ void region::seek_route(std::uint32_t shard) {
 }
 
 void region::on_found(const host_found& what) {
-  auto sender = caf::actor_cast<caf::actor>(current_sender());
-  auto shard = routes_->on_found(what, sender);
+  auto host = caf::actor_cast<caf::actor>(current_sender());
+  auto shard = routes_->on_found(what, host);
   if (!shard)
     return;
-  auto& to = links_[sender.address()];
-  if (!std::exchange(to.host, sender) && sender != host_)
-    watch_host(sender);
+  auto& to = links_[host.address()];
+  if (!std::exchange(to.host, host) && host != host_)
+    watch_host(host);
   to.heard_at = io_->now();
   shards_[*shard].is_searching = false;
   for (auto& [id, x] : shards_[*shard].lanes)
