@@ -177,28 +177,28 @@ BOOST_FIXTURE_TEST_SUITE(entities_suite, entity_world)
 
 // contract 352, 359
 BOOST_AUTO_TEST_CASE(an_entity_starts_on_demand_and_ends_when_idle) {
-  auto a = serve("a");
-  BOOST_TEST(value(a, "x", 2) == 2);
-  BOOST_TEST(value(a, "x", 3) == 5);
-  BOOST_TEST(value(a, "y", 1) == 1);
+  auto home = serve("a");
+  BOOST_TEST(value(home, "x", 2) == 2);
+  BOOST_TEST(value(home, "x", 3) == 5);
+  BOOST_TEST(value(home, "y", 1) == 1);
   BOOST_TEST(starts == 2);
   advance(options.idle - 1s);
   BOOST_TEST(record("x").exit == exit_mode::none);
   advance(2s);
   BOOST_TEST(record("x").exit == exit_mode::finished);
   script->seen.clear();
-  BOOST_TEST(call(a, "x", 1).value.value_or(0) == 6);
+  BOOST_TEST(call(home, "x", 1).value.value_or(0) == 6);
   BOOST_TEST(script->count(backend::op_kind::acquire) == 1u);
   BOOST_TEST(failed->all.empty());
 }
 
 BOOST_AUTO_TEST_CASE(more_entities_than_can_stop_at_once_all_end) {
-  auto a = serve("a");
+  auto home = serve("a");
   for (int i = 0; i < 2500; ++i)
-    post_anon(entity(a, std::to_string(i)), 1);
+    post_anon(entity(home, std::to_string(i)), 1);
   advance(2s);
   BOOST_TEST(starts == 2500);
-  post_anon(a, stop_entities{});
+  post_anon(home, stop_entities{});
   advance(1s);
   BOOST_TEST(
     std::ranges::count(data.list({.prefix = std::string{entity_prefix}}).rows,
@@ -216,9 +216,9 @@ BOOST_AUTO_TEST_CASE(the_hash_of_an_id_is_fixed) {
 
 BOOST_AUTO_TEST_CASE(a_shard_reports_its_entities_and_requests) {
   options.shards = 1;
-  auto a = serve("a");
+  auto home = serve("a");
   for (const auto* id : {"x", "y", "x"})
-    value(a, id, 1);
+    value(home, id, 1);
   advance(5s);
   auto got = fleet::decode_shard(*row_of("n#0"), store_now()).value();
   BOOST_TEST(got.entities == 2u);
@@ -231,35 +231,37 @@ BOOST_AUTO_TEST_CASE(a_shard_reports_its_entities_and_requests) {
 
 // contract 353
 BOOST_AUTO_TEST_CASE(a_state_that_is_not_confirmed_ends_its_entity) {
-  auto a = serve("a");
-  value(a, "x", 1);
+  auto home = serve("a");
+  value(home, "x", 1);
   script->only = backend::op_kind::checkpoint;
   script->refuse = ec::unavailable;
-  BOOST_TEST(says(await(call(a, "x", 10)), ec::unknown_outcome, "not confirm"));
+  BOOST_TEST(
+    says(await(call(home, "x", 10)), ec::unknown_outcome, "not confirm"));
   script->refuse = ec::none;
-  BOOST_TEST(value(a, "x", 100) == 101);
+  BOOST_TEST(value(home, "x", 100) == 101);
 }
 
 // contract 352
 BOOST_AUTO_TEST_CASE(a_fenced_entity_stores_nothing) {
-  auto a = serve("a");
-  value(a, "x", 1);
+  auto home = serve("a");
+  value(home, "x", 1);
   steal(fleet::entity_work_id("n", "x"));
-  BOOST_TEST(code_of(await(call(a, "x", 1)).error) == ec::unknown_outcome);
-  BOOST_TEST(says(await(call(a, "x", 1)), ec::not_delivered, "was not free"));
+  BOOST_TEST(code_of(await(call(home, "x", 1)).error) == ec::unknown_outcome);
+  BOOST_TEST(
+    says(await(call(home, "x", 1)), ec::not_delivered, "was not free"));
   BOOST_TEST(record("x").state.value() == "1");
 }
 
 // contract 355, 360
 BOOST_AUTO_TEST_CASE(an_entity_that_fails_fails_only_its_current_request) {
-  auto a = serve("a");
-  value(a, "x", 1);
-  call(a, "x", order{"hang"});
-  auto& thrown = call(a, "x", order{"throw"});
-  auto& before_quit = call(a, "x", 1);
-  call(a, "x", order{"quit"});
-  auto& relayed = call(a, "x", order{"relay"});
-  auto& last = call(a, "x", 1);
+  auto home = serve("a");
+  value(home, "x", 1);
+  call(home, "x", order{"hang"});
+  auto& thrown = call(home, "x", order{"throw"});
+  auto& before_quit = call(home, "x", 1);
+  call(home, "x", order{"quit"});
+  auto& relayed = call(home, "x", order{"relay"});
+  auto& last = call(home, "x", 1);
   BOOST_TEST(before_quit.count == 0);
   finish_hanging();
   BOOST_TEST(says(thrown, ec::unknown_outcome, "threw"));
@@ -267,43 +269,44 @@ BOOST_AUTO_TEST_CASE(an_entity_that_fails_fails_only_its_current_request) {
   BOOST_TEST(!matches(relayed.error, ec::not_delivered));
   BOOST_TEST(await(last).value.value_or(0) == 3);
   BOOST_TEST(failed->all.at(0) == "leasehold.entity/n:x work_threw");
-  auto& begun = await(call(a, "x", order{"give up"}));
+  auto& begun = await(call(home, "x", order{"give up"}));
   BOOST_TEST(code_of(begun.error) == ec::unknown_outcome);
   BOOST_TEST(!matches(begun.error, ec::not_delivered));
 }
 
 // contract 360
 BOOST_AUTO_TEST_CASE(an_unreadable_state_fails_only_its_entity) {
-  auto a = serve("a");
+  auto home = serve("a");
   auto other = node("other");
   auto won = acquire(other, fleet::entity_work_id("n", "bad"));
   ask<confirmation>(other, checkpoint_request{won.tok, "no number"});
   ask<confirmation>(other, release_request{won.tok, exit_mode::finished});
-  BOOST_TEST(says(await(call(a, "bad", 1)), ec::not_delivered, "work_threw"));
+  BOOST_TEST(
+    says(await(call(home, "bad", 1)), ec::not_delivered, "work_threw"));
   BOOST_TEST(starts == 1);
   BOOST_TEST(record("bad").state.value() == "no number");
-  BOOST_TEST(says(await(call(a, std::string(600, 'x'), 1)), ec::not_delivered,
-                  "invalid_argument"));
-  BOOST_TEST(value(a, "good", 1) == 1);
+  BOOST_TEST(says(await(call(home, std::string(600, 'x'), 1)),
+                  ec::not_delivered, "invalid_argument"));
+  BOOST_TEST(value(home, "good", 1) == 1);
 }
 
 // contract 355, 360
 BOOST_AUTO_TEST_CASE(an_entity_that_does_not_answer_is_ended) {
-  auto a = serve("a");
-  value(a, "x", 1);
-  auto& stuck = call(a, "x", order{"hang"});
-  auto& behind = call(a, "x", 1);
+  auto home = serve("a");
+  value(home, "x", 1);
+  auto& stuck = call(home, "x", order{"hang"});
+  auto& behind = call(home, "x", 1);
   advance(options.timeout);
   BOOST_TEST(code_of(stuck.error) == ec::unknown_outcome);
   BOOST_TEST(says(behind, ec::not_delivered, "busy"));
-  BOOST_TEST(value(a, "x", 1) == 2);
+  BOOST_TEST(value(home, "x", 1) == 2);
   BOOST_TEST(starts == 2);
 }
 
 BOOST_AUTO_TEST_CASE(an_entity_reaches_others_and_can_retire) {
-  auto a = serve("a");
-  BOOST_TEST(value(a, "x", order{"y"}) == 1);
-  value(a, "y", order{"retire"});
+  auto home = serve("a");
+  BOOST_TEST(value(home, "x", order{"y"}) == 1);
+  value(home, "y", order{"retire"});
   BOOST_TEST(record("y").exit == exit_mode::retired);
   BOOST_TEST(record("y").state.value() == "7");
 }
@@ -329,32 +332,32 @@ BOOST_AUTO_TEST_CASE(requests_beyond_the_limits_are_refused_at_once) {
   options.shards = 1;
   options.max_pending = 4;
   options.max_active = 3;
-  auto a = serve("a");
+  auto home = serve("a");
   auto b = serve("b", false);
   for (const auto* id : {"x", "y", "z"})
     value(b, id, 1);
   BOOST_TEST(says(call(b, "more", 1), ec::not_delivered, "max_active"));
-  value(a, "x", 1);
+  value(home, "x", 1);
   for (const auto* id : {"x", "y"}) {
-    call(a, id, order{"hang"});
-    call(a, id, 1);
-    for (auto& via : {a, b})
+    call(home, id, order{"hang"});
+    call(home, id, 1);
+    for (auto& via : {home, b})
       BOOST_TEST(says(call(via, id, 1), ec::not_delivered, "max_pending"));
   }
-  for (auto& via : {a, b})
+  for (auto& via : {home, b})
     BOOST_TEST(says(call(via, "z", 1), ec::not_delivered, "its shard"));
 }
 
 // contract 354, 356
 BOOST_AUTO_TEST_CASE(a_busy_entity_delays_neither_its_shard_nor_the_order) {
   options.shards = 1;
-  auto a = serve("a");
+  auto home = serve("a");
   auto client = serve("client", false);
   value(client, "x", 1);
   serve("b");
   auto& slow = call(client, "x", order{"hang"});
   call(client, "x", 2);
-  post_anon(a, stop_entities{});
+  post_anon(home, stop_entities{});
   auto& last = call(client, "x", 3);
   BOOST_TEST(value(client, "y", 1) == 1);
   BOOST_TEST(record("y").holder_id == "b");
@@ -393,10 +396,10 @@ BOOST_AUTO_TEST_CASE(a_rolling_restart_fails_no_request) {
 // contract 357, 361
 BOOST_AUTO_TEST_CASE(after_a_crash_the_new_holder_releases_lapsed_entities) {
   options.timeout = 1min;
-  auto a = serve("a");
-  auto gone = watch(a);
-  value(a, "x", 1);
-  value(a, "y", 1);
+  auto home = serve("a");
+  auto gone = watch(home);
+  value(home, "x", 1);
+  value(home, "y", 1);
   auto b = serve("b", false);
   caf::anon_send_exit(leases["a"], caf::exit_reason::kill);
   serve("c");
@@ -410,10 +413,10 @@ BOOST_AUTO_TEST_CASE(after_a_crash_the_new_holder_releases_lapsed_entities) {
 }
 
 BOOST_AUTO_TEST_CASE(a_pause_holds_requests_back_until_it_ends) {
-  auto a = serve("a");
-  value(a, "x", 1);
+  auto home = serve("a");
+  value(home, "x", 1);
   BOOST_TEST(fleet::pause(admin, {.prefix = "n#", .stop = true}, waiting).ok());
-  auto& held = call(a, "x", 1);
+  auto& held = call(home, "x", 1);
   advance(3s);
   BOOST_TEST(held.count == 0);
   BOOST_TEST(fleet::resume(admin, {.prefix = "n#"}, waiting).ok());
