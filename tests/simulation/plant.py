@@ -74,7 +74,7 @@ BUGS = {
         "return options.own_threads ?",
         "return options.own_threads && !BUG ?"),
     "stop_token_needs_the_slot": (
-        "actors/leasehold/slot/slot.cpp",
+        "actors/leasehold/worker/start.cpp",
         "    if (why)\n      control->request_stop();",
         "    if (why && !BUG)\n      control->request_stop();"),
     "token_is_the_name": (
