@@ -11,6 +11,8 @@ option(LEASEHOLD_SHARED_TOO "Make shared libraries beside the static ones"
   ${PROJECT_IS_TOP_LEVEL})
 option(LEASEHOLD_UNITY "Compile each folder as one translation unit" ON)
 option(LEASEHOLD_WERROR "Treat warnings as errors" OFF)
+set(LEASEHOLD_FIRST_TYPE_ID "" CACHE STRING
+  "The first of the 250 CAF type IDs that leasehold reserves; the default is 700")
 set(LEASEHOLD_TEST_FLAGS "" CACHE STRING
   "Further flags for the code of tests; -O0 halves the time that it takes")
 set(LEASEHOLD_SANITIZE "" CACHE STRING

@@ -1,3 +1,15 @@
+set(first_type_id "${LEASEHOLD_FIRST_TYPE_ID}")
+if(first_type_id STREQUAL "")
+  set(first_type_id "caf::first_custom_type_id + 500")
+elseif(NOT first_type_id MATCHES "^[1-9][0-9]*$" OR first_type_id LESS 200
+       OR first_type_id GREATER 65000)
+  message(FATAL_ERROR "LEASEHOLD_FIRST_TYPE_ID = \"${first_type_id}\" is out of "
+    "the range for applications; use a number from 200 to 65000")
+endif()
+set(generated "${CMAKE_CURRENT_BINARY_DIR}/generated")
+configure_file(leasehold/protocol/first_type_id.hpp.in
+  "${generated}/leasehold/first_type_id.hpp" @ONLY)
+
 leasehold_sources(sources leasehold)
 list(FILTER sources EXCLUDE REGEX "/network/")
 leasehold_add_component(actors
@@ -10,6 +22,7 @@ leasehold_add_component(actors
     leasehold/codec/binary.hpp
     leasehold/codec/work.hpp
     leasehold/compat/config.hpp
+    leasehold/compat/function_actor.hpp
     leasehold/compat/gate.hpp
     leasehold/compat/inspection.hpp
     leasehold/compat/messaging.hpp
@@ -30,6 +43,7 @@ leasehold_add_component(actors
     leasehold/fleet_actor.hpp
     leasehold/leader.hpp
     leasehold/lease_actor.hpp
+    leasehold/lease_config.hpp
     leasehold/lease_options.hpp
     leasehold/lease_system.hpp
     leasehold/lease_terms.hpp
@@ -37,6 +51,7 @@ leasehold_add_component(actors
     leasehold/lock.hpp
     leasehold/lock_actor.hpp
     leasehold/lock_view.hpp
+    leasehold/log_events.hpp
     leasehold/messages.hpp
     leasehold/open_lease.hpp
     leasehold/peers.hpp
@@ -82,6 +97,8 @@ leasehold_add_component(actors
     internal/type_ids=protocol/type_ids
   SOURCES ${sources}
   PUBLIC leasehold::backends leasehold::schedule CAF::core)
+target_sources(leasehold_actors PUBLIC FILE_SET HEADERS BASE_DIRS "${generated}"
+  FILES "${generated}/leasehold/first_type_id.hpp")
 target_compile_definitions(leasehold_actors PRIVATE
   LEASEHOLD_VERSION="${PROJECT_VERSION}")
 
@@ -91,3 +108,13 @@ set_source_files_properties(leasehold/protocol/type_ids.cpp PROPERTIES
   SKIP_UNITY_BUILD_INCLUSION ON)
 
 include(leasehold/network/network.cmake)
+
+# CAF 1.x has its virtual time in a library of its own.
+set(caf_test)
+if(TARGET CAF::test)
+  set(caf_test CAF::test)
+endif()
+leasehold_add_component(testing
+  ABOUT "Tests of workers and entities in virtual time"
+  HEADERS leasehold/compat/virtual_time.hpp leasehold/test_kit.hpp
+  PUBLIC leasehold::actors ${caf_test})

@@ -32,7 +32,8 @@ std::optional<duration> due_in(const caf::error& err);
 caf::error stop_for(ec why, std::string detail);
 
 /// Whether `err` carries `code`, as its first or its second code, or a code of
-/// the family that `code` names.
+/// the family that `code` names. CAF's reports of a missing answer match
+/// unknown_outcome; an application's own errors match nothing.
 bool matches(const caf::error& err, ec code);
 
 /// The first code of `err`: `none` for no error, `unknown_outcome` for CAF's

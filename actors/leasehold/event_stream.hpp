@@ -39,6 +39,7 @@ enum class event_kind : std::uint8_t {
   slot_retired,  ///< No further fields.
   slot_dead,     ///< `result`
   slot_stuck,    ///< `span` (the grace time)
+  entity_failed, ///< `result`
   // leader_observer, in the order of leader_event_kind
   elected,      ///< `found`
   leader_lost,  ///< `result`
@@ -209,6 +210,13 @@ public:
 
   void on_slot_stuck(const token& tok, duration since) override {
     on_event({.kind = event_kind::slot_stuck, .tok = tok, .span = since});
+  }
+
+  void on_entity_failed(std::string_view work_id, ec cause,
+                        std::string_view detail) override {
+    on_event({.kind = event_kind::entity_failed,
+              .work_id = work_id,
+              .result = {.code = cause, .detail = detail}});
   }
 
   void on_elected(const token& tok, const prior& found) override {

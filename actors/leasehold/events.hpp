@@ -107,9 +107,11 @@ enum class slot_event_kind : std::uint8_t {
   dead,
   /// `span` (since when)
   stuck,
+  /// `code`, `detail`
+  entity_failed,
 };
 
-inline constexpr auto last_slot_event_kind = slot_event_kind::stuck;
+inline constexpr auto last_slot_event_kind = slot_event_kind::entity_failed;
 
 /// "acquired", "lost", ...
 std::string to_string(slot_event_kind x);

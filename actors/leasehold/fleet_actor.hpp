@@ -4,6 +4,9 @@
 #include "leasehold/messages.hpp"
 
 #include <chrono>
+#include <memory>
+#include <string>
+#include <utility>
 
 namespace leasehold {
 
@@ -13,5 +16,36 @@ namespace leasehold {
 spawned<fleet_actor> spawn_fleet(caf::actor_system& sys, backend_actor store,
                                  duration store_timeout
                                  = std::chrono::seconds{5});
+
+/// A watch from follow_holder. It keeps its FLEET and its receiver alive, and
+/// lasts until `cancel`, the end of its last copy, or that of the receiver.
+class holder_watch {
+public:
+  /// Nothing is sent after it has returned. Thread-safe, and may be repeated.
+  void cancel() const;
+
+  /// Use follow_holder.
+  static spawned<holder_watch> start(const fleet_actor& control,
+                                     fleet::watch_holder request);
+
+private:
+  class subscription;
+
+  std::shared_ptr<subscription> own_;
+};
+
+/// As the message fleet::watch_holder, but `whom` may be typed, and the watch
+/// can be cancelled. Keep the result. Fails with invalid_argument.
+template <class Handle>
+spawned<holder_watch> follow_holder(const fleet_actor& control,
+                                    std::string work_id, const Handle& whom,
+                                    duration poll = {}) {
+  static_assert(
+    detail::takes_message<std::remove_pointer_t<Handle>, fleet::holder_info>(),
+    "follow_holder needs an actor whose interface has "
+    "caf::result<void>(fleet::holder_info)");
+  return holder_watch::start(
+    control, {std::move(work_id), caf::actor_cast<caf::actor>(whom), poll});
+}
 
 } // namespace leasehold

@@ -12,4 +12,16 @@ namespace leasehold {
 spawned<lease_actor> spawn_lease(caf::actor_system& sys, backend_actor store,
                                  lease_options options);
 
+/// The store of a LEASE from spawn_lease or open_lease, for spawn_fleet and
+/// spawn_vacuum. Null for any other.
+backend_actor store_of(const lease_actor& lease);
+
+namespace internal {
+
+/// Makes a LEASE act as if the store had just refused `tok`. For virtual time
+/// only: no actor may run meanwhile.
+void mark_fenced(const lease_actor& whom, const token& tok);
+
+} // namespace internal
+
 } // namespace leasehold

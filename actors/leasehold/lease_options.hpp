@@ -20,7 +20,7 @@ namespace leasehold {
 struct lease_options {
   /// Who we are. Should differ between processes, but nothing depends on it:
   /// the fencing number decides, not the name.
-  std::string holder_id;
+  std::string holder_id{};
 
   /// How long a crash may go unnoticed. At least 1 ms, at most 100 years.
   duration ttl = std::chrono::seconds{30};

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/messages.hpp"
+#include "leasehold/lease_config.hpp"
+
+#include <string>
+#include <vector>
 
 namespace leasehold {
 
@@ -10,19 +13,48 @@ namespace detail {
 // A base class, so that it is built before the actor system.
 template <class... Blocks>
 struct system_settings {
-  config_base<caf::id_block::leasehold, Blocks...> own_config;
+  system_settings(void (*prepare)(caf::actor_system_config&), int argc,
+                  char** argv) {
+    if (prepare != nullptr)
+      prepare(own_config);
+    if (argv != nullptr)
+      own_arguments = parse_or_exit(own_config, argc, argv);
+  }
+
+  lease_config<Blocks...> own_config;
+  std::vector<std::string> own_arguments;
 };
 
 } // namespace detail
 
-/// An actor system with CAF's defaults that knows our messages, and those of
-/// your own type ID `Blocks`. For other settings, build a caf::actor_system
-/// from a config_base<caf::id_block::leasehold>.
+/// An actor system that knows our messages, and those of your own type ID
+/// `Blocks`. For options of your own, build a caf::actor_system from a
+/// lease_config.
 template <class... Blocks>
 class lease_system : private detail::system_settings<Blocks...>,
                      public caf::actor_system {
 public:
-  lease_system() : caf::actor_system(this->own_config) {
+  /// With CAF's defaults.
+  lease_system() : lease_system(0, nullptr) {
+    // nop
+  }
+
+  /// Reads CAF's configuration file and command line, with the options of a
+  /// lease_config. Exits with 0 after `--help`, and with 1 after a mistake.
+  lease_system(int argc, char** argv) : lease_system(nullptr, argc, argv) {
+    // nop
+  }
+
+  /// What followed the options on the command line.
+  const std::vector<std::string>& arguments() const noexcept {
+    return this->own_arguments;
+  }
+
+protected:
+  lease_system(void (*prepare)(caf::actor_system_config&), int argc,
+               char** argv)
+    : detail::system_settings<Blocks...>(prepare, argc, argv),
+      caf::actor_system(this->own_config) {
     // nop
   }
 };

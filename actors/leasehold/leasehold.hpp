@@ -13,6 +13,7 @@
 #include "leasehold/fleet_actor.hpp"
 #include "leasehold/leader.hpp"
 #include "leasehold/lease_system.hpp"
+#include "leasehold/log_events.hpp"
 #include "leasehold/open_lease.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/pool_main.hpp"

@@ -12,6 +12,7 @@
 #include "leasehold/lease_actor.hpp"
 
 #include <optional>
+#include <string>
 #include <string_view>
 
 namespace leasehold {
@@ -24,6 +25,20 @@ spawned<backend_actor> spawn_prepared(caf::actor_system& sys,
 spawned<lease_actor> spawn_prepared(caf::actor_system& sys,
                                     const backend::prepared_store& store,
                                     const lease_options& options);
+
+/// The arguments of open_lease.
+struct lease_plan {
+  std::string url;
+  lease_options options;
+  std::optional<backend::schema_policy> schema;
+};
+
+/// Applies the options of a lease_config, and checks the result.
+caf::error configure(const caf::actor_system& sys, lease_plan& plan);
+
+/// The plan of a program that names neither store nor holder itself.
+caf::expected<lease_plan> default_plan(const caf::actor_system& sys,
+                                       lease_options options);
 
 } // namespace internal
 
@@ -48,17 +63,19 @@ open_lease(caf::actor_system& sys, const backend::store_source& source,
   return internal::spawn_prepared(sys, prepare_store(source, schema), options);
 }
 
-/// The same for a URL; see backend::store_source.
+/// The same for a URL; see backend::store_source. The options of a lease_config
+/// override the arguments.
 inline spawned<lease_actor>
 open_lease(caf::actor_system& sys, std::string_view url,
            const lease_options& options,
            std::optional<backend::schema_policy> schema = {}) {
-  if (auto why = check(options))
+  internal::lease_plan plan{std::string{url}, options, schema};
+  if (auto why = internal::configure(sys, plan))
     return why;
-  auto limits
-    = backend::options_for(options.store_timeout, options.max_state_bytes);
-  return internal::spawn_prepared(sys, prepare_store(url, limits, schema),
-                                  options);
+  auto limits = backend::options_for(plan.options.store_timeout,
+                                     plan.options.max_state_bytes);
+  return internal::spawn_prepared(
+    sys, prepare_store(plan.url, limits, plan.schema), plan.options);
 }
 
 /// The same with default options.
@@ -68,6 +85,16 @@ inline spawned<lease_actor> open_lease(caf::actor_system& sys,
   lease_options options;
   options.holder_id = holder_id;
   return open_lease(sys, url, options);
+}
+
+/// The same for the store of `--leasehold.store`, or else of the variable
+/// LEASEHOLD_STORE. If nothing names a holder, it is HOST:PID:RANDOM.
+inline spawned<lease_actor> open_lease(caf::actor_system& sys,
+                                       const lease_options& options = {}) {
+  auto plan = internal::default_plan(sys, options);
+  if (!plan)
+    return plan.error();
+  return open_lease(sys, plan->url, plan->options);
 }
 
 } // namespace leasehold

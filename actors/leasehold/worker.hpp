@@ -15,6 +15,7 @@
 // says what a worker owes to its slot.
 #pragma once
 
+#include "leasehold/compat/function_actor.hpp"
 #include "leasehold/compat/gate.hpp"
 #include "leasehold/work.hpp"
 
@@ -53,7 +54,10 @@ namespace detail {
 /// Null if `job` has no window or no HOLD.
 std::shared_ptr<gate> gate_for(const assignment& job);
 
-/// Spawns the worker of worker_from.
+/// A LEASE that fails each request with `why`.
+lease_actor failing_lease(caf::actor_system& sys, caf::error why);
+
+/// Spawns the most common worker of worker_from, which is compiled only once.
 caf::actor spawn_function(
   caf::actor_system& sys, assignment job,
   std::function<caf::behavior(caf::event_based_actor*, assignment)> fn);
@@ -89,35 +93,113 @@ caf::actor spawn_worker(caf::actor_system& sys, assignment job, Ts&&... xs) {
 template <class Impl, caf::spawn_options Options = caf::no_spawn_options,
           class... Args>
 worker_factory worker_of(Args... args) {
-  return [args = std::tuple<Args...>{std::move(args)...}](
-           caf::actor_system& sys, assignment job) {
-    return std::apply(
-      [&](const Args&... xs) {
-        return spawn_worker<Impl, Options>(sys, std::move(job), xs...);
-      },
-      args);
+  constexpr bool fits = requires(caf::actor_config & cfg, const Args&... xs) {
+    ::new Impl(cfg, assignment{}, xs...);
+  };
+  static_assert(fits, "a worker's class needs a public constructor that takes "
+                      "(caf::actor_config&, assignment, your arguments...); a "
+                      "state needs one from (self, assignment, ...)");
+  if constexpr (!fits)
+    return nullptr;
+  else
+    return [args...](caf::actor_system& sys, assignment job) {
+      return spawn_worker<Impl, Options>(sys, std::move(job), args...);
+    };
+}
+
+namespace detail {
+
+/// Calls `fn`, and returns its behavior, if any, without a type.
+template <class F, class... Ts>
+caf::behavior behavior_from(F& fn, Ts&&... xs) {
+  using got = std::decay_t<std::invoke_result_t<F&, Ts...>>;
+  // A behavior claims to be made from anything, and then fails at length.
+  using is_result = std::disjunction<std::is_same<got, work_result>,
+                                     std::is_same<got, caf::error>,
+                                     std::is_same<got, std::string>>;
+  constexpr bool may_be_handler = std::is_class_v<got> && !is_result::value;
+  if constexpr (requires(got * x) { x->unbox(); }) {
+    auto result = fn(std::forward<Ts>(xs)...);
+    return std::move(result.unbox());
+  } else if constexpr (may_be_handler) {
+    return fn(std::forward<Ts>(xs)...);
+  } else {
+    static_assert(std::is_void_v<got>,
+                  "the function of worker_from returns a behavior or nothing; "
+                  "report a result with finish(self, job, result)");
+    fn(std::forward<Ts>(xs)...);
+    return {};
+  }
+}
+
+template <class Self, caf::spawn_options Options, class F, class... Args>
+worker_factory function_worker(F fn, Args... args) {
+  auto body = [fn, args...](Self* self, assignment job) mutable {
+    if constexpr (std::is_invocable_v<F&, Self*, assignment, Args...>)
+      return behavior_from(fn, self, std::move(job), std::move(args)...);
+    else
+      return behavior_from(fn, std::move(job), std::move(args)...);
+  };
+  return [body](caf::actor_system& sys, assignment job) {
+    constexpr bool is_plain = std::is_same_v<Self, caf::event_based_actor>;
+    if constexpr (is_plain && Options == caf::no_spawn_options)
+      return spawn_function(sys, std::move(job), body);
+    else if constexpr (std::is_base_of_v<caf::blocking_actor, Self>)
+      return sys.spawn<Options>(
+        [run = body, job](Self* self) mutable { run(self, std::move(job)); });
+    else
+      return spawn_worker<function_actor<Self, assignment>, Options>(
+        sys, std::move(job), body);
   };
 }
 
-/// Makes one actor per run from a function that takes
-/// (caf::event_based_actor* self, assignment job) and returns its behavior,
-/// or nothing: then the actor lives as long as it waits for an answer.
-/// The actor ends with the lease by itself: nothing else is needed for that.
-/// An exception that leaves `fn` ends the run as work_threw.
-template <class F>
-worker_factory worker_from(F fn) {
-  return [fn = std::move(fn)](caf::actor_system& sys, assignment job) {
-    auto body = [fn](caf::event_based_actor* self,
-                     assignment own) mutable -> caf::behavior {
-      if constexpr (std::is_void_v<decltype(fn(self, std::move(own)))>) {
-        fn(self, std::move(own));
-        return {};
-      } else {
-        return fn(self, std::move(own));
-      }
-    };
-    return detail::spawn_function(sys, std::move(job), std::move(body));
-  };
+} // namespace detail
+
+/// Makes one actor per run from what `spawn` takes, with the assignment before
+/// `args`: a function of (self, assignment job, args...) that returns a
+/// behavior or nothing, or on CAF 1.x a caf::actor_from_state. `self` may be
+/// stateful or typed, or left out. Each run gets copies of `fn` and `args`.
+///
+///   worker_from(count, 100)
+///   worker_from<caf::detached>(import_file, "/var/spool/in")
+///
+/// Without a behavior, the actor lives as long as it waits for an answer. It
+/// ends with the lease by itself, unless it is a caf::blocking_actor. An
+/// exception that leaves `fn` ends the run as work_threw.
+template <caf::spawn_options Options, class F, class... Args>
+worker_factory worker_from(F fn, Args... args) {
+  using plain = caf::event_based_actor;
+  using with_state = typename detail::state_actor_for<F>::type;
+  if constexpr (!std::is_copy_constructible_v<std::tuple<F, Args...>>) {
+    static_assert(sizeof(F) == 0,
+                  "worker_from copies its function and arguments for each run; "
+                  "put what cannot be copied into a std::shared_ptr");
+  } else if constexpr (!std::is_void_v<with_state>) {
+    return worker_of<with_state, Options>(std::move(args)...);
+  } else if constexpr (std::is_invocable_v<F&, plain*, assignment, Args...>) {
+    return detail::function_worker<plain, Options>(std::move(fn),
+                                                   std::move(args)...);
+  } else {
+    using self = typename detail::self_for<F>::type;
+    if constexpr (std::disjunction_v<
+                    std::is_invocable<F&, self*, assignment, Args...>,
+                    std::is_invocable<F&, assignment, Args...>>)
+      return detail::function_worker<self, Options>(std::move(fn),
+                                                    std::move(args)...);
+    else
+      static_assert(sizeof(F) == 0,
+                    "worker_from needs a function that takes (self, const "
+                    "assignment& job, your arguments...), where self points to "
+                    "an actor; for one of a work_context&, use run_function");
+  }
+  return nullptr;
+}
+
+/// The same without spawn options.
+template <class F, class... Args>
+worker_factory worker_from(F fn, Args... args) {
+  return worker_from<caf::no_spawn_options, F, Args...>(std::forward<F>(fn),
+                                                        std::move(args)...);
 }
 
 } // namespace leasehold

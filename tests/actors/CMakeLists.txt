@@ -20,8 +20,7 @@ leasehold_add_test(actors
     unit_state_test.cpp
     vacuum_test.cpp
     worker_test.cpp
-  # Virtual time of CAF 1.x.
-  LINK leasehold::actors $<TARGET_NAME_IF_EXISTS:CAF::test>
+  LINK leasehold::testing
   LABELS unit)
 
 target_compile_definitions(actors_test PRIVATE
@@ -30,12 +29,12 @@ target_compile_definitions(actors_test PRIVATE
 leasehold_add_test(fleet
   SOURCES fleet_overview_test.cpp fleet_rules_test.cpp fleet_shares_test.cpp
           fleet_time_test.cpp fleet_wishes_test.cpp
-  LINK leasehold::actors $<TARGET_NAME_IF_EXISTS:CAF::test>
+  LINK leasehold::testing
   LABELS unit)
 
 leasehold_add_test(entities
-  SOURCES entities_test.cpp
-  LINK leasehold::actors $<TARGET_NAME_IF_EXISTS:CAF::test>
+  SOURCES application_test.cpp entities_test.cpp
+  LINK leasehold::testing
   LABELS unit)
 
 # Callers run actors only on CAF 0.17. These cases disable themselves elsewhere,
@@ -48,14 +47,14 @@ endif()
 leasehold_add_test(actors_threads
   ARGS ${unsupported}
   SOURCES blocking_test.cpp busy_scheduler_test.cpp embedding_test.cpp
-          fleet_calls_test.cpp function_worker_test.cpp lock_test.cpp
-          pool_main_test.cpp
+          fleet_calls_test.cpp function_worker_test.cpp lease_config_test.cpp
+          lock_test.cpp pool_main_test.cpp
   LINK leasehold::actors leasehold::sql
   LABELS threads realtime)
 
 # Each test file has its own namespace, so they can share a translation unit.
-set_target_properties(actors_test actors_threads_test fleet_test PROPERTIES
-  UNITY_BUILD ${LEASEHOLD_UNITY} UNITY_BUILD_BATCH_SIZE 8)
+set_target_properties(actors_test actors_threads_test entities_test fleet_test
+  PROPERTIES UNITY_BUILD ${LEASEHOLD_UNITY} UNITY_BUILD_BATCH_SIZE 8)
 set_source_files_properties("${PROJECT_SOURCE_DIR}/tests/support/main.cpp"
   PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 

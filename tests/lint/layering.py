@@ -97,6 +97,7 @@ def main():
         for header, chain in included(root, owner, path).items():
             if header.startswith("caf/"):
                 problems.append(f"{path}:1: {' -> '.join(chain)} is of CAF")
+    owner["leasehold/first_type_id.hpp"] = "actors"  # Written by the build.
     files = 0
     for folder in ORDER:
         for path in sources(root, folder):

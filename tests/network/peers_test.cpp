@@ -154,7 +154,7 @@ BOOST_AUTO_TEST_CASE(strangers_and_silent_peers_keep_nobody_out) {
   auto silent_client = network::dial(network::parse_endpoint(address),
                                      network::limit_clock::now() + 60s, -1);
   network::endpoint silent{"127.0.0.1", 0};
-  auto silent_server = network::listen_on(silent, false);
+  auto silent_server = network::listen_on(silent);
   process client{*this, "client", {"", ours}};
   auto stuck = client.connect(to_string(silent));
   BOOST_TEST(client.connect(address).get() == "");

@@ -562,7 +562,7 @@ BOOST_AUTO_TEST_CASE(a_slow_node_leaves_a_grant_that_was_recovered_elsewhere) {
 
 BOOST_AUTO_TEST_CASE(a_call_passes_over_nodes_that_are_gone_or_silent) {
   endpoint silent{"127.0.0.1", 0};
-  auto never_accepts = listen_on(silent, false);
+  auto never_accepts = listen_on(silent);
   auto first = serve();
   auto last = serve();
   auto store = open(

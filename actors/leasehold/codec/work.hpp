@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Typed progress for worker functions, one line each way.
+// Typed progress for workers, one line each way.
 #pragma once
 
 #include "leasehold/caf.hpp"
 #include "leasehold/codec.hpp"
 #include "leasehold/errors.hpp"
-#include "leasehold/work.hpp"
+#include "leasehold/worker.hpp"
 
 #include <string>
 #include <type_traits>
@@ -44,6 +44,20 @@ caf::error checkpoint(work_context& job, const T& value, const Codec& codec) {
   if (!bytes)
     return internal::as_caf_error(bytes.error());
   return job.checkpoint(std::move(*bytes));
+}
+
+/// The same for an actor, with the response handle of its `checkpoint` of
+/// bytes. If the codec fails, the request does, and nothing was stored.
+template <class Self, class T, codec_for<T> Codec>
+auto checkpoint(Self* self, const assignment& job, const T& value,
+                const Codec& codec) {
+  auto bytes = encode(value, codec);
+  if (bytes)
+    return checkpoint(self, job, std::move(*bytes));
+  assignment refused;
+  refused.lease = detail::failing_lease(self->system(),
+                                        internal::as_caf_error(bytes.error()));
+  return checkpoint(self, refused, std::nullopt);
 }
 
 } // namespace leasehold

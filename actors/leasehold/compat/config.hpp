@@ -12,16 +12,21 @@ namespace leasehold {
 
 namespace detail {
 
-// Registers the messages of a block; `cfg` is null on CAF 1.x, where
-// registration is global. Slow to compile, so declare the instantiation
-// `extern` and define it in one source file.
+// `cfg` is null on CAF 1.x, where registration is global.
 template <class Block>
-void register_messages([[maybe_unused]] caf::actor_system_config* cfg) {
+void register_types([[maybe_unused]] caf::actor_system_config* cfg) {
 #if LEASEHOLD_CAF_017
   cfg->add_message_types<Block>();
 #else
   caf::init_global_meta_objects<Block>();
 #endif
+}
+
+// Slow to compile, so leasehold's own block has its definition in one source
+// file.
+template <class Block>
+void register_messages(caf::actor_system_config* cfg) {
+  register_types<Block>(cfg);
 }
 
 // A base class, so that it runs before caf::actor_system_config's constructor.

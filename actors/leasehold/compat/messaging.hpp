@@ -37,6 +37,21 @@ using caf::typed_actor;
 template <class... Sigs>
 using actor_with = typed_actor<Sigs...>;
 
+namespace detail {
+
+/// Whether a handle is untyped, or its interface has `caf::result<void>(T)`.
+template <class Handle, class T>
+constexpr bool takes_message() {
+  if constexpr (std::is_same_v<typename Handle::signatures, caf::none_t>)
+    return true;
+  else
+    return caf::detail::tl_subset_of<
+      typename typed_actor<caf::result<void>(T)>::signatures,
+      typename Handle::signatures>::value;
+}
+
+} // namespace detail
+
 // -- error codes -------------------------------------------------------------
 
 #if LEASEHOLD_CAF_017

@@ -69,6 +69,12 @@ public:
 
   const fleet::lease_facts facts;
 
+  /// See internal::mark_fenced.
+  void mark_fenced(const token& tok) {
+    if (auto* entry = find(tok); entry != nullptr && !entry->stopped)
+      lose(*entry, ec::fenced, ec::none, detail_of(fenced_error(tok)));
+  }
+
 protected:
   behavior_type make_behavior() override {
     spawn_renewal();
@@ -484,8 +490,8 @@ private:
   /// Marks the window, and has the RENEWAL end the HOLD: the lease is lost.
   void lose(held& x, ec cause, ec also, const std::string& detail) {
     x.window->lose(cause);
-    post(this, drop_hold{x.hold_id, {x.tok.number(), cause, also, detail}})
-      .send(renewal_);
+    post_anon(renewal_,
+              drop_hold{x.hold_id, {x.tok.number(), cause, also, detail}});
   }
 
   /// Applies what an answer says about the lease, then answers the caller.
@@ -528,11 +534,21 @@ private:
   std::size_t prune_at_ = 1000;
 };
 
+void mark_fenced(const lease_actor& whom, const token& tok) {
+  object_of<lease>(whom)->mark_fenced(tok);
+}
+
 } // namespace internal
 
 const fleet::lease_facts* fleet::facts_of(const lease_actor& lease) {
   auto* ours = internal::object_of<internal::lease>(lease);
   return ours != nullptr ? &ours->facts : nullptr;
+}
+
+backend_actor store_of(const lease_actor& lease) {
+  const auto* facts = lease ? fleet::facts_of(lease) : nullptr;
+  return facts != nullptr ? caf::actor_cast<backend_actor>(facts->store_address)
+                          : backend_actor{};
 }
 
 spawned<lease_actor> spawn_lease(caf::actor_system& sys, backend_actor store,

@@ -1,7 +1,50 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/open_lease.hpp"
 
+#include "leasehold/settings/overrides.hpp"
+#include "leasehold/support/default_holder.hpp"
+#include "leasehold/support/text.hpp"
+
 namespace leasehold::internal {
+
+caf::error configure(const caf::actor_system& sys, lease_plan& plan) {
+  using enum backend::schema_policy;
+  auto& x = plan.options;
+  std::string schema;
+  std::string listen;
+  if (auto why = apply_overrides(sys, {{"store", &plan.url},
+                                       {"schema", &schema},
+                                       {"listen", &listen},
+                                       {"store-timeout", &x.store_timeout},
+                                       {"holder", &x.holder_id},
+                                       {"contact", &x.contact},
+                                       {"ttl", &x.ttl},
+                                       {"renew", &x.renew},
+                                       {"margin", &x.margin}}))
+    return why;
+  if (!listen.empty() && !x.peers)
+    return fail(ec::config_invalid,
+                "leasehold.listen = " + printable(listen)
+                  + " has no effect, because this program gives its lease no "
+                    "peers; leave it out, or call open_peers");
+  if (!schema.empty())
+    plan.schema = schema == "apply" ? apply : schema == "off" ? off : check;
+  return leasehold::check(x);
+}
+
+caf::expected<lease_plan> default_plan(const caf::actor_system& sys,
+                                       lease_options options) {
+  if (options.holder_id.empty())
+    options.holder_id = default_holder();
+  lease_plan plan{environment_value("LEASEHOLD_STORE"), std::move(options), {}};
+  if (auto why = configure(sys, plan))
+    return why;
+  if (plan.url.empty())
+    return fail(ec::config_invalid,
+                "no store is given; use --leasehold.store=URL or set "
+                "LEASEHOLD_STORE, for example to sqlite:leases.db");
+  return plan;
+}
 
 spawned<backend_actor> spawn_prepared(caf::actor_system& sys,
                                       const backend::prepared_store& store) {

@@ -82,7 +82,11 @@ public:
     if (!options_.tls.empty())
       tls_.emplace(options_.tls, true);
     basp_session::prepare();
-    listener_ = listen_on(where_, tls_.has_value());
+    listener_ = listen_on(
+      where_, tls_ ? nullptr
+                   : "without TLS, anyone who can reach this address could "
+                     "take and change leases; set a CA, a certificate and a "
+                     "key, or listen on 127.0.0.1");
     accepting_ = watch(listener_, [this](auto) { accept_some(); });
     thread_ = internal::start_thread([this] { run(); });
   }

@@ -5,6 +5,7 @@
 
 #include "leasehold/compat/network/middleman.hpp"
 #include "leasehold/network/tunnel.hpp"
+#include "leasehold/settings/overrides.hpp"
 #include "leasehold/support/threads.hpp"
 
 #include <netinet/in.h>
@@ -60,11 +61,12 @@ public:
     if (client_tls_)
       server_tls_.emplace(options_.tls, true);
     where = parse_endpoint(options_.listen, default_peer_port);
-    listener_ = listen_on(*where, true);
-    if (!server_tls_ && !options_.trusted_network && !is_loopback(*where))
-      throw std::runtime_error{
-        "without TLS, anyone who can reach this address controls the process; "
-        "set a CA, a certificate and a key, or else trusted_network"};
+    listener_ = listen_on(
+      *where, server_tls_ || options_.trusted_network
+                ? nullptr
+                : "without TLS, anyone who can reach this address controls the "
+                  "process; set a CA, a certificate and a key, or else "
+                  "trusted_network");
     accepting_ = loop.add(listener_.get(), EPOLLIN, [this](auto) { accept(); });
     or_errno(accepting_ ? 0 : -1);
   }
@@ -314,6 +316,14 @@ spawned<peers_ptr> open_peers(caf::actor_system& sys, peer_options options) {
     return fail(ec::config_invalid,
                 "peers need CAF's middleman; use a peer_system, or call "
                 "load_middleman with your configuration");
+  if (auto why = internal::apply_overrides(
+        sys, {{"listen", &options.listen},
+              {"tls-ca", &options.tls.ca},
+              {"tls-certificate", &options.tls.certificate},
+              {"tls-key", &options.tls.key},
+              {"server-name", &options.server_name},
+              {"trusted-network", &options.trusted_network}}))
+    return why;
   auto start = options.listen.empty() ? std::string{"cannot connect to peers: "}
                                       : "cannot listen for peers on "
                                           + printable(options.listen) + ": ";

@@ -8,7 +8,7 @@
 #pragma once
 
 #include "leasehold/errors.hpp"
-#include "leasehold/messages.hpp"
+#include "leasehold/lease_system.hpp"
 #include "leasehold/network/options.hpp"
 #include "leasehold/peers.hpp"
 
@@ -24,26 +24,16 @@ spawned<peers_ptr> open_peers(caf::actor_system& sys,
 /// Adds CAF's middleman to a configuration.
 void load_middleman(caf::actor_system_config& cfg);
 
-namespace detail {
-
-// A base class, so that it is built before the actor system.
-template <class... Blocks>
-struct peer_settings {
-  peer_settings() {
-    load_middleman(own_config);
-  }
-
-  config_base<caf::id_block::leasehold, Blocks...> own_config;
-};
-
-} // namespace detail
-
 /// A lease_system with CAF's middleman.
 template <class... Blocks>
-class peer_system : private detail::peer_settings<Blocks...>,
-                    public caf::actor_system {
+class peer_system : public lease_system<Blocks...> {
 public:
-  peer_system() : caf::actor_system(this->own_config) {
+  peer_system() : peer_system(0, nullptr) {
+    // nop
+  }
+
+  peer_system(int argc, char** argv)
+    : lease_system<Blocks...>(load_middleman, argc, argv) {
     // nop
   }
 };

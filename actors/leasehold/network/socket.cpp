@@ -94,15 +94,13 @@ int or_errno(int result) {
   return result;
 }
 
-descriptor listen_on(endpoint& where, bool has_tls) {
+descriptor listen_on(endpoint& where, const char* refusal) {
   if (where.host == "localhost")
     where.host = "127.0.0.1";
   auto address
     = resolve(where, limit_clock::now() + std::chrono::seconds{10}).front();
-  if (!has_tls && !is_loopback({address.host()}))
-    throw std::runtime_error{
-      "without TLS, anyone who can reach this address could take and change "
-      "leases; set a CA, a certificate and a key, or listen on 127.0.0.1"};
+  if (refusal != nullptr && !is_loopback({address.host()}))
+    throw std::runtime_error{refusal};
   auto fd = address.open();
   or_errno(fd.get());
   switch_on(fd, SOL_SOCKET, SO_REUSEADDR);

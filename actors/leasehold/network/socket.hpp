@@ -33,9 +33,9 @@ std::string to_string(const endpoint& x);
 /// Returns `result`, or throws for errno if it is negative.
 int or_errno(int result);
 
-/// Binds to `where`, and sets it to the actual address and port. Refuses an
-/// address other than loopback unless `has_tls`.
-descriptor listen_on(endpoint& where, bool has_tls);
+/// Binds to `where`, and sets it to the actual address and port. If there is a
+/// `refusal`, it is thrown for an address other than loopback.
+descriptor listen_on(endpoint& where, const char* refusal = nullptr);
 
 /// Holds -1, with errno set, if there is no connection to accept.
 descriptor accept_from(int listener, endpoint& peer);

@@ -5,7 +5,9 @@
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/pool/agent.hpp"
+#include "leasehold/pool/fixed_pool.hpp"
 #include "leasehold/protocol/alarms.hpp"
+#include "leasehold/settings/overrides.hpp"
 #include "leasehold/slot/slot.hpp"
 
 #include <memory>
@@ -484,12 +486,23 @@ private:
   alarms<std::uint32_t> alarms_;
 };
 
+pool_actor spawn_fixed_pool(caf::actor_system& sys, pool_options options) {
+  return pool_actor{sys.spawn<pool>(std::move(options))};
+}
+
 } // namespace internal
 
 spawned<pool_actor> spawn_pool(caf::actor_system& sys, pool_options options) {
   if (auto err = check(options))
     return err;
-  return pool_actor{sys.spawn<internal::pool>(std::move(options))};
+  auto& timing = options.timing;
+  if (auto err = internal::apply_overrides(sys, {{"idle", &timing.idle},
+                                                 {"rerun", &timing.rerun},
+                                                 {"backoff", &timing.backoff},
+                                                 {"cleanup", &timing.cleanup},
+                                                 {"grace", &timing.grace}}))
+    return err;
+  return internal::spawn_fixed_pool(sys, std::move(options));
 }
 
 } // namespace leasehold

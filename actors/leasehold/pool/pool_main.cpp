@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/pool_main.hpp"
 
-#include "leasehold/identifier.hpp"
+#include "leasehold/log_events.hpp"
 #include "leasehold/pool/stop_signals.hpp"
 
 #include <atomic>
@@ -16,45 +16,6 @@ namespace {
 void complain(const std::string& text) {
   std::fprintf(stderr, "%s\n", text.c_str());
 }
-
-class complaining_observer : public pool_observer {
-public:
-  void on_slot_lost(const token& tok, ec cause,
-                    std::string_view detail) override {
-    tell(tok.work_id(), "was lost", cause, detail);
-  }
-
-  void on_slot_backoff(std::string_view work_id, const token&, ec cause,
-                       std::string_view detail, duration) override {
-    tell(work_id,
-         cause == ec::work_threw
-           ? "will be tried again once its lease has lapsed"
-           : "will be tried again",
-         cause, detail);
-  }
-
-  void on_slot_dead(std::string_view work_id, ec cause,
-                    std::string_view detail) override {
-    tell(work_id, "is given up", cause, detail);
-  }
-
-  void on_slot_stuck(const token& tok, duration since) override {
-    complain(printable(tok.work_id()) + " did not stop within "
-             + format_duration(since)
-             + ", so its lease is left to lapse; make its work look at its "
-               "stop token");
-    has_stuck_work = true;
-  }
-
-  std::atomic<bool> has_stuck_work{false};
-
-private:
-  static void tell(std::string_view work_id, const char* what, ec cause,
-                   std::string_view detail) {
-    complain(printable(work_id) + " " + what + ": "
-             + render(cause, ec::none, std::string{detail}));
-  }
-};
 
 /// Makes the stop token of each run fire with `stop`, without a turn of its
 /// slot: workers that wait for their tokens may occupy the whole scheduler.
@@ -125,8 +86,13 @@ int pool_main(caf::actor_system& sys, const caf::expected<lease_actor>& lease,
   options.lease = *lease;
   options.work_ids = std::move(work_ids);
   options.work = std::move(work);
-  auto seen = std::make_shared<complaining_observer>();
-  options.observer = seen;
+  auto has_stuck_work = std::make_shared<std::atomic<bool>>(false);
+  options.observer = stream_events_to(
+    {[has_stuck_work, log = log_events()](const event_view& x) {
+      log->on_event(x);
+      if (x.kind == event_kind::slot_stuck)
+        *has_stuck_work = true;
+    }});
   auto is_cut_short = false;
   auto got = run_pool_here(sys, std::move(options), [&](auto stop_it) {
     return internal::stop_signals{
@@ -138,8 +104,7 @@ int pool_main(caf::actor_system& sys, const caf::expected<lease_actor>& lease,
   caf::anon_send_exit(*lease, caf::exit_reason::user_shutdown);
   if (!got)
     complain(render(got.error()));
-  return got && got->dead == 0 && !is_cut_short && !seen->has_stuck_work ? 0
-                                                                         : 1;
+  return got && got->dead == 0 && !is_cut_short && !*has_stuck_work ? 0 : 1;
 }
 
 } // namespace leasehold

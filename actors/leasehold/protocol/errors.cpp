@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/errors.hpp"
 
+#include "leasehold/compat/error_text.hpp"
+
 // Reading a code needs its type ID, which CAF 1.x declares there.
 #include "leasehold/messages.hpp"
 
@@ -22,17 +24,31 @@ bool has_our_context(const caf::error& err) {
              && err.context().match_elements<std::string, std::uint8_t>());
 }
 
+/// Whether an error that is not ours is what the receiver has answered, and not
+/// CAF's report that there is no answer.
+bool is_foreign_answer(const caf::error& err) {
+  auto is_like
+    = [&](const caf::error& x) { return err.category() == x.category(); };
+  if (!err || error_as<ec>(err) || is_like(caf::exit_reason::kill))
+    return false;
+  return !is_like(caf::sec::request_timeout)
+         || err == caf::sec::invalid_argument
+         || err == caf::sec::unexpected_message
+         || err == caf::sec::unexpected_response;
+}
+
 } // namespace
 
 caf::error fail(ec code, std::string detail, ec also) {
-  return caf::make_error(code, std::move(detail),
-                         static_cast<std::uint8_t>(also));
+  return internal::make_named_error(code, std::move(detail),
+                                    static_cast<std::uint8_t>(also));
 }
 
 caf::error to_error(const backend::outcome& x) {
   if (x.code == ec::not_due && x.expires_us != 0)
-    return caf::make_error(x.code, x.detail, static_cast<std::uint8_t>(x.also),
-                           std::int64_t{x.expires_us - x.now_us});
+    return internal::make_named_error(x.code, x.detail,
+                                      static_cast<std::uint8_t>(x.also),
+                                      std::int64_t{x.expires_us - x.now_us});
   return fail(x.code, x.detail, x.also);
 }
 
@@ -48,7 +64,8 @@ caf::error stop_for(ec why, std::string detail) {
 }
 
 bool matches(const caf::error& err, ec code) {
-  return matches(code_of(err), code) || matches(also_of(err), code);
+  return !is_foreign_answer(err)
+         && (matches(code_of(err), code) || matches(also_of(err), code));
 }
 
 ec code_of(const caf::error& err) {
@@ -75,6 +92,8 @@ std::string detail_of(const caf::error& err) {
 std::string render(const caf::error& err) {
   if (!err)
     return "none";
+  if (is_foreign_answer(err))
+    return caf::to_string(err);
   auto code = error_as<ec>(err);
   if (!code)
     return "unknown_outcome: no answer (" + caf::to_string(err) + ")";

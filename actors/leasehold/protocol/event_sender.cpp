@@ -15,9 +15,10 @@ constexpr internal::enum_names<11> lease_events{
 constexpr internal::enum_names<3> leader_events{
   "leader_event_kind", {"elected", "lost", "relinquished"}};
 
-constexpr internal::enum_names<7> slot_events{
-  "slot_event_kind",
-  {"acquired", "lost", "backoff", "released", "retired", "dead", "stuck"}};
+constexpr internal::enum_names<8> slot_events{"slot_event_kind",
+                                              {"acquired", "lost", "backoff",
+                                               "released", "retired", "dead",
+                                               "stuck", "entity_failed"}};
 
 /// event_kind lists the values of each message's kind in order, from `first`.
 template <class Kind>
@@ -28,7 +29,7 @@ constexpr Kind message_kind(event_kind x, event_kind first) {
 static_assert(message_kind<lease_event_kind>(event_kind::overrun,
                                              event_kind::acquire)
               == last_lease_event_kind);
-static_assert(message_kind<slot_event_kind>(event_kind::slot_stuck,
+static_assert(message_kind<slot_event_kind>(event_kind::entity_failed,
                                             event_kind::slot_acquired)
               == last_slot_event_kind);
 static_assert(message_kind<leader_event_kind>(event_kind::relinquished,

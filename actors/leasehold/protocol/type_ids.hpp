@@ -4,6 +4,7 @@
 // at the end, and never remove one.
 #pragma once
 
+#include "leasehold/first_type_id.hpp"
 #include "leasehold/messages.hpp"
 #include "leasehold/protocol/private_messages.hpp"
 
@@ -22,11 +23,6 @@ using leasehold::inspect;
 namespace fleet2 = leasehold::fleet;
 
 } // namespace leasehold::internal
-
-#ifndef LEASEHOLD_FIRST_TYPE_ID
-/// Embedders whose own message types collide with ours define another value.
-#  define LEASEHOLD_FIRST_TYPE_ID (caf::first_custom_type_id + 500)
-#endif
 
 CAF_BEGIN_TYPE_ID_BLOCK(leasehold, LEASEHOLD_FIRST_TYPE_ID)
   CAF_ADD_TYPE_ID(leasehold, (leasehold::ec))
@@ -142,6 +138,10 @@ CAF_BEGIN_TYPE_ID_BLOCK(leasehold, LEASEHOLD_FIRST_TYPE_ID)
   CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::entity_replies))
 CAF_END_TYPE_ID_BLOCK(leasehold)
 
-extern template void
-leasehold::detail::register_messages<caf::id_block::leasehold>(
+// The range that the guide reserves.
+static_assert(caf::id_block::leasehold::end - caf::id_block::leasehold::begin
+              <= 250);
+
+template <>
+void leasehold::detail::register_messages<caf::id_block::leasehold>(
   caf::actor_system_config*);

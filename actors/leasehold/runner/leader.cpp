@@ -3,6 +3,7 @@
 
 #include "leasehold/retry.hpp"
 #include "leasehold/runner/runner.hpp"
+#include "leasehold/settings/overrides.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -83,6 +84,11 @@ struct term_end {
 spawned<leader_actor> spawn_leader(caf::actor_system& sys,
                                    leader_options options) {
   if (auto err = check(options))
+    return err;
+  if (auto err = internal::apply_overrides(sys, {{"idle", &options.idle},
+                                                 {"backoff", &options.backoff},
+                                                 {"cleanup", &options.cleanup},
+                                                 {"grace", &options.grace}}))
     return err;
   if (!options.observer)
     options.observer = std::make_shared<leader_observer>();

@@ -8,6 +8,7 @@
 #include "leasehold/protocol/alarms.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/runner/runner.hpp"
+#include "leasehold/settings/overrides.hpp"
 #include "leasehold/slot/slot.hpp"
 
 #include <algorithm>
@@ -439,6 +440,9 @@ runner_impl spawn_runner_impl(caf::actor_system& sys, runner_options options,
 spawned<runner_actor> spawn_runner(caf::actor_system& sys,
                                    runner_options options) {
   if (auto err = check(options))
+    return err;
+  if (auto err = internal::apply_overrides(
+        sys, {{"cleanup", &options.cleanup}, {"grace", &options.grace}}))
     return err;
   return runner_actor{internal::spawn_runner_impl(sys, std::move(options))};
 }

@@ -1,38 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/worker.hpp"
 
+#include "leasehold/compat/inbox.hpp"
 #include "leasehold/renewal/hold.hpp"
 
 namespace leasehold::detail {
-
-namespace {
-
-using worker_body
-  = std::function<caf::behavior(caf::event_based_actor*, assignment)>;
-
-class worker_from_function : public caf::event_based_actor {
-public:
-  worker_from_function(caf::actor_config& cfg, assignment job, worker_body fn)
-    : caf::event_based_actor(cfg), job_(std::move(job)), fn_(std::move(fn)) {
-    end_with(this, job_.hold);
-  }
-
-protected:
-  caf::behavior make_behavior() override {
-    return std::exchange(fn_, nullptr)(this, std::exchange(job_, {}));
-  }
-
-  void on_exit() override {
-    fn_ = nullptr;
-    job_ = {};
-  }
-
-private:
-  assignment job_;
-  worker_body fn_;
-};
-
-} // namespace
 
 std::shared_ptr<gate> gate_for(const assignment& job) {
   if (!job.hold || !job.window)
@@ -42,9 +14,20 @@ std::shared_ptr<gate> gate_for(const assignment& job) {
                     [](ec why) { return fail(why); });
 }
 
-caf::actor spawn_function(caf::actor_system& sys, assignment job,
-                          worker_body fn) {
-  return spawn_worker<worker_from_function>(sys, std::move(job), std::move(fn));
+lease_actor failing_lease(caf::actor_system& sys, caf::error why) {
+  using namespace internal;
+  return caf::actor_cast<lease_actor>(
+    inbox::make(sys, [reply = caf::make_message(std::move(why))](
+                       inbox& self, envelope& what, executor* from) {
+      deliver(what.sender, {self.handle(), what.id.response_id(), reply}, from);
+    }));
+}
+
+caf::actor spawn_function(
+  caf::actor_system& sys, assignment job,
+  std::function<caf::behavior(caf::event_based_actor*, assignment)> fn) {
+  return spawn_worker<function_actor<caf::event_based_actor, assignment>>(
+    sys, std::move(job), std::move(fn));
 }
 
 } // namespace leasehold::detail

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/support/default_holder.hpp"
+
 #include <string>
 
 namespace leasehold::app {
 
-/// The default holder ID: host:pid:random.
-std::string default_holder();
+using internal::default_holder;
 
 /// The operator who runs this command: user@host.
 std::string operator_name();

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The actor that CAF would spawn for a function, as a class that a gate can
+// stand before.
+#pragma once
+
+#include "leasehold/compat/messaging.hpp"
+
+#include <functional>
+#include <type_traits>
+#include <utility>
+
+namespace leasehold::detail {
+
+/// The class of `self` for a function. Generic lambdas, and whatever else has
+/// no single signature, get a plain actor.
+template <class F, class = void>
+struct self_for {
+  using type = caf::event_based_actor;
+};
+
+template <class F>
+struct self_for<F, std::void_t<decltype(std::function{std::declval<F>()})>> {
+  using type
+    = caf::infer_impl_from_fun_t<decltype(std::function{std::declval<F>()})>;
+};
+
+/// A `Self` that starts with a function, and ends with `job.hold`.
+template <class Self, class Job>
+class function_actor : public Self {
+public:
+  using body = std::function<caf::behavior(Self*, Job)>;
+
+  function_actor(caf::actor_config& cfg, Job job, body fn) : Self(cfg) {
+    end_with(this, job.hold);
+    this->initial_behavior_fac_ = decltype(this->initial_behavior_fac_)(
+      [this, own = std::move(job), run = std::move(fn)](
+        caf::local_actor*) mutable { return run(this, std::move(own)); });
+    // For an actor that never starts. A stateful one has a final `on_exit`.
+    this->attach_functor([this] { this->initial_behavior_fac_ = nullptr; });
+  }
+};
+
+/// For caf::actor_from_state, the actor that has such a state and ends with
+/// `job.hold`. Otherwise void.
+template <class F>
+struct state_actor_for {
+  using type = void;
+};
+
+#if !LEASEHOLD_CAF_017
+template <class State>
+struct state_actor_for<caf::actor_from_state_t<State>> {
+  using base
+    = caf::stateful_actor<State,
+                          typename caf::actor_from_state_t<State>::base_type>;
+
+  template <class... Ts>
+  static constexpr bool takes
+    = std::disjunction_v<std::is_constructible<State, Ts...>,
+                         std::is_constructible<State, base*, Ts...>>;
+
+  struct type : base {
+    template <class Job, class... Ts,
+              class = std::enable_if_t<takes<Job, Ts...>>>
+    type(caf::actor_config& cfg, const Job& job, Ts... xs)
+      : base(cfg, Job{job}, std::move(xs)...) {
+      end_with(this, job.hold);
+    }
+  };
+};
+#endif
+
+} // namespace leasehold::detail

@@ -1,0 +1,246 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An actor system that runs step by step, on CAF's own test scheduler.
+#pragma once
+
+#include "leasehold/caf.hpp"
+#include "leasehold/duration.hpp"
+
+#if LEASEHOLD_CAF_017
+#  include <caf/scheduler/test_coordinator.hpp>
+#else
+#  include <caf/actor_registry.hpp>
+#  include <caf/test/context.hpp>
+#  include <caf/test/fixture/deterministic.hpp> // link CAF::test
+#  include <caf/test/reporter.hpp>
+#endif
+
+#include <cstdint>
+#include <optional>
+#include <stdexcept>
+#include <vector>
+
+namespace leasehold::detail {
+
+#if LEASEHOLD_CAF_017
+
+template <class... Blocks>
+class test_engine {
+public:
+  test_engine()
+    : sys(prepare(cfg_)),
+      sched_(dynamic_cast<caf::scheduler::test_coordinator&>(sys.scheduler())) {
+    // nop
+  }
+
+  caf::actor_clock::time_point now() {
+    return sched_.clock().current_time;
+  }
+
+  bool step() {
+    return sched_.try_run_once();
+  }
+
+  /// As step, but of any actor that has a message; `pick` says which.
+  bool step(std::uint64_t pick) {
+    auto& jobs = sched_.jobs;
+    if (jobs.size() > 1)
+      std::swap(jobs.front(), jobs[pick % jobs.size()]);
+    return step();
+  }
+
+  bool has_job() {
+    return sched_.has_job();
+  }
+
+  /// Whether `find_jobs` works.
+  static constexpr bool knows_jobs = true;
+
+  /// The picks for `step` of the actors with a message that `wanted` accepts.
+  template <class Predicate>
+  std::vector<std::uint64_t> find_jobs(Predicate wanted) {
+    std::vector<std::uint64_t> result;
+    for (std::size_t i = 0; i < sched_.jobs.size(); ++i)
+      if (wanted(sched_.jobs[i]))
+        result.push_back(i);
+    return result;
+  }
+
+  std::optional<caf::actor_clock::time_point> next_timer() {
+    auto& timers = sched_.clock().schedule();
+    if (timers.empty())
+      return std::nullopt;
+    return timers.begin()->first;
+  }
+
+  void fire_next_timer() {
+    sched_.trigger_timeout();
+  }
+
+  void set_time(caf::actor_clock::time_point t) {
+    sched_.clock().current_time = t;
+  }
+
+  void drop_timers() {
+    sched_.clock().cancel_all();
+  }
+
+  /// How many actors there are.
+  std::size_t alive() {
+    return sys.registry().running();
+  }
+
+private:
+  static caf::actor_system_config& prepare(caf::actor_system_config& cfg) {
+    cfg.set("scheduler.policy", caf::atom("testing"));
+    cfg.set("logger.inline-output", true);
+    return cfg;
+  }
+
+  config_base<Blocks...> cfg_;
+
+public:
+  caf::actor_system sys;
+
+private:
+  caf::scheduler::test_coordinator& sched_;
+};
+
+#else
+
+// CAF's fixture talks to CAF's own test runner, or else needs a reporter.
+struct reporter_setup {
+  reporter_setup() {
+    static auto ptr = [] {
+      auto result = caf::test::reporter::make_default();
+      // It refuses to hear of an exception in an actor outside of a test.
+      result->begin_test(std::make_shared<caf::test::context>(), "leasehold");
+      return result;
+    }();
+    try {
+      caf::test::reporter::instance();
+    } catch (const std::exception&) {
+      caf::test::reporter::instance(ptr.get());
+    }
+  }
+};
+
+template <class... Blocks>
+class test_engine : private type_setup<Blocks...>,
+                    private reporter_setup,
+                    private caf::test::fixture::deterministic {
+public:
+  using caf::test::fixture::deterministic::sys;
+
+  caf::actor_clock::time_point now() {
+    return sys.clock().now();
+  }
+
+  bool step() {
+    return dispatch_message();
+  }
+
+  /// CAF's fixture knows one order only.
+  bool step(std::uint64_t) {
+    return step();
+  }
+
+  bool has_job() {
+    return mail_count() > 0;
+  }
+
+  static constexpr bool knows_jobs = false;
+
+  template <class Predicate>
+  std::vector<std::uint64_t> find_jobs(Predicate) {
+    return {};
+  }
+
+  std::optional<caf::actor_clock::time_point> next_timer() {
+    if (!has_pending_timeout())
+      return std::nullopt;
+    return next_timeout();
+  }
+
+  void fire_next_timer() {
+    trigger_timeout();
+  }
+
+  void set_time(caf::actor_clock::time_point t) {
+    caf::test::fixture::deterministic::set_time(t);
+  }
+
+  void drop_timers() {
+    // the fixture's destructor does that
+  }
+
+  std::size_t alive() {
+    return sys.registry().running();
+  }
+};
+
+#endif
+
+template <class... Blocks>
+class virtual_time : public test_engine<Blocks...> {
+public:
+  using span = caf::actor_clock::duration_type;
+
+  /// The time since construction.
+  span elapsed() {
+    return this->now() - start_;
+  }
+
+  /// Handles messages until all mailboxes are empty; time stands still.
+  void run() {
+    run_for([] { return false; }, span{-1});
+  }
+
+  /// Lets time pass. Each timer fires at its own time, when all earlier
+  /// messages are handled. Returns how many have fired.
+  std::size_t advance(span time) {
+    auto before = fired_;
+    run_for([] { return false; }, time);
+    return fired_ - before;
+  }
+
+  /// As `advance`, but returns true after the very message that makes `is_done`
+  /// true.
+  /// @throws std::runtime_error if actors never let time pass.
+  template <class Predicate>
+  bool run_until(Predicate is_done, duration limit = std::chrono::hours{1}) {
+    return run_for(is_done, std::min(limit, max_duration));
+  }
+
+private:
+  /// With a negative limit, not even the timers fire that are due.
+  template <class Predicate>
+  bool run_for(Predicate is_done, span limit) {
+    constexpr int most_steps = 5'000'000;
+    auto end = this->now() + limit;
+    for (auto steps = 0; !is_done(); ++steps) {
+      if (steps == most_steps)
+        throw std::runtime_error{
+          "virtual time stands still, because an actor sends messages without "
+          "end; give it a delay, or stop at a condition with run_until"};
+      if (this->step())
+        continue;
+      auto due = limit < span::zero() ? std::nullopt : this->next_timer();
+      if (!due || *due > end) {
+        if (end > this->now())
+          this->set_time(end);
+        return is_done();
+      }
+      if (*due > this->now())
+        steps = 0;
+      this->fire_next_timer();
+      ++fired_;
+    }
+    return true;
+  }
+
+  caf::actor_clock::time_point start_ = this->now();
+  std::size_t fired_ = 0;
+};
+
+} // namespace leasehold::detail

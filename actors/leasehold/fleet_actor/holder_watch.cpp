@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A FLEET sends to its subscribers for as long as they live. So a watch is a
+// subscriber that passes messages on, and is cancelled by ending that.
+#include "leasehold/compat/inbox.hpp"
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet_actor.hpp"
+
+#include <mutex>
+#include <tuple>
+
+namespace leasehold {
+
+class holder_watch::subscription {
+public:
+  ~subscription() {
+    cancel();
+  }
+
+  void pass_on(internal::envelope& what) {
+    std::lock_guard guard{mtx};
+    deliver(whom, std::move(what));
+  }
+
+  void cancel() {
+    std::unique_lock guard{mtx};
+    // They may end actors, so they are dropped without the lock.
+    std::tuple last{std::exchange(relay, nullptr), std::exchange(whom, nullptr),
+                    std::exchange(control, nullptr)};
+    guard.unlock();
+    internal::inbox::close(std::get<0>(last));
+  }
+
+  std::mutex mtx;
+  fleet_actor control;
+  caf::strong_actor_ptr relay;
+  caf::strong_actor_ptr whom;
+};
+
+void holder_watch::cancel() const {
+  if (own_)
+    own_->cancel();
+}
+
+spawned<holder_watch> holder_watch::start(const fleet_actor& control,
+                                          fleet::watch_holder request) {
+  auto problem = !control || !request.whom
+                   ? "needs a fleet actor and a receiver, but one is null"
+                   : fleet::work_id_problem(request.work_id);
+  if (!problem.empty())
+    return fail(ec::invalid_argument, "cannot watch "
+                                        + printable(request.work_id) + ": it "
+                                        + std::string{problem});
+  holder_watch result;
+  auto& own = result.own_ = std::make_shared<subscription>();
+  own->control = control;
+  own->whom = caf::actor_cast<caf::strong_actor_ptr>(request.whom);
+  own->relay = internal::inbox::make(
+    control->home_system(),
+    [weak = std::weak_ptr{own}](auto&, internal::envelope& what, auto*) {
+      if (auto alive = weak.lock())
+        alive->pass_on(what);
+    });
+  auto whom
+    = std::exchange(request.whom, caf::actor_cast<caf::actor>(own->relay));
+  whom->attach_functor([weak = std::weak_ptr{own}] {
+    if (auto alive = weak.lock())
+      alive->cancel();
+  });
+  post_anon(control, std::move(request));
+  return result;
+}
+
+} // namespace leasehold

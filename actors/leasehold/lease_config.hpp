@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/messages.hpp"
+
+#include <string>
+#include <vector>
+
+namespace leasehold {
+
+namespace detail {
+
+/// Adds the group `leasehold` to a configuration, and marks it as ours.
+struct lease_settings {
+  explicit lease_settings(caf::config_option_set& options);
+};
+
+/// Returns the arguments behind the options. Like CAF_MAIN, it exits after
+/// `--help` or a mistake.
+std::vector<std::string> parse_or_exit(caf::actor_system_config& cfg, int argc,
+                                       char** argv);
+
+} // namespace detail
+
+/// A configuration, for CAF_MAIN or as the base of your own, that knows our
+/// messages, those of your type ID `Blocks`, and options such as
+/// `--leasehold.ttl=5s`.
+///
+/// Options that are set override what the code gives to open_lease (with a
+/// URL), open_peers, spawn_pool, spawn_runner, spawn_leader, spawn_entities and
+/// reach. These fail with config_invalid if an option is wrong.
+template <class... Blocks>
+class lease_config : public config_base<caf::id_block::leasehold, Blocks...>,
+                     public detail::lease_settings {
+public:
+  lease_config() : detail::lease_settings(this->custom_options_) {
+    // nop
+  }
+};
+
+} // namespace leasehold

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/clock.hpp"
+#include "leasehold/event_stream.hpp"
+
+#include <functional>
+#include <string>
+
+namespace leasehold {
+
+/// The options of log_events.
+struct event_log_options {
+  /// Also log what goes well: the start and end of each run, and shares.
+  bool verbose = false;
+
+  /// Gets one line at a time, without its newline. Must return quickly and must
+  /// not throw. Null means standard error.
+  std::function<void(bool is_problem, const std::string& line)> write{};
+
+  /// Times the limit on lines. Must outlive the observer.
+  const window_clock* clock = &system_window_clock();
+};
+
+/// An observer of every kind that writes a line for each problem: a call that
+/// the store failed, a lost lease, a run or an entity that failed.
+///
+///     lease_options.observer = pool_options.observer = log_events();
+///
+/// Problems of one kind and code get at most ten lines a minute, and the next
+/// line counts those that were left out. No line has a state or a password.
+event_stream_ptr log_events(event_log_options options = {});
+
+} // namespace leasehold

@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/pool.hpp"
+
+namespace leasehold::internal {
+
+/// Spawns a POOL whose timing no lease_config overrides.
+/// @pre `check(options)` finds nothing.
+pool_actor spawn_fixed_pool(caf::actor_system& sys, pool_options options);
+
+} // namespace leasehold::internal

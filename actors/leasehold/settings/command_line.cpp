@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/compat/options.hpp"
+#include "leasehold/lease_config.hpp"
+#include "leasehold/nearest.hpp"
+#include "leasehold/settings/overrides.hpp"
+#include "leasehold/support/text.hpp"
+
+#include <cerrno>
+#include <cstdio>
+#include <cstdlib>
+#include <cstring>
+#include <fstream>
+#include <sstream>
+
+namespace leasehold {
+
+namespace {
+
+constexpr std::string_view our_option = "--leasehold.";
+constexpr std::string_view file_option = "--config-file=";
+constexpr std::streamsize max_config_bytes = 1 << 20;
+
+[[noreturn]] void exit_with(const std::string& problem) {
+  std::fprintf(stderr, "%s\n", problem.c_str());
+  std::exit(1);
+}
+
+/// CAF's own text repeats the whole argument, with any password in it.
+std::string parse_problem(const caf::error& why) {
+  auto text = caf::to_string(why);
+  auto quote = text.find("\"-");
+  if (quote == text.npos)
+    return "CAF cannot read its configuration file: " + text
+           + "; correct it, with texts in double quotes";
+  auto option = text.substr(quote + 1);
+  option = option.substr(0, option.find_first_of("=:\" "));
+  return option.starts_with(our_option)
+           ? internal::option_problem(option.substr(our_option.size()))
+           : printable(option)
+               + " is no option, or has a wrong value; see --long-help";
+}
+
+/// Without what one version of CAF or the other refuses: a byte order mark,
+/// carriage returns, and lines with the other's mark for comments.
+std::string read_config_file(const std::string& path) {
+  std::string text(max_config_bytes + 1, '\0');
+  std::ifstream in{path};
+  in.read(text.data(), max_config_bytes + 1);
+  if (!in.eof())
+    exit_with("cannot read " + printable(path) + ": "
+              + (in ? "it is larger than 1MiB" : std::strerror(errno))
+              + "; give --config-file a configuration of CAF");
+  text.resize(static_cast<std::size_t>(in.gcount()));
+  if (text.find('\0') != text.npos)
+    exit_with(printable(path) + " has NUL bytes; save it as UTF-8");
+  if (text.starts_with("\xEF\xBB\xBF"))
+    text.erase(0, 3);
+  using internal::replace_all;
+  auto lines = internal::split(
+    replace_all(replace_all(text, "\r\n", "\n"), "\r", "\n"), '\n');
+  for (auto& x : lines)
+    if (x.find_first_of("#;") == x.find_first_not_of(" \t"))
+      x.clear();
+  return internal::join(lines, "\n") + '\n';
+}
+
+/// CAF 0.17 skips a group that is not closed or comes again, without a word,
+/// and the process would then use another store.
+void check_our_group(const std::string& path, const std::string& text) {
+  std::istringstream in{text};
+  auto groups = caf::actor_system_config::parse_config(in);
+  if (!groups)
+    return;
+  auto count = 0;
+  for (auto& line : internal::split(text, '\n')) {
+    std::erase_if(line,
+                  [](char c) { return c == ' ' || c == '\t' || c == '='; });
+    count += line == "leasehold" || line.starts_with("leasehold{") ? 1 : 0;
+  }
+  auto is_there = groups->count("leasehold") > 0;
+  if (count > (is_there ? 1 : 0))
+    exit_with(printable(path)
+              + " needs one group `leasehold { ... }` at its top level; join "
+                "several, and check the closing braces");
+  for (auto& [name, value] : *groups)
+    if (!is_there
+        && !nearest(std::vector<std::string>{"leasehold"}, name).empty())
+      exit_with(printable(path) + " has a group " + printable(name)
+                + "; did you mean leasehold?");
+}
+
+caf::error parse_with_file(caf::actor_system_config& cfg, int argc,
+                           char** argv) {
+  for (auto i = 1; i < argc; ++i) {
+    if (!std::string_view{argv[i]}.starts_with(file_option))
+      continue;
+    std::string path = argv[i] + file_option.size();
+    std::istringstream in{read_config_file(path)};
+    check_our_group(path, in.str());
+    return cfg.parse(argc, argv, in);
+  }
+  return cfg.parse(argc, argv);
+}
+
+} // namespace
+
+std::vector<std::string> detail::parse_or_exit(caf::actor_system_config& cfg,
+                                               int argc, char** argv) {
+  if (auto why = parse_with_file(cfg, argc, argv))
+    exit_with(parse_problem(why));
+  if (auto problem = internal::settings_problem(cfg); !problem.empty())
+    exit_with(problem);
+  // CAF stops at the first argument that is no option.
+  auto rest = internal::remainder_of(cfg);
+  for (auto& x : rest)
+    if (x.starts_with(our_option) || x.starts_with(file_option))
+      exit_with(printable(x.substr(0, x.find('=')))
+                + " comes too late; put it before the other arguments");
+  if (internal::has_printed_help(cfg)) {
+    caf::config_option_set ours;
+    [[maybe_unused]] lease_settings added{ours};
+    std::fputs(internal::missing_help(cfg, ours).c_str(), stdout);
+    std::exit(0);
+  }
+  return rest;
+}
+
+} // namespace leasehold

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/caf.hpp"
+#include "leasehold/duration.hpp"
+
+#include <initializer_list>
+#include <optional>
+#include <string>
+#include <variant>
+
+namespace leasehold::internal {
+
+/// An option of the group `leasehold`, and the field that it overrides.
+struct override_of {
+  const char* name;
+  std::variant<std::string*, duration*, std::optional<duration>*, bool*> field;
+};
+
+/// Sets the fields whose options are set, if `sys` has a lease_config. Fails
+/// with config_invalid if any option of the group is wrong.
+caf::error apply_overrides(const caf::actor_system& sys,
+                           std::initializer_list<override_of> fields);
+
+/// The first mistake in the group; empty if there is none.
+std::string settings_problem(const caf::actor_system_config& cfg);
+
+/// Why CAF has refused `--leasehold.NAME`.
+std::string option_problem(const std::string& name);
+
+} // namespace leasehold::internal

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/backend/actor_port.hpp"
+#include "leasehold/leasehold.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+#include <sstream>
+
+namespace lease_config_test {
+
+using namespace leasehold;
+using namespace std::chrono_literals;
+
+template <class Config = lease_config<>>
+struct configured {
+  configured(std::vector<std::string> arguments, const std::string& lines = "")
+    : sys(parse(std::move(arguments), lines)) {
+    // nop
+  }
+
+  Config& parse(std::vector<std::string> arguments, const std::string& lines) {
+    std::istringstream file{"leasehold {\n" + lines + "\n}\n"};
+    BOOST_TEST_REQUIRE(!cfg.parse(std::move(arguments), file));
+    return cfg;
+  }
+
+  Config cfg;
+  caf::actor_system sys;
+};
+
+BOOST_AUTO_TEST_SUITE(lease_config_suite)
+
+// contract 365
+BOOST_AUTO_TEST_CASE(the_command_line_overrides_the_file_and_that_the_code) {
+  configured app{{"--leasehold.ttl=1m30s", "--leasehold.store=memory:"},
+                 "ttl = 7s\nstore-timeout = 1500ms\nholder = 17"};
+  auto lease = *open_lease(
+    app.sys, "nowhere:", {.holder_id = "code", .contact = "kept"});
+  const auto& facts = *fleet::facts_of(lease);
+  BOOST_TEST((facts.ttl == 90s && facts.store_timeout == 1500ms));
+  BOOST_TEST(facts.holder_id == "17");
+  BOOST_TEST(facts.contact == "kept");
+}
+
+// contract 364, 365
+BOOST_AUTO_TEST_CASE(pools_of_workers_with_threads_take_their_timing_from_it) {
+  configured app{{"--leasehold.store=memory:", "--leasehold.backoff=1ms",
+                  "--leasehold.entity-timeout=1ms"}};
+  auto second_try = [](const assignment& job) {
+    return job.found.state ? retired() : failed("not yet", "tried");
+  };
+  pool_options options;
+  options.timing.backoff = 24h;
+  options.work_ids = {"w"};
+  for (const auto& work :
+       {worker_from<caf::detached>([&](auto*self, const assignment&job) {
+          if (self->getf(caf::abstract_actor::is_detached_flag))
+            finish(self, job, second_try(job));
+          else
+            finish(self, job, failed_for_good("it has no thread"));
+        }),
+        worker_from([&](caf::blocking_actor*self, const assignment&job) {
+          post(self, second_try(job)).send(job.slot);
+        })}) {
+    options.lease = *open_lease(app.sys);
+    options.work = work;
+    BOOST_TEST(run_to_end(app.sys, options).value().retired == 1u);
+  }
+  caf::scoped_actor self{app.sys};
+  std::string why;
+  post(self, 1)
+    .request(*reach(app.sys, options.lease, "nobody"), caf::infinite)
+    .receive([](int) {}, [&](const caf::error& x) { why = detail_of(x); });
+  BOOST_TEST(why.find("after 1ms") != std::string::npos, why);
+}
+
+// contract 365
+BOOST_AUTO_TEST_CASE(a_mistake_in_the_file_is_named) {
+  for (auto [line, text] :
+       {std::pair{"tll = 5s", "did you mean leasehold.ttl?"},
+        {"grace = 5", "grace = \"5\" is invalid; use a"},
+        {"schema = \"yes\"", "use check, apply or off"},
+        {"store = [1, 2]", "has several values"},
+        {"ttl = 0s", "out of range"}}) {
+    configured app{{}, line};
+    auto why = open_lease(app.sys, "memory:", "a").error();
+    BOOST_TEST(matches(why, ec::config_invalid));
+    BOOST_TEST(detail_of(why).find(text) != std::string::npos, render(why));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(another_configuration_keeps_the_group_to_itself) {
+  configured<config_base<caf::id_block::leasehold>> app{{}, "ttl = 5"};
+  BOOST_TEST(!!open_lease(app.sys, "memory:", "a"));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace lease_config_test
