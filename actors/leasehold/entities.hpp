@@ -65,7 +65,8 @@ struct entity_options {
   /// The relative size of this process's share of the shards, up to 1000.
   std::uint32_t weight = 1;
 
-  /// Hears of shards as of any units, and of entities that fail. May be null.
+  /// Hears of shards as of any units, and of entities that fail. Null means
+  /// log_events().
   pool_observer_ptr observer{};
 
   /// Null means the system's random source.
@@ -95,8 +96,8 @@ spawned<caf::actor> singleton_handle(caf::actor_system& sys,
                                      const lease_actor& lease,
                                      std::string work_id, duration timeout);
 
-/// The answer to a request whose state could not be stored.
-caf::error not_stored(const token& tok, const caf::error& why);
+void store_then_reply(caf::local_actor* self, const assignment& job,
+                      std::optional<std::string> state, caf::message reply);
 
 } // namespace detail
 
@@ -120,7 +121,8 @@ Handle entity(const assignment& job, std::string id) {
 std::string entity_id(const assignment& job);
 
 /// Makes the workers of a pool, a runner or a leader singletons that `reach`
-/// can send to. A stop waits for the request that one is handling.
+/// can send to. A stop waits for the request that one is handling, within the
+/// grace period.
 worker_factory reachable(worker_factory work);
 
 /// A handle to the worker of `work_id`, whichever process runs it. Requests
@@ -136,27 +138,18 @@ spawned<Handle> reach(caf::actor_system& sys, const lease_actor& lease,
 }
 
 /// Stores `state`, and only then answers the current request with `reply`, or
-/// with nothing. Return its result from the handler.
+/// with nothing. Return its result from the handler; in a continuation, use
+/// `checkpoint` and a promise.
 ///
 /// If that fails, the worker ends, because its memory is ahead of the store.
 /// The request then fails with unknown_outcome, or with the store's refusal.
-template <class Self, class... Reply>
-
-requires(sizeof...(Reply)
-         <= 1) auto store_then(Self* self, const assignment& job,
-                               std::optional<std::string> state,
-                               Reply... reply) {
-  auto promise = static_cast<caf::local_actor*>(self)->make_response_promise();
-  // A LEASE answers each call, and CAF's timers are slow in large numbers.
-  post(self, checkpoint_request{job.tok, std::move(state)})
-    .request(job.lease, caf::infinite)
-    .then(
-      [promise, answer = caf::make_message(std::move(reply)...)](
-        const confirmation&) mutable { promise.deliver(std::move(answer)); },
-      [self, promise, tok = job.tok](const caf::error& why) mutable {
-        promise.deliver(detail::not_stored(tok, why));
-        self->quit(why);
-      });
+template <class Self, class... Reply,
+          class = std::enable_if_t<sizeof...(Reply) <= 1>>
+[[nodiscard]] auto store_then(Self* self, const assignment& job,
+                              std::optional<std::string> state,
+                              Reply... reply) {
+  detail::store_then_reply(self, job, std::move(state),
+                           caf::make_message(std::move(reply)...));
   if constexpr (sizeof...(Reply) == 0)
     return caf::result<void>{caf::delegated<void>{}};
   else
@@ -166,8 +159,8 @@ requires(sizeof...(Reply)
 /// As above for a value that `codec` encodes. If the codec fails, the worker
 /// ends and the request fails with that error.
 template <class Self, class T, codec_for<T> Codec, class... Reply>
-auto store_then(Self* self, const assignment& job, const T& value,
-                const Codec& codec, Reply... reply)
+[[nodiscard]] auto store_then(Self* self, const assignment& job, const T& value,
+                              const Codec& codec, Reply... reply)
   -> decltype(store_then(self, job, std::nullopt, reply...)) {
   auto bytes = encode(value, codec);
   if (bytes)

@@ -50,9 +50,16 @@ std::shared_ptr<gate> gate::make(caf::strong_actor_ptr hold,
   return result;
 }
 
-const gate* gate::of(const caf::actor& worker) {
+gate* gate::of(const caf::actor& worker) {
   auto* owner = internal::object_of<gate_owner>(worker);
   return owner != nullptr ? owner->leasehold_gate : nullptr;
+}
+
+void gate::close(const caf::error& reason) {
+  std::lock_guard guard{mtx_};
+  if (!reason_)
+    reason_ = reason;
+  hold_failed_.store(true, std::memory_order_release);
 }
 
 gate::~gate() {

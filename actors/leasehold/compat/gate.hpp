@@ -73,8 +73,22 @@ public:
     return last_tracked_.load(std::memory_order_acquire);
   }
 
+  /// Somebody else will answer this request, even if the worker ends first.
+  void promise(caf::message_id request) noexcept {
+    if (auto id = request.integer_value(); (id & tracked) != 0)
+      last_promised_.store(id & caf::message_id::request_id_mask,
+                           std::memory_order_release);
+  }
+
+  std::uint64_t last_promised() const noexcept {
+    return last_promised_.load(std::memory_order_acquire);
+  }
+
   /// Null if `worker` is not behind one.
-  static const gate* of(const caf::actor& worker);
+  static gate* of(const caf::actor& worker);
+
+  /// From any thread. A kill then ends the worker with `reason`.
+  void close(const caf::error& reason);
 
   void leave() noexcept {
     busy_->store(false, std::memory_order_relaxed);
@@ -96,6 +110,7 @@ private:
   std::shared_ptr<std::atomic<bool>> busy_;
   std::atomic<bool> hold_failed_{false};
   std::atomic<std::uint64_t> last_tracked_{0};
+  std::atomic<std::uint64_t> last_promised_{0};
 
   std::mutex mtx_;
   caf::actor_addr worker_;
@@ -113,7 +128,7 @@ caf::invoke_message_result end_now(caf::scheduled_actor* self,
 
 /// Lets gate::of find the gate of any `gated` class.
 struct gate_owner {
-  const gate* leasehold_gate;
+  gate* leasehold_gate;
 };
 
 /// `Impl` behind a gate.

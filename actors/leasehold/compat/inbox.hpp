@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <utility>
 
 namespace leasehold::internal {
@@ -51,6 +52,32 @@ void deliver(const caf::strong_actor_ptr& to, caf::strong_actor_ptr sender,
           {std::move(sender), caf::make_message_id(),
            caf::make_message(std::move(what))},
           from);
+}
+
+/// The sender and ID of the message that `self` is handling, which CAF will
+/// then not answer. Nothing if that cannot be answered.
+inline std::optional<envelope> take_request(caf::local_actor* self) {
+  auto* current = self->current_mailbox_element();
+  if (current == nullptr || current->mid.is_response()
+      || current->mid.is_answered())
+    return {};
+  envelope result{current->sender, current->mid, {}};
+  current->mid.mark_as_answered();
+  return result;
+}
+
+/// Answers a message, once. As in CAF, the result of one that is no request is
+/// sent back as a plain message, but an error is not.
+inline void answer_once(envelope& request, caf::strong_actor_ptr sender,
+                        caf::message content, executor* from) {
+  auto to = std::exchange(request.sender, nullptr);
+  if (request.id.is_request())
+    deliver(to,
+            {std::move(sender), request.id.response_id(), std::move(content)},
+            from);
+  else if (!content.empty() && !content.match_elements<caf::error>())
+    deliver(to, {std::move(sender), caf::make_message_id(), std::move(content)},
+            from);
 }
 
 /// Whether CAF has answered a request because its receiver did not.

@@ -56,11 +56,6 @@ entity_host::activation& entity_host::add(shard& home, std::string id) {
   return x;
 }
 
-std::string entity_host::work_id_of(const std::string& id) const {
-  return is_singleton() ? options_.type
-                        : fleet::entity_work_id(options_.type, id);
-}
-
 void entity_host::advance(activation& x) {
   auto now = clock().now();
   auto is_open = x.home->is_open();
@@ -68,9 +63,11 @@ void entity_host::advance(activation& x) {
     return_waiting(x);
   else if (now >= x.first_deadline)
     expire_waiting(x);
-  auto is_due = now >= x.due;
-  if (x.state == phase::busy && (is_due || is_hurried_))
+  if (x.state == phase::busy && (now >= x.due || is_hurried_))
     on_overdue(x);
+  if (x.end && x.end->down && !x.has_call)
+    return on_worker_down(x, *std::exchange(x.end->down, std::nullopt));
+  auto is_due = now >= x.due;
   switch (x.state) {
     case phase::waiting:
       if (x.queue.empty())
@@ -103,6 +100,8 @@ void entity_host::advance(activation& x) {
     case phase::stopping:
       if (is_due)
         return insist(x);
+      if (is_hurried_)
+        x.due = std::min<time_point>(x.due, now + hurried_grace);
       break;
     case phase::releasing:
       if (is_due)
@@ -172,7 +171,7 @@ void entity_host::refuse_waiting(activation& x, const std::string& why, ec also,
       return std::nullopt;
     if (error.empty())
       error = caf::make_message(
-        undelivered(entity_name(work_id_of(*x.id)), why, also));
+        undelivered(entity_name(work_id_of(options_, *x.id)), why, also));
     return entity_reply{each.id, false, {error}};
   });
 }
@@ -196,12 +195,23 @@ void entity_host::ask_lease(activation& x, T what) {
           context());
 }
 
+void entity_host::retry_later(activation& x) {
+  x.due
+    = clock().now()
+      + retry_wait(entity_retries, ++x.attempts, options_.random->fraction());
+  advance(x);
+}
+
 std::uint64_t entity_host::current_call(const activation& x) {
   return detail::gate::tracked | x.serial << call_bits | (x.calls & call_mask);
 }
 
 bool entity_host::has_not_begun(const activation& x) {
   return x.gate != nullptr && x.gate->last_tracked() != current_call(x);
+}
+
+bool entity_host::is_promised(const activation& x) {
+  return x.gate != nullptr && x.gate->last_promised() == current_call(x);
 }
 
 void entity_host::on_reply(std::uint64_t number, caf::message content) {
@@ -225,7 +235,7 @@ void entity_host::on_reply(std::uint64_t number, caf::message content) {
 void entity_host::acquire(activation& x) {
   x.state = phase::acquiring;
   acquire_request what;
-  what.work_id = work_id_of(*x.id);
+  what.work_id = work_id_of(options_, *x.id);
   what.wait = true;
   what.poll = entity_poll;
   what.spread = entity_poll / 5;
@@ -244,24 +254,21 @@ void entity_host::on_acquired(activation& x, caf::message& got) {
       x.problem = std::make_unique<std::string>(render(why));
     if (!is_outage(code) && !is_loss(code) && code != ec::cancelled)
       refuse_waiting(x, "it cannot start: " + *x.problem, code);
-    x.due
-      = clock().now()
-        + retry_wait(entity_retries, ++x.attempts, options_.random->fraction());
-    return advance(x);
+    return retry_later(x);
   }
   x.problem.reset();
   x.attempts = 0;
-  x.tok = won->tok;
-  x.window = won->window;
   if (x.queue.empty() || !x.home->is_open()) {
+    x.tok = won->tok;
+    x.window = won->window;
     work_result unused;
     unused.reason = release_reason::unused;
     unused.exit = unused_exit(won->found.exit);
     return release(x, std::move(unused));
   }
-  start(x, {x.tok, std::move(won->found), std::move(won->hold), x.window,
+  start(x, {won->tok, std::move(won->found), std::move(won->hold), won->window,
             options_.lease, slot_actor{},
-            std::make_shared<work_control>(x.window)});
+            std::make_shared<work_control>(won->window)});
 }
 
 void entity_host::start(activation& x, assignment job) {
@@ -273,8 +280,7 @@ void entity_host::start(activation& x, assignment job) {
   std::optional<work_result> failure;
   x.worker = start_work(options_.make, system(), std::move(job), failure);
   if (!x.worker) {
-    x.end = std::make_unique<ending>();
-    x.end->result = std::move(failure);
+    x.begin_end().result = std::move(failure);
     return on_worker_down(x, {});
   }
   x.gate = detail::gate::of(x.worker);
@@ -311,6 +317,9 @@ void entity_host::dispatch(activation& x) {
 void entity_host::on_answer(activation& x, caf::message content) {
   if (auto why = error_in(content)) {
     auto name = entity_name(x.tok.work_id());
+    // Whatever it has reported beside store_then, its state is not stored.
+    if (auto closed = is_promised(x) ? x.gate->why_closed() : caf::error{})
+      x.begin_end().result = result_of_exit(closed);
     // The entity's own request was not delivered, but this one was.
     if (matches(why, ec::not_delivered))
       why = perhaps_handled(name, "it failed because " + detail_of(why));
@@ -346,9 +355,7 @@ void entity_host::on_overdue(activation& x) {
 // -- the end ------------------------------------------------------------------
 
 void entity_host::stop(activation& x, const caf::error& reason) {
-  if (!x.end)
-    x.end = std::make_unique<ending>();
-  ++x.end->stops;
+  ++x.begin_end().stops;
   if (std::exchange(x.state, phase::stopping) != phase::stopping)
     ++stopping_;
   auto grace = is_hurried_ ? hurried_grace : options_.timeout / x.end->stops;
@@ -391,6 +398,10 @@ void entity_host::insist(activation& x) {
 }
 
 void entity_host::on_worker_down(activation& x, const caf::error& reason) {
+  if (x.has_call && is_promised(x)) {
+    x.begin_end().down = reason;
+    return;
+  }
   auto end = x.end ? std::move(*x.end) : ending{};
   auto lost = x.window->why_lost();
   auto obeyed = end.stops > 0 && reason == caf::exit_reason::user_shutdown;
@@ -398,11 +409,10 @@ void entity_host::on_worker_down(activation& x, const caf::error& reason) {
                 : obeyed   ? work_result{}
                            : result_of_exit(reason);
   auto code = lost != ec::none ? lost : result.code;
-  auto why
-    = code == ec::none || code == ec::retire
-        ? std::string{"it ended"}
-        : "it ended with "
-            + render(code, ec::none, lost != ec::none ? "" : result.detail);
+  auto has_failed = code != ec::none && code != ec::retire;
+  auto detail = lost != ec::none ? "" : result.detail;
+  auto why = has_failed ? "it ended with " + render(code, ec::none, detail)
+                        : "it ended";
   if (x.has_call && !has_not_begun(x)) {
     x.has_served = true;
     answer(x, caf::make_message(
@@ -412,19 +422,10 @@ void entity_host::on_worker_down(activation& x, const caf::error& reason) {
   if (std::exchange(x.has_call, false))
     x.first_deadline = clock().now();
   forget_worker(x);
-  if (is_singleton()) {
-    auto& home = *x.home;
-    x.state = phase::waiting;
-    if (!home.now || !home.now->is_open)
-      advance(x);
-    if (home.now) {
-      close(home);
-      end_session(home, std::move(end.result), reason);
-    }
-    return;
-  }
-  if (code != ec::none && code != ec::retire)
-    options_.observer->on_entity_failed(x.tok.work_id(), code, why);
+  if (is_singleton())
+    return end_singleton(x, std::move(end.result), reason);
+  if (has_failed)
+    options_.observer->on_entity_failed(x.tok.work_id(), code, detail);
   // It would do the same again for each of them.
   if (!x.has_served && end.stops == 0 && lost == ec::none)
     refuse_waiting(x, why + ", before it took a request", code);
@@ -434,6 +435,19 @@ void entity_host::on_worker_down(activation& x, const caf::error& reason) {
   if (lost != ec::none)
     result.exit = exit_mode::abandoned;
   release(x, std::move(result));
+}
+
+void entity_host::end_singleton(activation& x,
+                                std::optional<work_result> result,
+                                const caf::error& reason) {
+  auto& home = *x.home;
+  x.state = phase::waiting;
+  if (home.now && home.now->is_open)
+    close(home);
+  else
+    advance(x);
+  if (home.now)
+    end_session(home, std::move(result), reason);
 }
 
 void entity_host::release(activation& x, work_result result) {
@@ -469,14 +483,8 @@ void entity_host::clean_up(activation& x) {
 void entity_host::on_cleaned_up(activation& x, const caf::error& why) {
   auto code = lease_code(why);
   auto& plan = x.end->plan;
-  auto again
-    = clock().now()
-      + retry_wait(entity_retries, x.attempts + 1, options_.random->fraction());
-  if (is_outage(code) && !is_hurried_ && again < x.end->give_up_at) {
-    ++x.attempts;
-    x.due = again;
-    return advance(x);
-  }
+  if (is_outage(code) && !is_hurried_ && clock().now() < x.end->give_up_at)
+    return retry_later(x);
   if (plan.checkpoint) {
     plan = after_checkpoint(plan, code);
     if (why)

@@ -3,15 +3,13 @@
 // The limits and errors that a REGION and a HOST have in common.
 #pragma once
 
-#include "leasehold/errors.hpp"
+#include "leasehold/entities.hpp"
+#include "leasehold/fleet/shards.hpp"
 
 #include <cstddef>
 #include <string>
 
 namespace leasehold::internal {
-
-/// A batch is sent when the mailbox is empty, or at this size.
-inline constexpr std::size_t max_entity_batch = 256;
 
 /// Why one more request would exceed entity_options::max_pending, or nothing.
 inline std::string overload(std::size_t of_shard, std::size_t of_entity,
@@ -47,6 +45,13 @@ inline caf::error perhaps_handled(std::string_view name, const std::string& why,
 /// The detail of one of our errors, or the name of another.
 inline std::string describe_error(const caf::error& x) {
   return error_as<ec>(x) ? detail_of(x) : caf::to_string(x);
+}
+
+/// With 0 shards, the type is the work ID of a singleton.
+inline std::string work_id_of(const entity_options& options,
+                              std::string_view id) {
+  return options.shards == 0 ? options.type
+                             : fleet::entity_work_id(options.type, id);
 }
 
 /// "customer:17" for the work ID of an entity; any other stays as it is.

@@ -2,6 +2,7 @@
 #include "leasehold/entities/directory.hpp"
 
 #include "leasehold/compat/inbox.hpp"
+#include "leasehold/peers.hpp"
 
 #include <map>
 #include <mutex>
@@ -55,3 +56,18 @@ caf::strong_actor_ptr find(caf::actor_system& sys, const find_host& grant) {
 }
 
 } // namespace leasehold::internal::directory
+
+caf::actor leasehold::peers::make_directory(caf::actor_system& sys) {
+  using namespace internal;
+  return caf::actor_cast<caf::actor>(
+    inbox::make(sys, [&sys](inbox& self, envelope& what, executor* from) {
+      if (!what.content.match_elements<find_host>() || !what.sender)
+        return;
+      auto& grant = what.content.get_as<find_host>(0);
+      if (auto host = directory::find(sys, grant))
+        deliver(host, std::move(what), from);
+      else
+        deliver(what.sender, self.handle(),
+                host_found{grant.work_id, grant.number}, from);
+    }));
+}

@@ -2,15 +2,14 @@
 #include "leasehold/entities.hpp"
 
 #include "leasehold/entities/delivery.hpp"
-#include "leasehold/entities/directory.hpp"
 #include "leasehold/entities/host.hpp"
 #include "leasehold/entities/region.hpp"
 #include "leasehold/fleet/options.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/pool/stop_signals.hpp"
+#include "leasehold/log_events.hpp"
+#include "leasehold/settings/overrides.hpp"
 
 #include <algorithm>
-#include <cstdio>
 #include <stdexcept>
 
 namespace leasehold {
@@ -33,8 +32,12 @@ std::string type_problem(const std::string& type) {
   return {};
 }
 
-/// The first problem with the options of a REGION, other than its name.
-std::string region_problem(const entity_options& x) {
+/// Applies the configuration to the options of a REGION, and returns their
+/// first problem, other than with its name.
+std::string configure_region(const caf::actor_system& sys, entity_options& x) {
+  if (auto why = internal::apply_overrides(
+        sys, {{"entity-timeout", &x.timeout}, {"entity-idle", &x.idle}}))
+    return detail_of(why);
   auto range = [](const char* name, std::uint32_t value, std::uint32_t most) {
     return value >= 1 && value <= most
              ? std::string{}
@@ -65,7 +68,7 @@ entity_options with_entity_defaults(entity_options x) {
   x.timeout = std::min(x.timeout, max_duration);
   x.idle = std::min(x.idle, max_duration);
   if (!x.observer)
-    x.observer = std::make_shared<pool_observer>();
+    x.observer = log_events();
   if (!x.random)
     x.random = system_random();
   return x;
@@ -78,7 +81,7 @@ spawned<region_actor> spawn_entities(caf::actor_system& sys,
   auto subject = "entity type " + printable(options.type);
   if (auto problem = type_problem(options.type); !problem.empty())
     return fail(ec::config_invalid, subject + " " + problem);
-  if (auto problem = region_problem(options); !problem.empty())
+  if (auto problem = configure_region(sys, options); !problem.empty())
     return fail(ec::config_invalid, subject + ": " + problem);
   if (auto& facts = *fleet::facts_of(options.lease);
       options.make && facts.peers && facts.contact.empty())
@@ -99,7 +102,7 @@ spawned<caf::actor> detail::singleton_handle(caf::actor_system& sys,
     return fail(ec::config_invalid, subject + " " + std::string{problem});
   entity_options options{std::move(work_id), lease};
   options.timeout = timeout;
-  if (auto problem = region_problem(options); !problem.empty())
+  if (auto problem = configure_region(sys, options); !problem.empty())
     return fail(ec::config_invalid, subject + ": " + problem);
   options.shards = 0;
   return entity_handle(
@@ -131,15 +134,6 @@ std::string entity_id(const assignment& job) {
   return std::string{fleet::entity_id_in(job.tok.work_id())};
 }
 
-caf::error detail::not_stored(const token& tok, const caf::error& why) {
-  auto code = code_of(why);
-  if (!is_outage(code) && !internal::is_loss(code) && code != ec::lease_expired)
-    return why;
-  return internal::perhaps_handled(
-    internal::entity_name(tok.work_id()),
-    "the store did not confirm its state: " + render(why), code);
-}
-
 worker_factory reachable(worker_factory work) {
   if (!work)
     return nullptr;
@@ -149,53 +143,6 @@ worker_factory reachable(worker_factory work) {
       entity_host::spawn(sys, with_entity_defaults(std::move(options)), {}),
       std::move(job));
   };
-}
-
-caf::actor peers::make_directory(caf::actor_system& sys) {
-  using namespace internal;
-  return caf::actor_cast<caf::actor>(
-    inbox::make(sys, [&sys](inbox& self, envelope& what, executor* from) {
-      if (!what.content.match_elements<find_host>() || !what.sender)
-        return;
-      auto& grant = what.content.get_as<find_host>(0);
-      if (auto host = directory::find(sys, grant))
-        deliver(host, std::move(what), from);
-      else
-        deliver(what.sender, self.handle(),
-                host_found{grant.work_id, grant.number}, from);
-    }));
-}
-
-int entities_main(caf::actor_system& sys,
-                  const std::vector<region_actor>& regions) {
-  auto stop_all = [&](stop_mode how) {
-    for (auto& x : regions)
-      post_anon(x, stop_entities{how});
-  };
-  auto is_cut_short = false;
-  auto has_failed = false;
-  {
-    internal::stop_signals signals{
-      internal::stop_in_steps(sys, [&](stop_mode how) {
-        is_cut_short = how == stop_mode::now;
-        stop_all(how);
-      })};
-    caf::scoped_actor self{sys};
-    for (auto& x : regions)
-      x->attach_functor([to = caf::actor{self}](const caf::error& why) {
-        post_anon(to, entities_stopped{}, why);
-      });
-    for (std::size_t i = 0; i < regions.size(); ++i) {
-      self->receive([&](entities_stopped, const caf::error& why) {
-        if (!why || why == caf::exit_reason::user_shutdown)
-          return;
-        has_failed = true;
-        std::fprintf(stderr, "%s\n", render(why).c_str());
-      });
-      stop_all(stop_mode::stop);
-    }
-  }
-  return has_failed || is_cut_short ? 1 : 0;
 }
 
 } // namespace leasehold

@@ -5,7 +5,7 @@
 
 #include "leasehold/entities/delivery.hpp"
 #include "leasehold/entities/directory.hpp"
-#include "leasehold/pool.hpp"
+#include "leasehold/pool/fixed_pool.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -41,13 +41,11 @@ entity_host::entity_host(caf::actor_config& cfg, entity_options options,
     shards_[i].index = i;
   replies_ = inbox::make(
     system(), [this, self = address()](inbox&, envelope& what, executor* from) {
-      if (auto number = answered_request(what.id))
-        run_on(
-          self,
-          [this, number, content = std::move(what.content)]() mutable {
-            on_reply(number, std::move(content));
-          },
-          from);
+      auto alive = caf::actor_cast<caf::strong_actor_ptr>(self);
+      if (alive && what.id.is_response())
+        arrivals_.push(alive, std::move(what), from, [this](envelope& x) {
+          on_reply(answered_request(x.id), std::move(x.content));
+        });
     });
   // A singleton does not use the store, and may run under any LEASE.
   if (is_singleton()) {
@@ -87,6 +85,13 @@ caf::actor entity_host::serve(const caf::actor& host, assignment job) {
             self->on_shard_exit(id, why);
           },
           from);
+      else
+        answer_once(
+          what, own.handle(),
+          caf::make_message(fail(
+            ec::not_delivered,
+            "the work of `reachable` takes messages only through `reach`")),
+          from);
     });
   // Ends the SHARD if the HOST is gone before it has seen it.
   std::shared_ptr<caf::strong_actor_ptr> pending{
@@ -114,16 +119,14 @@ entity_host::behavior_type entity_host::make_behavior() {
       auto pos = workers_.find(current_sender() ? current_sender()->id() : 0);
       if (pos == workers_.end())
         return;
-      auto& end = pos->second->end;
-      if (!end)
-        end = std::make_unique<ending>();
-      if (!end->result)
-        end->result = std::move(result);
+      if (auto& end = pos->second->begin_end(); !end.result)
+        end.result = std::move(result);
     },
     [this](const slot_stop& x) {
       // A shard never ends by itself, so there is nothing to drain.
-      if (pool_)
-        post(this, stop_pool{std::max(x.how, stop_mode::stop)}).send(pool_);
+      if (!pool_)
+        return;
+      post(this, stop_pool{std::max(x.how, stop_mode::stop)}).send(pool_);
       if (x.how != stop_mode::now || std::exchange(is_hurried_, true))
         return;
       for (auto& [serial, each] : entities_)
@@ -138,7 +141,7 @@ entity_host::behavior_type entity_host::make_behavior() {
     },
     [](const task& x) { x.run(); },
     [this](const flush&) {
-      expects_flush_ = false;
+      flushes_.on_flush(this);
       for (auto& [id, x] : clients_)
         if (!x->outbox.empty())
           send_outbox(*x);
@@ -202,11 +205,13 @@ void entity_host::start_pool() {
   shards.timing.rerun = 1ms;
   shards.observer = options_.observer;
   shards.random = options_.random;
+  shards.fleet.observer
+    = std::dynamic_pointer_cast<fleet::observer>(options_.observer);
   shards.fleet.name = options_.type;
   shards.fleet.share = fleet::share_mode::move;
   shards.fleet.weight = options_.weight;
   shards.fleet.poll = shard_poll;
-  pool_ = *spawn_pool(system(), std::move(shards));
+  pool_ = spawn_fixed_pool(system(), std::move(shards));
   auto on_end = [this](const caf::error& why) {
     exit_reason_ = why;
     is_ending_ = true;
@@ -267,7 +272,7 @@ void entity_host::on_shard_exit(caf::actor_id worker,
         || (only.state == phase::busy
             && reason != caf::exit_reason::user_shutdown))
       stop(only, reason);
-  if (reason == caf::exit_reason::kill)
+  if (x.now && reason == caf::exit_reason::kill)
     end_session(x, {}, reason);
 }
 
@@ -405,6 +410,7 @@ void entity_host::on_requests(entity_requests& batch) {
   if (batch.is_last)
     return forget_client(caf::actor_cast<caf::actor_addr>(current_sender()));
   auto from = current_client();
+  unanswered_ += batch.items.size();
   for (auto& x : batch.items)
     accept(from, x);
   // A sign of life for a REGION that asks for one.
@@ -429,7 +435,7 @@ void entity_host::accept(const client_ptr& from, entity_request& what) {
           "all processes";
   if (!why.empty()) {
     auto error
-      = undelivered(entity_name(work_id_of(what.entity)), why,
+      = undelivered(entity_name(work_id_of(options_, what.entity)), why,
                     what.body.is_damaged ? ec::invalid_argument : ec::none);
     return reply(from, {what.id, false, {caf::make_message(std::move(error))}});
   }
@@ -444,13 +450,14 @@ void entity_host::accept(const client_ptr& from, entity_request& what) {
 }
 
 void entity_host::reply(const client_ptr& to, entity_reply what) {
+  --unanswered_;
   if (!to->port)
     return;
   to->outbox.push_back(std::move(what));
   if (to->outbox.size() >= max_entity_batch)
     send_outbox(*to);
-  else if (!std::exchange(expects_flush_, true))
-    post(this, flush{}).send(host_impl{this});
+  else
+    flushes_.add(this, unanswered_);
 }
 
 void entity_host::send_outbox(client& to, bool is_last) {

@@ -4,6 +4,7 @@
 #include "leasehold/backend/actor_port.hpp"
 #include "leasehold/compat/gate.hpp"
 #include "leasehold/entities.hpp"
+#include "leasehold/entities/flush_timer.hpp"
 #include "leasehold/entities/lapsed_scan.hpp"
 #include "leasehold/entities/task.hpp"
 #include "leasehold/fleet/shards.hpp"
@@ -116,6 +117,8 @@ private:
   /// From the first sign that a run ends until its lease is released.
   struct ending {
     std::optional<work_result> result;
+    /// The worker is down for this reason, but store_then will still answer.
+    std::optional<caf::error> down;
     /// How often the worker was asked to stop.
     int stops = 0;
     run_plan plan;
@@ -146,10 +149,16 @@ private:
     lease_window_ptr window;
     std::shared_ptr<work_control> control;
     caf::actor worker;
-    const detail::gate* gate = nullptr;
+    detail::gate* gate = nullptr;
     std::unique_ptr<ending> end;
     /// Why its last acquire failed; mostly null.
     std::unique_ptr<std::string> problem;
+
+    ending& begin_end() {
+      if (!end)
+        end = std::make_unique<ending>();
+      return *end;
+    }
   };
 
   // -- shards and REGIONs: host.cpp -------------------------------------------
@@ -203,8 +212,6 @@ private:
 
   activation& add(shard& home, std::string id);
 
-  std::string work_id_of(const std::string& id) const;
-
   /// Takes the next step, if there is one. May destroy `x`.
   void advance(activation& x);
 
@@ -231,11 +238,17 @@ private:
   template <class T>
   void ask_lease(activation& x, T what);
 
+  /// Repeats the call of its phase after a pause. May destroy `x`.
+  void retry_later(activation& x);
+
   /// The number of the request that `x` was given last.
   static std::uint64_t current_call(const activation& x);
 
   /// Whether it is certain that `x` has not begun that request.
   static bool has_not_begun(const activation& x);
+
+  /// Whether store_then has taken that request over.
+  static bool is_promised(const activation& x);
 
   void on_reply(std::uint64_t number, caf::message content);
 
@@ -262,6 +275,10 @@ private:
 
   void on_worker_down(activation& x, const caf::error& reason);
 
+  /// Its SLOT takes over from here. Destroys `x`.
+  void end_singleton(activation& x, std::optional<work_result> result,
+                     const caf::error& reason);
+
   void release(activation& x, work_result result);
 
   /// Sends the final checkpoint or the release, whichever is next.
@@ -275,6 +292,7 @@ private:
   /// The sender of all requests to entities and to the LEASE. CAF would search
   /// its own outstanding requests one by one.
   caf::strong_actor_ptr replies_;
+  task_queue<envelope> arrivals_;
   std::optional<fleet::actor_port<host_impl>> io_;
   /// Absent for a singleton.
   std::optional<lapsed_scan> scan_;
@@ -294,7 +312,8 @@ private:
   std::uint64_t first_ticket_;
   alarms<std::uint64_t> alarms_;
   std::map<caf::actor_addr, client_ptr> clients_;
-  bool expects_flush_ = false;
+  flush_timer<host_impl> flushes_;
+  std::size_t unanswered_ = 0;
   fleet::moment report_at_ = fleet::not_planned;
   /// No new session will begin.
   bool is_ending_ = false;

@@ -32,22 +32,13 @@ region::call::call(caf::strong_actor_ptr to, const std::string& id,
 
 region::call::~call() {
   if (what.sender && what.id.is_request())
-    answer(failure(entity, region_is_ending), nullptr);
+    answer_once(what, handle, failure(entity, region_is_ending), nullptr);
 }
 
 caf::message region::call::failure(std::string_view name,
                                    const std::string& why) const {
   return caf::make_message(via != nullptr ? perhaps_handled(name, why)
                                           : undelivered(name, why));
-}
-
-void region::call::answer(caf::message content, executor* from) {
-  auto to = std::exchange(what.sender, nullptr);
-  // As in CAF, the result of a plain message is sent back as one.
-  if (what.id.is_request())
-    deliver(to, {handle, what.id.response_id(), std::move(content)}, from);
-  else if (!content.empty() && !content.match_elements<caf::error>())
-    deliver(to, {handle, caf::make_message_id(), std::move(content)}, from);
 }
 
 region::region(caf::actor_config& cfg, entity_options options)
@@ -81,8 +72,11 @@ caf::actor region::make_handle(caf::actor_system& sys,
       // A handle outlives its entity, so nothing ends with it.
       if (what.id.is_response() || what.content.match_elements<caf::exit_msg>())
         return;
-      auto x = std::make_shared<call>(handle.handle(), id, std::move(what));
-      deliver(owner, nullptr, task{[self, x] { self->accept(x); }}, from);
+      auto x = std::make_unique<call>(handle.handle(), id, std::move(what));
+      if (self != nullptr)
+        self->arrivals_.push(owner, std::move(x), from, [self](auto& each) {
+          self->accept(std::move(each));
+        });
     }));
 }
 
@@ -109,7 +103,7 @@ region::behavior_type region::make_behavior() {
     [this](entity_replies& x) { on_replies(x); },
     [](const task& x) { x.run(); },
     [this](const flush&) {
-      expects_flush_ = false;
+      flushes_.on_flush(this);
       for (auto& [address, x] : links_)
         if (!x.outbox.empty())
           send_outbox(x);
@@ -137,7 +131,7 @@ void region::on_exit() {
 
 // -- requests -----------------------------------------------------------------
 
-void region::accept(std::shared_ptr<call> fresh) {
+void region::accept(std::unique_ptr<call> fresh) {
   auto& x = *fresh;
   if (is_closing_)
     return answer(x, failure(x, region_is_ending));
@@ -191,9 +185,9 @@ void region::advance(std::uint32_t shard, lane& x) {
                          {each.what.content}});
     if (to.outbox.size() >= max_entity_batch)
       send_outbox(to);
+    else
+      flushes_.add(this, calls_.size());
   }
-  if (!std::exchange(expects_flush_, true))
-    post(this, flush{}).send(region_impl{this});
 }
 
 void region::send_outbox(link& to) {
@@ -223,19 +217,14 @@ void region::settle(call& x, caf::message content) {
 void region::answer(call& x, caf::message content) {
   if (!x.what.id.is_request() && content.match_elements<caf::error>()) {
     auto& why = content.get_as<caf::error>(0);
-    options_.observer->on_entity_failed(work_id_of(x), code_of(why),
-                                        describe_error(why));
+    options_.observer->on_entity_failed(work_id_of(options_, x.entity),
+                                        code_of(why), describe_error(why));
   }
-  x.answer(std::move(content), context());
-}
-
-std::string region::work_id_of(const call& x) const {
-  return options_.shards == 0 ? options_.type
-                              : fleet::entity_work_id(options_.type, x.entity);
+  answer_once(x.what, x.handle, std::move(content), context());
 }
 
 caf::message region::failure(const call& x, const std::string& why) const {
-  return x.failure(entity_name(work_id_of(x)), why);
+  return x.failure(entity_name(work_id_of(options_, x.entity)), why);
 }
 
 template <class Predicate>

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/entities.hpp"
+#include "leasehold/entities/flush_timer.hpp"
 #include "leasehold/entities/routes.hpp"
 #include "leasehold/entities/task.hpp"
 
@@ -79,8 +80,6 @@ private:
     call& operator=(const call&) = delete;
     ~call();
 
-    void answer(caf::message content, executor* from);
-
     /// not_delivered, or unknown_outcome if it is in flight.
     caf::message failure(std::string_view name, const std::string& why) const;
 
@@ -98,7 +97,7 @@ private:
     std::int64_t number = 0;
   };
 
-  void accept(std::shared_ptr<call> fresh);
+  void accept(std::unique_ptr<call> fresh);
 
   /// Sends what the order allows.
   void advance(std::uint32_t shard, lane& x);
@@ -112,8 +111,6 @@ private:
   void settle(call& x, caf::message answer);
 
   void answer(call& x, caf::message content);
-
-  std::string work_id_of(const call& x) const;
 
   caf::message failure(const call& x, const std::string& why) const;
 
@@ -150,15 +147,16 @@ private:
   std::optional<fleet::actor_port<region_impl>> io_;
   std::optional<routes> routes_;
   watches watches_;
+  task_queue<std::unique_ptr<call>> arrivals_;
   /// By serial number, which is also the order of their deadlines.
-  std::map<std::uint64_t, std::shared_ptr<call>> calls_;
+  std::map<std::uint64_t, std::unique_ptr<call>> calls_;
   std::uint64_t last_serial_ = 0;
   std::vector<shard_lanes> shards_;
   std::map<caf::actor_addr, link> links_;
   /// Lanes that have nothing in flight any more, by shard and entity.
   std::vector<std::pair<std::uint32_t, std::string>> unblocked_;
   fleet::moment probe_at_ = fleet::long_ago;
-  bool expects_flush_ = false;
+  flush_timer<region_impl> flushes_;
   /// The HOST of this process, while it lives.
   caf::actor host_;
   stop_mode urgency_ = stop_mode::stop;

@@ -105,7 +105,8 @@ void routes::ask(std::uint32_t shard) {
   auto& contact = x.holder.contact;
   if (contact.empty() && x.holder.holder_id != facts_.holder_id)
     return on_failure(shard, question.number,
-                      "publishes no address; give its lease peers that listen");
+                      "does not serve it here, and publishes no address; if it "
+                      "is another process, give its lease peers that listen");
   if (contact == facts_.contact)
     return (void)on_found({question.work_id, question.number}, nullptr);
   if (!facts_.peers)
@@ -136,9 +137,9 @@ std::optional<std::uint32_t> routes::on_found(const host_found& what,
     return std::nullopt;
   if (what.session == 0) {
     on_failure(*shard, what.number,
-               shards_ == 0
-                 ? "does not serve it; start its worker with `reachable`"
-                 : "does not serve it");
+               shards_ == 0 ? "does not serve it: its worker has failed, or "
+                              "was not started with `reachable`"
+                            : "does not serve it");
   } else if (what.shards != shards_) {
     on_failure(*shard, what.number,
                "has " + std::to_string(what.shards)

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/compat/gate.hpp"
+#include "leasehold/compat/inbox.hpp"
+#include "leasehold/entities.hpp"
+#include "leasehold/entities/delivery.hpp"
+#include "leasehold/protocol/run_end.hpp"
+
+namespace leasehold {
+
+namespace {
+
+caf::error not_stored(const token& tok, const caf::error& why) {
+  auto code = code_of(why);
+  if (!is_outage(code) && !internal::is_loss(code) && code != ec::lease_expired)
+    return why;
+  return internal::perhaps_handled(
+    internal::entity_name(tok.work_id()),
+    "the store did not confirm its state: " + render(why), code);
+}
+
+/// No further handler of it begins, if it has a gate.
+void end_worker(const caf::actor& worker, const caf::error& why) {
+  if (auto* own = detail::gate::of(worker))
+    own->close(why);
+  caf::anon_send_exit(worker, caf::exit_reason::kill);
+}
+
+} // namespace
+
+void detail::store_then_reply(caf::local_actor* self, const assignment& job,
+                              std::optional<std::string> state,
+                              caf::message reply) {
+  using namespace internal;
+  auto worker = caf::actor_cast<caf::actor>(self);
+  auto request = take_request(self);
+  if (!request)
+    return end_worker(
+      worker,
+      fail(ec::invalid_argument,
+           "store_then has no message to answer; in a continuation, or "
+           "with a promise, use checkpoint and deliver that afterwards"));
+  if (auto* own = gate::of(worker))
+    own->promise(request->id);
+  // The LEASE's answer goes on to the caller, without a turn of the worker.
+  auto relay = inbox::make(
+    self->system(),
+    [worker, tok = job.tok, asked = std::move(*request),
+     answer = std::move(reply)](inbox&, envelope& got, executor* from) mutable {
+      if (auto* why = content_as<caf::error>(got.content)) {
+        end_worker(worker, *why);
+        answer = caf::make_message(not_stored(tok, *why));
+      }
+      answer_once(asked, caf::actor_cast<caf::strong_actor_ptr>(worker),
+                  std::move(answer), from);
+    });
+  deliver(caf::actor_cast<caf::strong_actor_ptr>(job.lease),
+          {std::move(relay), caf::make_message_id(1),
+           caf::make_message(checkpoint_request{job.tok, std::move(state)})},
+          self->context());
+}
+
+} // namespace leasehold
