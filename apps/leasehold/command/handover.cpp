@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
+#include "leasehold/fleet/shards.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/interrupt.hpp"
 #include "leasehold/store/fleet.hpp"
@@ -115,12 +116,32 @@ fleet::handover_request checked_handover(const handover_options& options) {
   return request;
 }
 
+/// Fails if `name` is an entity, and names its shard.
+void refuse_entity(backend::store& from, const std::string& name) {
+  auto work_id = work_or_entity(from, name);
+  if (!work_id.starts_with(entity_prefix) || work_id.find(':') == work_id.npos)
+    return;
+  auto type = work_id.substr(0, work_id.find(':')).substr(entity_prefix.size());
+  auto shard = type + "#INDEX";
+  if (auto all = fleet::read_view(from); all.ok())
+    for (auto& x : all->members)
+      if (x.pool == type && x.units > 0)
+        shard = fleet::shard_work_id(
+          type, fleet::shard_of(fleet::entity_id_in(work_id), x.units));
+  fail(exit_code::usage,
+       fmt::format("{} is an entity, which moves with its shard; use: "
+                   "leasehold handover {}",
+                   printable(name), shell_word(as_name(shard))));
+}
+
 int hand_over_work(const globals& flags, const handover_options& options) {
   auto request = checked_handover(options);
   auto source = choose_store(flags);
   require_leases(source, "handover");
   catch_interrupts();
   auto session = source.open();
+  for (auto& id : request.work_ids)
+    refuse_entity(*session, id);
   auto answer = fleet::hand_over(*session, request, wait_unless_interrupted);
   auto code = interrupted_exit;
   if (answer.matches(ec::cancelled)) {

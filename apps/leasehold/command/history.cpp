@@ -110,11 +110,12 @@ int show_history(const globals& flags, const history_options& options) {
   auto source = choose_store(flags);
   require_leases(source, "history");
   auto query = fleet::overview_query(options.prefix);
-  query.work_id = options.work_id;
+  auto session = source.open();
+  query.work_id = work_or_entity(*session, options.work_id);
   query.with_state = query.only_small_states = false;
   auto has_record = false;
-  auto got = list_pages(*source.open(), query, [&](backend::listing& page) {
-    hide_reserved(page.rows, options.prefix + options.work_id);
+  auto got = list_pages(*session, query, [&](backend::listing& page) {
+    hide_reserved(page.rows, options.prefix + query.work_id);
     has_record = has_record || !page.rows.empty();
     found.take(page);
     return true;

@@ -21,8 +21,10 @@ int print_contact(const globals& flags, const where_options& options) {
   require_work_id(options.work_id);
   auto source = choose_store(flags);
   require_leases(source, "where");
-  auto x = require_value(source,
-                         fleet::read_holder(*source.open(), options.work_id));
+  auto session = source.open();
+  auto x = require_value(
+    source,
+    fleet::read_holder(*session, work_or_entity(*session, options.work_id)));
   if (wants_document(flags)) {
     using nlohmann::ordered_json;
     ordered_json document;

@@ -125,19 +125,26 @@ int report(const backend::store_source& source, ec code, ec also,
   return exit_code_of(code, also);
 }
 
+std::string work_or_entity(backend::store& from, const std::string& name) {
+  auto entity = std::string{entity_prefix} + name;
+  if (name.find(':') == name.npos || !identifier_problem(entity).empty())
+    return name;
+  auto own = from.list({.work_id = name});
+  return own.code == ec::none && own.rows.empty()
+             && !from.list({.work_id = entity}).rows.empty()
+           ? entity
+           : name;
+}
+
 found_lease find_lease(const globals& flags, const std::string& work_id,
                        bool with_state, bool or_entity) {
   require_work_id(work_id);
   found_lease result{choose_store(flags), {}, {}};
   result.session = result.source.open();
-  result.got = list_one(*result.session, work_id, with_state);
+  auto& from = *result.session;
+  result.got = list_one(
+    from, or_entity ? work_or_entity(from, work_id) : work_id, with_state);
   require_ok(result.source, result.got);
-  if (auto entity = std::string{entity_prefix} + work_id;
-      or_entity && result.got.rows.empty() && work_id.find(':') != work_id.npos
-      && identifier_problem(entity).empty()) {
-    result.got = list_one(*result.session, entity, with_state);
-    require_ok(result.source, result.got);
-  }
   if (result.got.rows.empty())
     fail(exit_code::no,
          fmt::format("{} has no lease in {}; it was never acquired, or its "

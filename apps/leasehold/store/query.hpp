@@ -78,8 +78,11 @@ void require_ok(const backend::store_source& source, const Result& got) {
     throw command_failed{report(source, got.code, got.also, got.detail)};
 }
 
-/// Fails if there is no such lease. With `or_entity`, "TYPE:ID" names an entity
-/// unless it is the work ID of a record.
+/// The work ID of the entity "TYPE:ID", if it has a record and no unit of that
+/// name has. Otherwise, also if the store fails, `name`.
+std::string work_or_entity(backend::store& from, const std::string& name);
+
+/// Fails if there is no such lease. For `or_entity`, see work_or_entity.
 found_lease find_lease(const globals& flags, const std::string& work_id,
                        bool with_state = false, bool or_entity = false);
 

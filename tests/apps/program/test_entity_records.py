@@ -78,6 +78,14 @@ class EntityRecords(worlds.ProgramTest):
         self.assertEqual(self.names("show", "customer:2"), ["customer:2"])
         self.assertEqual(self.world.run("show", "customer:3").code, 1)
 
+    def test_other_commands_know_an_entity_by_the_same_name(self):
+        self.insert(f"'{ENTITY}' || n", state=b"balance 5")
+        name = "customer:1"
+        self.assertEqual(self.out("checkpoint", "get", name), "balance 5")
+        self.assertIn("ann", self.out("history", name))
+        self.assertIn('held by "ann"', self.world.run("where", name).err)
+        self.assertIn("its shard", self.world.run("handover", name).err)
+
     def test_a_shard_shows_its_active_entities_and_requests(self):
         report = (b"leasehold shard\ntoken 1\nentities 12\nrequests 900\n"
                   b"recent 200\nperiod 5s\n")
