@@ -1,6 +1,6 @@
 # The checker of histories, for the simulator, for tests with real processes
 # and for anybody: leasehold-check.
-add_library(proof_checker STATIC checker.cpp history.cpp)
+add_library(proof_checker STATIC checker.cpp entity_checker.cpp history.cpp)
 target_include_directories(proof_checker PUBLIC "${PROJECT_SOURCE_DIR}/tests")
 target_link_libraries(proof_checker
   PUBLIC leasehold::backends
@@ -18,11 +18,12 @@ leasehold_add_test(checker
 
 # The simulator, over the real actors.
 add_library(simulator STATIC
-  environment.cpp buggy_store.cpp fleet_scenes.cpp fleet_users.cpp
-  load_scene.cpp node.cpp simulation.cpp users.cpp)
+  environment.cpp buggy_store.cpp entity_scene.cpp fleet_scenes.cpp
+  fleet_users.cpp load_scene.cpp node.cpp peer_network.cpp simulation.cpp
+  users.cpp)
 target_link_libraries(simulator
-  PUBLIC proof_checker leasehold::actors $<TARGET_NAME_IF_EXISTS:CAF::test>
-  PRIVATE Boost::unit_test_framework leasehold_warnings)
+  PUBLIC proof_checker leasehold::testing
+  PRIVATE leasehold_warnings)
 target_compile_options(simulator PRIVATE -O2)
 leasehold_unity(simulator)
 
@@ -65,4 +66,5 @@ add_simulation(planted_bugs simulate_bugs --seeds 1-200 --bug all)
 add_simulation(load simulate --scene load --seeds 1-100)
 add_simulation(fleet simulate --scene fleet --seeds 1-100)
 add_simulation(rolling_restart simulate --scene rolling --seeds 1-200)
+add_simulation(entities simulate --scene entities --seeds 1-200)
 add_simulation(nights simulate --scene nights --seeds 1)

@@ -64,7 +64,18 @@
   X(successor_has_no_room, "a named successor keeps to its share")             \
   X(due_rule_is_not_sent, "each process has its own idea of what is due")      \
   X(stop_counts_as_success, "a stopped run is taken for a complete one")       \
-  X(due_time_is_overslept, "a unit that is done skips the next due time")
+  X(due_time_is_overslept, "a unit that is done skips the next due time")      \
+  X(reply_comes_before_the_store, "an entity answers, and stores later")       \
+  X(crash_empties_the_entity, "an entity starts without state after a crash")  \
+  X(new_route_overtakes, "requests do not wait for those on the old route")    \
+  X(doubt_reads_as_not_delivered,                                              \
+    "a request in flight is called safe to repeat")                            \
+  X(lost_connection_repeats, "requests in flight go to the next holder too")   \
+  X(begun_request_is_repeated,                                                 \
+    "a restarted entity gets its last request again")                          \
+  X(moving_shard_drops_requests, "what waits in a handover is not returned")   \
+  X(deadline_is_forgotten, "a request waits for its answer for ever")          \
+  X(request_is_answered_twice, "an answered request also fails")
 
 namespace leasehold::proof {
 
@@ -78,8 +89,11 @@ enum class bug : std::uint8_t {
 /// This and the next ones show in the scene "load".
 inline constexpr bug first_load_bug = bug::loss_waits_in_the_mailbox;
 
-/// This and all later ones show in the scene "fleet".
+/// This and the next ones show in the scene "fleet".
 inline constexpr bug first_fleet_bug = bug::weights_are_ignored;
+
+/// This and all later ones show in the scene "entities".
+inline constexpr bug first_entity_bug = bug::reply_comes_before_the_store;
 
 /// The one that is planted in this run.
 inline bug planted = bug::none;

@@ -16,11 +16,11 @@ using backend::op_kind;
 
 namespace {
 
-constexpr std::array<std::string_view, 19> fault_names{
+constexpr std::array<std::string_view, 20> fault_names{
   "cut",           "slow",    "lose-requests", "lose-replies",  "deliver-late",
   "deliver-twice", "down",    "read-only",     "clock-forward", "clock-back",
   "sweep",         "fence",   "forget",        "pause",         "suspend",
-  "crash",         "restart", "starve",        "failover",
+  "crash",         "restart", "starve",        "failover",      "split",
 };
 
 std::string time_text(ticks x) {

@@ -52,6 +52,8 @@ enum class fault_kind : std::uint8_t {
   starve,
   // The store loses what it confirmed while this lasted.
   failover,
+  // Only in the scene "entities". A process reaches the store, but no peer.
+  split,
 };
 
 /// The last that all scenes have.
@@ -155,6 +157,14 @@ public:
 
   void end(const fault& x);
 
+  double rate(fault_kind kind, std::size_t place) const;
+
+  bool is(fault_kind kind, std::size_t place) const {
+    return rate(kind, place) > 0;
+  }
+
+  ticks latency(std::size_t place);
+
   // -- the story --------------------------------------------------------------
 
   void note(mark_kind kind, std::size_t who, const std::string& work = {},
@@ -212,14 +222,6 @@ private:
   };
 
   using flight_ptr = std::shared_ptr<flight>;
-
-  double rate(fault_kind kind, std::size_t place) const;
-
-  bool is(fault_kind kind, std::size_t place) const {
-    return rate(kind, place) > 0;
-  }
-
-  ticks latency(std::size_t place);
 
   std::vector<backend::outcome> apply(const flight& x, bool tell);
 

@@ -3,6 +3,7 @@
 
 #include "leasehold/backend/backend_serializer.hpp"
 #include "leasehold/compat/placement.hpp"
+#include "leasehold/compat/virtual_time.hpp"
 #include "leasehold/leader.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/lock_actor.hpp"
@@ -12,7 +13,6 @@
 #include "simulation/bugs.hpp"
 #include "simulation/fleet_users.hpp"
 #include "simulation/users.hpp"
-#include "support/world.hpp"
 
 #include <algorithm>
 #include <cmath>
@@ -226,7 +226,7 @@ private:
 };
 
 class real_node : public node,
-                  private test::detail::engine<caf::id_block::leasehold> {
+                  private detail::test_engine<caf::id_block::leasehold> {
 public:
   real_node(environment& outside, std::size_t place, std::string name,
             node_plan plan)
@@ -337,9 +337,11 @@ public:
 
   std::size_t crash() override {
     outside_.leave(site_.me);
+    if (!std::exchange(site_.is_dead, true) && plan_.program)
+      plan_.program->on_death();
     end_everything(caf::exit_reason::kill);
     // What is left waits for something that does not come any more.
-    for (int i = 0; i < 100 && alive() != none_; ++i) {
+    for (int i = 0; i < 10'000 && alive() != none_; ++i) {
       while (engine::step())
         ;
       end_everything(caf::exit_reason::kill);
@@ -358,7 +360,7 @@ public:
   }
 
 private:
-  using engine = test::detail::engine<caf::id_block::leasehold>;
+  using engine = detail::test_engine<caf::id_block::leasehold>;
 
   bool is_occupied() const {
     return outside_.now() < occupied_until_;
@@ -407,8 +409,13 @@ private:
     how.observer = std::make_shared<note_losses>(site_);
     how.clock = &clock_;
     how.random = randomness();
+    if (plan_.program)
+      how.peers = plan_.program->open_peers(sys, site_);
     auto lease = *spawn_lease(sys, store, std::move(how));
     own(lease);
+    if (plan_.program)
+      for (auto& user : plan_.program->spawn_users(sys, site_, lease))
+        add_user(user);
     if (!plan_.units.empty()) {
       pool_options pool;
       pool.lease = lease;
@@ -479,7 +486,7 @@ private:
 } // namespace
 
 bool can_starve() {
-  return test::detail::engine<caf::id_block::leasehold>::knows_jobs;
+  return detail::test_engine<caf::id_block::leasehold>::knows_jobs;
 }
 
 std::unique_ptr<node> start_node(environment& outside, std::size_t place,

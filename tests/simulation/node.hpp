@@ -16,6 +16,8 @@
 
 namespace leasehold::proof {
 
+class node_program;
+
 /// What a process does, and how its clocks run.
 struct node_plan {
   std::string holder_id;
@@ -52,6 +54,9 @@ struct node_plan {
   /// Whether cron starts a job each night, and how late its wall clock is.
   bool has_cron = false;
   ticks cron_delay = 0;
+
+  /// May be null.
+  std::shared_ptr<node_program> program;
 };
 
 class node {

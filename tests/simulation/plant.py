@@ -123,6 +123,40 @@ BUGS = {
         "actors/leasehold/pool/agent.cpp",
         "x.done_us = x.tried_us;",
         "x.done_us = BUG ? timetable_->next_us() : x.tried_us;"),
+    "crash_empties_the_entity": (
+        "actors/leasehold/entities/activation.cpp",
+        "x.problem.reset();",
+        "x.problem.reset();"
+        " if (BUG && won->found.exit == exit_mode::expired) won->found = {};"),
+    "new_route_overtakes": (
+        "actors/leasehold/entities/region.cpp",
+        "if (x.in_flight > 0 && x.epoch",
+        "if (!BUG && x.in_flight > 0 && x.epoch"),
+    "doubt_reads_as_not_delivered": (
+        "actors/leasehold/entities/region.cpp",
+        "(via != nullptr ? perhaps",
+        "(via != nullptr && !BUG ? perhaps"),
+    "lost_connection_repeats": (
+        "actors/leasehold/entities/region.cpp",
+        "drop_routes(pos->second, problem);",
+        "drop_routes(pos->second, problem); for (auto& [n, x] : calls_)"
+        " { if (BUG && x->via == &pos->second) land(*x); }"),
+    "begun_request_is_repeated": (
+        "actors/leasehold/entities/activation.cpp",
+        "if (x.has_call && !has_not_begun(x))",
+        "if (!BUG && x.has_call && !has_not_begun(x))"),
+    "moving_shard_drops_requests": (
+        "actors/leasehold/entities/host.cpp",
+        "if (!to->port)",
+        "if (!to->port || (BUG && what.is_returned))"),
+    "deadline_is_forgotten": (
+        "actors/leasehold/entities/region.cpp",
+        "x.deadline = now + options_.timeout",
+        "x.deadline = now + (BUG ? 100 : 1) * options_.timeout"),
+    "request_is_answered_twice": (
+        "actors/leasehold/entities/region.cpp",
+        "answer_once(x.what,",
+        "auto copy = x.what; answer_once(BUG ? copy : x.what,"),
 }
 
 

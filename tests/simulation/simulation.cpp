@@ -110,6 +110,8 @@ bool breaks(const run_report& x, const std::string& rule) {
 run_report simulate(const run_options& how) {
   if (how.scene == "load")
     return simulate_load(how);
+  if (how.scene == "entities")
+    return simulate_entities(how);
   if (how.scene != "leases")
     return simulate_fleet(how);
   plan what{how.seed, how.length};

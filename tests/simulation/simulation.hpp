@@ -46,7 +46,9 @@ run_report simulate(const run_options& how);
 
 run_report simulate_load(run_options how);
 
-/// The scenes other than "leases" and "load".
+run_report simulate_entities(run_options how);
+
+/// The scenes other than these two and "leases".
 run_report simulate_fleet(const run_options& how);
 
 /// Leaves out faults without which the run still breaks the same rule.

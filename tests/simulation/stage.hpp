@@ -55,7 +55,7 @@ public:
       plan_.faults = *how.faults;
     for (auto& x : plan_.faults) {
       at(x.at, [this, &x] { begin(x); });
-      if (x.kind < fault_kind::clock_forward)
+      if (x.kind < fault_kind::clock_forward || x.kind == fault_kind::split)
         at(x.at + x.lasts, [this, &x] { outside_.end(x); });
     }
   }
@@ -254,7 +254,7 @@ private:
   // -- faults -----------------------------------------------------------------
 
   void begin(const fault& x) {
-    if (x.kind < fault_kind::pause) {
+    if (x.kind < fault_kind::pause || x.kind == fault_kind::split) {
       outside_.begin(x);
       return;
     }

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "leasehold/lock_actor.hpp"
+#include "leasehold/peers.hpp"
 #include "leasehold/work.hpp"
 
 #include "simulation/environment.hpp"
@@ -53,6 +54,8 @@ struct site {
   /// Users that have not ended.
   std::size_t users = 0;
   bool stopping = false;
+  /// What its actors still do on their way out does not count.
+  bool is_dead = false;
 
   /// Whoever does not end by itself in a crash.
   std::vector<caf::actor_addr> owned;
@@ -85,6 +88,21 @@ struct site {
   exit_mode some_exit() {
     return luck.chance(0.5) ? exit_mode::finished : exit_mode::abandoned;
   }
+};
+
+/// What a scene adds to one place. It serves each process that starts there.
+class node_program {
+public:
+  virtual ~node_program() = default;
+
+  virtual peers_ptr open_peers(caf::actor_system& sys, site& at) = 0;
+
+  /// Actors that count as users.
+  virtual std::vector<caf::actor> spawn_users(caf::actor_system& sys, site& at,
+                                              const lease_actor& lease)
+    = 0;
+
+  virtual void on_death() = 0;
 };
 
 /// Work that takes steps, stores them, and ends in all the ways that there are.

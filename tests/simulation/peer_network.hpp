@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// In the place of CAF's middleman and TCP between simulated processes.
+#pragma once
+
+#include "leasehold/peers.hpp"
+
+#include "simulation/environment.hpp"
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace leasehold::proof {
+
+/// One process in the network. A connection keeps the order of its messages. It
+/// stalls while either process is split off, and may break at any message, of
+/// which its two ends learn at different times.
+class simulated_peers : public peers {
+public:
+  /// The processes that live, by contact. A restarted one has the same.
+  using address_book = std::map<std::string, simulated_peers*>;
+
+  simulated_peers(caf::actor_system& sys, environment& outside,
+                  std::size_t place, dice luck, address_book& all);
+
+  caf::expected<std::string> contact(const std::string&) const override;
+
+  void connect(const std::string& contact, on_connect then) override;
+
+  /// The process is dead: lets go of all its actors.
+  void leave();
+
+private:
+  class socket;
+
+  caf::actor_system& sys_;
+  environment& outside_;
+  std::size_t place_;
+  dice luck_;
+  address_book& all_;
+  /// Null after `leave`.
+  caf::actor directory_;
+  std::map<std::string, std::shared_ptr<socket>> dialed_;
+  std::vector<std::shared_ptr<socket>> sockets_;
+};
+
+} // namespace leasehold::proof
