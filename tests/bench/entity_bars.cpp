@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// entity_bars URL: requests to entities in another process, beside plain CAF
-// requests and plain checkpoints; and what an entity costs.
+// entity_bars [CAF-OPTION...] URL [PART]: requests to entities in another
+// process, beside plain CAF requests and `leasehold bench`; and what an entity
+// costs. The parts are rate, single, first, stored and memory.
 #include "leasehold/leasehold.hpp"
 #include "leasehold/network/peers.hpp"
 
 #include <caf/io/middleman.hpp>
+#include <malloc.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -13,10 +16,13 @@
 #include <array>
 #include <csignal>
 #include <cstdio>
+#include <filesystem>
 #include <fstream>
 #include <latch>
+#include <thread>
 
 using namespace leasehold;
+using namespace std::chrono_literals;
 
 namespace {
 
@@ -32,18 +38,17 @@ caf::behavior echo(caf::event_based_actor* self, const assignment& job) {
           }};
 }
 
-lease_actor join(caf::actor_system& sys, const char* url, std::string holder,
-                 std::string listen) {
+lease_actor join(peer_system<>& sys, std::string holder, std::string listen) {
   lease_options me{.holder_id = std::move(holder)};
   me.peers = *open_peers(sys, {std::move(listen)});
-  return *open_lease(sys, url, me, backend::schema_policy::apply);
+  return *open_lease(sys, sys.arguments().at(0), me,
+                     backend::schema_policy::apply);
 }
 
-int serve(const char* url, int pipe) {
-  peer_system sys;
+int serve(peer_system<>& sys, int pipe) {
   auto plain = sys.spawn([] { return caf::behavior{[](int n) { return n; }}; });
   auto region = *spawn_entities(
-    sys, {"echo", join(sys, url, "server", "127.0.0.1:0"), worker_from(echo)});
+    sys, {"echo", join(sys, "server", "127.0.0.1:0"), worker_from(echo)});
   auto port = sys.middleman().publish(plain, 0, "127.0.0.1").value();
   auto code
     = ::write(pipe, &port, sizeof port) < 0 ? 1 : entities_main(sys, {region});
@@ -55,15 +60,14 @@ int serve(const char* url, int pipe) {
 template <class T>
 using calls = std::vector<std::pair<caf::actor, T>>;
 
-template <class Reply, class T>
+template <class T>
 void repeat(caf::event_based_actor* self, const std::pair<caf::actor, T>& call,
             int times, std::latch& done) {
   if (times == 0)
     return done.count_down();
   post(self, call.second)
     .request(call.first, caf::infinite)
-    .then([=, &call,
-           &done](const Reply&) { repeat<Reply>(self, call, times - 1, done); },
+    .then([=, &call, &done](int) { repeat(self, call, times - 1, done); },
           [](const caf::error& why) {
             std::puts(render(why).c_str());
             std::abort();
@@ -72,7 +76,7 @@ void repeat(caf::event_based_actor* self, const std::pair<caf::actor, T>& call,
 
 /// Requests per second, if each call is made `times` in a row by an actor of
 /// its own, or else all by the same actor.
-template <class Reply = int, class T>
+template <class T>
 double rate(caf::actor_system& sys, const calls<T>& all, int times,
             bool one_actor = false) {
   std::latch done{static_cast<std::ptrdiff_t>(all.size())};
@@ -80,7 +84,7 @@ double rate(caf::actor_system& sys, const calls<T>& all, int times,
   for (std::size_t i = 0; i < (one_actor ? 1 : all.size()); ++i)
     sys.spawn([&, i](caf::event_based_actor* self) {
       for (auto k = i; k < (one_actor ? all.size() : i + 1); ++k)
-        repeat<Reply>(self, all[k], times, done);
+        repeat(self, all[k], times, done);
     });
   done.wait();
   std::chrono::duration<double> took = stopwatch::now() - began;
@@ -109,85 +113,140 @@ double resident_kib() {
   return pages * static_cast<double>(::sysconf(_SC_PAGESIZE)) / 1024;
 }
 
-void measure(const char* url, std::uint16_t port) {
-  peer_system sys;
-  auto lease = join(sys, url, "client", "");
+/// The median time of `count` requests in a row, in milliseconds.
+template <class Reply, class MakeCall>
+double latency(caf::actor_system& sys, int count, MakeCall make) {
+  caf::scoped_actor self{sys};
+  std::vector<double> all;
+  while (count-- > 0) {
+    auto [to, what] = make();
+    auto began = stopwatch::now();
+    post(self, what)
+      .request(to, caf::infinite)
+      .receive([](const Reply&) {},
+               [](caf::error& why) { throw std::runtime_error{render(why)}; });
+    all.push_back(static_cast<double>((stopwatch::now() - began) / 1.0ms));
+  }
+  std::ranges::sort(all);
+  return all[all.size() / 2];
+}
+
+double rate_of_bench(const std::string& url) {
+  ::setenv("LEASEHOLD_STORE", url.c_str(), 1);
+  auto own = std::filesystem::read_symlink("/proc/self/exe").parent_path();
+  ::setenv("PROGRAM", (own / "../../apps/leasehold").c_str(), 1);
+  auto command = R"("$PROGRAM" bench checkpoint --for 2s --callers )"
+                 + std::to_string(callers);
+  std::unique_ptr<FILE, int (*)(FILE*)> out{::popen(command.c_str(), "r"),
+                                            ::pclose};
+  double result = 0;
+  if (!out || std::fscanf(out.get(), "%*[^\n] checkpoint %lf", &result) != 1)
+    throw std::runtime_error{"leasehold bench has printed no rate"};
+  return result;
+}
+
+void measure_memory(caf::actor_system& sys, const lease_actor& lease) {
+  constexpr int active = 100'000;
+  auto activate = [&](const region_actor& region, int first, int count) {
+    for (auto i = first; i < first + count; i += callers)
+      rate(sys, to_entities(region, i, callers, 0), 1);
+    return resident_kib();
+  };
+  entity_options options{"active", lease, worker_from(echo)};
+  auto region = *spawn_entities(sys, options);
+  auto before = activate(region, 0, callers);
+  std::printf("memory of an active entity: %.2f KiB (at most 5)\n",
+              (activate(region, callers, active) - before) / active);
+  std::printf("stop of them all: %.1f s\n",
+              latency<entities_stopped>(sys, 1, [&] {
+                return std::pair{region, stop_entities{}};
+              }) / 1e3);
+
+  // What is allocated, because the free memory of those would hide any growth.
+  options.type = "idle";
+  options.idle = 1ms;
+  region = *spawn_entities(sys, options);
+  auto allocated_after = [&](int first, int count) {
+    activate(region, first, count);
+    std::this_thread::sleep_for(2s);
+    auto heap = ::mallinfo2();
+    return static_cast<double>(heap.uordblks + heap.hblkhd);
+  };
+  before = allocated_after(0, active);
+  std::printf("memory of an idle entity: %.1f bytes (none)\n",
+              (allocated_after(active, 10 * active) - before) / (10 * active));
+}
+
+void measure(peer_system<>& sys, std::uint16_t port) {
+  const auto& words = sys.arguments();
+  auto wants
+    = [&](const char* part) { return words.size() < 2 || words[1] == part; };
+  auto lease = join(sys, "client", "127.0.0.1:0");
   auto region = *spawn_entities(sys, {"echo", lease});
   auto plain = sys.middleman().remote_actor("127.0.0.1", port).value();
   auto many = to_entities(region, 0, callers, 0);
   rate(sys, many, 1);
-  std::printf("rate against plain requests: %.2f (at least 0.6)\n", median([&] {
-                return rate(sys, many, 50)
-                       / rate(sys, calls<int>(200, {plain, 0}), 250, true);
-              }));
-  std::printf("one request: %+.3f ms (at most 0.1)\n", median([&] {
-                return 1e3 / rate(sys, calls<int>{many.front()}, 2000)
-                       - 1e3 / rate(sys, calls<int>{{plain, 0}}, 2000);
-              }));
-
-  caf::scoped_actor self{sys};
-  auto acquire = [&, count = 0]() mutable {
-    token tok;
-    post(self, acquire_request{"plain-" + std::to_string(++count), true})
-      .request(lease, caf::infinite)
-      .receive([&](const grant& won) { tok = won.tok; }, [](caf::error&) {});
-    return tok;
+  if (wants("rate"))
+    std::printf("rate against plain requests: %.2f (at least 0.6)\n",
+                median([&] {
+                  return rate(sys, many, 50)
+                         / rate(sys, calls<int>(200, {plain, 0}), 250, true);
+                }));
+  if (wants("single"))
+    std::printf("one request: %+.3f ms (at most 0.1)\n", median([&] {
+                  return 1e3 / rate(sys, calls<int>{many.front()}, 2000)
+                         - 1e3 / rate(sys, calls<int>{{plain, 0}}, 2000);
+                }));
+  auto name = [n = callers]() mutable { return std::to_string(++n); };
+  if (wants("first"))
+    std::printf(
+      "first request: %+.3f ms beyond an acquire (at most 1)\n", median([&] {
+        return latency<int>(sys, 200,
+                            [&] {
+                              return std::pair{entity(region, name()), 0};
+                            })
+               - latency<grant>(sys, 200, [&] {
+                   return std::pair{lease, acquire_request{name()}};
+                 });
+      }));
+  auto compare_stored = [&](const char* where, const region_actor& via) {
+    auto stored = to_entities(via, 0, callers, true);
+    rate(sys, stored, 1);
+    std::printf(
+      "stored, from %s, against bench checkpoint: %.2f (at least 0.6)\n", where,
+      median([&] { return rate(sys, stored, 60) / rate_of_bench(words[0]); }));
   };
-  calls<checkpoint_request> checkpoints;
-  auto began = stopwatch::now();
-  while (checkpoints.size() < callers)
-    checkpoints.emplace_back(
-      caf::actor_cast<caf::actor>(lease),
-      checkpoint_request{acquire(), std::string(state_bytes, 'x')});
-  std::chrono::duration<double, std::milli> acquires = stopwatch::now() - began;
-  auto fresh = to_entities(region, callers, callers, 0);
-  auto first = 0.0;
-  for (auto& call : fresh)
-    first += 1e3 / rate(sys, calls<int>{call}, 1);
-  std::printf("first request: %+.3f ms beyond an acquire (at most 1)\n",
-              (first - acquires.count()) / callers);
-  auto stored = to_entities(region, 0, callers, true);
-  std::printf(
-    "stored against plain checkpoints: %.2f (at least 0.6)\n", median([&] {
-      return rate(sys, stored, 20) / rate<confirmation>(sys, checkpoints, 20);
-    }));
-  for (auto& [to, what] : checkpoints)
-    post_anon(lease, forget_request{what.tok});
-}
-
-void measure_memory(const char* url) {
-  constexpr int active = 100'000;
-  lease_system sys;
-  auto region = *spawn_entities(
-    sys, {"local", *open_lease(sys, url, "local"), worker_from(echo)});
-  rate(sys, to_entities(region, 0, callers, 0), 1);
-  auto before = resident_kib();
-  for (int i = callers; i <= active; i += callers)
-    rate(sys, to_entities(region, i, callers, 0), 1);
-  std::printf("memory of an active entity: %.2f KiB (at most 5)\n",
-              (resident_kib() - before) / active);
+  if (wants("stored")) {
+    compare_stored("another process", region);
+    compare_stored("the same process",
+                   *spawn_entities(sys, {"near", lease, worker_from(echo)}));
+  }
+  if (wants("memory"))
+    measure_memory(sys, lease);
 }
 
 } // namespace
 
 int main(int argc, char** argv) try {
   std::array<int, 2> pipe{};
-  if (argc != 2 || ::pipe(pipe.data()) != 0) {
-    std::puts("Usage: entity_bars URL");
+  if (argc < 2 || ::pipe(pipe.data()) != 0) {
+    std::puts("Usage: entity_bars [CAF-OPTION...] URL [PART]");
     return 64;
   }
   std::setvbuf(stdout, nullptr, _IOLBF, 0);
   auto server = ::fork();
-  if (server == 0)
-    return serve(argv[1], pipe[1]);
+  peer_system sys{argc, argv};
+  if (server == 0) {
+    ::prctl(PR_SET_PDEATHSIG, SIGTERM);
+    return serve(sys, pipe[1]);
+  }
   ::close(pipe[1]);
   std::uint16_t port = 0;
   if (::read(pipe[0], &port, sizeof port) <= 0)
     return 1;
-  measure(argv[1], port);
+  measure(sys, port);
   ::kill(server, SIGTERM);
   ::waitpid(server, nullptr, 0);
-  measure_memory(argv[1]);
   return 0;
 
 } catch (const std::exception& error) {

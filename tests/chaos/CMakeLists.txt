@@ -19,3 +19,22 @@ add_test(NAME chaos
           sqlite postgres mysql)
 set_tests_properties(chaos PROPERTIES
   LABELS "chaos;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77 RUN_SERIAL ON)
+
+add_executable(entity_process entity_process.cpp)
+target_link_libraries(entity_process PRIVATE
+  leasehold::network proof_checker leasehold_warnings)
+
+# Further arguments start a server.
+function(add_entity_chaos scene store)
+  add_test(NAME chaos.entities.${scene}.${store}
+    COMMAND ${ARGN} "${Python3_EXECUTABLE}"
+            "${CMAKE_CURRENT_SOURCE_DIR}/entities.py" "${PROJECT_BINARY_DIR}"
+            ${scene} ${store})
+  set_tests_properties(chaos.entities.${scene}.${store} PROPERTIES
+    LABELS "chaos;realtime" TIMEOUT 900 SKIP_RETURN_CODE 77)
+endfunction()
+add_entity_chaos(faults postgres)
+add_entity_chaos(moves postgres "${support}/postgres_server" run)
+add_entity_chaos(moves mysql "${support}/mariadb_server" run)
+add_entity_chaos(moves redis "${support}/redis_server" run)
+add_entity_chaos(moves node)
