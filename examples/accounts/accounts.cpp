@@ -76,40 +76,28 @@ struct account_state {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(account_state, balance, last_number)
 
-class account : public account_actor::base {
-public:
-  account(caf::actor_config& cfg, assignment job, std::string server)
-    : account_actor::base(cfg), job_(std::move(job)),
-      server_(std::move(server)) {
-    // nop
+account_actor::behavior_type account(account_actor::pointer self,
+                                     const assignment& job) {
+  auto found = restore<account_state>(job.found, codec::json{});
+  if (!found) {
+    self->quit(found.error());
+    return account_actor::behavior_type::make_empty_behavior();
   }
-
-  behavior_type make_behavior() override {
-    if (auto found = restore<account_state>(job_.found, codec::json{}))
-      state_ = std::move(*found);
-    else
-      quit(found.error());
-    return {[this](const booking& x) { return book(x); },
-            [this](get_balance) {
-              return receipt{state_.balance, false, server_};
-            }};
-  }
-
-private:
-  caf::result<receipt> book(const booking& x) {
-    auto& last = state_.last_number[x.client];
-    if (x.number <= last)
-      return receipt{state_.balance, true, server_};
-    last = x.number;
-    state_.balance += x.amount;
-    return store_then(this, job_, state_, codec::json{},
-                      receipt{state_.balance, false, server_});
-  }
-
-  assignment job_;
-  std::string server_;
-  account_state state_;
-};
+  auto state = std::make_shared<account_state>(std::move(*found));
+  auto server = job.tok.holder_id();
+  return {[=](const booking& x) -> caf::result<receipt> {
+            auto& last = state->last_number[x.client];
+            if (x.number <= last)
+              return receipt{state->balance, true, server};
+            last = x.number;
+            state->balance += x.amount;
+            return store_then(self, job, *state, codec::json{},
+                              receipt{state->balance, false, server});
+          },
+          [=](get_balance) {
+            return receipt{state->balance, false, server};
+          }};
+}
 
 /// Asks until there is a receipt. After not_delivered that is always safe.
 /// After unknown_outcome it is safe because of the request ID.
@@ -187,7 +175,7 @@ int main(int argc, char** argv) try {
   // So few that each has some of the 12 accounts. Keep the default for more.
   options.shards = 3;
   if (role == "serve") {
-    options.make = worker_of<account>(name);
+    options.make = worker_from(account);
     return entities_main(sys, {*spawn_entities(sys, options)});
   }
   move_money(*spawn_entities(sys, options), name);

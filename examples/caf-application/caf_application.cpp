@@ -2,6 +2,8 @@
 //
 // A CAF application with an actor and a message type of its own. Each unit of
 // work is an actor that talks to it. Builds with CAF 0.17.6 and 1.1.
+//
+//   caf-application [--leasehold.ttl=5s ...] [URL]
 #include "leasehold/leasehold.hpp"
 
 #include <iostream>
@@ -18,7 +20,7 @@ auto inspect(Inspector& f, order& x) {
   return fields(f, x, field("region", x.region), field("quantity", x.quantity));
 }
 
-// leasehold's own block begins at first_custom_type_id + 500.
+// leasehold's own block has the IDs from 700 to 949.
 CAF_BEGIN_TYPE_ID_BLOCK(shop, caf::first_custom_type_id)
   CAF_ADD_TYPE_ID(shop, (order))
 CAF_END_TYPE_ID_BLOCK(shop)
@@ -30,22 +32,25 @@ caf::behavior warehouse() {
           [stock](const std::string& region) { return (*stock)[region]; }};
 }
 
+// One actor per run, which ends if its lease is lost.
+void restock(caf::event_based_actor* self, const assignment& job,
+             const caf::actor& depot) {
+  if (job.found.exit == exit_mode::retired)
+    return finish(self, job, retired());
+  post(self, order{job.tok.work_id(), 100})
+    .request(depot, caf::infinite)
+    .then([self, job](int) { finish(self, job, retired()); });
+}
+
 int main(int argc, char** argv) try {
-  lease_system<caf::id_block::shop> sys;
+  lease_system<caf::id_block::shop> sys{argc, argv};
   auto depot = sys.spawn(warehouse);
+  auto url = sys.arguments().empty() ? "sqlite:leases.db" : sys.arguments()[0];
   pool_options options;
-  options.lease
-    = *open_lease(sys, argc > 1 ? argv[1] : "sqlite:leases.db", "node-a");
+  options.lease = *open_lease(sys, url, "node-a");
   options.work_ids = {"eu", "us"};
-  // One actor per run, which ends if its lease is lost.
-  options.work
-    = worker_from([depot](caf::event_based_actor* self, assignment job) {
-        if (job.found.exit == exit_mode::retired)
-          return finish(self, job, retired());
-        post(self, order{job.tok.work_id(), 100})
-          .request(depot, caf::infinite)
-          .then([self, job](int) { finish(self, job, retired()); });
-      });
+  options.work = worker_from(restock, depot);
+  options.observer = log_events();
   auto ended = run_to_end(sys, options);
   caf::anon_send_exit(options.lease, caf::exit_reason::user_shutdown);
   if (!ended)

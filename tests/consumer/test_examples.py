@@ -5,7 +5,7 @@ import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-from building import ROOT, BuildTest, attempt, lines_of, run
+from building import ROOT, BuildTest, attempt, files_below, lines_of, run
 
 
 class Examples(BuildTest):
@@ -92,6 +92,56 @@ class Examples(BuildTest):
         header.write_text(good.replace("out << last_number", "out << 0"))
         self.assertIn("failures are detected",
                       attempt(self.build("suite", source, [suite]) / suite)[1])
+
+    def test_an_application_takes_options_and_explains_mistakes(self):
+        program = self.program("caf-application")
+        for arguments, status, message in (
+                ("--leasehold.store=memory: --leasehold.ttl=2m", 0, "retired"),
+                ("--help", 0, "--leasehold.ttl"),
+                ("--leasehold.ttl=5", 1, "a duration such as"),
+                ("--leasehold.ttl", 1, "write --leasehold.ttl=VALUE"),
+                ("--leasehold.stor=redis://:secret@x", 1, "leasehold.store?"),
+                ("--store=redis://:secret@x", 1, "is no option"),
+                ("memory: --leasehold.ttl=5s", 1, "put it before"),
+                ("--leasehold.listen=127.0.0.1:0", 1, "call open_peers"),
+                ("--config-file=.", 1, "Is a directory"),
+                ("--config-file=none.conf", 1, "none.conf")):
+            with self.subTest(arguments):
+                folder = self.empty_folder()
+                code, output = attempt(program, *arguments.split(), cwd=folder)
+                self.assertEqual((code, files_below(folder)), (status, []))
+                self.assertIn(message, output)
+                self.assertNotIn("secret", output)
+
+    def test_a_configuration_file_counts_or_is_refused(self):
+        program = self.program("caf-application")
+        good = 'leasehold {\n  store = "memory:"\n}\n'
+        windows = good.replace("\n", "\r\n")
+        file = self.work / "mine.conf"
+        for text, encoding, status in (
+                (good.strip(), "utf-8", 0), (windows, "utf-8-sig", 0),
+                ("# é\n ; é\n" + good, "utf-8", 0),
+                (good, "utf-16", 1), (good[:-2], "utf-8", 1),
+                ("leasehold {\n  ttl = 5s\n}\n" + good, "utf-8", 1),
+                (good.replace("sehold", "shold"), "utf-8", 1)):
+            with self.subTest(text):
+                file.write_bytes(text.encode(encoding))
+                folder = self.empty_folder()
+                code, output = attempt(program, f"--config-file={file}",
+                                       cwd=folder)
+                self.assertEqual((code, files_below(folder)), (status, []),
+                                 output)
+
+    def test_a_store_without_its_table_is_not_silence(self):
+        command = ["timeout", "120", self.program("caf-application"),
+                   "--leasehold.schema=off"]
+        folder = self.empty_folder()
+        run("sqlite3", "leases.db", "vacuum", cwd=folder)
+        with subprocess.Popen(command, cwd=folder, text=True,
+                              stderr=subprocess.PIPE) as process:
+            line = process.stderr.readline()
+            process.terminate()
+        self.assertIn("leasehold_leases", line)
 
     def test_the_quick_start_is_short(self):
         self.assertLessEqual(len(self.code_lines("quickstart")), 15)

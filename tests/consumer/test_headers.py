@@ -3,7 +3,7 @@
 
 import re
 
-from building import ROOT, BuildTest, pkg_config, run
+from building import ROOT, BuildTest, attempt, pkg_config, run
 
 #: Released names that `std` or `caf` have too, and the clear name of each.
 CLEAR = {
@@ -18,6 +18,17 @@ CLEAR = {
 #: Overloads, private namespaces, and a template parameter.
 HARMLESS = {"from_integer", "from_string", "inspect", "to_string", "detail",
             "internal", "T"}
+
+#: Mistakes, and what the compiler must say about each.
+MISTAKES = {
+    "worker_from([](actor*) {})": "takes (self, const assignment& job",
+    "worker_from([](actor*, assignment, int) {})": "your arguments...",
+    "worker_from([](work_context&) {})": "use run_function",
+    "worker_from([](actor*, assignment) { return retired(); })": "with finish",
+    "worker_from([x = std::unique_ptr<int>{}](assignment) {})": "shared_ptr",
+    "worker_of<actor>(1)": "needs a public constructor",
+    '(void)follow_holder({}, "w", pool_actor{})': "whose interface has",
+}
 
 
 class Headers(BuildTest):
@@ -55,6 +66,32 @@ class Headers(BuildTest):
         guide = (ROOT / "docs/guides/embed.md").read_text()
         for name in CLEAR.values():
             self.assertIn(name.split("<")[0], guide)
+
+    def test_a_mistake_gets_one_short_error_that_says_what_is_wanted(self):
+        source = self.work / "mistakes.cpp"
+        source.write_text(
+            "#include <leasehold/leasehold.hpp>\nusing namespace leasehold;\n"
+            "using actor = caf::event_based_actor;\nvoid f() {\n"
+            + "".join(f"{x};\n" for x in MISTAKES) + "}\n")
+        for compiler in "g++", "clang++":
+            _, output = attempt(compiler, "-fsyntax-only", *self.flags, source)
+            errors = re.findall(r"error: .*", output)
+            self.assertEqual(len(errors), len(MISTAKES), output)
+            self.assertLess(output.count("\n"), 12 * len(MISTAKES), output)
+            for text in MISTAKES.values():
+                self.assertIn(text, "".join(errors))
+
+    def test_a_build_option_moves_the_type_ids(self):
+        check = ("#include <leasehold/messages.hpp>\n"
+                 "static_assert(caf::type_id<leasehold::ec>::value == {});")
+        self.compile(check.format(700), "g++", "-fsyntax-only")
+        self.assertIn("200 to 65000", " ".join(self.configure(
+            "moved", SUBDIRECTORY=ROOT,
+            LEASEHOLD_FIRST_TYPE_ID=7)[1].split()))
+        self.configure("moved", LEASEHOLD_FIRST_TYPE_ID=3000)
+        header = next((self.work / "moved").rglob("first_type_id.hpp"))
+        self.compile(check.format(3000), "g++", "-fsyntax-only",
+                     f"-I{header.parents[1]}")
 
     def test_they_cost_little_more_than_what_they_build_on(self):
         # The compiler's memory tracks compile time, whatever the load is.

@@ -21,6 +21,7 @@ SHOWN = {
     "README.md": [("frozen-holder", excerpt), ("blocking", excerpt)],
     "docs/guides/embed.md": [("blocking", whole), ("quickstart", whole),
                              ("worker", excerpt)],
+    "docs/guides/testing.md": [("testing", excerpt)],
     "docs/guides/locks.md": [("lock", whole)],
     "docs/guides/nodes.md": [("nodes", excerpt), ("nodes", excerpt)],
 }
