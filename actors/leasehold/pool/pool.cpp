@@ -459,12 +459,14 @@ private:
       result.retired += x.state.phase == unit_phase::retired ? 1 : 0;
       result.dead += x.state.phase == unit_phase::dead ? 1 : 0;
     }
+    // One that has no caller would keep this actor alive after its delivery.
+    auto promise = std::exchange(promise_, {});
     if (lease_is_gone_)
-      promise_.deliver(gone_error());
+      promise.deliver(gone_error());
     else if (result.dead > 0 && result.dead == index_of_.size())
-      promise_.deliver(fail(ec::pool_all_slots_dead));
+      promise.deliver(fail(ec::pool_all_slots_dead));
     else
-      promise_.deliver(result);
+      promise.deliver(result);
   }
 
   fleet::dispatcher permits_;
