@@ -96,6 +96,9 @@ spawned<caf::actor> singleton_handle(caf::actor_system& sys,
                                      const lease_actor& lease,
                                      std::string work_id, duration timeout);
 
+template <class... Ts>
+inline constexpr bool is_one_or_none = sizeof...(Ts) <= 1;
+
 void store_then_reply(caf::local_actor* self, const assignment& job,
                       std::optional<std::string> state, caf::message reply);
 
@@ -144,7 +147,7 @@ spawned<Handle> reach(caf::actor_system& sys, const lease_actor& lease,
 /// If that fails, the worker ends, because its memory is ahead of the store.
 /// The request then fails with unknown_outcome, or with the store's refusal.
 template <class Self, class... Reply,
-          class = std::enable_if_t<sizeof...(Reply) <= 1>>
+          class = std::enable_if_t<detail::is_one_or_none<Reply...>>>
 [[nodiscard]] auto store_then(Self* self, const assignment& job,
                               std::optional<std::string> state,
                               Reply... reply) {

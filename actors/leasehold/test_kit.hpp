@@ -18,6 +18,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <utility>
 #include <vector>
@@ -52,7 +53,14 @@ template <class... Blocks>
 class test_kit
   : public detail::virtual_time<caf::id_block::leasehold, Blocks...> {
 public:
-  test_kit() = default;
+  test_kit() {
+    this->on_standstill_ = [] {
+      throw std::runtime_error{
+        "virtual time stands still, because an actor sends messages without "
+        "end; give it a delay, or stop at a condition with run_until"};
+    };
+  }
+
   test_kit(const test_kit&) = delete;
   test_kit& operator=(const test_kit&) = delete;
 

@@ -13,14 +13,16 @@ using namespace std::chrono_literals;
 
 template <class Config = lease_config<>>
 struct configured {
-  configured(std::vector<std::string> arguments, const std::string& lines = "")
-    : sys(parse(std::move(arguments), lines)) {
+  configured(const std::vector<std::string>& arguments,
+             const std::string& lines = "")
+    : sys(parse(arguments, lines)) {
     // nop
   }
 
-  Config& parse(std::vector<std::string> arguments, const std::string& lines) {
+  Config& parse(const std::vector<std::string>& arguments,
+                const std::string& lines) {
     std::istringstream file{"leasehold {\n" + lines + "\n}\n"};
-    BOOST_TEST_REQUIRE(!cfg.parse(std::move(arguments), file));
+    BOOST_TEST_REQUIRE(!cfg.parse(arguments, file));
     return cfg;
   }
 

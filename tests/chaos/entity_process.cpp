@@ -10,6 +10,7 @@
 #include "leasehold/fleet/shards.hpp"
 #include "leasehold/leasehold.hpp"
 #include "leasehold/network/peers.hpp"
+#include "leasehold/support/text.hpp"
 
 #include "simulation/entity_calls.hpp"
 
@@ -123,7 +124,7 @@ private:
 
 backend::listing read_records() {
   auto source = std::get<backend::store_source>(backend::store_source::parse(
-    std::getenv("LEASEHOLD_STORE"),
+    internal::environment_value("LEASEHOLD_STORE"),
     backend::options_for(1min, default_max_state_bytes)));
   auto got = source.open()->list(
     {.prefix = std::string{entity_prefix}, .with_state = true});

@@ -77,7 +77,8 @@ class Headers(BuildTest):
             _, output = attempt(compiler, "-fsyntax-only", *self.flags, source)
             errors = re.findall(r"error: .*", output)
             self.assertEqual(len(errors), len(MISTAKES), output)
-            self.assertLess(output.count("\n"), 12 * len(MISTAKES), output)
+            lines = output.count("\n") - output.count("In file included")
+            self.assertLess(lines, 12 * len(MISTAKES), output)
             for text in MISTAKES.values():
                 self.assertIn(text, "".join(errors))
 

@@ -16,8 +16,8 @@
 #endif
 
 #include <cstdint>
+#include <exception>
 #include <optional>
-#include <stdexcept>
 #include <vector>
 
 namespace leasehold::detail {
@@ -206,23 +206,24 @@ public:
 
   /// As `advance`, but returns true after the very message that makes `is_done`
   /// true.
-  /// @throws std::runtime_error if actors never let time pass.
   template <class Predicate>
   bool run_until(Predicate is_done, duration limit = std::chrono::hours{1}) {
     return run_for(is_done, std::min(limit, max_duration));
   }
 
+protected:
+  /// Called when actors seem never to let time pass. May be null.
+  void (*on_standstill_)() = nullptr;
+
 private:
   /// With a negative limit, not even the timers fire that are due.
   template <class Predicate>
   bool run_for(Predicate is_done, span limit) {
-    constexpr int most_steps = 5'000'000;
+    constexpr std::uint64_t most_steps = 5'000'000;
     auto end = this->now() + limit;
-    for (auto steps = 0; !is_done(); ++steps) {
-      if (steps == most_steps)
-        throw std::runtime_error{
-          "virtual time stands still, because an actor sends messages without "
-          "end; give it a delay, or stop at a condition with run_until"};
+    for (std::uint64_t steps = 0; !is_done(); ++steps) {
+      if (steps == most_steps && on_standstill_ != nullptr)
+        on_standstill_();
       if (this->step())
         continue;
       auto due = limit < span::zero() ? std::nullopt : this->next_timer();
