@@ -106,6 +106,10 @@ caf::error parse_with_file(caf::actor_system_config& cfg, int argc,
 
 std::vector<std::string> detail::parse_or_exit(caf::actor_system_config& cfg,
                                                int argc, char** argv) {
+  // CAF 1.x ignores a last option that has no value.
+  if (std::string last = argc > 1 ? argv[argc - 1] : "";
+      last.starts_with(our_option) && last.find_first_of("=: ") == last.npos)
+    exit_with(internal::option_problem(last.substr(our_option.size())));
   if (auto why = parse_with_file(cfg, argc, argv))
     exit_with(parse_problem(why));
   if (auto problem = internal::settings_problem(cfg); !problem.empty())
