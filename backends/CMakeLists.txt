@@ -28,9 +28,9 @@ leasehold_add_component(schedule
   ABOUT "Cron expressions"
   HEADERS leasehold/schedule.hpp
   OLD_PATHS fleet/schedule=schedule
-  SOURCES leasehold/schedule/schedule.cpp
+  SOURCES leasehold/schedule/schedule.cpp leasehold/schedule/zones.cpp
   PUBLIC leasehold::backends
-  PRIVATE date::date-tz)
+  PRIVATE Cctz::cctz)
 
 leasehold_add_component(json
   ABOUT "Checkpoints as JSON"

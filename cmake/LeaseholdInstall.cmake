@@ -125,7 +125,8 @@ leasehold_install_if_built(leasehold_backends)
 install(FILES
   "${PROJECT_BINARY_DIR}/leaseholdConfig.cmake"
   "${PROJECT_BINARY_DIR}/leaseholdConfigVersion.cmake"
-  cmake/FindCAF.cmake cmake/FindHiredis.cmake cmake/FindSOCI.cmake
+  cmake/FindCAF.cmake cmake/FindCctz.cmake cmake/FindHiredis.cmake
+  cmake/FindSOCI.cmake
   cmake/LeaseholdDebian.cmake cmake/LeaseholdDependencies.cmake
   packaging/debian-packages.txt
   DESTINATION "${package_dir}" COMPONENT development)

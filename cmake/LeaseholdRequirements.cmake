@@ -1,7 +1,7 @@
 # Decides which stores are built, and finds the required dependencies.
 # One error message names all missing packages.
 
-set(required CAF::core date::date-tz SOCI::core Threads::Threads)
+set(required CAF::core Cctz::cctz SOCI::core Threads::Threads)
 set(advice "")
 set(missing)
 

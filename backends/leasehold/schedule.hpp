@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,13 +16,19 @@ namespace leasehold::fleet {
 ///
 /// The five fields are minute, hour, day of the month, month and day of the
 /// week. Each is a list of `*`, values or ranges, optionally with a `/step`.
-/// Months and weekdays may be names (`jan`, `mon`). If neither day field begins
-/// with `*`, a day need only match one. `@hourly`, `@daily`, `@midnight`,
+/// Months and weekdays may be names (`jan`, `monday`). If neither day field
+/// begins with `*`, a day need only match one. `@hourly`, `@daily`,
+/// `@midnight`,
 /// `@weekly`, `@monthly`, `@yearly` and `@annually` are short forms.
 ///
+/// In the day fields, `?` is `*`, `L` is the last day of the month, `mon#1` its
+/// first Monday and `friL` its last Friday. A leading `CRON_TZ=ZONE` or
+/// `TZ=ZONE` replaces the argument `zone`.
+///
 /// When clocks change, a fixed hour that does not exist is due once, at the end
-/// of the gap, and one that comes twice is due the first time. Hours that begin
-/// with `*` are due whenever the clock shows them.
+/// of the gap. One that comes twice is due the first time, or both times if the
+/// minutes begin with `*`. Hours that begin with `*` are due whenever the clock
+/// shows them.
 class schedule {
 public:
   /// As `parse`, but throws std::runtime_error.
@@ -30,6 +37,14 @@ public:
   /// A schedule, or what is wrong and how to correct it.
   static std::variant<schedule, std::string>
   parse(std::string_view cron, std::string_view zone = "UTC");
+
+  /// Reads what `text` returns, also from a source that is not trusted. Nothing
+  /// if it is invalid, or if this machine lacks the zone.
+  static std::optional<schedule> from_text(std::string_view text);
+
+  /// The fields as written and then the zone, with single spaces:
+  /// "0 2 * * * Europe/Berlin".
+  const std::string& text() const;
 
   /// The first due time after `time_us`.
   std::int64_t next(std::int64_t time_us) const;

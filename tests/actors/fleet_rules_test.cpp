@@ -47,6 +47,36 @@ BOOST_AUTO_TEST_CASE(cron_fields_mean_what_they_mean_to_cron) {
              != fleet::schedule("@daily", "Asia/Tokyo").id());
 }
 
+BOOST_AUTO_TEST_CASE(the_forms_of_other_schedulers_are_understood) {
+  auto after_new_year = [](const char* cron) {
+    return times(fleet::schedule{cron}, 2027y / 1 / 1, 2);
+  };
+  BOOST_TEST(after_new_year("0 0 L * ?") == "01-31T00:00 02-28T00:00");
+  BOOST_TEST(after_new_year("0 0 ? * MON#1") == "01-04T00:00 02-01T00:00");
+  BOOST_TEST(after_new_year("0 0 * * 7L") == "01-31T00:00 02-28T00:00");
+  BOOST_TEST(after_new_year("0 0 * April Friday") == "04-02T00:00 04-09T00:00");
+  BOOST_TEST(after_new_year("TZ=Japan @daily") == "01-01T15:00 01-02T15:00");
+}
+
+BOOST_AUTO_TEST_CASE(a_schedule_is_read_back_from_its_text) {
+  fleet::schedule x{"CRON_TZ=Europe/Berlin  0 2\t* * Mon "};
+  BOOST_TEST(x.text() == "0 2 * * Mon Europe/Berlin");
+  // Stores have this number.
+  BOOST_TEST(x.id() == 1840028612745827);
+  auto again = fleet::schedule::from_text(x.text());
+  BOOST_TEST((again && again->id() == x.id()));
+  for (auto* bad :
+       {"", "UTC", "0 2 * * *", "0 2 UTC", "@daily Europe",
+        "@daily ../zoneinfo/Japan", "@daily /usr/share/zoneinfo/Japan"})
+    BOOST_TEST(!fleet::schedule::from_text(bad), bad);
+}
+
+BOOST_AUTO_TEST_CASE(clocks_change_after_the_last_year_in_a_zone_file) {
+  BOOST_TEST(
+    times(fleet::schedule{"0 2 1 1,7 *", "Europe/Berlin"}, 2040y / 1 / 1, 2)
+    == "01-01T01:00 07-01T00:00");
+}
+
 // contract 334
 BOOST_AUTO_TEST_CASE(
   a_change_of_clocks_neither_drops_nor_doubles_a_fixed_hour) {
@@ -55,6 +85,9 @@ BOOST_AUTO_TEST_CASE(
              == "03-27T01:30 03-28T01:00 03-29T00:30");
   BOOST_TEST(times(nightly, 2027y / 10 / 30, 3)
              == "10-30T00:30 10-31T00:30 11-01T01:30");
+  BOOST_TEST(
+    times(fleet::schedule{"*/30 2 * * *", "Europe/Berlin"}, 2027y / 10 / 31, 4)
+    == "10-31T00:30 10-31T01:00 10-31T01:30 11-01T01:00");
   fleet::schedule hourly{"30 * * * *", "Europe/Berlin"};
   BOOST_TEST(times(hourly, 2027y / 3 / 28, 3)
              == "03-28T00:30 03-28T01:30 03-28T02:30");
@@ -76,6 +109,11 @@ BOOST_AUTO_TEST_CASE(a_bad_schedule_is_explained) {
   says("1, * * * *", "UTC", "not a valid minute");
   says("0 22-2 * * *", "UTC", "runs backwards");
   says("0 0 30 2 *", "UTC", "does not exist");
+  says("0 0 2 * * ?", "UTC", "leave out seconds");
+  says("0 0 * * mon#6", "UTC", "use 1 to 5");
+  says("@every 5m", "UTC", "use rerun");
+  says("@daily", "PST", "the name of a place");
+  says("@daily", "tokyo", "did you mean Asia/Tokyo?");
   says("@reboot", "UTC", "use @hourly");
   says("@daily", "Europe/Berln", "did you mean Europe/Berlin?");
 }

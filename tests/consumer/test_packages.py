@@ -174,7 +174,7 @@ class Packages(BuildTest):
         self.assertIn("install libboost-dev libsoci-dev libsqlite3", output)
         self.build_as_advised(
             "static", "-Dleasehold_SHARED_LIBS=OFF",
-            {"libhowardhinnant-date-dev", "libsoci-dev", "libsqlite3-dev"})
+            {"libcctz-dev", "libsoci-dev", "libsqlite3-dev"})
         root.run(f"dpkg --purge libleasehold-dev libleasehold{SOVERSION} "
                  "libsoci-dev")
         self.build_as_advised("subdirectory", "-DSUBDIRECTORY=/srv/source",

@@ -2,11 +2,9 @@
 #include "leasehold/schedule.hpp"
 
 #include "leasehold/identifier.hpp"
-#include "leasehold/nearest.hpp"
+#include "leasehold/schedule/zones.hpp"
 #include "leasehold/support/digest.hpp"
 #include "leasehold/support/text.hpp"
-
-#include <date/tz.h>
 
 #include <algorithm>
 #include <array>
@@ -30,28 +28,46 @@ struct cron_field {
   const char* title;
   unsigned low;
   unsigned high;
-  /// Three letters each, from `low` on.
-  std::string_view names;
+  /// From `low` on. The first three letters of each are enough.
+  std::array<std::string_view, 12> names{};
+  /// The other forms, for an error.
+  const char* hint = "";
 };
 
 constexpr std::array<cron_field, 5> cron_fields{{
-  {"minute", 0, 59, ""},
-  {"hour", 0, 23, ""},
-  {"day of the month", 1, 31, ""},
-  {"month", 1, 12, "janfebmaraprmayjunjulaugsepoctnovdec"},
-  {"day of the week", 0, 7, "sunmontuewedthufrisat"},
+  {"minute", 0, 59},
+  {"hour", 0, 23},
+  {"day of the month", 1, 31, {}, ", or L for the last"},
+  {"month",
+   1,
+   12,
+   {"january", "february", "march", "april", "may", "june", "july", "august",
+    "september", "october", "november", "december"},
+   " or a name"},
+  {"day of the week",
+   0,
+   7,
+   {"sunday", "monday", "tuesday", "wednesday", "thursday", "friday",
+    "saturday"},
+   ", a name, MON#1 for the first Monday or FRIL for the last Friday"},
 }};
 
+// The set of days has the last of the month at 0. That of weekdays has a row
+// for every week, one for each of the weeks 1 to 5, and one for the last.
+constexpr unsigned last_day = 0;
+constexpr unsigned week_row = 8;
+constexpr unsigned last_week = 6;
+
 unsigned read_value(std::string_view text, const cron_field& field) {
-  for (std::size_t i = 0; i < field.names.size(); i += 3)
-    if (field.names.substr(i, 3) == text)
-      return field.low + static_cast<unsigned>(i / 3);
+  for (unsigned i = 0; text.size() >= 3 && i < field.names.size(); ++i)
+    if (field.names[i].starts_with(text))
+      return field.low + i;
   auto value = internal::parse_number<unsigned>(text);
   if (!value || *value < field.low || *value > field.high)
-    throw std::invalid_argument{
-      printable(text) + " is not a valid " + field.title + "; use "
-      + std::to_string(field.low) + " to " + std::to_string(field.high)
-      + (field.names.empty() ? "" : " or a three-letter name")};
+    throw std::invalid_argument{printable(text) + " is not a valid "
+                                + field.title + "; use "
+                                + std::to_string(field.low) + " to "
+                                + std::to_string(field.high) + field.hint};
   return *value;
 }
 
@@ -60,7 +76,7 @@ void read_item(std::string_view item, const cron_field& field, value_set& to) {
   auto range = item.substr(0, slash);
   auto step = slash == item.npos ? 1
                                  : read_value(item.substr(slash + 1),
-                                              {"step", 1, field.high + 1, ""});
+                                              {"step", 1, field.high + 1});
   auto first = field.low;
   auto last = field.high;
   if (auto dash = range.find('-'); dash != range.npos) {
@@ -83,23 +99,45 @@ void read_item(std::string_view item, const cron_field& field, value_set& to) {
 }
 
 value_set read_field(std::string_view text, const cron_field& field) {
+  auto is_weekday = &field == &cron_fields[4];
   value_set result;
-  for (auto& item : internal::split(text, ','))
-    read_item(item, field, result);
+  auto set_weekday = [&](std::string_view day, unsigned week) {
+    result.set(week * week_row + read_value(day, field) % 7);
+  };
+  for (auto& item : internal::split(text, ',')) {
+    if (&field == &cron_fields[2] && item == "l")
+      result.set(last_day);
+    else if (auto mark = item.find('#'); is_weekday && mark != item.npos)
+      set_weekday(
+        item.substr(0, mark),
+        read_value(item.substr(mark + 1), {"week of the month", 1, 5}));
+    else if (is_weekday && item.size() > 1 && item.ends_with('l'))
+      set_weekday(item.substr(0, item.size() - 1), last_week);
+    else
+      read_item(item, field, result);
+  }
   return result;
 }
 
-std::vector<std::string> split_fields(std::string text) {
+std::vector<std::string> cron_words(std::string_view text) {
+  std::vector<std::string> words;
+  std::istringstream in{std::string{text}};
+  for (std::string word; in >> word;)
+    words.push_back(word);
+  return words;
+}
+
+std::vector<std::string> split_fields(std::string_view text) {
   constexpr std::pair<std::string_view, const char*> short_forms[]
     = {{"@hourly", "0 * * * *"},   {"@daily", "0 0 * * *"},
        {"@midnight", "0 0 * * *"}, {"@weekly", "0 0 * * 0"},
        {"@monthly", "0 0 1 * *"},  {"@yearly", "0 0 1 1 *"},
        {"@annually", "0 0 1 1 *"}};
-  text = internal::to_lower(text);
-  std::vector<std::string> words;
-  std::istringstream in{text};
-  for (std::string word; in >> word;)
-    words.push_back(word);
+  auto words = cron_words(internal::to_lower(text));
+  if (!words.empty() && words[0] == "@every")
+    throw std::invalid_argument{
+      "an interval is no schedule; use rerun in its place, or name times on "
+      "the clock, as in \"*/5 * * * *\""};
   if (words.size() == 1 && words[0].starts_with('@')) {
     for (auto& [name, meaning] : short_forms)
       if (name == words[0])
@@ -111,33 +149,15 @@ std::vector<std::string> split_fields(std::string text) {
     throw std::invalid_argument{
       "it needs 5 fields and has " + std::to_string(words.size())
       + "; write minute, hour, day of the month, month and day of the week, as "
-        "in \"0 2 * * *\""};
+        "in \"0 2 * * *\""
+      + (words.size() < cron_fields.size()
+           ? ""
+           : "; leave out seconds, year and command, and write weekdays as "
+             "names")};
+  for (auto* day : {&words[2], &words[4]})
+    if (*day == "?")
+      *day = "*";
   return words;
-}
-
-/// Null for UTC, which needs no database.
-const date::time_zone* find_zone(std::string_view name) {
-  if (name == "UTC")
-    return nullptr;
-  std::vector<std::string> known;
-  try {
-    for (auto& zone : date::get_tzdb().zones) {
-      if (zone.name() == name) {
-        // Reads its file now, so that later calls cannot fail.
-        zone.get_info(date::sys_seconds{});
-        return &zone;
-      }
-      known.push_back(zone.name());
-    }
-  } catch (const std::exception&) {
-    known.clear();
-  }
-  auto meant = nearest(known, name);
-  throw std::runtime_error{
-    "time zone " + printable(name)
-    + (known.empty()   ? " cannot be read; install tzdata"
-       : meant.empty() ? " is unknown; use a name such as Europe/Berlin or UTC"
-                       : " is unknown; did you mean " + meant + "?")};
 }
 
 } // namespace
@@ -145,8 +165,10 @@ const date::time_zone* find_zone(std::string_view name) {
 struct schedule::rules {
   value_set minutes, hours, days, months, weekdays;
   bool fixed_hours = false;
+  bool fixed_minutes = false;
   bool either_day = false;
-  const date::time_zone* zone = nullptr;
+  cctz::time_zone zone = cctz::utc_time_zone();
+  std::string text;
   std::int64_t id = 0;
 
   explicit rules(const std::vector<std::string>& words)
@@ -156,29 +178,50 @@ struct schedule::rules {
       months(read_field(words[3], cron_fields[3])),
       weekdays(read_field(words[4], cron_fields[4])),
       fixed_hours(!words[1].starts_with('*')),
+      fixed_minutes(!words[0].starts_with('*')),
       either_day(!words[2].starts_with('*') && !words[4].starts_with('*')) {
     if (weekdays[7])
       weekdays.set(0).reset(7);
   }
 
-  bool matches(date::local_days day) const {
-    date::year_month_day parts{day};
-    auto by_month = days[static_cast<unsigned>(parts.day())];
-    auto by_week = weekdays[date::weekday{day}.c_encoding()];
-    return months[static_cast<unsigned>(parts.month())]
-           && (either_day ? by_month || by_week : by_month && by_week);
+  bool matches(cctz::civil_day day) const {
+    if (!months[static_cast<unsigned>(day.month())])
+      return false;
+    auto number = static_cast<unsigned>(day.day());
+    auto left = cctz::civil_day{cctz::civil_month{day} + 1} - day;
+    // cctz counts from Monday.
+    auto weekday = (static_cast<unsigned>(cctz::get_weekday(day)) + 1) % 7;
+    auto in_week = [&](unsigned x) { return weekdays[x * week_row + weekday]; };
+    auto by_month = days[number] || (left == 1 && days[last_day]);
+    auto by_week = in_week(0) || in_week((number + 6) / 7)
+                   || (left <= 7 && in_week(last_week));
+    return either_day ? by_month || by_week : by_month && by_week;
   }
 
-  /// Calls `due` for each moment that counts as this local time.
+  /// Calls `due` for each moment that counts as this local time. Returns
+  /// whether the clock shows it exactly once.
   template <class F>
-  void resolve(date::local_seconds time, F& due) const {
-    auto info = zone != nullptr ? zone->get_info(time) : date::local_info{};
-    if (info.result != date::local_info::nonexistent)
-      due(time.time_since_epoch() - info.first.offset);
+  bool resolve(cctz::civil_minute time, F& due) const {
+    auto info = zone.lookup(time);
+    if (info.kind != info.SKIPPED)
+      due(info.pre.time_since_epoch());
     else if (fixed_hours)
-      due(info.first.end.time_since_epoch());
-    if (info.result == date::local_info::ambiguous && !fixed_hours)
-      due(time.time_since_epoch() - info.second.offset);
+      due(info.trans.time_since_epoch());
+    if (info.kind == info.REPEATED && !(fixed_hours && fixed_minutes))
+      due(info.post.time_since_epoch());
+    return info.kind == info.UNIQUE;
+  }
+
+  /// The local time at which a search begins, wide of any change of clocks.
+  cctz::civil_minute start_of(std::int64_t from_us, int direction) const {
+    std::chrono::sys_seconds from{
+      std::chrono::floor<std::chrono::seconds>(microseconds{from_us})};
+    constexpr std::chrono::seconds day = std::chrono::days{1};
+    auto [low, high] = std::minmax(
+      {zone.lookup(from - day).offset, zone.lookup(from + day).offset});
+    auto now = zone.lookup(from);
+    return cctz::civil_minute{now.cs
+                              + ((direction > 0 ? low : high) - now.offset)};
   }
 
   static constexpr auto never = std::numeric_limits<std::int64_t>::max() / 2;
@@ -190,28 +233,37 @@ struct schedule::rules {
       if (auto away = (time.count() - from_us) * direction; away >= 0)
         best = std::min(best, away);
     };
-    date::days step{direction};
-    // The local date differs from that in UTC by at most one day.
-    auto day
-      = date::local_days{date::floor<date::days>(microseconds{from_us})} - step;
-    for (int i = 0; i < horizon_days && best == never; ++i, day += step) {
-      if (!matches(day))
-        continue;
-      for (unsigned hour = 0; hour < 24; ++hour)
-        for (unsigned minute = 0; hours[hour] && minute < 60; ++minute)
-          if (minutes[minute])
-            resolve(day + std::chrono::hours{hour}
-                      + std::chrono::minutes{minute},
-                    consider);
+    constexpr int day_minutes = 24 * 60;
+    auto start = start_of(from_us, direction);
+    cctz::civil_day day{start};
+    auto at = start.hour() * 60 + start.minute();
+    for (int i = 0; i < horizon_days && best == never; ++i, day += direction) {
+      if (matches(day))
+        for (; at >= 0 && at < day_minutes; at += direction)
+          if (hours[static_cast<unsigned>(at / 60)]
+              && minutes[static_cast<unsigned>(at % 60)]
+              && resolve(cctz::civil_minute{day} + at, consider)
+              && best != never)
+            break;
+      at = direction > 0 ? 0 : day_minutes - 1;
     }
     return best;
   }
 };
 
 schedule::schedule(std::string_view cron, std::string_view zone) {
+  std::string place{zone};
+  std::string fields;
+  for (auto& word : cron_words(cron)) {
+    if (fields.empty()
+        && (word.starts_with("CRON_TZ=") || word.starts_with("TZ=")))
+      place = word.substr(word.find('=') + 1);
+    else
+      fields += word + ' ';
+  }
   std::shared_ptr<rules> x;
   try {
-    x = std::make_shared<rules>(split_fields(std::string{cron}));
+    x = std::make_shared<rules>(split_fields(fields));
     if (x->distance(0, 1) == rules::never)
       throw std::invalid_argument{
         "that date does not exist; correct the day or the month"};
@@ -219,8 +271,12 @@ schedule::schedule(std::string_view cron, std::string_view zone) {
     throw std::runtime_error{"cron expression " + printable(cron) + ": "
                              + problem.what()};
   }
-  x->zone = find_zone(zone);
-  std::string meaning{zone};
+  auto found = internal::find_zone(place);
+  if (!found)
+    throw std::runtime_error{internal::zone_problem(place)};
+  x->zone = *found;
+  x->text = fields + place;
+  auto meaning = std::move(place);
   for (auto& set : {x->minutes, x->hours, x->days, x->months, x->weekdays})
     meaning += set.to_string();
   meaning += x->either_day ? '|' : '&';
@@ -236,6 +292,21 @@ std::variant<schedule, std::string> schedule::parse(std::string_view cron,
   } catch (const std::runtime_error& problem) {
     return std::string{problem.what()};
   }
+}
+
+std::optional<schedule> schedule::from_text(std::string_view text) {
+  auto gap = text.rfind(' ');
+  // Spares `parse` its search for a similar zone.
+  if (gap == text.npos || text.find('=') != text.npos
+      || !internal::find_zone(text.substr(gap + 1)))
+    return std::nullopt;
+  auto got = parse(text.substr(0, gap), text.substr(gap + 1));
+  auto* result = std::get_if<schedule>(&got);
+  return result != nullptr ? std::optional{*result} : std::nullopt;
+}
+
+const std::string& schedule::text() const {
+  return rules_->text;
 }
 
 std::int64_t schedule::next(std::int64_t time_us) const {
