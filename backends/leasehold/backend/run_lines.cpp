@@ -26,6 +26,22 @@ std::int64_t time_in_line(std::string_view text) {
          * 1000;
 }
 
+bool needs_line_escape(char c) {
+  return c == '\1' || c == '\2';
+}
+
+std::string holder_in_line(std::string_view text) {
+  std::string result;
+  result.reserve(text.size());
+  for (std::size_t i = 0; i < text.size(); ++i)
+    if (text[i] == '\2' && i + 1 < text.size()
+        && needs_line_escape(text[i + 1]))
+      result += text[++i];
+    else
+      result += text[i] == '\1' ? '\n' : text[i];
+  return result;
+}
+
 } // namespace
 
 run_line line_of(const backend::row& record) {
@@ -64,9 +80,12 @@ std::string to_text(const run_line& x) {
   else
     add_number('\t', x.expires_us / 1000);
   add_number('\t', x.state_bytes);
-  add_text(x.holder_id);
-  std::replace(result.end() - std::ssize(x.holder_id), result.end(), '\n',
-               '\1');
+  result += '\t';
+  for (auto c : x.holder_id) {
+    if (needs_line_escape(c))
+      result += '\2';
+    result += c == '\n' ? '\1' : c;
+  }
   return result;
 }
 
@@ -90,7 +109,7 @@ std::optional<run_line> parse_line(std::string_view text) {
                   time_in_line(fields[5]),
                   time_in_line(fields[6]),
                   number_in_line<std::uint64_t>(fields[7]),
-                  replace_all(text, "\1", "\n")};
+                  holder_in_line(text)};
 }
 
 std::string_view first_lines(std::string_view lines, std::size_t count) {

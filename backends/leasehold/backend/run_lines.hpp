@@ -6,9 +6,9 @@
 //     TOKEN EXIT NOTE REASON BEGAN UPDATED EXPIRES BYTES HOLDER
 //
 // EXIT is an exit mode, "lost" or "broken". Times are milliseconds; EXPIRES is
-// empty after a release. A newline in HOLDER is written as byte 1. The SQL
-// stores write the same in the fragment `line` of their history.sql.in, and
-// Redis in its scripts.
+// empty after a release. A newline in HOLDER is written as byte 1, and bytes 1
+// and 2 get a byte 2 in front. The SQL stores write the same in the fragment
+// `line` of their history.sql.in, and Redis in its scripts.
 #pragma once
 
 #include "leasehold/backend/store.hpp"

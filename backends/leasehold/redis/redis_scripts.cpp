@@ -56,7 +56,8 @@ local function history(key, expires, updated, exit, owner, d, why)
   return table.concat({'\n' .. token, exit, note, d.reason,
     string.sub(d.acquired, 1, -4), string.sub(updated, 1, -4),
     string.sub(expires, 1, -4), redis.call('HSTRLEN', key, 'state'),
-    (string.gsub(holder, '\n', '\1'))}, '\t'), f[4] or '', f[5] or ''
+    (string.gsub(string.gsub(holder, '[\1\2]', '\2%0'), '\n', '\1'))},
+    '\t'), f[4] or '', f[5] or ''
 end
 
 -- The type of a key, if it exists and is not the expected one.

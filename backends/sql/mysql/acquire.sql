@@ -81,7 +81,8 @@ select json_arrayagg(json_array(j.o, j.i, j.h, @lh_now + j.t, j.q,
         '\t', coalesce(case when l.exit_mode is null
           then l.expires_at div 1000 end, ''),
         '\t', coalesce(l.checkpoint_bytes, ''),
-        '\t', coalesce(replace(l.holder_id, '\n', x'01'), ''))), ''),
+        '\t', coalesce(replace(replace(replace(l.holder_id,
+          x'02', x'0202'), x'01', x'0201'), '\n', x'01'), ''))), ''),
     if((l.exit_mode is null or (l.exit_mode = 'abandoned'
       and case when l.exit_token = l.fencing_token
         then l.exit_reason end is null)), 1, 0))),

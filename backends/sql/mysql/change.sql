@@ -228,7 +228,8 @@ select json_arrayagg(json_array(j.o, j.i, if(l.exit_mode is not null, 1, 0),
         '\t', coalesce(case when l.exit_mode is null
           then least(l.expires_at, @lh_now) div 1000 end, ''),
         '\t', coalesce(l.checkpoint_bytes, ''),
-        '\t', coalesce(replace(l.holder_id, '\n', x'01'), ''))), ''))),
+        '\t', coalesce(replace(replace(replace(l.holder_id,
+          x'02', x'0202'), x'01', x'0201'), '\n', x'01'), ''))), ''))),
     max(l.fencing_token)
   from json_table('[[0,"6a6f62","616e6e",1,-1000,""]]', '$[*]' columns (
     o int path '$[0]', i varchar(1024) character set latin1 path '$[1]',

@@ -105,7 +105,8 @@ select work_id, holder_id, fencing_token, expires_at, acquired_at, updated_at,
         '\t', coalesce(case when l.exit_mode is null
           then l.expires_at div 1000 end, ''),
         '\t', coalesce(l.checkpoint_bytes, ''),
-        '\t', coalesce(replace(l.holder_id, '\n', x'01'), '')) end, ''),
+        '\t', coalesce(replace(replace(replace(l.holder_id,
+          x'02', x'0202'), x'01', x'0201'), '\n', x'01'), '')) end, ''),
     coalesce(l.past_runs, ''), '\n-', coalesce(l.last_failed_run, ''))
     as history
 from `leasehold_leases` l force index (primary)

@@ -95,7 +95,8 @@ with p as materialized (
         E'\t', case when l.exit_mode is null then floor(date_part('epoch',
           l.expires_at) * 1000) end,
         E'\t', octet_length(l.checkpoint),
-        E'\t', replace(l.holder_id, E'\n', E'\x01')),
+        E'\t', replace(replace(replace(l.holder_id,
+          E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01')),
         l.past_runs[1:8])
       else l.past_runs end,
     last_failed_run = case
@@ -116,7 +117,8 @@ with p as materialized (
         E'\t', case when l.exit_mode is null then floor(date_part('epoch',
           l.expires_at) * 1000) end,
         E'\t', octet_length(l.checkpoint),
-        E'\t', replace(l.holder_id, E'\n', E'\x01'))
+        E'\t', replace(replace(replace(l.holder_id,
+          E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01'))
       else l.last_failed_run end,
     grant_ttl = excluded.grant_ttl,
     grant_contact = excluded.grant_contact,
@@ -234,7 +236,8 @@ with p as materialized (
         E'\t', case when l.exit_mode is null then floor(date_part('epoch',
           l.expires_at) * 1000) end,
         E'\t', octet_length(l.checkpoint),
-        E'\t', replace(l.holder_id, E'\n', E'\x01')),
+        E'\t', replace(replace(replace(l.holder_id,
+          E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01')),
         l.past_runs[1:8])
       else l.past_runs end,
     last_failed_run = case
@@ -255,7 +258,8 @@ with p as materialized (
         E'\t', case when l.exit_mode is null then floor(date_part('epoch',
           l.expires_at) * 1000) end,
         E'\t', octet_length(l.checkpoint),
-        E'\t', replace(l.holder_id, E'\n', E'\x01'))
+        E'\t', replace(replace(replace(l.holder_id,
+          E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01'))
       else l.last_failed_run end,
     grant_ttl = excluded.grant_ttl,
     grant_contact = excluded.grant_contact,
@@ -378,7 +382,8 @@ with p as materialized (
         E'\t', case when l.exit_mode is null then floor(date_part('epoch',
           l.expires_at) * 1000) end,
         E'\t', octet_length(l.checkpoint),
-        E'\t', replace(l.holder_id, E'\n', E'\x01')),
+        E'\t', replace(replace(replace(l.holder_id,
+          E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01')),
         l.past_runs[1:8])
       else l.past_runs end,
     last_failed_run = case
@@ -399,7 +404,8 @@ with p as materialized (
         E'\t', case when l.exit_mode is null then floor(date_part('epoch',
           l.expires_at) * 1000) end,
         E'\t', octet_length(l.checkpoint),
-        E'\t', replace(l.holder_id, E'\n', E'\x01'))
+        E'\t', replace(replace(replace(l.holder_id,
+          E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01'))
       else l.last_failed_run end,
     grant_ttl = excluded.grant_ttl,
     grant_contact = excluded.grant_contact,
@@ -523,7 +529,8 @@ with p as materialized (
         E'\t', case when l.exit_mode is null then floor(date_part('epoch',
           l.expires_at) * 1000) end,
         E'\t', octet_length(l.checkpoint),
-        E'\t', replace(l.holder_id, E'\n', E'\x01')),
+        E'\t', replace(replace(replace(l.holder_id,
+          E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01')),
         l.past_runs[1:8])
       else l.past_runs end,
     last_failed_run = case
@@ -544,7 +551,8 @@ with p as materialized (
         E'\t', case when l.exit_mode is null then floor(date_part('epoch',
           l.expires_at) * 1000) end,
         E'\t', octet_length(l.checkpoint),
-        E'\t', replace(l.holder_id, E'\n', E'\x01'))
+        E'\t', replace(replace(replace(l.holder_id,
+          E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01'))
       else l.last_failed_run end,
     grant_ttl = excluded.grant_ttl,
     grant_contact = excluded.grant_contact,
@@ -630,7 +638,8 @@ set holder_id = i.holder_id,
       E'\t', case when l.exit_mode is null then floor(date_part('epoch',
         l.expires_at) * 1000) end,
       E'\t', octet_length(l.checkpoint),
-      E'\t', replace(l.holder_id, E'\n', E'\x01')),
+      E'\t', replace(replace(replace(l.holder_id,
+        E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01')),
       l.past_runs[1:8])
     else l.past_runs end,
   last_failed_run = case
@@ -651,7 +660,8 @@ set holder_id = i.holder_id,
       E'\t', case when l.exit_mode is null then floor(date_part('epoch',
         l.expires_at) * 1000) end,
       E'\t', octet_length(l.checkpoint),
-      E'\t', replace(l.holder_id, E'\n', E'\x01'))
+      E'\t', replace(replace(replace(l.holder_id,
+        E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01'))
     else l.last_failed_run end,
   grant_ttl = i.ttl, grant_contact = null,
   acquired_at = statement_timestamp(),
@@ -732,7 +742,8 @@ set holder_id = i.holder_id,
       E'\t', case when l.exit_mode is null then floor(date_part('epoch',
         l.expires_at) * 1000) end,
       E'\t', octet_length(l.checkpoint),
-      E'\t', replace(l.holder_id, E'\n', E'\x01')),
+      E'\t', replace(replace(replace(l.holder_id,
+        E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01')),
       l.past_runs[1:8])
     else l.past_runs end,
   last_failed_run = case
@@ -753,7 +764,8 @@ set holder_id = i.holder_id,
       E'\t', case when l.exit_mode is null then floor(date_part('epoch',
         l.expires_at) * 1000) end,
       E'\t', octet_length(l.checkpoint),
-      E'\t', replace(l.holder_id, E'\n', E'\x01'))
+      E'\t', replace(replace(replace(l.holder_id,
+        E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01'))
     else l.last_failed_run end,
   grant_ttl = i.ttl, grant_contact = null,
   acquired_at = statement_timestamp(),

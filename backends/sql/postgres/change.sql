@@ -186,7 +186,8 @@ set
       E'\t', case when l.exit_mode is null then floor(date_part('epoch',
         least(l.expires_at, statement_timestamp())) * 1000) end,
       E'\t', octet_length(l.checkpoint),
-      E'\t', replace(l.holder_id, E'\n', E'\x01')),
+      E'\t', replace(replace(replace(l.holder_id,
+        E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01')),
       l.past_runs[1:8])
     else l.past_runs end,
   last_failed_run = case
@@ -205,7 +206,8 @@ set
       E'\t', case when l.exit_mode is null then floor(date_part('epoch',
         least(l.expires_at, statement_timestamp())) * 1000) end,
       E'\t', octet_length(l.checkpoint),
-      E'\t', replace(l.holder_id, E'\n', E'\x01'))
+      E'\t', replace(replace(replace(l.holder_id,
+        E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01'))
     else l.last_failed_run end,
   run_note_token = 0
 from (select $1::text, $2::text, $3::bigint, $4::interval, $5::text, 1::bigint)
@@ -244,7 +246,8 @@ set
       E'\t', case when l.exit_mode is null then floor(date_part('epoch',
         least(l.expires_at, statement_timestamp())) * 1000) end,
       E'\t', octet_length(l.checkpoint),
-      E'\t', replace(l.holder_id, E'\n', E'\x01')),
+      E'\t', replace(replace(replace(l.holder_id,
+        E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01')),
       l.past_runs[1:8])
     else l.past_runs end,
   last_failed_run = case
@@ -263,7 +266,8 @@ set
       E'\t', case when l.exit_mode is null then floor(date_part('epoch',
         least(l.expires_at, statement_timestamp())) * 1000) end,
       E'\t', octet_length(l.checkpoint),
-      E'\t', replace(l.holder_id, E'\n', E'\x01'))
+      E'\t', replace(replace(replace(l.holder_id,
+        E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01'))
     else l.last_failed_run end,
   run_note_token = 0
 from unnest($1::text[], $2::text[], $3::bigint[], $4::interval[], $5::text[])

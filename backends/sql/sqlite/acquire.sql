@@ -113,7 +113,8 @@ on conflict (work_id) do update set holder_id = :holder_id,
       || char(9) || coalesce(case when l.exit_mode is null
         then l.expires_at / 1000 end, '')
       || char(9) || coalesce(length(l.checkpoint), '')
-      || char(9) || coalesce(replace(l.holder_id, char(10), char(1)), ''))
+      || char(9) || coalesce(replace(replace(replace(l.holder_id,
+        char(2), char(2, 2)), char(1), char(2, 1)), char(10), char(1)), ''))
       || coalesce(l.past_runs, ''), 9)
     else l.past_runs end,
   last_failed_run = case
@@ -134,5 +135,6 @@ on conflict (work_id) do update set holder_id = :holder_id,
       || char(9) || coalesce(case when l.exit_mode is null
         then l.expires_at / 1000 end, '')
       || char(9) || coalesce(length(l.checkpoint), '')
-      || char(9) || coalesce(replace(l.holder_id, char(10), char(1)), ''))
+      || char(9) || coalesce(replace(replace(replace(l.holder_id,
+        char(2), char(2, 2)), char(1), char(2, 1)), char(10), char(1)), ''))
     else l.last_failed_run end;

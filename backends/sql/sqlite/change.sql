@@ -57,7 +57,8 @@ set fencing_token = :token, expires_at = :expires_at, updated_at = :now,
       || char(9) || coalesce(case when l.exit_mode is null
         then min(l.expires_at, :now) / 1000 end, '')
       || char(9) || coalesce(length(l.checkpoint), '')
-      || char(9) || coalesce(replace(l.holder_id, char(10), char(1)), ''))
+      || char(9) || coalesce(replace(replace(replace(l.holder_id,
+        char(2), char(2, 2)), char(1), char(2, 1)), char(10), char(1)), ''))
       || coalesce(l.past_runs, ''), 9)
     else l.past_runs end,
   last_failed_run = case
@@ -77,7 +78,8 @@ set fencing_token = :token, expires_at = :expires_at, updated_at = :now,
       || char(9) || coalesce(case when l.exit_mode is null
         then min(l.expires_at, :now) / 1000 end, '')
       || char(9) || coalesce(length(l.checkpoint), '')
-      || char(9) || coalesce(replace(l.holder_id, char(10), char(1)), ''))
+      || char(9) || coalesce(replace(replace(replace(l.holder_id,
+        char(2), char(2, 2)), char(1), char(2, 1)), char(10), char(1)), ''))
     else l.last_failed_run end,
   run_note_token = 0
 where work_id = :work_id;

@@ -100,7 +100,8 @@ select work_id, coalesce(holder_id, '') as holder_id,
         || char(9) || coalesce(case when l.exit_mode is null
           then l.expires_at / 1000 end, '')
         || char(9) || coalesce(length(l.checkpoint), '')
-        || char(9) || coalesce(replace(l.holder_id, char(10), char(1)), '')) end, '')
+        || char(9) || coalesce(replace(replace(replace(l.holder_id,
+          char(2), char(2, 2)), char(1), char(2, 1)), char(10), char(1)), '')) end, '')
     || coalesce(l.past_runs, '') || char(10) || '-'
     || coalesce(l.last_failed_run, '') as history
 from "leasehold_leases" l
