@@ -16,6 +16,8 @@ LEASEHOLD_FORWARD(MHD_resume_connection, 1)
 LEASEHOLD_FORWARD(MHD_stop_daemon, 1)
 LEASEHOLD_FORWARD(MHD_suspend_connection, 1)
 LEASEHOLD_FORWARD(MHD_start_daemon_va, 7)
+LEASEHOLD_NEED(MHD_get_connection_info)
+LEASEHOLD_NEED(MHD_get_daemon_info)
 
 // These two declare further arguments, but use none.
 const MHD_ConnectionInfo*

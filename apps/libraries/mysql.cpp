@@ -16,7 +16,6 @@ LEASEHOLD_FORWARD(mysql_fetch_field, 1)
 LEASEHOLD_FORWARD(mysql_fetch_lengths, 1)
 LEASEHOLD_FORWARD(mysql_fetch_row, 1)
 LEASEHOLD_FORWARD(mysql_free_result, 1)
-LEASEHOLD_FORWARD(mysql_get_client_info, 0)
 LEASEHOLD_FORWARD(mysql_get_socket, 1)
 LEASEHOLD_FORWARD(mysql_get_ssl_cipher, 1)
 LEASEHOLD_FORWARD(mysql_next_result, 1)
@@ -34,3 +33,11 @@ LEASEHOLD_FORWARD(mysql_stmt_init, 1)
 LEASEHOLD_FORWARD(mysql_stmt_prepare, 3)
 LEASEHOLD_FORWARD(mysql_stmt_send_long_data, 4)
 LEASEHOLD_FORWARD(mysql_store_result, 1)
+LEASEHOLD_NEED(mysql_get_client_info)
+
+// `version` goes on without the library.
+const char* mysql_get_client_info() {
+  return real_mysql_get_client_info.is_usable()
+           ? LEASEHOLD_LOAD(mysql_get_client_info)()
+           : "unavailable";
+}

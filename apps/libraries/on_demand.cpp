@@ -2,29 +2,56 @@
 #include "on_demand.hpp"
 
 #include "leasehold/exit_code.hpp"
+#include "leasehold/text/output.hpp"
 
 #include <dlfcn.h>
 
 #include <cerrno>
-#include <cstdio>
-#include <cstdlib>
+#include <cstring>
+#include <utility>
 
 namespace leasehold::app {
 
-void* load_function(const char* library, const char* name) noexcept {
-  // Callers may read it after a call that does not set it.
-  auto error = errno;
+library_function::library_function(const char* library,
+                                   const char* name) noexcept
+  : library_(library), name_(name), next_(std::exchange(first_, this)) {
+  // nop
+}
+
+void* library_function::address() noexcept {
+  if (address_ == nullptr) {
+    // Callers may read it after a call that does not set it.
+    auto error = errno;
+    if (auto why = load_library(); !why.empty())
+      fail_at_once(exit_code::bad_config,
+                   "cannot load a library that this command needs: " + why);
+    errno = error;
+  }
+  return address_;
+}
+
+bool library_function::is_usable() const {
+  auto why = load_library();
+  if (!why.empty())
+    complain(why);
+  return why.empty();
+}
+
+std::string library_function::load_library() const {
   // Global, as if it had been linked: its own plug-ins need its symbols.
-  if (auto* handle = ::dlopen(library, RTLD_LAZY | RTLD_GLOBAL))
-    if (auto* found = ::dlsym(handle, name)) {
-      errno = error;
-      return found;
-    }
-  std::fprintf(stderr,
-               "leasehold: cannot load a library that this command needs: %s; "
-               "install the package that has %s, or reinstall leasehold\n",
-               ::dlerror(), library);
-  std::_Exit(exit_code::bad_config);
+  auto* handle = ::dlopen(library_, RTLD_LAZY | RTLD_GLOBAL);
+  if (handle == nullptr)
+    return std::string{::dlerror()} + "; install the package that has "
+           + library_ + ", or reinstall leasehold";
+  for (auto* x = first_; x != nullptr; x = x->next_) {
+    if (std::strcmp(x->library_, library_) != 0)
+      continue;
+    x->address_ = ::dlsym(handle, x->name_);
+    if (x->address_ == nullptr)
+      return std::string{library_} + " is too old: it lacks " + x->name_
+             + "; upgrade the package that has it";
+  }
+  return {};
 }
 
 } // namespace leasehold::app

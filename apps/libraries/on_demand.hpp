@@ -5,13 +5,36 @@
 // library, and the program starts without it (ADR 47).
 #pragma once
 
+#include <atomic>
 #include <cstddef>
+#include <string>
 #include <tuple>
 
 namespace leasehold::app {
 
-/// The address of a function. Ends the program if it cannot be had.
-void* load_function(const char* library, const char* name) noexcept;
+/// A function of a library; only for global objects. The first use of one looks
+/// up all of its library, so that one that is too old shows at once.
+class library_function {
+public:
+  library_function(const char* library, const char* name) noexcept;
+
+  /// Ends the program if the library cannot be used.
+  void* address() noexcept;
+
+  /// Complains if the library cannot be used.
+  bool is_usable() const;
+
+private:
+  /// Returns why it failed, or nothing.
+  std::string load_library() const;
+
+  static inline library_function* first_ = nullptr;
+
+  const char* library_;
+  const char* name_;
+  library_function* next_;
+  std::atomic<void*> address_{nullptr};
+};
 
 template <class Function>
 struct signature;
@@ -40,16 +63,15 @@ struct signature<Result(Parameters...)> {
 #define LEASEHOLD_EACH_7(form, f) LEASEHOLD_EACH_6(form, f), form(f, 6)
 #define LEASEHOLD_EACH_8(form, f) LEASEHOLD_EACH_7(form, f), form(f, 7)
 
-/// The function `f` of the file LEASEHOLD_LIBRARY.
-#define LEASEHOLD_LOAD(f)                                                      \
-  [] {                                                                         \
-    static auto* const real                                                    \
-      = leasehold::app::load_function(LEASEHOLD_LIBRARY, #f);                  \
-    return reinterpret_cast<decltype(&(f))>(real);                             \
-  }()
+/// Declares `real_f`: the function `f` of the file LEASEHOLD_LIBRARY.
+#define LEASEHOLD_NEED(f)                                                      \
+  static leasehold::app::library_function real_##f{LEASEHOLD_LIBRARY, #f};
+
+#define LEASEHOLD_LOAD(f) reinterpret_cast<decltype(&(f))>(real_##f.address())
 
 /// Defines the stand-in for `f`, which is declared with `count` parameters.
 #define LEASEHOLD_FORWARD(f, count)                                            \
+  LEASEHOLD_NEED(f)                                                            \
   extern "C" leasehold::app::signature<decltype(f)>::result f(                 \
     LEASEHOLD_EACH_##count(LEASEHOLD_PARAMETER, f)) {                          \
     return LEASEHOLD_LOAD(f)(LEASEHOLD_EACH_##count(LEASEHOLD_ARGUMENT, f));   \

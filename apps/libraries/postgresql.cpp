@@ -29,7 +29,6 @@ LEASEHOLD_FORWARD(PQgetisnull, 3)
 LEASEHOLD_FORWARD(PQgetlength, 3)
 LEASEHOLD_FORWARD(PQgetvalue, 3)
 LEASEHOLD_FORWARD(PQisBusy, 1)
-LEASEHOLD_FORWARD(PQlibVersion, 0)
 LEASEHOLD_FORWARD(PQnfields, 1)
 LEASEHOLD_FORWARD(PQnotifies, 1)
 LEASEHOLD_FORWARD(PQntuples, 1)
@@ -47,3 +46,9 @@ LEASEHOLD_FORWARD(PQsetnonblocking, 2)
 LEASEHOLD_FORWARD(PQsocket, 1)
 LEASEHOLD_FORWARD(PQstatus, 1)
 LEASEHOLD_FORWARD(PQuser, 1)
+LEASEHOLD_NEED(PQlibVersion)
+
+// `version` goes on without the library.
+int PQlibVersion() {
+  return real_PQlibVersion.is_usable() ? LEASEHOLD_LOAD(PQlibVersion)() : 0;
+}

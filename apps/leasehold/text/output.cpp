@@ -10,6 +10,7 @@
 
 #include <cerrno>
 #include <cstdio>
+#include <cstdlib>
 #include <cstring>
 #include <utility>
 
@@ -21,6 +22,8 @@ namespace {
 int output_error = 0;
 
 std::vector<std::string>* held_messages = nullptr;
+
+int (*sudden_failure_report)(std::string_view) = nullptr;
 
 void flush_output() {
   if (std::fflush(stdout) != 0 && output_error == 0)
@@ -77,6 +80,18 @@ void hold_messages(std::vector<std::string>* to) {
 void fail(int code, std::string_view text) {
   complain(text);
   throw command_failed{code};
+}
+
+void fail_at_once(int code, std::string_view text) {
+  if (sudden_failure_report != nullptr)
+    code = sudden_failure_report(text);
+  else
+    complain(text);
+  std::_Exit(code);
+}
+
+void report_sudden_failures(int (*report)(std::string_view)) {
+  sudden_failure_report = report;
 }
 
 void confirm(const globals& flags, std::string_view what) {

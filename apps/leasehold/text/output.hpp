@@ -35,6 +35,13 @@ void hold_messages(std::vector<std::string>* to);
 /// For the main thread, while no lease is held.
 [[noreturn]] void fail(int code, std::string_view text);
 
+/// Complains and ends the process, from any thread and without unwinding.
+[[noreturn]] void fail_at_once(int code, std::string_view text);
+
+/// Lets `report` replace the complaint and the exit code of `fail_at_once`.
+/// @pre There is one thread.
+void report_sudden_failures(int (*report)(std::string_view text));
+
 /// Asks before an irreversible action, unless `--yes` was given. Fails unless
 /// the answer is yes.
 void confirm(const globals& flags, std::string_view what);

@@ -142,6 +142,9 @@ source_parts configure_postgres(const std::string& text,
 
 std::string libpq_version() {
   auto number = PQlibVersion();
+  // From a program that loads libpq on demand.
+  if (number == 0)
+    return "unavailable";
   return std::to_string(number / 10000) + '.' + std::to_string(number % 10000);
 }
 
