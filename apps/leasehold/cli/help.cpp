@@ -31,7 +31,7 @@ constexpr std::pair<const char*, std::string_view> placeholders[] = {
   {"CODE", "conflict-exit-code held-exit retired-exit"},
   {"COMMAND", "on-lost stop-command"},
   {"DURATION", "at-most-every for grace interval margin older renew since "
-               "timeout ttl wait warn within"},
+               "time-limit timeout ttl wait warn within"},
   {"FILE", "config report state-in state-out"},
   {"FORMAT", "log-format output"},
   {"HOLDER", "from to"},

@@ -115,7 +115,7 @@ std::string explain_positional(const reading& at,
 /// Whether it is a flock option that `lock` does not support.
 bool is_flock_option(const std::string& option) {
   constexpr std::string_view names[]
-    = {"--exclusive", "--unlock", "--shared", "--close", "--no-fork"};
+    = {"--unlock", "--shared", "--close", "--no-fork"};
   return std::ranges::count(names, option) > 0
          || option.find_first_not_of("xeuoFn", 1) == std::string::npos;
 }

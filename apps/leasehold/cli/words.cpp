@@ -100,6 +100,14 @@ void name_file(CLI::App& app, std::vector<std::string>& words) {
                  "--config");
 }
 
+std::string with_seconds(const std::string& text) {
+  if (text.find_first_not_of("0123456789.") != text.npos
+      || text.find_first_not_of('.') == text.npos)
+    return text;
+  return (text.starts_with('.') ? "0" : "") + text
+         + (text.ends_with('.') ? "0s" : "s");
+}
+
 std::string explain_empty_value(CLI::App& app,
                                 const std::vector<std::string>& words) {
   auto at = read_words(app, words);

@@ -50,6 +50,10 @@ bool takes_command(const CLI::App& command);
 /// leasehold.yaml".
 void name_file(CLI::App& app, std::vector<std::string>& words);
 
+/// Makes a duration of a number without a unit, which flock and monitoring
+/// plugins take for seconds. Other text stays.
+std::string with_seconds(const std::string& text);
+
 /// The error for an option with an empty value, typically from an unset shell
 /// variable; empty if there is none.
 std::string explain_empty_value(CLI::App& app,

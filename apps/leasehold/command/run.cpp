@@ -3,6 +3,7 @@
 #include "leasehold/config/load_part.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/globals.hpp"
+#include "leasehold/process/start_failure.hpp"
 #include "leasehold/run/run_program.hpp"
 #include "leasehold/run/wait_display.hpp"
 #include "leasehold/store/choice.hpp"
@@ -97,13 +98,6 @@ int signal_of(std::string_view word) {
   return 0;
 }
 
-/// `lock` takes a number without a unit for seconds, as flock does.
-std::string with_unit(const run_words& words) {
-  auto is_number
-    = words.wait.find_first_not_of("0123456789.") == std::string::npos;
-  return words.wait + (words.verb == "lock" && is_number ? "s" : "");
-}
-
 /// The error for an option that took the work ID for its duration; empty if
 /// none did.
 std::string explain_taken_work(const run_words& words) {
@@ -115,7 +109,7 @@ std::string explain_taken_work(const run_words& words) {
        {"--renew", words.renew},
        {"--margin", words.margin}};
   for (auto& [flag, value] : all)
-    if (!value.empty() && !internal::is_digit(value[0]))
+    if (!value.empty() && !internal::is_digit(with_seconds(value)[0]))
       return fmt::format("{} took {} as its duration; write: leasehold {} {} "
                          "{} 1m -- COMMAND...",
                          flag, printable(value), words.verb, shell_word(value),
@@ -134,7 +128,7 @@ std::string explain_flock_option(const globals& flags) {
                        timeout, timeout, timeout);
   if (is_file_given(flags) && access(flags.config.c_str(), F_OK) != 0)
     return fmt::format("-c {}: no such configuration file; put the command "
-                       "after --: leasehold lock NAME -- sh -c {}",
+                       "after --: leasehold lock NAME -- \"$SHELL\" -c {}",
                        printable(flags.config), shell_word(flags.config));
   if (giver_of_store(flags) == "--store"
       && flags.store.find(':') == std::string::npos)
@@ -200,6 +194,10 @@ run_settings check(const globals& flags, const run_words& words) {
   check_words(flags, words);
   auto result = words.settings;
   result.argv = argv_of(flags, words.shell);
+  // flock runs it too.
+  if (result.is_lock && process::is_bare_script(result.argv.front()))
+    result.argv.insert(result.argv.begin(),
+                       {"/bin/sh", "-c", R"(exec "$0" "$@")"});
   if (result.holder.empty())
     result.holder = default_holder();
   duration_reader reader;
@@ -220,13 +218,14 @@ run_settings check(const globals& flags, const run_words& words) {
     result.wait.reset();
     result.waits_for_resume = words.wait_option->count() > 0;
   }
-  if (words.no_wait)
-    result.wait = 0ms;
   if (words.wait_option->count() > 0) {
     result.wait.reset();
     if (!words.wait.empty())
-      result.wait = reader.read("--wait", with_unit(words), 0ms);
+      result.wait = reader.read(
+        "--wait", result.is_lock ? with_seconds(words.wait) : words.wait, 0ms);
   }
+  if (words.no_wait)
+    result.wait = 0ms;
   if (!reader.good())
     throw command_failed{exit_code::usage};
   result.stop_signal = signal_of(words.stop_signal);
@@ -472,8 +471,9 @@ and last exit are preserved, and no new record is left behind.)");
   words.settings.is_lock = true;
   words.wait_option = cmd.add_option("-w,--wait", words.wait,
                                      "Wait at most this long (10, 500ms, 2m)");
-  cmd.add_flag("-n,--nonblock", words.no_wait, "Do not wait")
-    ->excludes(words.wait_option);
+  cmd.add_flag("-n,--nonblock,--nonblocking,--nb", words.no_wait,
+               "Do not wait, even with -w");
+  cmd.add_flag("-x,-e,--exclusive", "Ignored: every lock is exclusive");
   add_held_exit(cmd, words, "-E,--conflict-exit-code");
 }
 

@@ -6,7 +6,6 @@
 #include "leasehold/process/guard/guard_loop.hpp"
 
 #include <fcntl.h>
-#include <linux/close_range.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -63,9 +62,9 @@ void reset_signals(const std::vector<int>& ignored) {
 }
 
 void close_on_exec_above_stdio() {
-  if (::close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC) == 0)
+  if (close_on_exec_from(STDERR_FILENO + 1))
     return;
-  // Kernels before 5.11.
+  // Without /proc, or without a free descriptor to read it.
   rlimit limit{};
   ::getrlimit(RLIMIT_NOFILE, &limit);
   for (auto fd = STDERR_FILENO + 1; static_cast<rlim_t>(fd) < limit.rlim_cur;
@@ -266,7 +265,7 @@ find_program(const std::string& name,
 }
 
 void allow_many_descriptors() noexcept {
-  // More would make kernels before 5.11 slow at each start.
+  // More would slow down each start that has to try them all.
   constexpr rlim_t enough = 65536;
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0

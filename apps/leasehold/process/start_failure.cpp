@@ -6,6 +6,7 @@
 #include "leasehold/process/shortage.hpp"
 
 #include <fmt/format.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -30,6 +31,10 @@ std::string beginning_of(const std::string& path) {
 std::string explain_execution(int code, const std::string& path) {
   auto text = beginning_of(path);
   auto is_script = text.starts_with("#!");
+  if (struct statvfs disk{}; code == EACCES
+                             && ::statvfs(path.c_str(), &disk) == 0
+                             && (disk.f_flag & ST_NOEXEC) != 0)
+    return "its file system is mounted with noexec; move it to another";
   if (code == EACCES && ::access(path.c_str(), X_OK) != 0)
     return fmt::format("{}; chmod +x makes it executable", std::strerror(code));
   if (code == ENOEXEC && !is_script && !text.starts_with("\177ELF"))
@@ -87,6 +92,16 @@ std::string explain_execution(int code, const launch_plan& plan) {
 }
 
 } // namespace
+
+bool is_bare_script(const std::string& name) {
+  for (auto& path : find_program(name, merge_environment({}, {})))
+    if (S_ISREG(status_of(path).st_mode) && ::access(path.c_str(), X_OK) == 0) {
+      auto text = beginning_of(path);
+      return !text.empty() && !text.starts_with("#!")
+             && text.find('\0') == text.npos;
+    }
+  return false;
+}
 
 std::string explain_start_failure(const launch_message& failure,
                                   const launch_plan& plan) {

@@ -62,8 +62,10 @@ failure classify(int code, std::string_view message, bool in_commit,
       return result;
     case SQLITE_READONLY:
       result.code = ec::store_failed;
-      result.detail += "; leasehold must be able to write the file and its "
-                       "directory";
+      result.detail
+        += code == SQLITE_READONLY_DBMOVED
+             ? "; the file was moved or deleted while in use"
+             : "; leasehold must be able to write the file and its directory";
       return result;
     case SQLITE_CANTOPEN:
       result.code = ec::store_failed;
@@ -152,12 +154,16 @@ void check_file(const sqlite_options& options, bool create) {
         path + " is not a file"
           + (S_ISDIR(info.st_mode) ? " but a directory" : "")};
     // A reader would create -wal and -shm files that the owner cannot write.
-    if (::access(path.c_str(), W_OK) != 0
-        && ::access((path + "-shm").c_str(), F_OK) != 0)
+    auto error = ::access(path.c_str(), W_OK) == 0 ? 0 : errno;
+    if (error == 0 || ::access((path + "-shm").c_str(), F_OK) == 0)
+      return;
+    if (error == EACCES && info.st_uid != ::geteuid())
       throw sqlite_refusal{ec::none, "no permission to write " + path
                                        + "; run this as its owner, user "
                                        + std::to_string(info.st_uid)};
-    return;
+    throw sqlite_refusal{
+      ec::none, "cannot write " + path + ": " + std::strerror(error)
+                  + "; make it writable, or name another file in the URL"};
   }
   if (auto error = errno; error != ENOENT)
     throw sqlite_refusal{cause_of(error),

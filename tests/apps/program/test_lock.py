@@ -23,6 +23,9 @@ class Lock(RunTest):
         got = self.world.run("lock", "-w", "0.3", "-E", "1", "w", "--", "true")
         self.assertEqual(got.code, 1)
         self.assertGreaterEqual(got.took, 0.3)
+        for flags in "-w .05", "-w 0.", "--nb -e", "-xn -w 600":
+            got = self.world.run("lock", *flags.split(), "w", "--", "true")
+            self.assertEqual(got.code, 75, got.err)
         # It is the lease of that name.
         self.assertEqual(self.world.run("run", "w", "--", "true").code, 75)
         second = self.start("w", "--", "echo", "mine now", verb="lock")
@@ -33,6 +36,11 @@ class Lock(RunTest):
         got = self.world.run("lock", "w")
         self.assertEqual(got.code, 64)
         self.assertIn("leasehold lock w -- COMMAND", got.err)
+
+    def test_runs_a_script_that_names_no_interpreter(self):
+        job = self.world.write("job", 'echo "$1"; exit 7\n', 0o755)
+        got = self.world.run("lock", "w", "--", job, "a  $b")
+        self.assertEqual((got.code, got.out), (7, "a  $b\n"), got.err)
 
     def test_leaves_nothing_behind_but_a_state(self):
         self.assertEqual(self.world.run("lock", "w", "--", "true").code, 0)

@@ -130,10 +130,10 @@ class CommandLine(worlds.ProgramTest):
             self.assertEqual(got.err.count("\n"), 1)
 
     def test_options_of_flock_that_lock_does_not_have(self):
-        for args, why in ((("-x", "w", "--", "true"), "always exclusive"),
+        for args, why in ((("-F", "w", "--", "true"), "always exclusive"),
                           (("--unlock", "w"), "always exclusive"),
                           (("w", "-c", "echo it's"),
-                           "-- sh -c 'echo it'\\''s'"),
+                           "-- \"$SHELL\" -c 'echo it'\\''s'"),
                           (("-s", "w", "--", "true"), "no shared locks"),
                           (("--timeout", "5", "w", "--", "true"),
                            "to wait for the lock write -w 5")):
@@ -433,6 +433,23 @@ class Programs(worlds.ProgramTest):
         self.refused("#! /no/such -x\n", 'interpreter "/no/such",')
         self.refused("exit 0\n", "no #! line", code=126)
         self.refused("#!/bin/sh\n", "chmod +x", mode=0o644, code=126)
+
+    def test_a_mount_option_is_not_taken_for_a_permission(self):
+        if subprocess.run(["unshare", "--mount", "true"]).returncode:
+            self.skipTest("needs a mount namespace")
+        job = self.world.script("true")
+        self.assertEqual(self.world.run("schema", "apply").code, 0)
+        for option, args, why in (
+            ("noexec", ["run", "w", "--", job], "mounted with noexec"),
+            ("noexec", ["config", "check", self.world.config(command=[job])],
+             "mounted with noexec"),
+            ("ro", ["list", "-s", "sqlite:" + self.world.write("ro.db", "")],
+             "Read-only file system"),
+        ):
+            got = self.world.run(*args, prefix=[
+                "unshare", "--mount", "sh", "-c",
+                'mount -o "bind,$0" "$OUT" "$OUT" && exec "$@"', option])
+            self.assertIn(why, got.err)
 
     def test_that_are_no_programs(self):
         self.world.write("make-report", "#!/bin/sh\n", 0o755)

@@ -3,6 +3,7 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <linux/close_range.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -193,6 +194,19 @@ void close_from(int first) noexcept {
     if (fd >= first && fd != own)
       ::close(fd);
   });
+}
+
+bool close_on_exec_from(int first) noexcept {
+  if (::syscall(SYS_close_range, first, ~0U, CLOSE_RANGE_CLOEXEC) == 0)
+    return true;
+  // Kernels before 5.11, and containers that forbid it.
+  auto is_listed = false;
+  for_each_number("/proc/self/fd", [first, &is_listed](int fd, int) {
+    is_listed = true;
+    if (fd >= first)
+      ::fcntl(fd, F_SETFD, FD_CLOEXEC);
+  });
+  return is_listed;
 }
 
 } // namespace leasehold::process

@@ -73,4 +73,7 @@ void read_name(pid_t pid, char (&into)[16]) noexcept;
 /// Closes all descriptors from `first` on.
 void close_from(int first) noexcept;
 
+/// The same, but at the next exec. False if they cannot be listed.
+bool close_on_exec_from(int first) noexcept;
+
 } // namespace leasehold::process

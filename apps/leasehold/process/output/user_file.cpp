@@ -100,7 +100,9 @@ descriptor open_to_append(const std::string& path,
     return result;
   std::error_code ignored;
   result = open_for(*user, std::filesystem::absolute(path, ignored).string());
-  if (!result)
+  // A shortage is not a matter of rights.
+  if (!result && errno != ENOSPC && errno != EDQUOT && errno != EROFS
+      && errno != EMFILE && errno != ENFILE)
     errno = EACCES;
   return result;
 }

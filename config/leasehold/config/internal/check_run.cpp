@@ -4,11 +4,14 @@
 #include "leasehold/identifier.hpp"
 
 #include <pwd.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <cstddef>
 #include <filesystem>
 #include <set>
+#include <system_error>
 
 namespace leasehold::config::internal {
 
@@ -51,10 +54,17 @@ std::string program_problem(const std::string& program,
     return printable(program) + " is not in the PATH";
   }
   auto path = (std::filesystem::path{directory} / program).string();
-  if (access(path.c_str(), F_OK) != 0)
-    return printable(path) + " does not exist";
+  if (access(path.c_str(), F_OK) != 0) {
+    auto why = errno == ENOENT ? " does not exist"
+                               : ": " + std::generic_category().message(errno);
+    return printable(path) + why;
+  }
   if (is_directory(path))
     return printable(path) + " is a directory";
+  if (struct statvfs disk{};
+      statvfs(path.c_str(), &disk) == 0 && (disk.f_flag & ST_NOEXEC) != 0)
+    return printable(path)
+           + " is on a file system mounted with noexec; move it to another";
   if (access(path.c_str(), X_OK) != 0)
     return printable(path) + " is not executable; chmod +x fixes that";
   return {};
