@@ -11,6 +11,7 @@
 #include "leasehold/store/config_file.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/store/query.hpp"
+#include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/table.hpp"
 
@@ -26,7 +27,7 @@ namespace leasehold::app {
 namespace {
 
 int show(const globals& flags) {
-  auto loaded = require_valid(flags, read_config(flags));
+  auto loaded = require_valid(flags, read_any_config(flags));
   auto& settings = loaded.value;
   use_given_store(flags, settings);
   auto source = open_store(settings);
@@ -44,7 +45,8 @@ int show(const globals& flags) {
               fmt::format("{}:{}", flags.config, loaded.lines["store.url"])};
     return {};
   };
-  print(effective_yaml(loaded, flags.config, override));
+  // Such characters are in quotes, where YAML reads their escapes.
+  print(visible(effective_yaml(loaded, flags.config, override)));
   return exit_code::ok;
 }
 
@@ -94,7 +96,7 @@ void check_config_flags(const globals& flags, std::string_view command,
 }
 
 int check(const globals& flags, bool connect) {
-  auto loaded = require_valid(flags, read_config(flags));
+  auto loaded = require_valid(flags, read_any_config(flags));
   auto* settings = &loaded.value;
   use_given_store(flags, *settings);
   auto source = open_store(*settings);
@@ -117,6 +119,8 @@ int check(const globals& flags, bool connect) {
     text += " plus those listed by " + counted(commands, "command");
   if (!settings->elections.empty())
     text += ", " + counted(settings->elections.size(), "election");
+  else if (settings->pools.empty() && settings->network.listen.empty())
+    text += " (not enough for leasehold pool)";
   print(fmt::format("{}, store {} ({}){}\n", text, source.display(),
                     origin_of_store(flags, loaded),
                     connect ? ", which is reachable" : ""));

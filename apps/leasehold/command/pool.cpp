@@ -165,7 +165,7 @@ config::load_result node_settings(const globals& flags,
   auto& x = got.value;
   if (!flags.config.empty()) {
     // The whole file is read, so that a misplaced restriction is an error.
-    got = read_config(flags);
+    got = read_any_config(flags);
     x.pools.clear();
     x.elections.clear();
   } else {
@@ -180,10 +180,6 @@ config::load_result node_settings(const globals& flags,
     x.network.listen = listen;
   if (!http.empty())
     x.http.listen = http_address(http);
-  // A node has something to do without pools.
-  std::erase_if(got.problems, [](auto& problem) {
-    return problem.text.starts_with(config::nothing_to_do);
-  });
   if (got.ok() && x.network.listen.empty() && x.http.listen.empty())
     got.problems.push_back(
       {config::severity::error, 0, 0,

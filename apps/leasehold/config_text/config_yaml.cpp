@@ -50,7 +50,8 @@ public:
     auto parts = internal::split(path, '.');
     open(parts);
     text_ += fmt::format("{}{}: {}", indent(), parts.back(), value);
-    text_ += origin.empty() ? "\n" : fmt::format("  # {}\n", origin);
+    text_
+      += origin.empty() ? "\n" : fmt::format("  # {}\n", on_one_line(origin));
   }
 
   /// Writes an option that is commented out. Its groups are not repeated, so

@@ -115,6 +115,8 @@ private:
       pause = pause_after_failure;
     } else {
       has_work_ = !got.units.empty();
+      if (has_work_)
+        warn_of_header(got.units.front());
       options_.on_list(std::move(got.units));
     }
     if (again_) {
@@ -150,6 +152,13 @@ private:
     return has_work_ && !stays;
   }
 
+  void warn_of_header(const std::string& first) {
+    auto text = config::header_warning(first);
+    if (!text.empty() && !std::exchange(has_warned_, true))
+      options_.log->write(log_level::warning, "work_list_header",
+                          {{"pool", options_.pool}, {"detail", text}});
+  }
+
   void log_empty_output(const std::string& consequence) {
     options_.log->write(
       log_level::warning, "work_list_empty",
@@ -163,6 +172,7 @@ private:
   /// The start of the current series of empty outputs.
   std::optional<caf::actor_clock::time_point> blank_since_;
   process::child_id child_{};
+  bool has_warned_ = false;
   bool running_ = false;
   bool leaving_ = false;
   /// Another list was requested while the command ran.

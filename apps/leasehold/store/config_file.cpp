@@ -16,6 +16,14 @@ config::load_result read_config(const globals& flags) {
   return result;
 }
 
+config::load_result read_any_config(const globals& flags) {
+  auto result = read_config(flags);
+  std::erase_if(result.problems, [](auto& x) {
+    return x.text.starts_with(config::nothing_to_do);
+  });
+  return result;
+}
+
 config::load_result require_valid(const globals& flags,
                                   config::load_result loaded) {
   for (auto& problem : loaded.problems)

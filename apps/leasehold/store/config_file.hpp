@@ -11,6 +11,9 @@ namespace leasehold::app {
 /// Reads and checks a configuration file, with this process's environment.
 config::load_result read_config(const globals& flags);
 
+/// The same, for uses that need no pools or elections.
+config::load_result read_any_config(const globals& flags);
+
 /// Prints the problems of the file, and fails if it cannot be used.
 config::load_result require_valid(const globals& flags,
                                   config::load_result loaded);

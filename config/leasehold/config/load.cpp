@@ -6,6 +6,7 @@
 #include "leasehold/config/internal/reader.hpp"
 #include "leasehold/config/load_part.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <algorithm>
 #include <exception>
@@ -106,6 +107,18 @@ load_result load_text(std::string_view text, const std::string& folder,
 
 std::size_t max_unit_list_bytes() {
   return internal::max_work_file_bytes;
+}
+
+std::string header_warning(std::string_view first) {
+  auto text = leasehold::internal::to_upper(first);
+  auto last_word = std::string_view{text}.substr(text.find_last_of("_ ") + 1);
+  if (!text.starts_with("SEP=") && last_word != "ID" && last_word != "NAME"
+      && !internal::is_one_of(
+        text, {"TENANT", "CUSTOMER", "SHARD", "UNIT", "UUID", "?COLUMN?"}))
+    return {};
+  return printable(first)
+         + " looks like a header, but is run as work; remove it, or move it "
+           "down if it is work";
 }
 
 unit_list read_units(const std::string& path) {

@@ -26,6 +26,10 @@ load_result load_store(const std::string& path, const environment& env,
 /// As `read_units`, for a list that is in no file.
 unit_list parse_units(const std::string& text);
 
+/// A warning if the first work ID of a list looks like the header of a table;
+/// otherwise empty.
+std::string header_warning(std::string_view first);
+
 /// The longest list that `read_units` accepts.
 std::size_t max_unit_list_bytes();
 

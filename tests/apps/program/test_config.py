@@ -36,6 +36,30 @@ pools:
         self.assertNotIn("s3cret", got.out)
         self.assertIn("MODE: x", got.out)
 
+    def test_a_store_alone_is_enough_except_for_a_pool(self):
+        path = self.world.write(
+            "f.yaml", f"version: 1\nstore:\n  url: {self.world.url}\n")
+        for args, code in (("config check", 0), ("config show", 0),
+                           ("pool", 78)):
+            got = self.world.run(*args.split(), "-c", path, store=False)
+            self.assertEqual(got.code, code, got.err)
+
+    def test_control_characters_are_escaped(self):
+        path = self.world.config(command=["echo", "\x9b\u202e"], name="\33")
+        got = self.world.run("config", "show", "-c", path)
+        self.assertRegex(got.out, r"\A[ -~\n]+\Z")
+
+    def test_a_header_in_a_list_of_work_gets_a_warning(self):
+        for header in "sep=,", "Tenant_ID":
+            units = self.world.write("units", header + "\neu\n")
+            got = self.world.run("config", "check", self.world.config(
+                command=["true"], pool={"work": {"file": units}}))
+            self.assertEqual(got.code, 0)
+            self.assertIn("looks like a header", got.err)
+        self.world.pool(self.world.config(
+            command=["true"], pool={"work": {"command": ["cat", units]}}
+        )).await_event("work_list_header")
+
     def test_what_it_prints_is_a_file_that_means_the_same(self):
         path = self.world.config(
             command=["true"], work=("a", "b"),

@@ -116,6 +116,10 @@ file check(check_context context) {
     auto x = check_section(options, "pool", result.store, check_work);
     if (options.has("name") && !names.insert(x.name).second)
       options.error("name", "two pools are named ", printable(x.name));
+    if (x.name.size() > max_identifier_bytes)
+      options.warning("name", "the name ", printable(x.name),
+                      " is longer than 512 bytes, and is cut in metrics and "
+                      "histories; shorten it");
     result.pools.push_back(std::move(x));
   }
   for (auto& each : doc.elections)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/config/internal/check.hpp"
 #include "leasehold/config/internal/plain_text.hpp"
+#include "leasehold/config/load_part.hpp"
 #include "leasehold/identifier.hpp"
 
 #include <algorithm>
@@ -82,6 +83,8 @@ void add_range(const scope& options, pool& x) {
 
 void warn_about_format(const scope& options, const pool& x,
                        const std::vector<unit_line>& units) {
+  if (auto text = header_warning(units[0].work_id); !text.empty())
+    options.warning("work.file", line_prefix(x, units[0].number), text);
   // Another program that shares the store may not trim this work ID.
   auto padded = std::ranges::find_if(
     units, [](auto& unit) { return !unit.untrimmed.empty(); });
