@@ -235,6 +235,26 @@ BOOST_AUTO_TEST_CASE(a_lease_counts_only_for_the_pool_that_acquired_it) {
   BOOST_TEST(unit().number == 0);
 }
 
+BOOST_AUTO_TEST_CASE(a_removed_pool_leaves_no_series) {
+  watch.add_pool(pool_named("q"));
+  watch.remove_pool("p");
+  grant(first);
+  auto text = watch.render_metrics();
+  BOOST_TEST(text.find("pool=\"p\"") == text.npos);
+  BOOST_TEST(text.find("\"granted\",pool=\"q\"") != text.npos);
+}
+
+BOOST_AUTO_TEST_CASE(names_in_metrics_are_escaped_and_bounded) {
+  watch.add_pool(pool_named("\x1b"));
+  watch.add_election(pool_named("\r"));
+  watch.add_pool(pool_named(std::string(600, 'x')));
+  auto text = watch.render_metrics();
+  BOOST_TEST(text.find_first_of("\x1b\r") == text.npos);
+  BOOST_TEST(text.find(std::string(100, 'x')) == text.npos);
+  BOOST_TEST(text.find("TYPE leasehold_losses")
+             == text.rfind("TYPE leasehold_losses"));
+}
+
 BOOST_AUTO_TEST_CASE(readers_get_each_event_in_their_order) {
   std::string seen;
   auto reader = [&seen](const char* name) {

@@ -2,6 +2,7 @@
 #include "leasehold/metrics/metrics.hpp"
 
 #include "leasehold/caf.hpp"
+#include "leasehold/identifier.hpp"
 #include "leasehold/metrics/process_stats.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/text/escape.hpp"
@@ -193,7 +194,7 @@ void add_fleet(families& to, const fleet::overview& all) {
     for (std::size_t i = 0; i < found.size(); ++i)
       add(units, static_cast<double>(found.at(i)),
           {{"condition", to_string(static_cast<fleet::unit_condition>(i))},
-           {"pool", on_one_line(pool)}});
+           {"pool", std::string{pool}}});
   add_single(
     to, "leasehold_fleet_complete",
     "0 if the store has more records than leasehold_fleet_units counts.",
@@ -272,9 +273,29 @@ void add_process(families& to, const process_status& now) {
              static_cast<double>(now.started_us) / 1e6);
 }
 
+/// Escapes the name of a pool or election. A long one is cut, and kept apart
+/// from others by a hash.
+std::string name_label(const std::string& name) {
+  if (name.size() <= max_identifier_bytes)
+    return on_one_line(name);
+  return on_one_line(name.substr(0, 64)) + "..."
+         + std::to_string(std::hash<std::string>{}(name));
+}
+
+void merge_families(std::vector<pm::MetricFamily>& to,
+                    std::vector<pm::MetricFamily> more) {
+  for (auto& x : more) {
+    auto known = std::ranges::find(to, x.name, &pm::MetricFamily::name);
+    if (known == to.end())
+      to.push_back(std::move(x));
+    else
+      std::ranges::move(x.metric, std::back_inserter(known->metric));
+  }
+}
+
 // -- counters -----------------------------------------------------------------
 
-/// All families that pools add their series to.
+/// Each pool has its own, so that its series go with it.
 struct all_families {
   pm::Registry registry;
 
@@ -361,27 +382,29 @@ private:
 
 class pool_metrics_impl final : public pool_metrics {
 public:
-  pool_metrics_impl(all_families& in, const request_times& times,
+  pool_metrics_impl(const std::shared_ptr<all_families>& in,
+                    const request_times& times,
                     const std::atomic<steady_clock::rep>& stop_began,
                     const std::string& pool, duration ttl,
                     std::string holder_id)
-    : times_(times), stop_began_(stop_began), holder_id_(std::move(holder_id)),
-      acquisitions_(in.acquisitions, pool, "outcome",
+    : families_(in), times_(times), stop_began_(stop_began),
+      holder_id_(std::move(holder_id)),
+      acquisitions_(in->acquisitions, pool, "outcome",
                     {"granted", "held", "not_due", "error"}),
-      renewals_(in.renewals, pool, "outcome",
+      renewals_(in->renewals, pool, "outcome",
                 {"ok", "fenced", "expired", "error"}),
-      margin_(in.margin.Add({{"pool", pool}}, margin_buckets(ttl))),
-      checkpoints_(in.checkpoints, pool, "outcome",
+      margin_(in->margin.Add({{"pool", pool}}, margin_buckets(ttl))),
+      checkpoints_(in->checkpoints, pool, "outcome",
                    {"ok", "fenced", "expired", "error"}),
-      checkpoint_size_(in.checkpoint_size.Add({{"pool", pool}}, size_buckets)),
-      releases_(in.releases, pool, "exit",
+      checkpoint_size_(in->checkpoint_size.Add({{"pool", pool}}, size_buckets)),
+      releases_(in->releases, pool, "exit",
                 {"finished", "abandoned", "retired"}),
-      losses_(in.losses, pool, "reason", {"fenced", "expired", "window"}),
-      takeovers_(in.takeovers, pool, "handoff", {"clean", "crash"}),
-      handoff_gaps_(in.handoff_gaps, pool, "handoff", {"clean", "crash"},
+      losses_(in->losses, pool, "reason", {"fenced", "expired", "window"}),
+      takeovers_(in->takeovers, pool, "handoff", {"clean", "crash"}),
+      handoff_gaps_(in->handoff_gaps, pool, "handoff", {"clean", "crash"},
                     gap_buckets),
-      stops_(in.stops, pool, "cause", {"loss", "stop"}, stop_buckets),
-      exits_(in.exits, pool, "ending", {"ok", "error", "signal", "killed"}) {
+      stops_(in->stops, pool, "cause", {"loss", "stop"}, stop_buckets),
+      exits_(in->exits, pool, "ending", {"ok", "error", "signal", "killed"}) {
     // nop
   }
 
@@ -486,6 +509,7 @@ private:
         to_seconds(now.time_since_epoch() - steady_clock::duration{began}));
   }
 
+  std::shared_ptr<all_families> families_;
   const request_times& times_;
   const std::atomic<steady_clock::rep>& stop_began_;
   std::string holder_id_;
@@ -511,6 +535,8 @@ struct metrics::impl {
   all_families all;
   request_times times{all.requests};
   std::atomic<steady_clock::rep> stop_began{0};
+  std::mutex mtx;
+  std::map<std::string, std::shared_ptr<all_families>> pools;
 };
 
 metrics::metrics() : impl_(std::make_unique<impl>()) {
@@ -522,8 +548,17 @@ metrics::~metrics() = default;
 std::shared_ptr<pool_metrics> metrics::add_pool(const std::string& name,
                                                 duration ttl,
                                                 const std::string& holder_id) {
+  std::lock_guard guard{impl_->mtx};
+  auto& own = impl_->pools[name];
+  if (!own)
+    own = std::make_shared<all_families>();
   return std::make_shared<pool_metrics_impl>(
-    impl_->all, impl_->times, impl_->stop_began, name, ttl, holder_id);
+    own, impl_->times, impl_->stop_began, name, ttl, holder_id);
+}
+
+void metrics::remove_pool(const std::string& name) {
+  std::lock_guard guard{impl_->mtx};
+  impl_->pools.erase(name);
 }
 
 void metrics::begin_stop() {
@@ -535,6 +570,11 @@ void metrics::begin_stop() {
 std::string metrics::render(const process_status& now,
                             const fleet::overview* fleet) const {
   auto counted = impl_->all.registry.Collect();
+  {
+    std::lock_guard guard{impl_->mtx};
+    for (auto& [name, own] : impl_->pools)
+      merge_families(counted, own->registry.Collect());
+  }
   families all;
   add_pools(all, now);
   add_shares(all, now);
@@ -548,6 +588,11 @@ std::string metrics::render(const process_status& now,
   add_program(all, now);
   add_process(all, now);
   std::ranges::move(all, std::back_inserter(counted));
+  for (auto& each : counted)
+    for (auto& item : each.metric)
+      for (auto& label : item.label)
+        if (label.name == "pool" || label.name == "election")
+          label.value = name_label(label.value);
   return pm::TextSerializer{}.Serialize(counted);
 }
 

@@ -33,6 +33,9 @@ public:
   std::shared_ptr<pool_metrics> add_pool(const std::string& name, duration ttl,
                                          const std::string& holder_id);
 
+  /// Drops its series, which `add_pool` would continue.
+  void remove_pool(const std::string& name);
+
   /// From now on runs end because the process stops.
   void begin_stop();
 

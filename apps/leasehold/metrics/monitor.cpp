@@ -43,8 +43,8 @@ pool_watch monitor::add_pool(const config::pool& pool) {
   board->set_work(pool.work);
   auto counters = metrics_.add_pool(pool.name, pool.ttl, own_.holder_id);
   auto lines = std::make_shared<event_log>(log_, outages_, pool.name, pool.ttl);
-  remove_pool(pool.name);
   std::lock_guard guard{mtx_};
+  std::erase_if(pools_, [&](auto& each) { return each.name == pool.name; });
   pools_.push_back({pool.name, board});
   return {stream_events_to({held_.reader(pool.name, pool.ttl, pool.margin),
                             reader_of(board), reader_of(counters),
@@ -86,6 +86,7 @@ void monitor::set_work(const std::string& pool,
 }
 
 void monitor::remove_pool(const std::string& pool) {
+  metrics_.remove_pool(pool);
   std::lock_guard guard{mtx_};
   std::erase_if(pools_, [&](auto& each) { return each.name == pool; });
 }
