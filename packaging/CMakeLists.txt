@@ -12,8 +12,11 @@ set(search "$ORIGIN/${libraries}/leasehold")
 if(BUILD_SHARED_LIBS)
   list(APPEND search "$ORIGIN/${libraries}")
 endif()
+list(APPEND search ${CMAKE_INSTALL_RPATH})
 set_target_properties(leasehold PROPERTIES INSTALL_RPATH "${search}")
 target_link_options(leasehold PRIVATE LINKER:--disable-new-dtags)
+# A static program has no search path that could be set.
+set_target_properties(lease-guard PROPERTIES INSTALL_RPATH "")
 
 leasehold_install_if_built(leasehold)
 install(TARGETS leasehold COMPONENT program)

@@ -107,9 +107,10 @@ class Installed(Linking):
 
     def test_the_units_name_the_program_where_it_was_installed(self):
         for name in "leasehold.service", "leasehold@.service":
+            unit = (self.prefix / "lib/systemd/system" / name).read_text()
             self.assertIn(
-                f"ExecStart={self.work}/first/bin/leasehold pool",
-                (self.prefix / "lib/systemd/system" / name).read_text())
+                f"ExecStart={self.work}/first/bin/leasehold pool", unit)
+            self.assertNotIn("=/bin/kill", unit)
         if not cached("CMAKE_PREFIX_PATH"):
             run(self.prefix / "bin/leasehold", "--version")
 
@@ -145,7 +146,12 @@ class Sources(Linking):
 
     def test_an_install_has_just_what_was_built(self):
         folder = self.build("part", ROOT, ["-n"], CMAKE_BUILD_TYPE="None",
-                            LEASEHOLD_WITH_REDIS=False)
+                            LEASEHOLD_WITH_REDIS=False,
+                            CMAKE_INSTALL_RPATH="/opt/theirs")
+        # The program gets it. At the static guard, the install would fail.
+        script = (folder / "packaging/cmake_install.cmake").read_text()
+        self.assertIn(':/opt/theirs"', script)
+        self.assertNotIn('"/opt/theirs"', script)
         run("cmake", "--install", folder, "--prefix", self.prefix)
         self.assertEqual(files_below(self.prefix), [])
         run("ninja", "-j2", "-C", folder, "leasehold_sqlite")

@@ -83,6 +83,10 @@ class Service(worlds.ProgramTest):
         main = self.world.path("usr/bin/leasehold"), "pool"
         daemon = self.find("sleep", "999")
         first = self.find(*main)
+        subprocess.run(
+            ["nsenter", "--mount", "--pid", "--target", str(first),
+             "systemctl", "--user", "reload", "pool"],
+            env={**os.environ, "XDG_RUNTIME_DIR": "/run/user"}, check=True)
         os.kill(first, signal.SIGKILL)
         wait_for(lambda: self.find(*main) != first, 10, "a restart")
         self.assertTrue(self.world.read("stopped"))
