@@ -10,6 +10,7 @@
 #pragma once
 
 #include "leasehold/entities.hpp"
+#include "leasehold/event_sender.hpp"
 #include "leasehold/fleet_actor.hpp"
 #include "leasehold/leader.hpp"
 #include "leasehold/lease_system.hpp"
@@ -17,6 +18,7 @@
 #include "leasehold/open_lease.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/pool_main.hpp"
+#include "leasehold/run_history.hpp"
 #include "leasehold/runner.hpp"
 #include "leasehold/vacuum.hpp"
 #include "leasehold/worker.hpp"

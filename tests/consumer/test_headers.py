@@ -71,6 +71,8 @@ class Headers(BuildTest):
         source = self.work / "mistakes.cpp"
         source.write_text(
             "#include <leasehold/leasehold.hpp>\nusing namespace leasehold;\n"
+            # The guide uses these without naming another header.
+            "using leasehold::runs_of, leasehold::send_events_to;\n"
             "using actor = caf::event_based_actor;\nvoid f() {\n"
             + "".join(f"{x};\n" for x in MISTAKES) + "}\n")
         for compiler in "g++", "clang++":
