@@ -272,6 +272,17 @@ class Mistakes(fleets.FleetTest):
                 (f"{locks} run w --contact x -- true", 78, "layout=locks")):
             self.assertIn(text, self.call(*line.split(" "), code=code).err)
 
+    def test_a_zone_that_would_be_misread(self):
+        data = self.world.read("/usr/share/zoneinfo/Europe/Berlin")
+        path = self.config(pool={"schedule": "TZ=Own @daily"})
+        # As in some slim files, the last transitions follow an older rule.
+        for rule, code in (b"CET-1CEST", 0), (b"WET0WEST", 78):
+            with open(self.world.path("Own"), "wb") as file:
+                file.write(data.replace(b"CET-1CEST", rule))
+            got = self.world.run("config", "check", "-c", path,
+                                 env={"TZDIR": self.world.path("")})
+            self.assertEqual(got.code, code, got.err)
+
     def test_in_the_file(self):
         for pool, text in (
                 ({"share": "fair"}, "even"),
