@@ -32,7 +32,7 @@ if(CAF_CONFIG AND CAF_VERSION VERSION_GREATER_EQUAL 0.18
   set(_caf_usable FALSE)
   find_package_handle_standard_args(CAF REQUIRED_VARS _caf_usable
     REASON_FAILURE_MESSAGE
-    "${CAF_CONFIG} is ${CAF_VERSION}, but 0.17.6, or 1.1 or later, is needed")
+    "${CAF_CONFIG} is ${CAF_VERSION}, but 0.17.6 or 1.1 is needed")
   return()
 endif()
 

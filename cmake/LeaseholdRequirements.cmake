@@ -62,6 +62,20 @@ if(missing)
     "  apt install ${missing}${advice}\n")
 endif()
 
+# CAF's development branch has the version of its last release, so it is known
+# by a call that it has removed.
+get_target_property(caf_folders CAF::core INTERFACE_INCLUDE_DIRECTORIES)
+foreach(folder IN LISTS caf_folders)
+  string(REGEX REPLACE "^[$]<BUILD_INTERFACE:|>$" "" folder "${folder}")
+  if(EXISTS "${folder}/caf/scheduled_actor.hpp")
+    file(STRINGS "${folder}/caf/scheduled_actor.hpp" calls REGEX set_down_handler)
+    if(NOT calls)
+      message(FATAL_ERROR "The CAF in ${folder} is too new for leasehold; "
+        "use the release 0.17.6 or 1.1, not the development branch")
+    endif()
+  endif()
+endforeach()
+
 # The others are optional. Imported targets are visible only below the folder
 # that found them, so that has to be this one.
 set(optional)

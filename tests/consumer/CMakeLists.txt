@@ -19,6 +19,16 @@ leasehold_add_consumer(commit test_commit consumer)
 leasehold_add_consumer(examples test_examples "consumer;realtime")
 leasehold_add_consumer(packages test_packages "consumer;realtime")
 
+set(new_caf "${CMAKE_CURRENT_BINARY_DIR}/new_caf")
+file(WRITE "${new_caf}/caf/config.hpp" "#define CAF_VERSION 10100\n")
+file(WRITE "${new_caf}/caf/scheduled_actor.hpp" "")
+add_test(NAME consumer.new_caf
+  COMMAND "${CMAKE_COMMAND}" -S "${PROJECT_SOURCE_DIR}" -B "${new_caf}/build"
+          -G "${CMAKE_GENERATOR}" -DCAF_USE_CONFIG_PACKAGE=OFF
+          "-DCAF_INCLUDE_DIR=${new_caf}")
+set_tests_properties(consumer.new_caf PROPERTIES
+  PASS_REGULAR_EXPRESSION "development[ \n]+branch" LABELS consumer)
+
 # Only so that clang-tidy knows their flags.
 add_library(consumer_project OBJECT EXCLUDE_FROM_ALL
   project/main.cpp project/try_store.cpp)
