@@ -65,6 +65,7 @@ leasehold_add_component(actors
     leasehold/work_result.hpp
     leasehold/worker.hpp
   PRIVATE_HEADERS
+    leasehold/backend/failed_with.hpp
     leasehold/backend/flow_limit.hpp
     leasehold/backend/router.hpp
     leasehold/backend/store_requests.hpp

@@ -40,6 +40,14 @@ caf::error configure(const caf::actor_system& sys, lease_plan& plan);
 caf::expected<lease_plan> default_plan(const caf::actor_system& sys,
                                        lease_options options);
 
+inline spawned<lease_actor> open_planned(caf::actor_system& sys,
+                                         const lease_plan& plan) {
+  auto limits = backend::options_for(plan.options.store_timeout,
+                                     plan.options.max_state_bytes);
+  return spawn_prepared(sys, prepare_store(plan.url, limits, plan.schema),
+                        plan.options);
+}
+
 } // namespace internal
 
 /// Checks the store and spawns a BACKEND on it, or a ROUTER for a server.
@@ -72,10 +80,7 @@ open_lease(caf::actor_system& sys, std::string_view url,
   internal::lease_plan plan{std::string{url}, options, schema};
   if (auto why = internal::configure(sys, plan))
     return why;
-  auto limits = backend::options_for(plan.options.store_timeout,
-                                     plan.options.max_state_bytes);
-  return internal::spawn_prepared(
-    sys, prepare_store(plan.url, limits, plan.schema), plan.options);
+  return internal::open_planned(sys, plan);
 }
 
 /// The same with default options.
@@ -94,7 +99,7 @@ inline spawned<lease_actor> open_lease(caf::actor_system& sys,
   auto plan = internal::default_plan(sys, options);
   if (!plan)
     return plan.error();
-  return open_lease(sys, plan->url, plan->options);
+  return internal::open_planned(sys, *plan);
 }
 
 } // namespace leasehold

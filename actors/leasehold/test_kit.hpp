@@ -10,6 +10,7 @@
 //   assert(job.has_ended && job.error == ec::fenced);
 #pragma once
 
+#include "leasehold/backend/failed_with.hpp"
 #include "leasehold/backend/memory.hpp"
 #include "leasehold/compat/virtual_time.hpp"
 #include "leasehold/leasehold.hpp"
@@ -160,7 +161,7 @@ public:
   /// @throws std::invalid_argument if nobody holds it.
   void lose(const std::string& work_id) {
     auto row = record(work_id);
-    if (!row || row->exit != exit_mode::none)
+    if (!row || row->exit != exit_mode::none || row->expires_us < store_time())
       throw std::invalid_argument{
         "cannot lose " + printable(work_id)
         + ": nobody holds it; an entity is leasehold.entity/TYPE:ID"};
@@ -232,10 +233,8 @@ private:
 
     template <class Result>
     static Result refusal() {
-      Result result;
-      result.code = ec::unavailable;
-      result.detail = "the test has taken the store away";
-      return result;
+      return internal::failed_with<Result>(ec::unavailable,
+                                           "the test has taken the store away");
     }
 
     std::vector<backend::outcome>
@@ -285,8 +284,11 @@ private:
   }
 
   /// The store's clock begins at 2030-01-01 00:00 UTC.
-  backend::memory_store data_{
-    [this] { return 1'893'456'000'000'000 + this->elapsed() / duration{1}; }};
+  std::int64_t store_time() {
+    return 1'893'456'000'000'000 + this->elapsed() / duration{1};
+  }
+
+  backend::memory_store data_{[this] { return store_time(); }};
   bool is_away_ = false;
   virtual_window window_{this};
   random_source_ptr random_ = seeded_random(1);

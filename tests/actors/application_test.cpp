@@ -118,6 +118,22 @@ BOOST_AUTO_TEST_CASE(a_loss_in_the_kit_comes_before_the_next_message) {
   BOOST_TEST(code_of(job.error) == ec::fenced);
   BOOST_TEST(kit.elapsed().count() == 0);
   BOOST_CHECK_THROW(kit.lose("other"), std::invalid_argument);
+  BOOST_CHECK_THROW(kit.lose("w"), std::invalid_argument);
+}
+
+BOOST_AUTO_TEST_CASE(the_kit_throws_when_time_stands_still) {
+  struct impatient_kit : test_kit<> {
+    impatient_kit() {
+      most_steps_ = 1000;
+    }
+  } kit;
+
+  auto restless = kit.track(kit.sys.spawn([](caf::event_based_actor* self) {
+    return caf::behavior{[self](int n) { post_anon(caf::actor{self}, n); }};
+  }));
+  post_anon(restless, 1);
+  BOOST_CHECK_EXCEPTION(kit.advance(1s), std::runtime_error,
+                        [](auto& x) { return has(x.what(), "stands still"); });
 }
 
 BOOST_AUTO_TEST_CASE(the_kit_ends_what_a_test_leaves_running) {
@@ -177,6 +193,26 @@ BOOST_AUTO_TEST_CASE(the_log_tells_of_an_outage_without_a_flood) {
   BOOST_TEST(has(lines[10], "15 like this were left out"));
   log->on_entity_failed("e", ec::work_failed, "two\nlines");
   BOOST_TEST(lines.back() == "\"e\" failed: work_failed: two lines");
+}
+
+BOOST_AUTO_TEST_CASE(a_verbose_log_tells_of_each_start_and_end) {
+  for (auto verbose : {false, true}) {
+    std::string text;
+    test_kit kit;
+    pool_options options;
+    options.lease = kit.lease();
+    options.work_ids = {"w"};
+    options.work = worker_from(
+      [](auto* self, const assignment& job) { finish(self, job, retired()); });
+    options.observer = log_events(
+      {.verbose = verbose, .write = [&](bool is_problem, const std::string& x) {
+         text += is_problem ? "" : x;
+       }});
+    post_anon(kit.track(*spawn_pool(kit.sys, options)), run_pool{});
+    kit.advance(5s);
+    BOOST_TEST(has(text, "\"w\" was acquired with token") == verbose);
+    BOOST_TEST(has(text, "\"w\" was released as retired") == verbose);
+  }
 }
 
 // contract 367

@@ -4,6 +4,7 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include <future>
 #include <sstream>
 
 namespace lease_config_test {
@@ -74,6 +75,65 @@ BOOST_AUTO_TEST_CASE(pools_of_workers_with_threads_take_their_timing_from_it) {
     .request(*reach(app.sys, options.lease, "nobody"), caf::infinite)
     .receive([](int) {}, [&](const caf::error& x) { why = detail_of(x); });
   BOOST_TEST(why.find("after 1ms") != std::string::npos, why);
+}
+
+// contract 365
+BOOST_AUTO_TEST_CASE(runners_leaders_and_entities_take_their_timing_from_it) {
+  configured app{{"--leasehold.store=memory:", "--leasehold.grace=1ms",
+                  "--leasehold.entity-idle=1ms"}};
+  auto lease = *open_lease(app.sys);
+  // A worker that is stopped ignores that, and so takes all of its grace.
+  auto ends_soon = [](auto start, bool is_stopped) {
+    auto began = std::make_shared<std::promise<void>>();
+    auto ended = std::make_shared<std::promise<void>>();
+    auto has_begun = began->get_future();
+    auto has_ended = ended->get_future();
+    auto owner
+      = start(worker_from([=](caf::event_based_actor* self, const assignment&) {
+          self->attach_functor([ended] { ended->set_value(); });
+          began->set_value();
+          return exit_aware(
+            self,
+            [=](caf::exit_msg& x) {
+              if (!is_stopped)
+                self->quit(x.reason);
+            },
+            [](int n) { return n; });
+        }));
+    has_begun.wait_for(20s);
+    if (is_stopped)
+      caf::anon_send_exit(owner, caf::exit_reason::user_shutdown);
+    auto status = has_ended.wait_for(20s);
+    caf::anon_send_exit(owner, caf::exit_reason::kill);
+    return status == std::future_status::ready;
+  };
+  auto patient = [&](auto options, const worker_factory& work) {
+    options.lease = lease;
+    options.work = work;
+    options.grace = 1h;
+    return options;
+  };
+  auto runner = [&](const worker_factory& work) {
+    auto x = *spawn_runner(app.sys, patient(runner_options{}, work));
+    post_anon(x, run_work{"r"});
+    return x;
+  };
+  auto leader = [&](const worker_factory& work) {
+    auto x = *spawn_leader(app.sys, patient(leader_options{}, work));
+    post_anon(x, elect{"l"});
+    return x;
+  };
+  auto region = [&](const worker_factory& work) {
+    entity_options options{"n", lease, work, 1};
+    options.idle = 1h;
+    auto x = *spawn_entities(app.sys, options);
+    post_anon(entity(x, "e"), 1);
+    return x;
+  };
+  BOOST_TEST(ends_soon(runner, true));
+  BOOST_TEST(ends_soon(leader, true));
+  BOOST_TEST(ends_soon(region, false));
+  caf::anon_send_exit(lease, caf::exit_reason::user_shutdown);
 }
 
 // contract 365

@@ -2,6 +2,7 @@
 #include "leasehold/backend_actor.hpp"
 
 #include "leasehold/backend/backend_serializer.hpp"
+#include "leasehold/backend/failed_with.hpp"
 #include "leasehold/backend/flow_limit.hpp"
 #include "leasehold/backend/router.hpp"
 #include "leasehold/backend/store_requests.hpp"
@@ -21,14 +22,6 @@ namespace leasehold {
 namespace internal {
 
 namespace {
-
-template <class Result>
-Result failed_with(ec code, std::string_view detail) {
-  Result result;
-  result.code = code;
-  result.detail = detail;
-  return result;
-}
 
 std::vector<backend::outcome> all_failed(std::size_t n, ec code,
                                          std::string_view detail) {

@@ -215,14 +215,16 @@ protected:
   /// Called when actors seem never to let time pass. May be null.
   void (*on_standstill_)() = nullptr;
 
+  /// After so many messages at one time.
+  std::uint64_t most_steps_ = 5'000'000;
+
 private:
   /// With a negative limit, not even the timers fire that are due.
   template <class Predicate>
   bool run_for(Predicate is_done, span limit) {
-    constexpr std::uint64_t most_steps = 5'000'000;
     auto end = this->now() + limit;
     for (std::uint64_t steps = 0; !is_done(); ++steps) {
-      if (steps == most_steps && on_standstill_ != nullptr)
+      if (steps == most_steps_ && on_standstill_ != nullptr)
         on_standstill_();
       if (this->step())
         continue;

@@ -83,6 +83,14 @@ std::string setting_problem(const std::string& name,
                             + " is invalid; use " + wanted;
 }
 
+template <class Texts>
+std::string first_setting_problem(const Texts& given) {
+  for (auto& [name, value] : given)
+    if (auto problem = setting_problem(name, value); !problem.empty())
+      return problem;
+  return {};
+}
+
 void set_field(std::string* field, const std::string& text) {
   *field = text;
 }
@@ -104,10 +112,7 @@ detail::lease_settings::lease_settings(caf::config_option_set& options) {
 }
 
 std::string internal::settings_problem(const caf::actor_system_config& cfg) {
-  for (auto& [name, value] : texts_in(cfg, settings_group))
-    if (auto problem = setting_problem(name, value); !problem.empty())
-      return problem;
-  return {};
+  return first_setting_problem(texts_in(cfg, settings_group));
 }
 
 std::string internal::option_problem(const std::string& name) {
@@ -123,9 +128,9 @@ internal::apply_overrides(const caf::actor_system& sys,
   // Another configuration may have a group of this name for its own purposes.
   if (dynamic_cast<const detail::lease_settings*>(&sys.config()) == nullptr)
     return {};
-  if (auto problem = settings_problem(sys.config()); !problem.empty())
-    return fail(ec::config_invalid, std::move(problem));
   auto given = texts_in(sys.config(), settings_group);
+  if (auto problem = first_setting_problem(given); !problem.empty())
+    return fail(ec::config_invalid, std::move(problem));
   for (const auto& x : fields)
     if (auto& text = given[x.name])
       std::visit([&](auto* field) { set_field(field, *text); }, x.field);

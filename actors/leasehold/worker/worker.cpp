@@ -19,7 +19,7 @@ lease_actor failing_lease(caf::actor_system& sys, caf::error why) {
   return caf::actor_cast<lease_actor>(
     inbox::make(sys, [reply = caf::make_message(std::move(why))](
                        inbox& self, envelope& what, executor* from) {
-      deliver(what.sender, {self.handle(), what.id.response_id(), reply}, from);
+      answer_once(what, self.handle(), reply, from);
     }));
 }
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/host.hpp"
 
+#include "leasehold/support/default_holder.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <arpa/inet.h>
 #include <netdb.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -45,10 +45,7 @@ bool may_answer_to(const std::string& name, const std::string& own,
 }
 
 std::string machine_name() {
-  std::array<char, 256> name{};
-  return gethostname(name.data(), name.size() - 1) == 0
-           ? internal::to_lower(name.data())
-           : "";
+  return internal::to_lower(internal::host_name());
 }
 
 std::string full_machine_name() {
