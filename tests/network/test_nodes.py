@@ -76,7 +76,7 @@ class Serving(NodeTest):
                 ("inside", "lock", "door", "--", "echo", "inside"),
                 ("a:80", "run", "web", "--contact", "a:80", "--",
                  "leasehold", "where", "web", "-s", node.url),
-                ("finished", "list"), ("finished", "show", "job"),
+                ("succeeded", "list"), ("succeeded", "show", "job"),
                 ("", "pause", "job"), ("", "resume", "job"),
                 ("", "sweep", "--older", "1h", "--yes"),
                 ("", "schema", "check")):

@@ -117,9 +117,14 @@ fleet::handover_request checked_handover(const handover_options& options) {
 }
 
 /// Fails if `name` is an entity, and names its shard.
-void refuse_entity(backend::store& from, const std::string& name) {
-  auto work_id = work_or_entity(from, name);
-  if (!work_id.starts_with(entity_prefix) || work_id.find(':') == work_id.npos)
+void refuse_entity(const backend::store_source& source, backend::store& from,
+                   const std::string& name) {
+  if (name.find(':') == name.npos)
+    return;
+  auto got = list_work_or_entity(from, {.work_id = name});
+  require_ok(source, got);
+  const auto& work_id = got.rows.empty() ? name : got.rows.front().work_id;
+  if (!work_id.starts_with(entity_prefix))
     return;
   auto type = work_id.substr(0, work_id.find(':')).substr(entity_prefix.size());
   auto shard = type + "#INDEX";
@@ -141,7 +146,7 @@ int hand_over_work(const globals& flags, const handover_options& options) {
   catch_interrupts();
   auto session = source.open();
   for (auto& id : request.work_ids)
-    refuse_entity(*session, id);
+    refuse_entity(source, *session, id);
   auto answer = fleet::hand_over(*session, request, wait_unless_interrupted);
   auto code = interrupted_exit;
   if (answer.matches(ec::cancelled)) {

@@ -111,27 +111,35 @@ int show_history(const globals& flags, const history_options& options) {
   require_leases(source, "history");
   auto query = fleet::overview_query(options.prefix);
   auto session = source.open();
-  query.work_id = work_or_entity(*session, options.work_id);
+  query.work_id = options.work_id;
   query.with_state = query.only_small_states = false;
-  auto has_record = false;
-  auto got = list_pages(*session, query, [&](backend::listing& page) {
-    hide_reserved(page.rows, options.prefix + query.work_id);
-    has_record = has_record || !page.rows.empty();
+  auto take = [&](backend::listing& page) {
+    hide_reserved(page.rows, options.prefix);
     found.take(page);
     return true;
-  });
+  };
+  auto got = is_one_unit
+               ? list_work_or_entity(*session, query)
+               : list_pages(*session, query, take, {.fits_histories = true});
   // A store without a table has had no runs.
   if (got.also != ec::schema_missing) {
     require_ok(source, got);
     warn_about(flags, source, got);
   }
-  if (is_one_unit && !has_record)
+  if (is_one_unit && got.rows.empty()) {
+    if (auto why = awaited_text(source, *session, options.work_id);
+        !why.empty())
+      fail(exit_code::no,
+           fmt::format("{} has no history in {}; {}",
+                       printable(options.work_id), source.display(), why));
     fail(exit_code::no,
          fmt::format("{} has no history in {}; it never ran, or its record was "
                      "deleted\n  for all work that starts with it: leasehold "
                      "history --prefix {}{}",
                      printable(options.work_id), source.display(),
                      shell_word(as_name(options.work_id)), store_flags(flags)));
+  }
+  found.take(got);
   auto& runs = found.finish();
   print_runs(flags, runs, got.now_us, !is_one_unit);
   if (flags.quiet)

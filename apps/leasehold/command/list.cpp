@@ -47,6 +47,9 @@ public:
   }
 
   void add(fleet::unit_report&& x) {
+    // Programs are promised leases.
+    if (!x.record && (prints_names_ || prints_document_))
+      return;
     if (prints_names_)
       return print(nul_ ? x.work_id + '\0' : as_name(x.work_id) + '\n');
     if (prints_document_)
@@ -57,7 +60,7 @@ public:
                                             : table_part::later);
       lines_.clear();
     }
-    ++counts_[state_of(x, view_.now_us)];
+    ++(x.record ? counts_[state_of(x, view_.now_us)] : awaited_);
     ++total_;
     lines_.push_back(std::move(x));
   }
@@ -76,7 +79,11 @@ public:
     for (auto& [state, n] : counts_)
       summary
         += fmt::format("{}{} {}", summary.empty() ? ": " : ", ", n, state);
-    tell(fmt::format("{} lease{}{}", total_, total_ == 1 ? "" : "s", summary));
+    if (awaited_ > 0)
+      summary += fmt::format("; {} {} not run yet", awaited_,
+                             awaited_ == 1 ? "unit has" : "units have");
+    auto leases = total_ - awaited_;
+    tell(fmt::format("{} lease{}{}", leases, leases == 1 ? "" : "s", summary));
     // Paused work need not have a record.
     for (auto& wish : view_.wishes)
       tell(wish_text(wish));
@@ -97,8 +104,32 @@ private:
   list_printer document_;
   unit_list lines_;
   std::size_t total_ = 0;
+  std::size_t awaited_ = 0;
   std::map<std::string_view, std::size_t> counts_;
 };
+
+/// Work that has not run is filtered and sorted like a free lease.
+const backend::row& record_or_free(const fleet::unit_report& x) {
+  static const auto blank = [] {
+    backend::row result;
+    result.exit = exit_mode::finished;
+    return result;
+  }();
+  return x.record ? *x.record : blank;
+}
+
+/// Keeps what is shown: the last two runs, and the last that failed.
+void drop_old_runs(std::vector<run_record>& runs) {
+  if (runs.size() <= 2)
+    return;
+  auto failed
+    = std::ranges::find(runs, run_ending::failed, &run_record::ending);
+  auto end = runs.begin() + 2;
+  if (failed >= end && failed != runs.end())
+    std::iter_swap(end++, failed);
+  runs.erase(end, runs.end());
+  runs.shrink_to_fit();
+}
 
 /// A unit is found by its condition, and by the state of its record.
 bool is_wanted(const fleet::unit_report& x, std::int64_t now_us,
@@ -107,17 +138,19 @@ bool is_wanted(const fleet::unit_report& x, std::int64_t now_us,
     return std::ranges::count(options.states, state) > 0;
   };
   return (options.states.empty() || names(state_of(x, now_us))
-          || names(state_of(*x.record, now_us))
+          || names(state_of(record_or_free(x), now_us))
           || names(to_string(x.condition)))
-         && (options.holder.empty() || holder_of(*x.record) == options.holder);
+         && (options.holder.empty()
+             || holder_of(record_or_free(x)) == options.holder);
 }
 
 // Rows arrive sorted by work ID, which breaks ties.
 void sort(unit_list& units, const std::string& by) {
   using row = backend::row;
   auto order = [&units](auto key) {
-    std::ranges::stable_sort(
-      units, {}, [key](auto& x) { return std::invoke(key, *x.record); });
+    std::ranges::stable_sort(units, {}, [key](auto& x) {
+      return std::invoke(key, record_or_free(x));
+    });
   };
   if (by == "left")
     order([](const row& x) {
@@ -160,12 +193,9 @@ int list(const globals& flags, const list_options& options) {
   auto take = [&](fleet::unit_report&& x) {
     if (!is_wanted(x, view.now_us, options))
       return;
+    drop_old_runs(x.runs);
     if (!sorts)
       return out.add(std::move(x));
-    // Only the last run is shown, and why a unit is failing.
-    if (x.runs.size() > 1 && !is_trouble(x.condition))
-      x.runs.resize(1);
-    x.runs.shrink_to_fit();
     units.push_back(std::move(x));
   };
   auto got
@@ -199,9 +229,9 @@ retired: permanently done. quarantined: held, but given up after too many
 failures. paused: kept from starting. late: overdue.
 
 A HOLDER in parentheses has released the lease. LAST EXIT is how the last
-holder ended; for a held lease, how the previous holder ended. Narrow
-terminals omit the less important columns first. PROGRESS and NOTE appear if
-there is any.)");
+run that is over ended, in the words of history. Narrow terminals omit the
+less important columns first. PROGRESS and NOTE appear if there is any. Only
+the table has the units of running pools that have not run yet.)");
   auto& options = set_action(*cmd, flags, run, list);
   cmd->add_option("prefix", options.prefix, "Only work IDs with this prefix");
   cmd->add_flag("--reserved", options.with_reserved,

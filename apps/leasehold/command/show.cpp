@@ -53,9 +53,11 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
   line("left", left_of(x, now_us));
   line("acquired", ago(x.acquired_us));
   line("updated", ago(x.updated_us));
-  line("exit", x.exit == exit_mode::none ? "-" : to_string(x.exit));
-  if (x.details.reason != release_reason::none)
-    line("exit reason", to_string(x.details.reason));
+  auto* ended = ended_run(unit);
+  line("exit",
+       ended == nullptr ? "-" : to_text(ending_cell(ended->ending, on), on));
+  if (auto why = ended == nullptr ? "" : why_text(*ended); !why.empty())
+    line("exit reason", on_one_line(why));
   if (x.details.success_ended_us != 0)
     line("last success", ago(x.details.success_ended_us));
   for (auto* wish : {pause_of(view, x.work_id), handover_of(view, x.work_id)}) {
@@ -70,7 +72,7 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
       line("  applies to", prefix_text(wish->subject));
     }
   }
-  line("previous exit", to_text(exit_cell(x.previous_exit, on), on));
+  line("previous exit", to_text(previous_ending_cell(unit, on), on));
   line("previous holder",
        x.previous_holder_id.empty() ? "-" : shown_id(x.previous_holder_id));
   line("checkpoint", x.state_bytes ? fmt::format("{} bytes", *x.state_bytes)

@@ -122,7 +122,7 @@ private:
       return fmt::format("{} left", left_of(x, now_us_));
     if (state_seen(what) == "lapsed")
       return to_text(state_cell("lapsed", canvas_), canvas_);
-    return to_string(x.exit);
+    return release_word(x, now_us_);
   }
 
   const globals& flags_;

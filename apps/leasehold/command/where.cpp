@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
+#include "leasehold/fleet/records.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/text/document.hpp"
@@ -22,9 +23,10 @@ int print_contact(const globals& flags, const where_options& options) {
   auto source = choose_store(flags);
   require_leases(source, "where");
   auto session = source.open();
-  auto x = require_value(
-    source,
-    fleet::read_holder(*session, work_or_entity(*session, options.work_id)));
+  auto got
+    = list_work_or_entity(*session, fleet::holder_query(options.work_id));
+  require_ok(source, got);
+  auto x = fleet::to_holder(options.work_id, got);
   if (wants_document(flags)) {
     using nlohmann::ordered_json;
     ordered_json document;

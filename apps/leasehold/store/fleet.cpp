@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include <map>
 #include <optional>
 
 namespace leasehold::app {
@@ -62,18 +63,34 @@ for_each_unit(const backend::store_source& source, const std::string& prefix,
               const std::function<void(fleet::unit_report&&)>& take) {
   auto session = source.open();
   std::optional<fleet::unit_judge> judge;
-  return list_pages(*session, fleet::overview_query(prefix),
-                    [&](backend::listing& page) {
-                      if (!judge)
-                        judge.emplace(all = try_view(source, *session));
-                      all.now_us = page.now_us;
-                      if (!with_reserved)
-                        hide_reserved(page.rows, prefix);
-                      for (auto& x : page.rows)
-                        take(judge->judge(std::move(x), page.now_us));
-                      return true;
-                    },
-                    {.reads_ahead = true});
+  std::map<std::string, const fleet::member*>::const_iterator named;
+  auto take_named = [&](const std::string* up_to) {
+    for (; judge && named != judge->named().end()
+           && named->first.starts_with(prefix)
+           && (up_to == nullptr || named->first <= *up_to);
+         ++named)
+      if (up_to == nullptr || named->first != *up_to)
+        take(judge->judge_absent(named->first));
+  };
+  auto take_page = [&](backend::listing& page) {
+    if (!judge) {
+      judge.emplace(all = try_view(source, *session));
+      named = judge->named().lower_bound(prefix);
+    }
+    all.now_us = page.now_us;
+    if (!with_reserved)
+      hide_reserved(page.rows, prefix);
+    for (auto& x : page.rows) {
+      take_named(&x.work_id);
+      take(judge->judge(std::move(x), page.now_us));
+    }
+    return true;
+  };
+  auto got = list_pages(*session, fleet::overview_query(prefix), take_page,
+                        {.reads_ahead = true, .fits_histories = true});
+  if (got.code == ec::none)
+    take_named(nullptr);
+  return got;
 }
 
 } // namespace leasehold::app

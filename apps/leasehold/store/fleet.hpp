@@ -31,9 +31,9 @@ void require_support(const backend::store_source& source,
 /// returns an empty view.
 fleet::view try_view(const backend::store_source& source, backend::store& from);
 
-/// Passes `take` each unit that has a record and whose ID starts with `prefix`,
-/// a page at a time, after it has read the view into `all`. Returns what
-/// `list_pages` does.
+/// Passes `take` each unit whose ID starts with `prefix`, in order and a page
+/// at a time, after it has read the view into `all`. Units that only members
+/// name have no record. Returns what `list_pages` does.
 backend::listing
 for_each_unit(const backend::store_source& source, const std::string& prefix,
               bool with_reserved, fleet::view& all,

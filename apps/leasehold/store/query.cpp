@@ -2,11 +2,13 @@
 #include "leasehold/store/query.hpp"
 
 #include "leasehold/exit_code.hpp"
+#include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/unit_list.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/records.hpp"
+#include "leasehold/text/runs.hpp"
 
 #include <fmt/format.h>
 
@@ -17,6 +19,29 @@ namespace leasehold::app {
 
 using namespace std::chrono_literals;
 
+namespace {
+
+constexpr std::uint32_t small_page_rows = 64;
+constexpr std::size_t page_history_bytes = 4 << 20;
+
+/// How many rows like the largest of `page` make a page, up to `most`.
+std::uint32_t fitting_rows(const backend::listing& page, std::uint32_t most) {
+  std::size_t rows = most;
+  for (auto& x : page.rows)
+    if (x.history)
+      rows = std::min(rows, page_history_bytes / (x.history->size() + 1) + 1);
+  return static_cast<std::uint32_t>(rows);
+}
+
+backend::list_query query_of_one(const std::string& work_id, bool with_state) {
+  return {.work_id = work_id,
+          .with_state = with_state,
+          .with_details = true,
+          .with_history = true};
+}
+
+} // namespace
+
 backend::listing list_pages(backend::store& from, backend::list_query query,
                             const std::function<bool(backend::listing&)>& take,
                             paging how) {
@@ -25,6 +50,9 @@ backend::listing list_pages(backend::store& from, backend::list_query query,
     return how.with_entities ? from.list(query)
                              : fleet::list_without_entities(from, query);
   };
+  auto most_rows = query.limit;
+  if (how.fits_histories)
+    query.limit = std::min(most_rows, small_page_rows);
   std::future<backend::listing> next;
   for (auto is_first = true;; is_first = false) {
     auto got = next.valid() ? next.get() : read();
@@ -37,6 +65,8 @@ backend::listing list_pages(backend::store& from, backend::list_query query,
     auto full = got.rows.size() == query.limit;
     if (full)
       query.after = got.rows.back().work_id;
+    if (how.fits_histories)
+      query.limit = fitting_rows(got, std::min(most_rows, 2 * query.limit));
     // Deferred if there is no thread to be had.
     if (full && how.reads_ahead && !is_first)
       next = std::async(std::launch::async | std::launch::deferred, read);
@@ -54,11 +84,7 @@ void hide_reserved(std::vector<backend::row>& rows, std::string_view prefix) {
 
 backend::listing list_one(backend::store& from, const std::string& work_id,
                           bool with_state) {
-  backend::list_query query;
-  query.work_id = work_id;
-  query.with_state = with_state;
-  query.with_details = query.with_history = true;
-  return from.list(query);
+  return from.list(query_of_one(work_id, with_state));
 }
 
 std::string clock_warning(const backend::store_source& source) {
@@ -125,15 +151,32 @@ int report(const backend::store_source& source, ec code, ec also,
   return exit_code_of(code, also);
 }
 
-std::string work_or_entity(backend::store& from, const std::string& name) {
-  auto entity = std::string{entity_prefix} + name;
-  if (name.find(':') == name.npos || !identifier_problem(entity).empty())
-    return name;
-  auto own = from.list({.work_id = name});
-  return own.code == ec::none && own.rows.empty()
-             && !from.list({.work_id = entity}).rows.empty()
-           ? entity
-           : name;
+backend::listing list_work_or_entity(backend::store& from,
+                                     backend::list_query query) {
+  auto own = from.list(query);
+  if (own.code != ec::none || !own.rows.empty()
+      || query.work_id.find(':') == std::string::npos)
+    return own;
+  query.work_id.insert(0, entity_prefix);
+  return identifier_problem(query.work_id).empty() ? from.list(query) : own;
+}
+
+std::string awaited_text(const backend::store_source& source,
+                         backend::store& from, const std::string& work_id) {
+  if (!has_fencing_tokens(source))
+    return {};
+  auto got = fleet::read_view(from);
+  if (!got.ok())
+    return {};
+  auto all = std::move(got).value();
+  fleet::unit_judge judge{all};
+  auto pos = judge.named().find(work_id);
+  if (pos == judge.named().end())
+    return {};
+  auto unit = judge.judge_absent(work_id);
+  return fmt::format("it has not run yet\n  in pool {} it is {}: {}",
+                     printable(pos->second->pool), to_string(unit.condition),
+                     on_one_line(condition_text(unit, all)));
 }
 
 found_lease find_lease(const globals& flags, const std::string& work_id,
@@ -142,15 +185,17 @@ found_lease find_lease(const globals& flags, const std::string& work_id,
   found_lease result{choose_store(flags), {}, {}};
   result.session = result.source.open();
   auto& from = *result.session;
-  result.got = list_one(
-    from, or_entity ? work_or_entity(from, work_id) : work_id, with_state);
+  auto query = query_of_one(work_id, with_state);
+  result.got = or_entity ? list_work_or_entity(from, query) : from.list(query);
   require_ok(result.source, result.got);
-  if (result.got.rows.empty())
-    fail(exit_code::no,
-         fmt::format("{} has no lease in {}; it was never acquired, or its "
-                     "record was deleted",
-                     printable(work_id), result.source.display()));
-  return result;
+  if (!result.got.rows.empty())
+    return result;
+  auto why = awaited_text(result.source, from, work_id);
+  fail(
+    exit_code::no,
+    fmt::format(
+      "{} has no lease in {}; {}", printable(work_id), result.source.display(),
+      why.empty() ? "it was never acquired, or its record was deleted" : why));
 }
 
 void require_token(const globals& flags, const found_lease& found,

@@ -31,6 +31,9 @@ struct paging {
 
   /// Includes the records of entities even if the query does not ask for them.
   bool with_entities = false;
+
+  /// Begins with a small page, and keeps pages small if histories are long.
+  bool fits_histories = false;
 };
 
 /// Passes `take` each page of what `query` selects, with at most `query.limit`
@@ -78,11 +81,16 @@ void require_ok(const backend::store_source& source, const Result& got) {
     throw command_failed{report(source, got.code, got.also, got.detail)};
 }
 
-/// The work ID of the entity "TYPE:ID", if it has a record and no unit of that
-/// name has. Otherwise, also if the store fails, `name`.
-std::string work_or_entity(backend::store& from, const std::string& name);
+/// Lists the work ID of `query`; if that has no record, the entity "TYPE:ID".
+backend::listing list_work_or_entity(backend::store& from,
+                                     backend::list_query query);
 
-/// Fails if there is no such lease. For `or_entity`, see work_or_entity.
+/// For work without a record: "it has not run yet", with its pool and its
+/// condition, if a running pool names it. Otherwise empty.
+std::string awaited_text(const backend::store_source& source,
+                         backend::store& from, const std::string& work_id);
+
+/// Fails if there is no such lease. For `or_entity`, see list_work_or_entity.
 found_lease find_lease(const globals& flags, const std::string& work_id,
                        bool with_state = false, bool or_entity = false);
 

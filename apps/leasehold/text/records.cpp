@@ -59,6 +59,7 @@ std::vector<cell> to_cells(const fleet::unit_report& unit,
   auto holder = shown_id(x.holder_id);
   auto previous
     = x.previous_holder_id.empty() ? "-" : shown_id(x.previous_holder_id);
+  auto* ended = ended_run(unit);
   return {
     {},
     {shown_id(x.work_id)},
@@ -68,12 +69,31 @@ std::vector<cell> to_cells(const fleet::unit_report& unit,
     {left_of(x, all.now_us)},
     {x.state_bytes ? short_size(*x.state_bytes) : "-"},
     {time_ago(x.updated_us, all.now_us)},
-    exit_cell(x.exit == exit_mode::none ? x.previous_exit : x.exit, on),
+    ended != nullptr ? ending_cell(ended->ending, on)
+                     : previous_ending_cell(unit, on),
     {wide ? rfc3339(x.acquired_us) : ""},
     {wide ? previous : ""},
     {activity_text(unit)},
     note_cell(unit, all),
   };
+}
+
+std::vector<cell> cells_without_record(const fleet::unit_report& x,
+                                       const fleet::view& all,
+                                       const canvas& on) {
+  std::vector<cell> result(note_column + 1);
+  result[work_column] = {shown_id(x.work_id)};
+  result[state_column] = state_cell(state_of(x, all.now_us), on);
+  result[note_column] = x.condition == fleet::unit_condition::idle
+                          ? cell{condition_text(x, all)}
+                          : note_cell(x, all);
+  return result;
+}
+
+/// Whether the last holder gave its lease back without a run.
+bool was_left_unused(const backend::row& x) {
+  return x.exit != exit_mode::none
+         && x.details.reason == release_reason::unused;
 }
 
 } // namespace
@@ -145,19 +165,51 @@ std::string standing(const backend::row& x, std::int64_t now_us) {
                        holder, x.number, left_of(x, now_us));
   if (state == "lapsed")
     return fmt::format("lapsed: last held by {} (token {})", holder, x.number);
-  return fmt::format("{}: {} (token {}) released it as {}", state, holder,
-                     x.number, to_string(x.exit));
+  return fmt::format("{}: {} (token {}) released it ({})", state, holder,
+                     x.number, release_word(x, now_us));
 }
 
 cell state_cell(std::string_view state, const canvas& on) {
   return marked_cell(std::string{state}, tone_of(state), on);
 }
 
-cell exit_cell(exit_mode mode, const canvas& on) {
-  auto color = mode == exit_mode::expired ? tone::attention : tone::plain;
+std::string release_word(const backend::row& x, std::int64_t now_us) {
+  auto runs = runs_of(x, now_us);
+  return runs.empty() || was_left_unused(x) ? "unused"
+                                            : to_string(runs.front().ending);
+}
+
+const run_record* ended_run(const fleet::unit_report& x) {
+  if (!x.record || x.runs.empty() || was_left_unused(*x.record)
+      || x.runs.front().ended_us == 0)
+    return nullptr;
+  return &x.runs.front();
+}
+
+cell ending_cell(run_ending x, const canvas& on) {
+  auto color = is_failure(x) ? tone::attention : tone::plain;
   if (!on.is_terminal || color == tone::plain)
-    return {to_string(mode), color};
-  return {fmt::format("{} {}", to_string(mode), on.symbol(color)), color};
+    return {to_string(x), color};
+  return {fmt::format("{} {}", to_string(x), on.symbol(color)), color};
+}
+
+cell previous_ending_cell(const fleet::unit_report& x, const canvas& on) {
+  std::size_t index = x.record && was_left_unused(*x.record) ? 0 : 1;
+  if (index < x.runs.size() && !x.runs[index].is_detached)
+    return ending_cell(x.runs[index].ending, on);
+  switch (x.record ? x.record->previous_exit : exit_mode::none) {
+    case exit_mode::finished:
+      return ending_cell(run_ending::succeeded, on);
+    case exit_mode::retired:
+      return ending_cell(run_ending::retired, on);
+    case exit_mode::expired:
+      return ending_cell(run_ending::crashed, on);
+    case exit_mode::abandoned:
+      // Only a history tells a failure from a stop.
+      return {"unfinished"};
+    default:
+      return {"none"};
+  }
 }
 
 void print_records(const globals& flags,
@@ -173,8 +225,8 @@ void print_records(const globals& flags,
   auto wide = flags.output == "wide";
   std::vector<std::vector<cell>> lines(1, std::vector<cell>(names.size()));
   for (auto& x : units)
-    if (x.record)
-      lines.push_back(to_cells(x, *x.record, all, wide, on));
+    lines.push_back(x.record ? to_cells(x, *x.record, all, wide, on)
+                             : cells_without_record(x, all, on));
   for (std::size_t i = 0; i < when.size() && i + 1 < lines.size(); ++i)
     lines[i + 1][when_column].text = when[i];
   for (std::size_t i = 0; i < names.size(); ++i) {

@@ -18,7 +18,7 @@ namespace leasehold::app {
 /// "held", "lapsed" (expired, nobody released it), "free" or "retired".
 std::string_view state_of(const backend::row& x, std::int64_t now_us);
 
-/// As above, or "quarantined", "paused" or "late". @pre It has a record.
+/// As above, or "quarantined", "paused" or "late".
 std::string_view state_of(const fleet::unit_report& x, std::int64_t now_us);
 
 /// The fields of docs/reference/json.md, without the state; unknown values are
@@ -41,13 +41,23 @@ std::string standing(const backend::row& x, std::int64_t now_us);
 /// "held", with a symbol on a terminal; `state` comes from `state_of`.
 cell state_cell(std::string_view state, const canvas& on);
 
-cell exit_cell(exit_mode mode, const canvas& on);
+/// How a released lease ended, in the words of `history`; "unused" without a
+/// run.
+std::string release_word(const backend::row& x, std::int64_t now_us);
+
+/// The run of the last holder if it is over; else null.
+const run_record* ended_run(const fleet::unit_report& x);
+
+cell ending_cell(run_ending x, const canvas& on);
+
+/// How the run before that of the last holder ended.
+cell previous_ending_cell(const fleet::unit_report& x, const canvas& on);
 
 /// A long table is printed in parts, each aligned by itself. They all have the
 /// columns for progress and notes, and only the first has a header.
 enum class table_part : std::uint8_t { whole, first, later };
 
-/// Prints the table of `list`, for units that have a record. `when`, if not
+/// Prints the table of `list`. `when`, if not
 /// empty, labels each row in an extra first column.
 void print_records(const globals& flags,
                    const std::vector<fleet::unit_report>& units,

@@ -162,7 +162,7 @@ class Look(worlds.ProgramTest):
         got = self.world.run("show", "w")
         self.assertEqual((got.code, got.err), (0, ""))
         for line in ("work             w\n", "state            free\n",
-                     'last holder      holder "\\n\n', "exit             fin",
+                     'last holder      holder "\\n\n', "exit             suc",
                      "checkpoint       1 bytes\n", "\n\nw\n"):
             self.assertIn(line, got.out)
         missing = self.world.run("show", "no such work")

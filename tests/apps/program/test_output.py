@@ -80,7 +80,7 @@ class Output(worlds.ProgramTest):
         text = shown()
         self.assertIn("\x1b[32m● held\x1b[0m", text)
         self.assertIn("○ free", text)
-        self.assertIn("expired ▲", text)
+        self.assertIn("crashed ▲", text)
         for env in {"NO_COLOR": "1"}, {"TERM": "dumb"}, {
                 "LEASEHOLD_COLOR": "never"}:
             text = shown(**env)
@@ -93,7 +93,7 @@ class Output(worlds.ProgramTest):
         text = shown(LC_ALL="C")
         self.assertIn("* held", text)
         self.assertIn("o free", text)
-        self.assertIn("expired !", text)
+        self.assertIn("crashed !", text)
         piped = self.world.run("list", env={"LC_ALL": "C.UTF-8"})
         self.assertRegex(piped.out, r"(?m)^shard-00001  held   node-a")
         self.assertNotIn("\x1b", piped.out)
