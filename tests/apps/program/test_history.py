@@ -29,6 +29,38 @@ class HistoryTest(fleets.FleetTest):
                          "-c", script, code=code)
 
 
+class OneAnswer(HistoryTest):
+    stores = ("sqlite",)
+
+    def test_a_handover_has_one_name(self):
+        self.run_as("a", "exit 3", code=3)
+        self.assertIn(" failed", self.call("list").out)
+        run = self.start("b", "run", "w", "--", self.relay, "1")
+        self.await_running(b=1)
+        self.start("mover", "handover", "w")
+        self.assert_ends(run, 81)
+        for call in ["history"], ["list"], ["show", "w"]:
+            self.assertIn(" handed_over", self.call(*call).out)
+        self.assertRegex(self.call("show", "w").out, "previous exit +failed")
+        self.assertEqual(self.world.show()["previous_exit"], "abandoned")
+        self.start("watcher", "watch")
+        self.await_text("watcher", "handed_over")
+
+    def test_units_are_known_before_their_first_run(self):
+        self.run_as("a", "true")
+        self.pool("a", work=["v", "w", "x"],
+                  pool={"schedule": {"cron": "0 2 29 2 *"}})
+        wait_for(lambda: "due in" in self.call("list").out, 10, "the pool")
+        got = self.call("list", "--no-headers", "--sort", "token")
+        self.assertRegex(got.out, r"^v .*due in.*\nx .*due in.*\nw .*\n$")
+        self.assertEqual(got.err,
+                         "1 lease: 1 free; 2 units have not run yet\n")
+        self.assertEqual(self.call("list", "-o", "name").out, "w\n")
+        for command in "show", "history":
+            self.assertIn('in pool "p" it is idle: due in',
+                          self.call(command, "x", code=1).err)
+
+
 class Endings(HistoryTest):
     stores = fleets.ALL_STORES
 

@@ -43,6 +43,19 @@ class LargeStore(worlds.ProgramTest):
             self.assertIn(b"shard-70000", rest)
             self.assertEqual(process.wait(), 0)
 
+    def test_list_keeps_no_long_histories(self):
+        if worlds.STORE != "sqlite":
+            self.skipTest("it writes histories as SQLite keeps them")
+        self.world.insert_held(600, holder="h" * 300)
+        runs = f"\n999\tfinished\t\t\t1\t2\t\t\t{'h' * 300}" * 300
+        self.world.sql(f"update {self.world.table} set past_runs = '{runs}'")
+        process = self.start("list", "-q", stdout=subprocess.PIPE)
+        with process.stdout as lines:
+            lines.readline()
+            self.assertLess(self.peak_mib(process), 70)
+            self.assertEqual(lines.read().count(b"succeeded"), 600)
+        self.assertEqual(process.wait(), 0)
+
     def test_a_list_that_fails_halfway_is_no_whole_document(self):
         self.world.insert_held(20_000)
         process = self.start("list", "-o", "json", stdout=subprocess.PIPE,
