@@ -165,8 +165,10 @@ int run_program(int argc, char** argv) {
   flags.command = take_command(app, words);
   name_file(app, words);
   auto execute = [&] { return parse_and_run(app, words, run); };
-  if (read_words(app, words).path == "check ")
+  if (read_words(app, words).path == "check ") {
+    name_plugin_options(words);
     return run_as_plugin(execute);
+  }
   try {
     return execute();
   } catch (const command_failed& x) {

@@ -5,6 +5,7 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/store/fleet.hpp"
+#include "leasehold/support/threads.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/quantity.hpp"
@@ -12,10 +13,14 @@
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
+#include <cstdio>
+#include <mutex>
 #include <set>
+#include <thread>
 
 namespace leasehold::app {
 
@@ -24,6 +29,8 @@ namespace {
 /// The exit codes of plugins.
 enum plugin_code : std::uint8_t { plugin_ok, plugin_warning, plugin_critical };
 
+constexpr int plugin_unknown = 3;
+
 constexpr std::array plugin_words{"OK", "WARNING", "CRITICAL"};
 
 struct check_options {
@@ -31,16 +38,23 @@ struct check_options {
   std::string prefix;
   std::string within;
   std::string warn;
+  std::string time_limit;
 };
+
+/// Plugins write an upper limit as N, 0:N or ~:N.
+std::string threshold_of(const std::string& text) {
+  auto is_range = text.starts_with("0:") || text.starts_with("~:");
+  return with_seconds(text.substr(is_range ? 2 : 0));
+}
 
 /// Judges units one by one, and remembers the worst.
 class plugin_check {
 public:
   explicit plugin_check(const check_options& options) {
     auto read = [](const char* flag, const std::string& value) {
-      return value.empty()
-               ? duration{0}
-               : duration_flag(flag, value, duration{1000}, max_duration);
+      return value.empty() ? duration{0}
+                           : duration_flag(flag, threshold_of(value),
+                                           duration{1000}, max_duration);
     };
     within_ = read("--within", options.within);
     warn_ = read("--warn", options.warn);
@@ -148,12 +162,38 @@ private:
   std::array<std::vector<std::string>, plugin_words.size()> texts_;
 };
 
+/// There is one answer: any other thread that has one waits here for the exit.
+void claim_answer() {
+  static std::recursive_mutex mtx;
+  mtx.lock();
+}
+
 void print_plugin_line(std::string_view word, std::string text,
                        const std::string& figures) {
   // The first bar starts the figures.
   std::ranges::replace(text, '|', '/');
   print(fmt::format("LEASEHOLD {} - {}{}{}\n", word, on_one_line(text),
                     figures.empty() ? "" : " | ", figures));
+}
+
+int answer_unknown(std::string_view why) {
+  claim_answer();
+  std::string text{why};
+  std::ranges::replace(text, '\n', ' ');
+  print_plugin_line("UNKNOWN", text, {});
+  std::fflush(stdout);
+  return plugin_unknown;
+}
+
+/// The store's timeout is for one call, and covers no file or name lookup.
+void limit_check_time(const std::string& text) {
+  auto limit
+    = duration_flag("-t", with_seconds(text), duration{1000}, max_duration);
+  internal::start_thread([limit] {
+    std::this_thread::sleep_for(limit);
+    fail_at_once(plugin_unknown, "no result within " + format_duration(limit)
+                                   + "; check the store, or raise -t");
+  }).detach();
 }
 
 void check_named(const backend::store_source& source,
@@ -185,15 +225,17 @@ void check_all(const backend::store_source& source, const std::string& prefix,
   auto absent = judge.named();
   auto query = fleet::overview_query(prefix);
   query.with_state = query.only_small_states = false;
-  require_ok(source, list_pages(*session, query, [&](backend::listing& page) {
-               all.now_us = page.now_us;
-               hide_reserved(page.rows, {});
-               for (auto& x : page.rows) {
-                 absent.erase(x.work_id);
-                 result.take(judge.judge(std::move(x), page.now_us), all);
-               }
-               return true;
-             }));
+  auto take = [&](backend::listing& page) {
+    all.now_us = page.now_us;
+    hide_reserved(page.rows, {});
+    for (auto& x : page.rows) {
+      absent.erase(x.work_id);
+      result.take(judge.judge(std::move(x), page.now_us), all);
+    }
+    return true;
+  };
+  require_ok(source,
+             list_pages(*session, query, take, {.fits_histories = true}));
   for (auto& [work_id, member] : absent)
     if (work_id.starts_with(prefix))
       result.take(judge.judge_absent(work_id), all);
@@ -206,12 +248,15 @@ void check_all(const backend::store_source& source, const std::string& prefix,
 
 int check_units(const globals& flags, const check_options& options) {
   plugin_check result{options};
+  if (!options.time_limit.empty())
+    limit_check_time(options.time_limit);
   auto source = choose_store(flags);
   require_leases(source, "check");
   if (options.work_ids.empty())
     check_all(source, options.prefix, result);
   else
     check_named(source, options, result);
+  claim_answer();
   auto* word = plugin_words.at(result.code());
   if (asks_for_document(flags))
     print_document(flags, {{"result", word}, {"text", result.text()}});
@@ -222,27 +267,41 @@ int check_units(const globals& flags, const check_options& options) {
 
 } // namespace
 
+void name_plugin_options(std::vector<std::string>& words) {
+  for (auto at = words.begin(); at != words.end() && *at != "--"; ++at) {
+    auto is_short = at->starts_with("-c");
+    if (!is_short && *at != "--timeout" && !at->starts_with("--timeout="))
+      continue;
+    auto joined
+      = at->substr(std::min(is_short ? 1 : at->find('='), at->size() - 1) + 1);
+    auto value = joined.empty() && at + 1 != words.end() ? at[1] : joined;
+    auto rest = joined.empty() ? "" : '=' + joined;
+    if (is_short && parse_duration(threshold_of(value))
+        && access(value.c_str(), F_OK) != 0)
+      *at = "--within" + rest;
+    else if (!is_short && with_seconds(value) != value)
+      *at = "--time-limit" + rest;
+  }
+}
+
 int run_as_plugin(const std::function<int()>& command) {
-  constexpr int unknown = 3;
+  report_sudden_failures(answer_unknown);
   std::vector<std::string> messages;
   hold_messages(&messages);
-  auto code = unknown;
+  auto code = plugin_unknown;
   try {
-    code = std::min(command(), unknown);
+    code = std::min(command(), plugin_unknown);
   } catch (const command_failed&) {
     // It has said why.
   } catch (const std::exception& x) {
     complain(x.what());
   }
   hold_messages(nullptr);
-  if (code == unknown) {
-    auto text = fmt::format("{}", fmt::join(messages, "; "));
-    std::ranges::replace(text, '\n', ' ');
-    print_plugin_line("UNKNOWN", text, {});
-  } else {
+  if (code == plugin_unknown)
+    answer_unknown(fmt::format("{}", fmt::join(messages, "; ")));
+  else
     std::ranges::for_each(messages, tell);
-  }
-  return std::min(finish_output(code), unknown);
+  return std::min(finish_output(code), plugin_unknown);
 }
 
 void add_check(CLI::App& app, globals& flags, chosen& run) {
@@ -250,6 +309,7 @@ void add_check(CLI::App& app, globals& flags, chosen& run) {
     "check", "Tell a monitoring system whether work succeeds in time");
   cmd->footer(R"(Examples:
   leasehold check nightly --within 26h -c leasehold.yaml
+  leasehold check nightly -w 25h -c 26h -t 10
   leasehold check --prefix shard-
 
 Prints one line and exits as Nagios plugins do: 0 OK, 1 WARNING, 2 CRITICAL,
@@ -259,16 +319,21 @@ With --within or --warn, the end of the last success decides; retired work is
 always OK. Without, a unit is CRITICAL if it is quarantined, failing, uncovered
 or late, and a WARNING if it is paused.
 
+As in other plugins, a number without a unit means seconds, and -c DURATION is
+--critical, unless a file has that name.
+
 To check a configuration file, use: leasehold config check)");
   auto& options = set_action(*cmd, flags, run, check_units);
   auto* work = cmd->add_option("work", options.work_ids,
                                "The work IDs (default: all work)");
   cmd->add_option("--prefix", options.prefix, "Only work IDs with this prefix")
     ->excludes(work);
-  cmd->add_option("--within", options.within,
+  cmd->add_option("--within,--critical", options.within,
                   "CRITICAL without a success in this time, such as 26h");
-  cmd->add_option("--warn", options.warn,
+  cmd->add_option("-w,--warn,--warning", options.warn,
                   "WARNING without a success in this time");
+  cmd->add_option("-t,--time-limit", options.time_limit,
+                  "UNKNOWN if the whole check takes longer");
 }
 
 } // namespace leasehold::app

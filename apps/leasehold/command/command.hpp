@@ -19,6 +19,10 @@ command_adder add_bench, add_break, add_check, add_checkpoint, add_completion,
   add_run, add_schema, add_show, add_status, add_sweep, add_top, add_verify,
   add_version, add_watch, add_where;
 
+/// Renames the -c and --timeout of `check` where their values show that they
+/// are those of a monitoring plugin, and not the global options.
+void name_plugin_options(std::vector<std::string>& words);
+
 /// Runs `check`, from the parsing of its arguments on, as monitoring systems
 /// expect: any error is one line on standard output, and exit code 3.
 int run_as_plugin(const std::function<int()>& command);

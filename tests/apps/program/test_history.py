@@ -4,6 +4,7 @@
 import contextlib
 import datetime
 import json
+import os
 import signal
 import sqlite3
 import time
@@ -63,6 +64,12 @@ class OneAnswer(HistoryTest):
 
 class Endings(HistoryTest):
     stores = fleets.ALL_STORES
+
+    def test_a_holder_id_comes_back_byte_for_byte(self):
+        holder = "a\1\n\2\n\2\1\2"
+        for _ in range(2):
+            self.run_as(holder, "true")
+        self.assertEqual(self.endings(), [(holder, "succeeded")] * 2)
 
     def hold(self, holder, ttl="30s"):
         process = self.start(holder, "run", "w", "--wait", "100s", "--ttl",
@@ -248,6 +255,19 @@ class Check(HistoryTest):
         self.check(2, "w last succeeded 1d3h ago .*", "w", "--within", "26h")
         self.check(1, "w .*", "w", "--warn", "26h", "--within", "2d")
         self.assertEqual(self.document("check", "w")["result"], "OK")
+
+    def test_it_takes_the_options_of_plugins(self):
+        self.run_as("ann", "true")
+        file = self.world.config(command=["true"])
+        for args in ("-w 600 -c 1h -t 60", "-w0:600 -c3600 --timeout=60",
+                     "--warning=10m --critical 3600 --timeout 60"):
+            self.check(0, ".*s;600;3600;0 .*", "w", "-c", file, *args.split())
+        os.rename(file, self.world.path("1h"))
+        got = self.world.run("check", "-c", "1h", store=False,
+                             prefix=["env", "-C", self.world.folder])
+        self.assertIn("s;;;0 ", got.out)
+        os.mkfifo(file)
+        self.check(3, "no result within 100ms.*", "-c", file, "-t", ".1")
 
     def test_without_a_time_the_conditions_decide(self):
         self.run_as("ann", "true", work="a")
