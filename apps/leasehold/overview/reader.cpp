@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/overview/reader.hpp"
 
+#include "leasehold/backend/run_lines.hpp"
 #include "leasehold/fleet/unit_list.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/support/threads.hpp"
@@ -19,12 +20,53 @@ namespace leasehold::app {
 
 namespace {
 
-// Bounds the memory of a snapshot.
+// These bound the memory of a snapshot, and the size of a page.
 constexpr int most_overview_pages = 5;
+constexpr auto most_overview_rows
+  = std::size_t{most_overview_pages} * backend::history_page_rows;
+constexpr std::size_t most_overview_runs = 50'000;
+constexpr std::size_t most_runs_of_unit = 100;
+
+/// Keeps the newest runs of each row, and its last failure. Returns whether any
+/// had more.
+bool shorten_histories(std::vector<backend::row>& rows) {
+  auto result = false;
+  auto count = std::clamp<std::size_t>(
+    most_overview_runs / std::max<std::size_t>(rows.size(), 1),
+    backend::default_history_runs + 1, most_runs_of_unit);
+  for (auto& x : rows) {
+    if (!x.history)
+      continue;
+    auto& text = *x.history;
+    auto kept = internal::first_lines(text, count).size();
+    auto end = std::min(text.find(internal::failure_mark), text.size());
+    if (kept >= end)
+      continue;
+    text.erase(kept, end - kept).shrink_to_fit();
+    result = true;
+  }
+  return result;
+}
+
+/// A few bytes of a roster can name any number of units that have no record.
+/// Returns how many of those were dropped.
+std::size_t limit_absent_units(fleet::overview& all) {
+  std::size_t absent = 0;
+  auto dropped = std::erase_if(all.units, [&absent](auto& x) {
+    return !x.record && ++absent > most_overview_rows;
+  });
+  if (dropped > 0) {
+    all.units.shrink_to_fit();
+    all.is_complete = false;
+  }
+  return dropped;
+}
 
 struct overview_reading {
   fleet_snapshot found;
+  /// Small pages count as one statement for each `history_page_rows`.
   int statements = 0;
+  bool has_long_histories = false;
 };
 
 /// Whether `records` lacks the states of some members or wishes.
@@ -60,22 +102,29 @@ backend::listing add_named_units(backend::store& from, const fleet::view& view,
     for (auto& x : std::exchange(page.rows, {}))
       if (named.contains(x.work_id) && x.work_id > rows.back().work_id)
         rows.push_back(std::move(x));
+    shorten_histories(rows);
   }
   return page;
 }
 
 overview_reading read_overview(const backend::store_source& source,
-                               backend::store& from,
-                               const std::string& prefix) {
+                               backend::store& from, const std::string& prefix,
+                               paging how) {
   overview_reading result;
-  auto is_complete = true;
   std::vector<backend::row> rows;
-  auto got = list_pages(
-    from, fleet::overview_query(prefix), [&](backend::listing& page) {
-      is_complete = page.rows.size() < backend::history_page_rows;
-      std::ranges::move(page.rows, std::back_inserter(rows));
-      return ++result.statements < most_overview_pages;
-    });
+  auto take = [&](backend::listing& page) {
+    page.rows.resize(
+      std::min(page.rows.size(), most_overview_rows - rows.size()));
+    std::ranges::move(page.rows, std::back_inserter(rows));
+    if (shorten_histories(rows))
+      result.has_long_histories = true;
+    return rows.size() < most_overview_rows;
+  };
+  auto got = list_pages(from, fleet::overview_query(prefix), take, how);
+  result.statements
+    = std::min(static_cast<int>(rows.size() / backend::history_page_rows) + 1,
+               most_overview_pages);
+  auto is_complete = rows.size() < most_overview_rows;
   got.rows = std::move(rows);
   auto view = fleet::to_view(got);
   if (got.code == ec::none && has_fencing_tokens(source)
@@ -108,8 +157,12 @@ overview_reading read_overview(const backend::store_source& source,
            && !got.rows.front().history)
     caveat = "No history is kept: run leasehold schema apply, and upgrade any "
              "nodes.";
-  result.found.all = std::make_shared<fleet::overview>(
-    fleet::to_overview(std::move(got), std::move(view), prefix, is_complete));
+  auto all
+    = fleet::to_overview(std::move(got), std::move(view), prefix, is_complete);
+  if (auto dropped = limit_absent_units(all); dropped > 0 && caveat.empty())
+    caveat = fmt::format("{} more units that have never run are not shown.",
+                         dropped);
+  result.found.all = std::make_shared<fleet::overview>(std::move(all));
   return result;
 }
 
@@ -132,6 +185,7 @@ struct overview_reader::shared {
 
   void run() {
     auto session = source.open();
+    paging how{.fits_histories = true};
     std::unique_lock guard{mtx};
     for (;;) {
       changed.wait(guard, [this] { return is_reading || is_over; });
@@ -139,7 +193,8 @@ struct overview_reader::shared {
         return;
       guard.unlock();
       auto start = clock::now();
-      auto got = read_overview(source, *session, prefix);
+      auto got = read_overview(source, *session, prefix, how);
+      how.fits_histories = got.has_long_histories || !got.found.failure.ok();
       guard.lock();
       allowed = start + statement_interval * std::max(got.statements, 1);
       if (got.found.failure.ok())

@@ -4,6 +4,7 @@
 import json
 import os
 import re
+import sqlite3
 import subprocess
 import unittest
 
@@ -12,6 +13,30 @@ from test_overview import fetch
 
 #: The libraries that only some commands need.
 OPTIONAL = {"libpq", "libmariadb", "libhiredis", "libssl", "libmicrohttpd"}
+
+#: Runs a command without close_range, and kills it for an F_SETFD on 999.
+NO_CLOSE_RANGE = """
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+#define IF(offset, value, skip) BPF_STMT(BPF_LD | BPF_ABS, offset), \\
+  BPF_JUMP(BPF_JMP | BPF_JEQ, value, 0, skip)
+int main(int argc, char** argv) {
+  struct sock_filter rules[] = {
+    IF(0, SYS_close_range, 1), BPF_STMT(BPF_RET, SECCOMP_RET_ERRNO | ENOSYS),
+    IF(0, SYS_fcntl, 5), IF(16, 999, 3), IF(24, F_SETFD, 1),
+    BPF_STMT(BPF_RET, SECCOMP_RET_KILL_PROCESS),
+    BPF_STMT(BPF_RET, SECCOMP_RET_ALLOW)};
+  struct sock_fprog all = {sizeof rules / sizeof *rules, rules};
+  return prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
+    || prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &all)
+    || execv(argv[1], argv + 1);
+}
+"""
 
 
 class LargeStore(worlds.ProgramTest):
@@ -124,6 +149,44 @@ class LargeStore(worlds.ProgramTest):
         self.assertIn("Last runs", fetch(url + "/unit?id=shard-25000x"))
 
 
+class LargePage(worlds.ProgramTest):
+    def page(self, path):
+        node = self.world.pool(self.world.write("node.yaml", json.dumps({
+            "version": 1, "store": {"url": self.world.url},
+            "http": {"listen": "127.0.0.1:0"},
+            "network": {"listen": "127.0.0.1:0"}})))
+        url = "http://" + node.await_event("http_listening")["address"] + path
+        worlds.wait_for(lambda: "Last runs" in fetch(url), 20, "the page")
+        return fetch(url)
+
+    def test_a_long_history_is_cut_but_keeps_its_last_failure(self):
+        for script in "exit 3", "true":
+            self.world.run("run", "w", "--shell", "--", script)
+        lines = "".join(f"\n{i}\tfinished\t\t\t1\t2\t\t0\tann"
+                        for i in range(1000, 100, -1))
+        self.world.sql(f"update {self.world.table} "
+                       f"set past_runs = '{lines}' || past_runs")
+        page = self.page("/unit?id=w")
+        self.assertEqual(page.count("row past small"), 101)
+        self.assertIn("exited with 3", page)
+
+    def test_a_long_range_is_not_shown_in_full(self):
+        pool = self.world.pool(self.world.config(
+            command=["sleep", "600"], work=["u1", "u2"], ttl="10m"))
+        pool.await_event("acquired", count=2)
+        db = sqlite3.connect(self.world.path("leases.db"), timeout=60)
+        self.addCleanup(db.close)
+        worlds.wait_for(lambda: db.execute(
+            f"select 1 from {self.world.table} "
+            "where instr(checkpoint, x'1f321e')").fetchall(), 5, "its roster")
+        pool.kill()
+        self.world.sql(
+            f"update {self.world.table} set checkpoint = cast(replace("
+            "checkpoint, x'1f32', x'1f' || '20500') as blob)")
+        self.assertIn("18 more units that have never run",
+                      self.page("/unit?id=u1"))
+
+
 class Start(worlds.ProgramTest):
     stores = ("sqlite", "postgres", "mysql", "redis")
 
@@ -155,3 +218,29 @@ class Start(worlds.ProgramTest):
             self.assertIn("install the package that has libpq.so.5", got.err)
         else:
             self.assertEqual(got.code, 0, got.err)
+        got = self.world.run("check", "-s", "postgresql:///x?host="
+                             + self.world.folder, env=env)
+        self.assertEqual(got.code, 3)
+        self.assertRegex(got.out, r"\ALEASEHOLD UNKNOWN - .*libpq.*\n\Z")
+        got = self.world.run("version", "-o", "json", env=env)
+        self.assertEqual((got.code, got.json()["libpq"]), (0, "unavailable"))
+
+
+class OldSystem(worlds.ProgramTest):
+    def compile(self, name, text, *flags):
+        subprocess.run(["cc", "-xc", "-", "-o", self.world.path(name), *flags],
+                       input=text, text=True, check=True)
+        return self.world.path(name)
+
+    def test_a_library_that_is_too_old_is_refused_at_the_start(self):
+        self.compile("libmicrohttpd.so.12",
+                     "long MHD_start_daemon_va(void) { return 0; }", "-shared")
+        got = self.world.run("node", "--http", "127.0.0.1:0",
+                             env={"LD_LIBRARY_PATH": self.world.folder})
+        self.assertEqual(got.code, 78)
+        self.assertIn("libmicrohttpd.so.12 is too old", got.err)
+
+    def test_without_close_range_only_open_descriptors_are_touched(self):
+        got = self.world.run("run", "w", "--", "ls", "/proc/self/fd",
+                             prefix=[self.compile("old", NO_CLOSE_RANGE)])
+        self.assertEqual((got.code, got.out), (0, "0\n1\n2\n3\n"), got.err)
