@@ -35,6 +35,7 @@ leasehold_add_component(actors
     leasehold/event_sender.hpp
     leasehold/event_stream.hpp
     leasehold/events.hpp
+    leasehold/failure_policy.hpp
     leasehold/fleet/control.hpp
     leasehold/fleet/options.hpp
     leasehold/fleet/overview.hpp

@@ -20,6 +20,7 @@
 #include "leasehold/duration.hpp"
 #include "leasehold/error.hpp"
 #include "leasehold/exit_mode.hpp"
+#include "leasehold/failure_policy.hpp"
 #include "leasehold/fleet/options.hpp"
 #include "leasehold/fleet/requests.hpp"
 #include "leasehold/identifier.hpp"
@@ -56,6 +57,7 @@ namespace leasehold::blocking {
 // -- work ---------------------------------------------------------------------
 
 using leasehold::work_result;
+using work_results::completed;
 using work_results::failed;
 using work_results::failed_for_good;
 using work_results::retired;
@@ -81,6 +83,9 @@ public:
 
   /// The previous holder's checkpoint and exit mode.
   const prior& found() const noexcept;
+
+  /// Its due time and attempt, in a pool.
+  const run_info& info() const noexcept;
 
   /// True once a stop was asked for or the lease is lost. Look at it between
   /// steps; after a loss nothing that is written with this token will be
@@ -206,6 +211,10 @@ struct acquire_options {
   /// client: it must return quickly, not throw, and not call the client or the
   /// lease; held_lease::wait_lost is for those who want to do more.
   std::function<void(const failure&)> on_lost{};
+  /// Makes the work ID a semaphore with this many places, up to 1000, and takes
+  /// one of them: the lease "NAME#1", "NAME#2" or so on. Waiters of all
+  /// processes are served in order. 0 = a plain lease.
+  std::uint32_t places = 0;
 };
 
 struct run_options {
@@ -230,6 +239,11 @@ struct run_options {
   /// Fail with not_due if the last success, in any process, began less than
   /// this long ago. With `wait`, that includes the run that is waited for.
   duration at_most_every{0};
+  /// As in acquire_options.
+  std::uint32_t places = 0;
+  /// A run that lasts longer is stopped, and fails with work_failed and
+  /// deadline_exceeded. Zero or less means no limit.
+  duration time_limit{0};
 };
 
 /// A run that succeeded.
@@ -281,7 +295,7 @@ struct pool_options {
   /// After a success of the unit, in any process; up to 20 % longer.
   duration rerun = std::chrono::seconds{1};
 
-  /// After a failure.
+  /// After a failure of the unit, in any process; and after a store error.
   duration backoff = std::chrono::seconds{1};
 
   /// Timeout for the final checkpoint and the release together.
@@ -302,6 +316,9 @@ struct pool_options {
 
   /// Shares, weight and schedule.
   leasehold::fleet::options fleet{};
+  failure_policy failures{};
+  /// How long a stop lets running work go on before it asks the work to stop.
+  duration finish{0};
 };
 
 /// How many units retired or died. A pool also succeeds if it was stopped, or
@@ -548,7 +565,7 @@ public:
                const std::function<void(const fleet::holder_info&)>& changed,
                std::stop_token stop);
 
-  /// See fleet/control.hpp for these five.
+  /// See fleet/control.hpp for these.
   result<fleet::view> read_view();
   result<std::vector<run_record>> read_history(std::string_view work_id);
   result<fleet::pause_report> pause(const fleet::pause_request& request,
@@ -556,6 +573,11 @@ public:
   result<fleet::resume_report> resume(const fleet::resume_request& request);
   result<fleet::handover_report>
   hand_over(const fleet::handover_request& request, std::stop_token stop = {});
+
+  result<fleet::trigger_report> trigger(const fleet::trigger_request& request,
+                                        std::stop_token stop = {});
+
+  result<fleet::reset_report> reset(const fleet::reset_request& request);
 
 private:
   friend class held_lease;

@@ -40,6 +40,7 @@ enum class event_kind : std::uint8_t {
   slot_dead,     ///< `result`
   slot_stuck,    ///< `span` (the grace time)
   entity_failed, ///< `result`
+  slot_gave_up,  ///< `result`, `note`
   // leader_observer, in the order of leader_event_kind
   elected,      ///< `found`
   leader_lost,  ///< `result`
@@ -53,6 +54,7 @@ enum class event_kind : std::uint8_t {
   fleet_elsewhere, ///< No further fields.
   fleet_interrupt, ///< `result.detail`, `reason`
   fleet_warning,   ///< `result`
+  fleet_waiting,   ///< `in_force` (it is quarantined)
 };
 
 /// The arguments of one observer call. It borrows them, so it allocates nothing
@@ -82,6 +84,7 @@ struct event_view {
   const fleet::wish* wish = nullptr;
   bool in_force = false;
   release_reason reason = release_reason::none;
+  const run_note* note = nullptr;
 };
 
 /// Identifies one lease in a map. The token number alone does not, because
@@ -219,6 +222,13 @@ public:
               .result = {.code = cause, .detail = detail}});
   }
 
+  void on_slot_gave_up(const token& tok, const run_note& last) override {
+    on_event({.kind = event_kind::slot_gave_up,
+              .tok = tok,
+              .result = {.code = ec::work_failed, .detail = last.detail},
+              .note = &last});
+  }
+
   void on_elected(const token& tok, const prior& found) override {
     on_event({.kind = event_kind::elected, .tok = tok, .found = found});
   }
@@ -292,6 +302,12 @@ public:
   void on_warning(ec code, std::string_view detail) override {
     on_event({.kind = event_kind::fleet_warning,
               .result = {.code = code, .detail = detail}});
+  }
+
+  void on_waiting(std::string_view work_id, bool is_quarantined) override {
+    on_event({.kind = event_kind::fleet_waiting,
+              .work_id = work_id,
+              .in_force = is_quarantined});
   }
 
 private:

@@ -109,9 +109,11 @@ enum class slot_event_kind : std::uint8_t {
   stuck,
   /// `code`, `detail`
   entity_failed,
+  /// A unit has used up its attempts, or is quarantined.
+  gave_up,
 };
 
-inline constexpr auto last_slot_event_kind = slot_event_kind::entity_failed;
+inline constexpr auto last_slot_event_kind = slot_event_kind::gave_up;
 
 /// "acquired", "lost", ...
 std::string to_string(slot_event_kind x);

@@ -17,6 +17,12 @@ spawned<fleet_actor> spawn_fleet(caf::actor_system& sys, backend_actor store,
                                  duration store_timeout
                                  = std::chrono::seconds{5});
 
+/// The same FLEET, with the interface that triggers and resets units.
+/// @pre `control` is a result of spawn_fleet.
+inline trigger_actor triggers_of(const fleet_actor& control) {
+  return caf::actor_cast<trigger_actor>(control);
+}
+
 /// A watch from follow_holder. It keeps its FLEET and its receiver alive, and
 /// lasts until `cancel`, the end of its last copy, or that of the receiver.
 class holder_watch {

@@ -143,6 +143,10 @@ struct acquire_request {
 
   /// If the store cannot apply `due`, acquire without it instead of failing.
   bool due_is_optional = false;
+  /// Makes the work ID a semaphore with this many places, up to 1000, and takes
+  /// one of them: the lease "NAME#1", "NAME#2" or so on. Waiters of all
+  /// processes are served in order. 0 = a plain lease.
+  std::uint32_t places = 0;
 };
 
 /// Fails every pending acquire that has this ticket with `cancelled`. A grant
@@ -337,6 +341,8 @@ struct run_work {
   /// Fail with not_due if the last success, in any process, began less than
   /// this long ago. With `wait`, that includes the run that is waited for.
   duration at_most_every{0};
+  /// As in acquire_request.
+  std::uint32_t places = 0;
 };
 
 namespace internal {
@@ -490,6 +496,11 @@ using fleet_actor
                 caf::result<fleet::pause_report>(fleet::pause_request),
                 caf::result<fleet::resume_report>(fleet::resume_request),
                 caf::result<fleet::handover_report>(fleet::handover_request)>;
+
+/// Starts units and clears their failures; see fleet/control.hpp.
+using trigger_actor
+  = typed_actor<caf::result<fleet::trigger_report>(fleet::trigger_request),
+                caf::result<fleet::reset_report>(fleet::reset_request)>;
 
 // -- REGION -------------------------------------------------------------------
 

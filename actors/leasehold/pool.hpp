@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/failure_policy.hpp"
 #include "leasehold/fleet/options.hpp"
 #include "leasehold/messages.hpp"
 #include "leasehold/slot.hpp"
@@ -33,6 +34,10 @@ struct pool_options {
 
   /// Shares, weight and schedule.
   leasehold::fleet::options fleet{};
+  failure_policy failures{};
+  /// Replaces `failures`, for a policy that changes while the pool runs. Called
+  /// from several threads at once. May be null.
+  std::function<failure_policy()> current_failures{};
 };
 
 /// The first problem, in this order: pool_lease_required, pool_empty_work_ids,

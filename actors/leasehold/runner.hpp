@@ -70,6 +70,9 @@ struct runner_options {
   bool obeys_wishes = true;
 
   run_policy policy{};
+  /// A run that lasts longer is stopped, and fails with work_failed and
+  /// deadline_exceeded. Zero or less means no limit.
+  duration time_limit{0};
 };
 
 /// The first problem, in this order: worker_lease_required,

@@ -20,7 +20,7 @@ struct slot_timing {
   /// After a success of the unit, in any process; up to 20 % longer.
   duration rerun = std::chrono::seconds{1};
 
-  /// After a failure.
+  /// After a failure of the unit, in any process; and after a store error.
   duration backoff = std::chrono::seconds{1};
 
   /// Timeout for the final checkpoint and the release together; they are tried
@@ -30,6 +30,8 @@ struct slot_timing {
   /// How long work may take to stop when it is asked to. After a loss it is
   /// cut to what is left of the window.
   duration grace = std::chrono::seconds{10};
+  /// How long a stop lets running work go on before it asks the work to stop.
+  duration finish{0};
 };
 
 /// Stops counting a run toward `max_held`, while it continues and keeps its

@@ -80,6 +80,7 @@ struct assignment {
   slot_actor slot;
 
   std::shared_ptr<work_control> control;
+  run_info info = {};
 };
 
 /// Starts one run as an actor, which must not be shared between runs. It
@@ -104,6 +105,10 @@ public:
 
   const prior& found() const noexcept {
     return job_.found;
+  }
+
+  const run_info& info() const noexcept {
+    return job_.info;
   }
 
   /// See work_control. Look at it between steps; after a loss nothing that is
@@ -147,6 +152,7 @@ using work_function = std::function<work_result(work_context&)>;
 /// the run as work_threw: nothing is released and the lease lapses.
 worker_factory run_function(work_function fn);
 
+using work_results::completed;
 using work_results::failed;
 using work_results::failed_for_good;
 using work_results::retired;

@@ -6,6 +6,7 @@
 #include "leasehold/error.hpp"
 #include "leasehold/exit_mode.hpp"
 #include "leasehold/run_note.hpp"
+#include "leasehold/token.hpp"
 
 #include <optional>
 #include <string>
@@ -37,11 +38,28 @@ struct work_result {
   exit_mode exit = exit_mode::none;
 };
 
+/// What a pool tells its work about a run.
+struct run_info {
+  /// The due time that it is for, in microseconds since the Unix epoch; 0
+  /// without a schedule, or if it was triggered while nothing was due or given
+  /// up.
+  std::int64_t due_us = 0;
+  /// 1, plus the runs that have failed for this due time.
+  std::uint32_t attempt = 1;
+  /// An operator has asked for it.
+  bool is_triggered = false;
+  /// The lease of its place in the pool's semaphore; else empty.
+  token place = {};
+};
+
 /// work.hpp declares these in `leasehold`, and blocking.hpp in `blocking`.
 namespace work_results {
 
 /// The run is complete. Absent state keeps the last checkpoint.
 work_result succeeded(std::optional<std::string> state = std::nullopt);
+
+/// As `succeeded`, even if the work was asked to stop: it is not run again.
+work_result completed(std::optional<std::string> state = std::nullopt);
 
 /// The work ID is done for good. A later holder finds exit_mode::retired.
 work_result retired(std::optional<std::string> state = std::nullopt);

@@ -70,6 +70,9 @@ void pool_observer::on_slot_stuck(const token&, duration) {
 void pool_observer::on_entity_failed(std::string_view, ec, std::string_view) {
 }
 
+void pool_observer::on_slot_gave_up(const token&, const run_note&) {
+}
+
 leader_observer::~leader_observer() = default;
 
 void leader_observer::on_elected(const token&, const prior&) {

@@ -3,6 +3,7 @@
 
 #include "leasehold/duration.hpp"
 #include "leasehold/error.hpp"
+#include "leasehold/run_note.hpp"
 #include "leasehold/token.hpp"
 
 #include <cstddef>
@@ -138,6 +139,11 @@ public:
   /// request, so that its sender is not told.
   virtual void on_entity_failed(std::string_view work_id, ec cause,
                                 std::string_view detail);
+
+  /// A unit has used up its attempts, is quarantined, or has failed for good.
+  /// One member of the fleet reports it. `last` is the note of the failure,
+  /// with a `standing`.
+  virtual void on_slot_gave_up(const token& tok, const run_note& last);
 };
 
 /// Learns of what a leader goes through. Same rules as lease_observer. Of each

@@ -42,6 +42,7 @@ run_record to_record(const run_line& x, bool is_held) {
   result.note = decode_note(x.note);
   result.ending = ending_of(x, result.note, is_held);
   result.began_us = x.began_us;
+  result.updated_us = x.updated_us;
   result.seen_us = std::max(x.updated_us, x.began_us);
   if (!is_held)
     result.ended_us = std::max(x.expires_us, result.seen_us);
@@ -63,6 +64,15 @@ bool is_failure(run_ending x) noexcept {
 
 std::vector<run_record> runs_of(const backend::row& record,
                                 std::int64_t now_us) {
+  auto result = lines_of(record, now_us);
+  std::erase_if(result, [](const run_record& x) {
+    return x.ending == run_ending::scheduled && x.note.detail.empty();
+  });
+  return result;
+}
+
+std::vector<run_record> lines_of(const backend::row& record,
+                                 std::int64_t now_us) {
   auto is_held = record.exit == exit_mode::none && record.expires_us >= now_us;
   if (!record.history) {
     if (record.details.reason == release_reason::unused)

@@ -38,6 +38,8 @@ struct run_record {
 
   /// Runs between this one and the next newer one may have been dropped.
   bool is_detached = false;
+  /// As `seen_us`, but before `began_us` if the clock went back meanwhile.
+  std::int64_t updated_us = 0;
 
   friend bool operator==(const run_record&, const run_record&) = default;
 };
@@ -53,5 +55,9 @@ bool is_failure(run_ending x) noexcept;
 /// is the one run that the row itself shows.
 std::vector<run_record> runs_of(const backend::row& record,
                                 std::int64_t now_us);
+
+/// As `runs_of`, with the mark that put a new unit on its schedule.
+std::vector<run_record> lines_of(const backend::row& record,
+                                 std::int64_t now_us);
 
 } // namespace leasehold

@@ -6,15 +6,17 @@
 
 #include <algorithm>
 #include <charconv>
+#include <deque>
 
 namespace leasehold {
 
 namespace {
 
-constexpr internal::enum_names<11> ending_names{
+constexpr internal::enum_names<15> ending_names{
   "run_ending",
   {"running", "succeeded", "retired", "failed", "quarantined", "handed_over",
-   "paused", "stopped", "crashed", "lost", "broken"}};
+   "paused", "stopped", "crashed", "lost", "broken", "gave_up", "skipped",
+   "reset", "scheduled"}};
 
 /// Text comes last, since it gets only the room that is left.
 template <class Note, class F>
@@ -27,10 +29,51 @@ void each_note_field(Note& x, F&& f) {
   f("due", x.due_us);
   f("next", x.next_us);
   f("period", x.period);
+  f("late", x.late_after);
+  f("attempt", x.attempt);
+  f("skipped", x.skipped);
+  f("since", x.skipped_us);
+  f("unstarted", x.is_unstarted);
+  f("standing", x.standing);
   f("pool", x.pool);
   f("by", x.by);
   f("reason", x.reason);
   f("detail", x.detail);
+  f("output", x.output);
+}
+
+constexpr std::int64_t second_us = 1'000'000;
+
+/// A standing is one value, so that two notes of a run cannot mix theirs: these
+/// numbers, each in its unit and followed by a comma, and then the stretches.
+template <class Standing, class F>
+void each_standing_field(Standing& x, F&& f) {
+  for (auto* count : {&x.failures, &x.attempts, &x.state})
+    f(*count, 1);
+  for (auto* flag :
+       {&x.is_open, &x.has_given_up, &x.is_quarantined, &x.is_triggered})
+    f(*flag, 1);
+  f(x.pause, 1000);
+  f(x.offset, 1000);
+  f(x.schedule, 1);
+  for (auto* time : {&x.owed_us, &x.tried_us, &x.covered_us})
+    f(*time, second_us);
+}
+
+std::string standing_text(const unit_standing& x) {
+  std::string text;
+  auto add = [&text](auto value, std::int64_t unit) {
+    auto number = duration{value}.count() / unit;
+    text.append(number == 0 ? "" : std::to_string(number)).append(",");
+  };
+  each_standing_field(x, add);
+  for (std::size_t i = 0; i < std::min(x.settled.size(), x.max_stretches);
+       ++i) {
+    add(x.settled[i].first, second_us);
+    add(x.settled[i].second, second_us);
+  }
+  return text.substr(0,
+                     std::max<std::size_t>(text.find_last_not_of(',') + 1, 1));
 }
 
 /// Writes `key=value&key=value`, without the fields that have their default.
@@ -60,6 +103,15 @@ struct note_writer {
     (*this)(key, std::int64_t{x});
   }
 
+  void operator()(std::string_view key, std::uint32_t x) {
+    (*this)(key, std::int64_t{x});
+  }
+
+  void operator()(std::string_view key, const std::optional<unit_standing>& x) {
+    if (x)
+      add(key, standing_text(*x));
+  }
+
   void operator()(std::string_view key, const std::optional<std::int32_t>& x) {
     if (x)
       add(key, std::to_string(*x));
@@ -71,7 +123,15 @@ struct note_writer {
   }
 
   void operator()(std::string_view key, const std::string& x) {
+    if (x.empty())
+      return;
+    auto keeps_end = key == "output";
     std::string value;
+    // The encoded size of each character in `value`.
+    std::deque<std::size_t> sizes;
+    auto is_too_long = [&](std::size_t size) {
+      return text.size() + key.size() + 2 + size > max_note_bytes;
+    };
     for (std::string_view rest = x; !rest.empty();) {
       auto size = internal::decode_utf8(rest).size;
       std::string next;
@@ -79,10 +139,12 @@ struct note_writer {
         next += c < ' ' || c > '~' || c == '%' || c == '&'
                   ? internal::percent_escape(c)
                   : std::string{c};
-      if (text.size() + key.size() + 2 + value.size() + next.size()
-          > max_note_bytes)
+      if (!keeps_end && is_too_long(value.size() + next.size()))
         break;
       value += next;
+      for (sizes.push_back(next.size());
+           !value.empty() && is_too_long(value.size()); sizes.pop_front())
+        value.erase(0, sizes.front());
       rest.remove_prefix(std::max<std::size_t>(size, 1));
     }
     if (!value.empty())
@@ -103,6 +165,34 @@ void read_note_value(std::string_view text, std::int64_t& to) {
   to = internal::parse_number<std::int64_t>(text).value_or(0);
   if (to < 0 || to / 80 > max_duration.count())
     to = 0;
+}
+
+void read_note_value(std::string_view text, std::uint32_t& to) {
+  to = internal::parse_number<std::uint32_t>(text).value_or(to);
+}
+
+void read_note_value(std::string_view text, bool& to) {
+  to = text == "1";
+}
+
+void read_note_value(std::string_view text, std::optional<unit_standing>& to) {
+  auto take = [&text]<class T>(T& field, std::int64_t unit) {
+    auto item = text.substr(0, text.find(','));
+    text.remove_prefix(std::min(item.size() + 1, text.size()));
+    std::int64_t number = 0;
+    read_note_value(item, number);
+    field = static_cast<T>(std::min(number, 80 * max_duration.count() / unit)
+                           * unit);
+  };
+  auto& x = to.emplace();
+  each_standing_field(x, take);
+  while (!text.empty() && x.settled.size() < x.max_stretches) {
+    auto& stretch = x.settled.emplace_back();
+    take(stretch.first, second_us);
+    take(stretch.second, second_us);
+    if (stretch.second == 0)
+      x.settled.pop_back();
+  }
 }
 
 void read_note_value(std::string_view text, duration& to) {
@@ -196,6 +286,18 @@ std::optional<run_progress> progress_in(std::string_view state) {
   if (!done)
     return std::nullopt;
   return run_progress{*done, total.value_or(0)};
+}
+
+run_note with_start(run_note note, const run_note& start) {
+  note.pool = start.pool;
+  note.rerun = start.rerun;
+  note.due_us = start.due_us;
+  note.next_us = start.next_us;
+  note.attempt = start.attempt;
+  note.skipped = start.skipped;
+  note.skipped_us = start.skipped_us;
+  note.standing = start.standing;
+  return note;
 }
 
 std::string encode_note(const run_note& x) {

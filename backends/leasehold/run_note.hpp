@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace leasehold {
 
@@ -22,7 +23,7 @@ enum class run_ending : std::uint8_t {
   /// It succeeded, and its unit is done for good.
   retired,
   failed,
-  /// It failed once too often, and its holder kept the lease without working.
+  /// It failed once too often, so pools no longer run its unit.
   quarantined,
   handed_over,
   paused,
@@ -33,7 +34,21 @@ enum class run_ending : std::uint8_t {
   lost,
   /// An operator revoked the lease.
   broken,
+  // The rest are marks: lines of a history for which no work ran.
+  /// A pool gave the unit up after a crash, or after a failure of a single run.
+  gave_up,
+  /// Due times were left out.
+  skipped,
+  /// An operator cleared the failures.
+  reset,
+  /// The next due time was set: for a new unit, for a changed schedule, or
+  /// after the store's clock went back.
+  scheduled,
 };
+
+inline bool is_mark(run_ending x) noexcept {
+  return x >= run_ending::gave_up;
+}
 
 std::string to_string(run_ending x);
 
@@ -57,6 +72,42 @@ std::optional<run_progress> parse_progress(std::string_view text);
 /// The numbers "done" and "total" at the top level of a state that is a JSON
 /// object. Nothing without "done".
 std::optional<run_progress> progress_in(std::string_view state);
+
+/// The failures and due times of a unit. Each run hands them on to the next in
+/// its note (ADR 60). Times are whole seconds, given in microseconds.
+struct unit_standing {
+  /// In a row, without a success or new progress.
+  std::uint32_t failures = 0;
+  /// Those that have failed for the current due time.
+  std::uint32_t attempts = 0;
+  /// The counts do not yet include the end of this run.
+  bool is_open = false;
+  /// A pool has given up since the last success.
+  bool has_given_up = false;
+  bool is_quarantined = false;
+  /// A run that an operator asked for is not complete.
+  bool is_triggered = false;
+  /// The backoff that the holder of a failed run has set.
+  duration pause{0};
+  /// A digest of the state at the start of the run, to detect progress.
+  std::uint32_t state = 0;
+  /// The ID of the schedule in force, and the jitter of this unit.
+  std::int64_t schedule = 0;
+  duration offset{0};
+  /// The earliest due time that is neither done, given up nor skipped.
+  std::int64_t owed_us = 0;
+  /// The due time that `attempts` is about.
+  std::int64_t tried_us = 0;
+  /// The start of a success outside the schedule, which settles what was owed.
+  std::int64_t covered_us = 0;
+  /// The first and last due time of each stretch that was done or given up, in
+  /// order. They tell what is left to do when the clock goes back.
+  std::vector<std::pair<std::int64_t, std::int64_t>> settled = {};
+
+  static constexpr std::size_t max_stretches = 5;
+
+  friend bool operator==(const unit_standing&, const unit_standing&) = default;
+};
 
 /// Facts about a run that its record does not show. Every field is optional.
 /// Every reader of the store or of its status page can see them, so they must
@@ -88,9 +139,27 @@ struct run_note {
   std::int64_t due_us = 0;
   std::int64_t next_us = 0;
   duration period{0};
+  /// The unit is late if no success follows within this time.
+  duration late_after{0};
+  /// Counts the runs of a pool for one due time, from 1; 0 if it is not known.
+  std::uint32_t attempt = 0;
+  /// How many due times got no run of their own, and the first of them.
+  std::uint32_t skipped = 0;
+  std::int64_t skipped_us = 0;
+  /// The work could not start on this machine, which causes no quarantine.
+  bool is_unstarted = false;
+  /// The end of what a failed command wrote to standard error. Long text loses
+  /// its beginning.
+  std::string output = {};
+  /// Set by the library.
+  std::optional<unit_standing> standing = {};
 
   friend bool operator==(const run_note&, const run_note&) = default;
 };
+
+/// `note` with the fields that a pool has set in `start`, at the start of the
+/// run.
+run_note with_start(run_note note, const run_note& start);
 
 inline constexpr std::size_t max_note_bytes = 768;
 

@@ -91,7 +91,7 @@ BOOST_AUTO_TEST_CASE(a_due_time_is_one_success_in_the_fleet) {
   BOOST_TEST(starts == 0);
   advance(1300ms);
   tell("w", failed("x"));
-  advance(2s);
+  advance(12s);
   tell("w", succeeded());
   advance(9min);
   BOOST_TEST(starts == 2);
@@ -101,7 +101,7 @@ BOOST_AUTO_TEST_CASE(a_due_time_is_one_success_in_the_fleet) {
 
 // contract 333
 BOOST_AUTO_TEST_CASE(
-  missed_times_are_made_up_for_once_unless_the_schedule_changed) {
+  missed_times_are_made_up_for_once_even_if_the_schedule_changed) {
   every_ten_minutes();
   join("a");
   advance(10min);
@@ -116,8 +116,8 @@ BOOST_AUTO_TEST_CASE(
   advance(1h);
   next.fleet.schedule.emplace("*/20 * * * *");
   join("a");
-  advance(1min);
-  BOOST_TEST(starts == 2);
+  BOOST_TEST(starts == 3);
+  BOOST_TEST(report_of("w").runs.at(1).note.skipped == 2u);
 }
 
 // contract 333
@@ -135,6 +135,8 @@ BOOST_AUTO_TEST_CASE(
   advance(10min);
   tell("w", succeeded());
   advance(6min);
+  BOOST_TEST(report_of("w").has_skipped);
+  BOOST_TEST(report_of("w").is_late);
   BOOST_TEST(starts == 2);
   advance(1min);
   BOOST_TEST(starts == 3);
@@ -147,6 +149,126 @@ BOOST_AUTO_TEST_CASE(skip_leaves_out_nothing_for_a_short_restart) {
   join("a");
   advance(1s);
   BOOST_TEST(starts == 1);
+}
+
+// contract 377
+BOOST_AUTO_TEST_CASE(the_first_due_time_is_owed_across_a_restart) {
+  next.fleet.schedule.emplace("0 2 1 * *");
+  join("a");
+  leave("a");
+  store_skew = 20 * 24h;
+  BOOST_TEST(report_of("w").is_late);
+  BOOST_TEST(starts == 0);
+  join("a");
+  BOOST_TEST(rfc3339(jobs.at("w").info.due_us) == "2027-02-01T02:00:00.000Z");
+}
+
+// contract 377
+BOOST_AUTO_TEST_CASE(a_new_unit_owes_its_due_time_even_if_it_cannot_start) {
+  next.fleet.schedule.emplace("0 2 * * *");
+  next.fleet.semaphore = "db";
+  next.fleet.places = 1;
+  next.work_ids = {"v", "w"};
+  auto place = acquire(a, "db#1");
+  BOOST_TEST(fleet::pause(admin, {"v"}, waiting).ok());
+  join("a");
+  leave("a");
+  BOOST_TEST(fleet::resume(admin, {"v"}).ok());
+  store_skew = 24h;
+  next.fleet.places = 0;
+  join("a");
+  BOOST_TEST(starts == 2);
+}
+
+// contract 377
+BOOST_AUTO_TEST_CASE(an_edit_cannot_move_the_coming_run_into_the_past) {
+  next.fleet.schedule.emplace("0 10 * * *");
+  join("a");
+  leave("a");
+  store_skew = 119min;
+  next.fleet.schedule.emplace("0 9 * * *");
+  join("a");
+  BOOST_TEST(starts == 0);
+  BOOST_TEST(report_of("w").runs.at(0).note.detail.ends_with("as before"));
+  advance(61s);
+  tell("w", succeeded());
+  BOOST_TEST(rfc3339(report_of("w").due_us) == "2027-01-16T09:00:00.000Z");
+}
+
+// contract 378
+BOOST_AUTO_TEST_CASE(a_wrong_clock_neither_costs_nor_repeats_a_night) {
+  next.fleet.schedule.emplace("0 2 * * *");
+  join("a");
+  std::string days;
+  for (int day : {1, 365, 1, 2, -365, 2, 1, 2, 4, 2, 3, 4, 5}) {
+    store_skew = day * 24h;
+    auto before = starts;
+    advance(30s);
+    if (starts == before)
+      continue;
+    days += std::to_string(day) + ' ';
+    tell("w", succeeded());
+  }
+  BOOST_TEST(days == "1 365 2 4 3 5 ");
+}
+
+// contract 378
+BOOST_AUTO_TEST_CASE(a_success_of_next_year_holds_no_interval_back) {
+  run_work hourly{.work_id = "w", .at_most_every = 1h};
+  store_skew = 365 * 24h;
+  call<run_result>(runner_of("a"), hourly);
+  tell("w", succeeded());
+  store_skew -= 1min;
+  BOOST_TEST(code_of(call<run_result>(runner_of("a"), hourly)->failed)
+             == ec::not_due);
+  store_skew = {};
+  BOOST_TEST(report_of("w").is_late);
+  call<run_result>(runner_of("a"), hourly);
+  BOOST_TEST(starts == 2);
+}
+
+// contract 379
+BOOST_AUTO_TEST_CASE(jitter_gives_each_unit_the_same_delay_each_time) {
+  use_units(20, fleet::share_mode::greedy);
+  next.fleet.schedule.emplace("2,4 * * * *");
+  next.fleet.jitter = 1min;
+  join("a");
+  advance(1min);
+  for (int i = 0; i < 2; ++i) {
+    advance(2min);
+    for (auto& id : next.work_ids)
+      tell(id, succeeded());
+  }
+  std::set<std::int64_t> delays;
+  for (auto& id : next.work_ids)
+    for (auto& x : report_of(id).runs)
+      delays.insert(x.began_us - x.note.due_us);
+  BOOST_TEST(starts == 40);
+  BOOST_TEST(delays.size() == 20u);
+  BOOST_TEST(*delays.rbegin() - *delays.begin() > 30'000'000);
+}
+
+// contract 374
+BOOST_AUTO_TEST_CASE(a_schedule_works_on_a_store_without_history) {
+  script->lacks_history = true;
+  every_ten_minutes();
+  join("a");
+  join("b");
+  BOOST_TEST(!row_of("w").has_value());
+  for (int i = 1; i <= 2; ++i) {
+    advance(10min);
+    BOOST_TEST(starts == i);
+    tell("w", succeeded());
+  }
+}
+
+BOOST_AUTO_TEST_CASE(members_with_different_schedules_say_so_once) {
+  every_ten_minutes();
+  join("a");
+  next.fleet.schedule.emplace("*/20 * * * *");
+  join("b");
+  advance(1min);
+  BOOST_TEST(heard->warnings == std::vector(2, ec::config_invalid));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -209,7 +209,7 @@ BOOST_AUTO_TEST_CASE(a_named_successor_ends_its_backoff) {
   next.timing.backoff = 5min;
   join("a");
   tell("w", failed("x"));
-  join("b");
+  call<run_result>(runner_of("b"), run_work{"w"});
   advance(5s);
   BOOST_TEST(hand_over({.work_ids = {"w"}, .to = "a"}) == "moved a");
 }

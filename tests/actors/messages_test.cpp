@@ -47,10 +47,13 @@ auto members(const T& x) {
   } else if constexpr (N == 7) {
     auto& [a, b, c, d, e, f, g] = x;
     return std::tie(a, b, c, d, e, f, g);
+  } else if constexpr (N == 8) {
+    auto& [a, b, c, d, e, f, g, h] = x;
+    return std::tie(a, b, c, d, e, f, g, h);
   } else {
-    static_assert(N == 11);
-    auto& [a, b, c, d, e, f, g, h, i, j, k] = x;
-    return std::tie(a, b, c, d, e, f, g, h, i, j, k);
+    static_assert(N == 12);
+    auto& [a, b, c, d, e, f, g, h, i, j, k, l] = x;
+    return std::tie(a, b, c, d, e, f, g, h, i, j, k, l);
   }
 }
 
@@ -284,7 +287,7 @@ BOOST_AUTO_TEST_CASE(fields_of_fleets_travel_only_when_they_are_set) {
 BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   auto tok = some_token();
   check_wire<0>(get_token{});
-  check_wire<11>(acquire_request{"w",
+  check_wire<12>(acquire_request{"w",
                                  true,
                                  duration{1},
                                  duration{2},
@@ -294,7 +297,8 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
                                  duration{4},
                                  duration{5},
                                  {duration{6}},
-                                 true});
+                                 true,
+                                 3});
   check_wire<2>(cancel_acquire{3, true});
   check_wire<1>(keep_request{tok});
   check_wire<1>(stop_request{tok});
@@ -315,7 +319,8 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
     check_wire<6>(
       work_result{ec::work_failed, "x", "", release_reason::stop, note, exit});
   check_wire<1>(slot_stop{stop_mode::now});
-  check_wire<6>(run_work{"w", true, duration{1}, duration{2}, 3, duration{4}});
+  check_wire<7>(
+    run_work{"w", true, duration{1}, duration{2}, 3, duration{4}, 5});
   check_wire<2>(stop_runs{4, stop_mode::now});
   check_wire<2>(run_result{exit_mode::retired, 5});
   check_wire<5>(elect{"w", true, duration{1}, duration{2}, 3});
@@ -340,8 +345,6 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   check_wire<0>(internal::flush{});
   check_wire<0>(internal::wake{});
   check_wire<2>(internal::slot_recall{ec::paused, "w"});
-  check_wire<2>(internal::slot_go{true, {duration{1}}});
-  check_wire<1>(internal::slot_start{10});
   check_wire<3>(internal::slot_is{11, internal::unit_phase::dead, true});
   check_wire<3>(internal::slot_sleeps{12, duration{13}, ec::not_due});
   check_wire<0>(internal::close_run{});
@@ -360,8 +363,8 @@ BOOST_AUTO_TEST_CASE(what_is_asked_of_a_fleet_arrives_whole) {
   check_wire<3>(view{1, {member{"id"}}, {wanted}});
   check_wire<0>(get_view{});
   check_wire<1>(find_holder{"w"});
-  check_wire<6>(
-    pause_request{"eu-", "by", "why", duration{1}, true, duration{2}});
+  check_wire<8>(pause_request{"eu-", "by", "why", duration{1}, true,
+                              duration{2}, duration{3}, true});
   check_wire<3>(running_unit{"w", "a", true});
   check_wire(pause_report{wanted, 1, {{"w"}}}, [](auto& a, auto& b) {
     return a.written == b.written && a.stopped == b.stopped
@@ -369,11 +372,21 @@ BOOST_AUTO_TEST_CASE(what_is_asked_of_a_fleet_arrives_whole) {
   });
   check_wire<2>(resume_request{"eu-", "a"});
   check_wire<2>(resume_report{{wanted}, {wanted, wanted}});
-  check_wire<7>(
-    handover_request{{"w"}, "a", "b", "by", "why", duration{1}, duration{2}});
+  check_wire<8>(handover_request{
+    {"w"}, "a", "b", "by", "why", duration{1}, duration{2}, duration{3000}});
+  check_wire<5>(trigger_request{"w", "by", "why", true, duration{1}});
+  check_wire<5>(trigger_report{
+    "a",
+    1,
+    true,
+    run_ending::failed,
+    {.attempt = 2,
+     .output = "x",
+     .standing = unit_standing{.failures = 3, .settled = {{4, 5}}}}});
+  check_wire<3>(reset_request{"w", "by", "why"});
+  check_wire<2>(reset_report{true, 1});
   check_wire<5>(
     handed_unit{"w", handover_result::lapsed, "a", "b", duration{1}});
-  check_wire<3>(internal::slot_asks{1, 2, ec::not_due});
   check_wire<3>(internal::slot_give_back{1, ec::paused, "x"});
   check_wire<3>(internal::slot_interrupt{1, ec::paused, "x"});
 }

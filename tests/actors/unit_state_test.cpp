@@ -124,8 +124,9 @@ private:
   }
 
   void hear_of_worker() {
-    auto event = one_of<ev::any>({ev::worker_down{}, ev::yield{}, ev::lost{},
-                                  ev::grace_over{}, ev::grace_over{}});
+    auto event
+      = one_of<ev::any>({ev::worker_down{}, ev::yield{}, ev::lost{},
+                         ev::overdue{}, ev::grace_over{}, ev::grace_over{}});
     if (std::holds_alternative<ev::grace_over>(event)
         && !std::exchange(in_grace_, false))
       return;

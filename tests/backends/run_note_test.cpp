@@ -92,4 +92,33 @@ BOOST_AUTO_TEST_CASE(progress_is_found_at_the_top_level_of_json_only) {
     BOOST_TEST(shown(progress_in(other)) == "none", other);
 }
 
+BOOST_AUTO_TEST_CASE(a_standing_is_kept_whole_and_output_loses_its_beginning) {
+  constexpr std::int64_t time_us = 1'800'000'000'000'000;
+  run_note note{.detail = "why", .attempt = 2, .is_unstarted = true};
+  note.standing = unit_standing{};
+  BOOST_TEST((decode_note(encode_note(note)) == note));
+  note.standing = {1,
+                   2,
+                   true,
+                   true,
+                   true,
+                   true,
+                   duration{3000},
+                   0xffffffff,
+                   std::int64_t{1} << 52,
+                   duration{4000},
+                   time_us,
+                   time_us,
+                   time_us,
+                   {unit_standing::max_stretches, {time_us, time_us}}};
+  for (int i = 0; i < 500; ++i)
+    note.output += "\xc3\xa4&" + std::to_string(i) + '\n';
+  auto text = encode_note(note);
+  auto got = decode_note(text);
+  BOOST_TEST(text.size() <= max_note_bytes);
+  BOOST_TEST((got.standing == note.standing));
+  BOOST_TEST(got.output.size() > 200u);
+  BOOST_TEST(note.output.ends_with(got.output));
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -96,6 +96,16 @@ BOOST_AUTO_TEST_CASE(a_refusal_says_when_it_is_due_and_writes_nothing) {
   BOOST_TEST(acquire_if({.since_end = 9h}).code == ec::lease_held);
 }
 
+BOOST_AUTO_TEST_CASE(a_success_far_in_the_future_holds_nothing_back) {
+  end_run(acquire_if({}));
+  pass(-2h);
+  // Not every subject can move its time back.
+  if (details_of("job").success_ended_us <= st->list({}).now_us)
+    return;
+  BOOST_TEST(acquire_if({.since_end = 2h}).code == ec::not_due);
+  BOOST_TEST(acquire_if({.since_end = 1h, .since_begin = 1h}).code == ec::none);
+}
+
 BOOST_AUTO_TEST_CASE(retired_work_does_not_wait_for_its_rerun) {
   end_run(acquire_if({}), exit_mode::retired);
   BOOST_TEST(acquire_if({.since_begin = 1h}).code == ec::not_due);

@@ -5,6 +5,7 @@
 #include "leasehold/backend/rules.hpp"
 #include "leasehold/config/load.hpp"
 #include "leasehold/fleet/overview.hpp"
+#include "leasehold/pool/next_run.hpp"
 #include "leasehold/process/checkpoint/checkpoint_protocol.hpp"
 
 #include "fuzz/driver.hpp"
@@ -102,6 +103,18 @@ void stored_runs(std::string_view text) {
   all.members.push_back({.roster = std::string{text}});
   for (auto& x : fleet::unit_judge{all}.judge(record, 1).runs)
     HOLDS(encode_note(x.note).size() <= max_note_bytes);
+  static const fleet::options pool{.schedule = fleet::schedule{"0 2 * * *"}};
+  constexpr std::int64_t now_us = 1'800'000'000'000'000;
+  auto plan
+    = fleet::plan_run({pool, "a", {}, duration{1}, {max_duration, 2, 3}, {}},
+                      {.work_id = "w",
+                       .now_us = now_us,
+                       .past = fleet::past_of(record, now_us),
+                       .state = 1});
+  HOLDS(plan.until_us > now_us
+        && encode_note(plan.note).size() <= max_note_bytes);
+  if (auto times = fleet::schedule::from_text(text))
+    HOLDS(times->next(now_us) > now_us);
   if (auto stored = backend::record_from(text))
     HOLDS(backend::record_from(to_bytes(*stored)) == stored);
 }

@@ -75,7 +75,14 @@
     "a restarted entity gets its last request again")                          \
   X(moving_shard_drops_requests, "what waits in a handover is not returned")   \
   X(deadline_is_forgotten, "a request waits for its answer for ever")          \
-  X(request_is_answered_twice, "an answered request also fails")
+  X(request_is_answered_twice, "an answered request also fails")               \
+  X(backoff_is_local, "only the member that has failed backs off")             \
+  X(crash_is_no_attempt, "a run that crashes is not counted")                  \
+  X(skips_are_silent, "due times are left out without a word")                 \
+  X(wrong_clock_is_final, "a clock that was ahead cancels later nights")       \
+  X(clock_repeats_a_night, "what is done is due again after a step back")      \
+  X(queue_is_jumped, "a free place goes to whoever asks first")                \
+  X(place_is_freed_early, "a pool releases a place when its work starts")
 
 namespace leasehold::proof {
 
@@ -92,8 +99,14 @@ inline constexpr bug first_load_bug = bug::loss_waits_in_the_mailbox;
 /// This and the next ones show in the scene "fleet".
 inline constexpr bug first_fleet_bug = bug::weights_are_ignored;
 
-/// This and all later ones show in the scene "entities".
+/// This and the next ones show in the scene "entities".
 inline constexpr bug first_entity_bug = bug::reply_comes_before_the_store;
+
+/// This and the next ones show in the scene "due".
+inline constexpr bug first_due_bug = bug::backoff_is_local;
+
+/// This and all later ones show in the scene "places".
+inline constexpr bug first_places_bug = bug::queue_is_jumped;
 
 /// The one that is planted in this run.
 inline bug planted = bug::none;

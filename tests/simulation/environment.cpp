@@ -341,7 +341,10 @@ void environment::operate(fault_kind kind) {
   auto rows = how_.store->list({}).rows;
   if (rows.empty())
     return;
-  auto& row = rows[luck_.below(rows.size())];
+  operate(kind, rows[luck_.below(rows.size())]);
+}
+
+void environment::operate(fault_kind kind, const backend::row& row) {
   auto tok = internal::token_access::make(row.work_id, row.holder_id,
                                           row.number, row.expires_us);
   auto op = kind == fault_kind::fence ? backend::operation::fence(tok)

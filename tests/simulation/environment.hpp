@@ -157,6 +157,9 @@ public:
 
   void end(const fault& x);
 
+  /// An operator fences or forgets this row.
+  void operate(fault_kind kind, const backend::row& row);
+
   double rate(fault_kind kind, std::size_t place) const;
 
   bool is(fault_kind kind, std::size_t place) const {

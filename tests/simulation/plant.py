@@ -120,9 +120,10 @@ BUGS = {
         "op.reason = request.reason;",
         "if (!BUG) op.reason = request.reason;"),
     "due_time_is_overslept": (
-        "actors/leasehold/pool/agent.cpp",
-        "x.done_us = x.tried_us;",
-        "x.done_us = BUG ? timetable_->next_us() : x.tried_us;"),
+        "actors/leasehold/pool/next_run.cpp",
+        "    return !is_forced()",
+        "    if (BUG) until_us += next_us_ - due_us_;"
+        "    return !is_forced()"),
     "crash_empties_the_entity": (
         "actors/leasehold/entities/activation.cpp",
         "x.problem.reset();",
@@ -157,6 +158,34 @@ BUGS = {
         "actors/leasehold/entities/region.cpp",
         "answer_once(x.what,",
         "auto copy = x.what; answer_once(BUG ? copy : x.what,"),
+    "backoff_is_local": (
+        "actors/leasehold/pool/next_run.cpp",
+        "if (!last || facts_",
+        "if (!last || (BUG && last->holder_id != rules_.holder_id) || facts_"),
+    "crash_is_no_attempt": (
+        "actors/leasehold/fleet/standing.cpp",
+        "x.attempts +=",
+        "if (!BUG) x.attempts +="),
+    "skips_are_silent": (
+        "actors/leasehold/pool/next_run.cpp",
+        "++note.skipped;",
+        "if (BUG) { break; } ++note.skipped;"),
+    "wrong_clock_is_final": (
+        "actors/leasehold/pool/next_run.cpp",
+        "open_us < x_.owed_us",
+        "!BUG && open_us < x_.owed_us"),
+    "clock_repeats_a_night": (
+        "actors/leasehold/pool/next_run.cpp",
+        "if (first <= time_us",
+        "if (!BUG && first <= time_us"),
+    "queue_is_jumped": (
+        "actors/leasehold/fleet/places.cpp",
+        "auto skip = result.ahead;",
+        "auto skip = BUG ? 0 : result.ahead;"),
+    "place_is_freed_early": (
+        "actors/leasehold/slot/slot.cpp",
+        "  if (place_) {",
+        "  if (BUG) { place_.reset(); } if (place_) {"),
 }
 
 

@@ -41,6 +41,8 @@ constexpr const char* usage
     "                nights: 1,000 nights of three crons\n"
     "                crowd: 50 members with 10,000 units\n"
     "                entities: requests across a network that splits\n"
+    "                due: 100 nights of failures, edits and wrong clocks\n"
+    "                places: 50 contenders for a semaphore of 3\n"
     "  --store       sqlite: the real one, which has to do what memory does\n"
     "  --times N     run each seed so often, and compare what happened\n"
     "  --save FILE   write the history of the last seed, for leasehold-check\n"
@@ -95,10 +97,12 @@ backend::store_ptr open_sqlite(const store_clock& clock) {
 run_options options_for(const settings& how, std::uint64_t seed) {
   run_options result;
   result.seed = seed;
-  result.scene = planted >= first_entity_bug  ? "entities"
-                 : planted >= first_fleet_bug ? "fleet"
-                 : planted >= first_load_bug  ? "load"
-                                              : how.scene;
+  result.scene = planted >= first_places_bug   ? "places"
+                 : planted >= first_due_bug    ? "due"
+                 : planted >= first_entity_bug ? "entities"
+                 : planted >= first_fleet_bug  ? "fleet"
+                 : planted >= first_load_bug   ? "load"
+                                               : how.scene;
   if (how.sqlite)
     result.open = open_sqlite;
   return result;
@@ -274,7 +278,8 @@ int main(int argc, char** argv) {
     } else if (name == "--scene"
                && (value == "leases" || value == "load" || value == "fleet"
                    || value == "rolling" || value == "nights"
-                   || value == "crowd" || value == "entities")) {
+                   || value == "crowd" || value == "entities" || value == "due"
+                   || value == "places")) {
       how.scene = value;
     } else if (name == "--save" && !value.empty()) {
       how.save = value;

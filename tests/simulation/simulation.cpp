@@ -112,6 +112,10 @@ run_report simulate(const run_options& how) {
     return simulate_load(how);
   if (how.scene == "entities")
     return simulate_entities(how);
+  if (how.scene == "due")
+    return simulate_due(how);
+  if (how.scene == "places")
+    return simulate_places(how);
   if (how.scene != "leases")
     return simulate_fleet(how);
   plan what{how.seed, how.length};

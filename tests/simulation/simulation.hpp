@@ -48,7 +48,11 @@ run_report simulate_load(run_options how);
 
 run_report simulate_entities(run_options how);
 
-/// The scenes other than these two and "leases".
+run_report simulate_due(const run_options& how);
+
+run_report simulate_places(const run_options& how);
+
+/// The scenes other than these and "leases".
 run_report simulate_fleet(const run_options& how);
 
 /// Leaves out faults without which the run still breaks the same rule.

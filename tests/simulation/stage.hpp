@@ -115,6 +115,55 @@ public:
     stop(i);
   }
 
+  /// A fault of the network or the store lasts until `environment::end`.
+  void begin(const fault& x) {
+    if (x.kind < fault_kind::pause || x.kind == fault_kind::split) {
+      outside_.begin(x);
+      return;
+    }
+    if (x.kind == fault_kind::failover) {
+      fail_over_in(x.lasts);
+      return;
+    }
+    auto i = x.who % places_.size();
+    auto& victim = places_[i];
+    if (!victim.now || !victim.awake)
+      return;
+    if (x.kind == fault_kind::crash) {
+      end(victim);
+      outside_.after(std::max(x.lasts, millisecond), [this, i] { start(i); });
+    } else if (x.kind == fault_kind::restart) {
+      restart(i);
+    } else if (x.kind == fault_kind::starve) {
+      victim.now->occupy(x.lasts);
+    } else if (!victim.stopping) {
+      victim.awake = false;
+      auto since = outside_.now();
+      auto life = victim.lives;
+      auto sleeps = x.kind == fault_kind::suspend;
+      outside_.after(
+        std::max(x.lasts, millisecond), [this, i, since, life, sleeps] {
+          auto& up = places_[i];
+          if (up.lives != life)
+            return;
+          up.awake = true;
+          if (sleeps)
+            up.now->slept(outside_.now() - since);
+          // A suspend is noticed a little later.
+          auto ttl = plan_.ttl.count() * microsecond;
+          auto late = std::max(ttl / 30, 110 * millisecond);
+          auto until = outside_.now() + (sleeps ? late : 0);
+          outside_.story().marks.push_back({mark_kind::resumed,
+                                            outside_.instant_of(until),
+                                            outside_.name_of(up.who),
+                                            {},
+                                            0,
+                                            outside_.instant_of(since),
+                                            0});
+        });
+    }
+  }
+
   void complain(std::string rule, std::string work, std::string text) {
     outside_.complain(std::move(rule), std::move(work), std::move(text));
   }
@@ -252,54 +301,6 @@ private:
   }
 
   // -- faults -----------------------------------------------------------------
-
-  void begin(const fault& x) {
-    if (x.kind < fault_kind::pause || x.kind == fault_kind::split) {
-      outside_.begin(x);
-      return;
-    }
-    if (x.kind == fault_kind::failover) {
-      fail_over_in(x.lasts);
-      return;
-    }
-    auto i = x.who % places_.size();
-    auto& victim = places_[i];
-    if (!victim.now || !victim.awake)
-      return;
-    if (x.kind == fault_kind::crash) {
-      end(victim);
-      outside_.after(std::max(x.lasts, millisecond), [this, i] { start(i); });
-    } else if (x.kind == fault_kind::restart) {
-      restart(i);
-    } else if (x.kind == fault_kind::starve) {
-      victim.now->occupy(x.lasts);
-    } else if (!victim.stopping) {
-      victim.awake = false;
-      auto since = outside_.now();
-      auto life = victim.lives;
-      auto sleeps = x.kind == fault_kind::suspend;
-      outside_.after(
-        std::max(x.lasts, millisecond), [this, i, since, life, sleeps] {
-          auto& up = places_[i];
-          if (up.lives != life)
-            return;
-          up.awake = true;
-          if (sleeps)
-            up.now->slept(outside_.now() - since);
-          // A suspend is noticed a little later.
-          auto ttl = plan_.ttl.count() * microsecond;
-          auto late = std::max(ttl / 30, 110 * millisecond);
-          auto until = outside_.now() + (sleeps ? late : 0);
-          outside_.story().marks.push_back({mark_kind::resumed,
-                                            outside_.instant_of(until),
-                                            outside_.name_of(up.who),
-                                            {},
-                                            0,
-                                            outside_.instant_of(since),
-                                            0});
-        });
-    }
-  }
 
   void fail_over_in(ticks lag) {
     outside_.after(lag, [this, replica = weak_->copy(), since = outside_.at()] {

@@ -95,14 +95,18 @@ class node_program {
 public:
   virtual ~node_program() = default;
 
-  virtual peers_ptr open_peers(caf::actor_system& sys, site& at) = 0;
+  virtual peers_ptr open_peers(caf::actor_system&, site&) {
+    return nullptr;
+  }
 
   /// Actors that count as users.
   virtual std::vector<caf::actor> spawn_users(caf::actor_system& sys, site& at,
                                               const lease_actor& lease)
     = 0;
 
-  virtual void on_death() = 0;
+  virtual void on_death() {
+    // nop
+  }
 };
 
 /// Work that takes steps, stores them, and ends in all the ways that there are.

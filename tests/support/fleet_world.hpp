@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/fleet/control.hpp"
+#include "leasehold/fleet/overview.hpp"
 #include "leasehold/runner.hpp"
 
 #include "support/pool_world.hpp"
@@ -44,6 +45,7 @@ struct fleet_world : pool_world {
   pool_options next = options_for_pool({"w"});
 
   std::map<std::string, pool_actor> pools;
+  std::map<std::string, lease_actor> leases;
 
   /// The operator's session, and how it waits.
   scripted_store admin{data.share(), script};
@@ -66,7 +68,7 @@ struct fleet_world : pool_world {
 
   void join(const std::string& holder) {
     auto options = next;
-    options.lease = node(holder);
+    options.lease = leases[holder] = node(holder);
     options.random = options_for(holder).random;
     run_it(pools[holder] = make(options));
   }
@@ -103,6 +105,25 @@ struct fleet_world : pool_world {
       }
       return got;
     };
+  }
+
+  /// As the status page would show it.
+  fleet::unit_report report_of(const std::string& work_id) {
+    auto got = data.list(fleet::overview_query());
+    for (auto& x : fleet::to_overview(got, fleet::to_view(got)).units)
+      if (x.work_id == work_id)
+        return x;
+    return {};
+  }
+
+  /// Ends a process without a word to the store.
+  void crash(const std::string& holder) {
+    refuse(ec::unavailable, ec::none, [](auto&) { return true; });
+    caf::anon_send_exit(leases.extract(holder).mapped(),
+                        caf::exit_reason::kill);
+    caf::anon_send_exit(pools.extract(holder).mapped(), caf::exit_reason::kill);
+    run();
+    script->filter = nullptr;
   }
 
   std::size_t reserved_rows() {

@@ -53,6 +53,8 @@ struct store_script {
   /// Answers every list with this code.
   ec refuse_lists = ec::none;
   std::size_t rows_listed = 0;
+  /// Lists are as those of a table of format 2.
+  bool lacks_history = false;
 
   /// Whether releases are announced to the listener.
   bool notifies = false;
@@ -113,6 +115,9 @@ public:
     got.code = script_->refuse_lists;
     if (got.code == ec::none)
       got = real_->list(query);
+    for (auto& x : got.rows)
+      if (script_->lacks_history)
+        x.history.reset();
     script_->rows_listed += got.rows.size();
     return got;
   }

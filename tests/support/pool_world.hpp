@@ -64,6 +64,7 @@ private:
 class recording_pool_observer : public pool_observer {
 public:
   std::vector<std::string> events;
+  std::vector<std::string> given_up;
 
   void on_slot_acquired(const token& tok, const prior&) override {
     events.push_back("acquired " + tok.work_id());
@@ -90,6 +91,10 @@ public:
   void on_slot_dead(std::string_view work_id, ec cause,
                     std::string_view) override {
     events.push_back("dead " + std::string{work_id} + " " + to_string(cause));
+  }
+
+  void on_slot_gave_up(const token&, const run_note& last) override {
+    given_up.push_back(last.detail);
   }
 
   void on_slot_stuck(const token& tok, duration) override {

@@ -95,6 +95,18 @@ client::resume(const fleet::resume_request& request) {
                     [&](auto& store) { return fleet::resume(store, request); });
 }
 
+result<fleet::trigger_report>
+client::trigger(const fleet::trigger_request& request, std::stop_token stop) {
+  return with_store(impl_, [&](auto& store) {
+    return fleet::trigger(store, request, fleet::wait_unless(std::move(stop)));
+  });
+}
+
+result<fleet::reset_report> client::reset(const fleet::reset_request& request) {
+  return with_store(impl_,
+                    [&](auto& store) { return fleet::reset(store, request); });
+}
+
 result<fleet::handover_report>
 client::hand_over(const fleet::handover_request& request,
                   std::stop_token stop) {

@@ -302,6 +302,7 @@ result<held_lease> client::acquire(std::string_view work_id,
   request.poll = options.poll;
   request.timeout = options.timeout;
   request.managed = options.managed;
+  request.places = options.places;
   request.ticket = owner->new_ticket();
   auto ticket = request.ticket;
   caf_scope scope;

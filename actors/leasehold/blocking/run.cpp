@@ -136,12 +136,10 @@ struct pool_function {
 
 using on_grant = std::function<void(const token&, const prior&)>;
 
-/// Performs one run, with its work on the calling thread. `Options` is
-/// run_options or elect_options.
-template <class Options>
+/// Performs one run, with its work on the calling thread.
 run_report run_here(host& owner, std::string_view work_id,
-                    const work_function& work, const Options& options,
-                    duration at_most_every, const on_grant& granted) {
+                    const work_function& work, const run_options& options,
+                    const on_grant& granted) {
   auto& stop = options.stop;
   auto cancelled_report
     = actors::failed_run(ec::cancelled, "stopped before the work began");
@@ -152,6 +150,7 @@ run_report run_here(host& owner, std::string_view work_id,
   runner_options setup{
     owner.lease(), run_function(std::bind_front(&rendezvous::offer, handoff)),
     options.cleanup, options.grace, owner.random};
+  setup.time_limit = options.time_limit;
   setup.policy.repeat = [handoff](auto&, const run_report& got, bool) {
     handoff->answer(got);
     return std::nullopt;
@@ -164,7 +163,8 @@ run_report run_here(host& owner, std::string_view work_id,
   scope_exit end_runner{
     [runner] { caf::anon_send_exit(runner, caf::exit_reason::user_shutdown); }};
   post_anon(runner, run_work{std::string{work_id}, options.wait, options.poll,
-                             options.timeout, 0, at_most_every});
+                             options.timeout, 0, options.at_most_every,
+                             options.places});
   auto* job = handoff->wait_for_job(stop);
   if (job == nullptr)
     return handoff->answer_if_any().value_or(cancelled_report);
@@ -221,6 +221,10 @@ const prior& work_context::found() const noexcept {
   return real_.found();
 }
 
+const run_info& work_context::info() const noexcept {
+  return real_.info();
+}
+
 bool work_context::stop_requested() const noexcept {
   return real_.stop_requested();
 }
@@ -252,8 +256,7 @@ result<run_outcome> client::run(std::string_view work_id,
   if (!work)
     return failure{ec::worker_work_fn_required, ec::config_invalid,
                    "run needs a work function"};
-  return to_result(
-    run_here(*owner, work_id, work, options, options.at_most_every, nullptr));
+  return to_result(run_here(*owner, work_id, work, options, nullptr));
 }
 
 result<run_outcome> client::elect(std::string_view name,
@@ -263,7 +266,10 @@ result<run_outcome> client::elect(std::string_view name,
   if (!work)
     return failure{ec::leader_fn_required, ec::config_invalid,
                    "elect needs a work function"};
-  auto got = run_here(*owner, name, work, options, {}, options.on_elected);
+  auto got = run_here(*owner, name, work,
+                      {options.wait, options.poll, options.timeout,
+                       options.stop, options.cleanup, options.grace},
+                      options.on_elected);
   if (got.lost != ec::none) {
     if (options.on_lost)
       options.on_lost(got.tok, why_lost(got));
@@ -286,8 +292,9 @@ result<pool_outcome> client::run_pool(std::vector<std::string> work_ids,
   shared->fn = std::move(work);
   if (shared->fn)
     real.work = run_function(std::bind_front(&pool_function::call, shared));
-  real.timing = {options.idle, options.rerun, options.backoff, options.cleanup,
-                 options.grace};
+  real.timing = {options.idle,    options.rerun, options.backoff,
+                 options.cleanup, options.grace, options.finish};
+  real.failures = options.failures;
   real.max_held = options.max_held;
   real.observer = std::move(options.observer);
   real.fleet = std::move(options.fleet);

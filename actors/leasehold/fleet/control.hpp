@@ -48,4 +48,17 @@ blocking::result<handover_report> hand_over(backend::store& store,
                                             const handover_request& request,
                                             const waiter& wait = wait_unless());
 
+/// Fails with `paused`; with invalid_argument if the unit is unknown or
+/// retired; and with deadline_exceeded and not_delivered if none starts it
+/// in time, after which the request is withdrawn. A run that is handed over is
+/// followed.
+blocking::result<trigger_report> trigger(backend::store& store,
+                                         const trigger_request& request,
+                                         const waiter& wait = wait_unless());
+
+/// Fails with lease_held while the unit runs.
+blocking::result<reset_report> reset(backend::store& store,
+                                     const reset_request& request,
+                                     const waiter& wait = wait_unless());
+
 } // namespace leasehold::fleet

@@ -32,6 +32,7 @@ enum class missed_mode : std::uint8_t {
 };
 
 inline constexpr std::uint32_t max_weight = 1000;
+inline constexpr std::uint32_t max_places = 1000;
 
 /// Observes the shares and wishes that affect one pool. Same rules as
 /// lease_observer.
@@ -63,8 +64,15 @@ public:
   }
 
   /// The store does not support a fleet feature, and the pool goes on without
-  /// it. Called once for each feature.
+  /// it; or, with config_invalid, a member has another schedule. Called once
+  /// for each.
   virtual void on_warning(ec /*code*/, std::string_view /*detail*/) {
+  }
+
+  /// The pool holds a unit back: it is not due, backs off, or is quarantined.
+  /// Called after each read of its record.
+  virtual void on_waiting(std::string_view /*work_id*/,
+                          bool /*is_quarantined*/) {
   }
 };
 
@@ -95,6 +103,13 @@ struct options {
   /// If false, the pool is no member, ignores wishes, and applies `rerun` to
   /// its own runs only.
   bool enabled = true;
+  /// Each unit starts up to this long after its due time: by a delay that
+  /// follows from its work ID, and so is the same each time.
+  duration jitter{0};
+  /// At most this many units run at once in the whole fleet; 0 = no limit.
+  std::uint32_t places = 0;
+  /// The name of the semaphore that has those places; empty = `name`.
+  std::string semaphore{};
 };
 
 } // namespace leasehold::fleet

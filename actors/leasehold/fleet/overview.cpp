@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/overview.hpp"
 
+#include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/fleet/shards.hpp"
+#include "leasehold/fleet/standing.hpp"
 #include "leasehold/support/enum_names.hpp"
 
 #include <algorithm>
@@ -18,7 +20,9 @@ namespace {
 constexpr std::size_t most_named_units = 200'000;
 
 bool expects_runs(const run_note& x) {
-  return x.rerun.count() != 0 || x.next_us != 0 || x.period.count() != 0;
+  return x.rerun.count() != 0 || x.next_us != 0 || x.period.count() != 0
+         || x.late_after.count() != 0
+         || (x.standing && x.standing->owed_us != 0 && !x.pool.empty());
 }
 
 /// When a unit is due, and how long after that it is late.
@@ -32,6 +36,10 @@ due_time due_time_of(const unit_report& x, const run_note& expected) {
   auto slack = [](std::int64_t interval_us) {
     return std::max(interval_us / 10, least_lateness.count());
   };
+  if (auto& known = x.standing; known.owed_us != 0 && known.covered_us == 0
+                                && expected.rerun.count() == 0)
+    return {known.owed_us + known.offset.count(),
+            slack(expected.next_us - expected.due_us)};
   if (expected.next_us != 0) {
     auto is_done = success.success_began_us >= expected.due_us;
     return {is_done ? expected.next_us : expected.due_us,
@@ -41,6 +49,12 @@ due_time due_time_of(const unit_report& x, const run_note& expected) {
     return {};
   if (auto rerun = expected.rerun.count(); rerun != 0)
     return {success.success_ended_us + rerun, slack(rerun)};
+  if (auto limit = expected.late_after; limit.count() != 0) {
+    auto period
+      = expected.period.count() == 0 ? limit : std::min(expected.period, limit);
+    return {success.success_began_us + period.count(),
+            (limit - period).count()};
+  }
   // An outside scheduler starts it at a longer interval, which is unknown.
   if (auto period = expected.period.count(); period != 0)
     return {success.success_began_us + period,
@@ -54,7 +68,7 @@ bool is_failing(const std::vector<run_record>& runs, std::int64_t now_us) {
   std::int64_t longest_us = 0;
   for (auto& x : runs) {
     auto length_us = (x.ended_us == 0 ? now_us : x.ended_us) - x.began_us;
-    if (is_success(x.ending) || x.is_detached)
+    if (is_success(x.ending) || x.is_detached || x.ending == run_ending::reset)
       return false;
     if (x.ending == run_ending::failed)
       return longest_us < std::max(least_lateness.count(), 2 * length_us);
@@ -83,8 +97,8 @@ std::optional<run_progress> progress_of(const unit_report& x,
 std::string to_string(unit_condition x) {
   return internal::enum_names<unit_condition_count>{
     "unit_condition",
-    {"quarantined", "failing", "uncovered", "late", "paused", "running", "idle",
-     "retired"}}
+    {"quarantined", "failed", "failing", "uncovered", "late", "paused",
+     "running", "idle", "retired"}}
     .to_string(x);
 }
 
@@ -118,9 +132,15 @@ unit_judge::unit_judge(const view& all) : all_(all) {
   }
 }
 
+bool unit_judge::may_be_run(const std::string& work_id) const {
+  return named_.contains(work_id) || std::ranges::any_of(pools_, [](auto& x) {
+           return !x.second.second;
+         });
+}
+
 std::optional<run_note> unit_judge::expectation(const unit_report& x) const {
   auto run = std::ranges::find_if(x.runs, expects_runs, &run_record::note);
-  auto result = run == x.runs.end() ? run_note{} : run->note;
+  auto result = run == x.runs.end() ? run_note{.pool = x.pool} : run->note;
   const member* live = nullptr;
   if (auto named = named_.find(x.work_id); named != named_.end()) {
     live = named->second;
@@ -159,23 +179,32 @@ void unit_judge::decide(unit_report& x, std::int64_t now_us) const {
     x.condition = unit_condition::retired;
     return;
   }
-  if (!wanted && !held)
+  if (!held
+      && (!wanted || (last != nullptr && last->note.reason == place_remark)))
     return;
   auto is_paused = pause_of(all_, x.work_id) != nullptr;
-  auto failing = is_failing(x.runs, now_us);
+  auto failing
+    = is_failing(x.runs, now_us) || (!held && x.standing.failures > 1);
   auto due = due_time_of(x, expected);
   x.due_us = due.at_us;
   auto overdue_us = due.at_us == 0 ? 0 : now_us - due.at_us - due.slack_us;
+  auto pool = pools_.find(x.pool);
+  x.awaits_place = !held && due.at_us <= now_us && pool != pools_.end()
+                   && !pool->second.first->semaphore.empty()
+                   && (!x.pool.empty() || named_.contains(x.work_id));
   // A run may take as long as it likes, but not into the next due time.
-  if (held && !failing)
+  if ((held || x.awaits_place) && !failing)
     overdue_us = expected.next_us != 0
-                   ? overdue_us - (expected.next_us - expected.due_us)
+                   ? overdue_us + due.slack_us - least_lateness.count()
+                       - (expected.next_us - expected.due_us)
                    : 0;
-  x.is_late = overdue_us > 0 && !is_paused;
+  x.is_late = (overdue_us > 0 || (x.has_skipped && !held)
+               || (x.is_misdated && (!x.pool.empty() || due.at_us != 0)))
+              && !is_paused;
   auto is_lapsed = x.record && !held && x.record->exit == exit_mode::none;
   // When it began to wait for a holder, if it waits.
   std::int64_t waits_us = 0;
-  if (last != nullptr && !is_success(last->ending)
+  if (last != nullptr && !is_success(last->ending) && !is_mark(last->ending)
       && (expected.rerun.count() != 0 || expected.next_us != 0
           || last->ending == run_ending::handed_over)
       && due.at_us <= now_us)
@@ -183,14 +212,22 @@ void unit_judge::decide(unit_report& x, std::int64_t now_us) const {
   if (auto named = named_.find(x.work_id);
       last == nullptr && named != named_.end() && due.at_us == 0)
     waits_us = x.due_us = named->second->started_us;
-  if (held && last != nullptr && last->ending == run_ending::quarantined)
+  // Earlier versions keep the lease of such a unit.
+  if (held ? last != nullptr
+               && (last->ending == run_ending::quarantined
+                   || (x.standing.is_quarantined && !last->note.standing))
+           : x.standing.is_quarantined)
     x.condition = unit_condition::quarantined;
   else if (is_paused && !held)
     x.condition = unit_condition::paused;
+  else if (x.standing.has_given_up
+           && (expected.next_us != 0 || x.standing.owed_us != 0
+               || (x.standing.attempts == 0 && (failing || !held))))
+    x.condition = unit_condition::failed;
   else if (failing)
     x.condition = unit_condition::failing;
   else if (is_lapsed
-           || (!held && waits_us != 0
+           || (!held && !x.awaits_place && waits_us != 0
                && now_us - waits_us > least_lateness.count()))
     x.condition = unit_condition::uncovered;
   else if (x.is_late)
@@ -202,6 +239,21 @@ void unit_judge::decide(unit_report& x, std::int64_t now_us) const {
 unit_report unit_judge::judge(backend::row record, std::int64_t now_us) const {
   unit_report result{record.work_id};
   result.runs = runs_of(record, now_us);
+  auto past = past_of(record, now_us);
+  result.pool = std::move(past.pool);
+  result.standing = std::move(past.standing);
+  if (auto pause = result.standing.pause.count();
+      pause != 0 && past.failed_us != 0)
+    result.retry_us = past.failed_us + pause;
+  result.is_misdated
+    = std::max(record.updated_us, record.details.success_ended_us)
+      > now_us + least_lateness.count();
+  for (auto& run : result.runs) {
+    if (is_success(run.ending) || run.ending == run_ending::reset)
+      break;
+    result.has_skipped
+      = result.has_skipped || run.ending == run_ending::skipped;
+  }
   result.progress = progress_of(result, record);
   if (auto report = decode_shard(record, now_us)) {
     auto seconds = std::chrono::duration<double>{report->period}.count();
@@ -211,7 +263,8 @@ unit_report unit_judge::judge(backend::row record, std::int64_t now_us) const {
   }
   record.state.reset();
   record.history.reset();
-  result.record = std::move(record);
+  if (!result.runs.empty() || result.standing.owed_us == 0)
+    result.record = std::move(record);
   decide(result, now_us);
   return result;
 }
@@ -247,7 +300,8 @@ overview to_overview(backend::listing records, view all,
   };
   for (auto& x : records.rows) {
     add_absent(&x.work_id);
-    if (!x.work_id.starts_with(reserved_prefix))
+    if (!x.work_id.starts_with(reserved_prefix) && !is_waiter(x.work_id)
+        && !is_place_of_pool(result.fleet, x.work_id))
       result.units.push_back(judge.judge(std::move(x), records.now_us));
   }
   if (is_complete)

@@ -21,8 +21,10 @@ namespace leasehold::fleet {
 
 /// In the order in which they need attention.
 enum class unit_condition : std::uint8_t {
-  /// Its holder has given up, and keeps others from trying.
+  /// It has failed too often, and waits for an operator.
   quarantined,
+  /// A pool has given it up, and no run has succeeded since.
+  failed,
   /// Its last run failed.
   failing,
   /// It should be running, and nobody holds it.
@@ -37,11 +39,11 @@ enum class unit_condition : std::uint8_t {
   retired,
 };
 
-inline constexpr std::size_t unit_condition_count = 8;
+inline constexpr std::size_t unit_condition_count = 9;
 
 std::string to_string(unit_condition x);
 
-/// Whether it is one of the first four.
+/// Whether it is one of the first five.
 inline bool is_trouble(unit_condition x) noexcept {
   return x < unit_condition::paused;
 }
@@ -58,7 +60,7 @@ struct shard_load {
 struct unit_report {
   std::string work_id{};
 
-  /// Without state and history. Absent if the unit has never had a lease.
+  /// Without state and history. Absent if the unit has never run.
   std::optional<backend::row> record{};
 
   /// Newest first.
@@ -79,6 +81,16 @@ struct unit_report {
 
   /// Only for a shard whose record was listed with its state.
   std::optional<shard_load> shard{};
+  unit_standing standing{};
+  /// When its backoff ends; 0 if none is known.
+  std::int64_t retry_us = 0;
+  /// Its record has times that are yet to come: the store's clock was ahead, or
+  /// is behind.
+  bool is_misdated = false;
+  /// Due times were skipped, and no run has succeeded since.
+  bool has_skipped = false;
+  /// It is due, and the semaphore of its pool decides when it runs.
+  bool awaits_place = false;
 
   /// The newest run that went wrong; null if none is known.
   const run_record* last_failure() const;
@@ -105,6 +117,9 @@ public:
   const std::map<std::string, const member*>& named() const noexcept {
     return named_;
   }
+
+  /// Whether a member has named the unit, or has units that it did not name.
+  bool may_be_run(const std::string& work_id) const;
 
 private:
   /// When its unit is expected, from a live pool or else from its last runs.

@@ -30,6 +30,9 @@ void each_key(member& x, F&& f) {
   f("rerun", x.rerun);
   f("due", x.due_us);
   f("next", x.next_us);
+  f("schedule", x.schedule);
+  f("schedule-id", x.schedule_id);
+  f("semaphore", x.semaphore);
   f("roster", x.roster);
 }
 
@@ -41,6 +44,7 @@ void each_key(wish& x, F&& f) {
   f("since", x.since_us);
   f("until", x.until_us);
   f("stop", x.stop);
+  f("exact", x.is_exact);
 }
 
 template <class F>
@@ -61,7 +65,8 @@ std::string_view work_id_problem(std::string_view id) noexcept {
 std::string record_id(const wish& x) {
   // The subject itself might not fit into a work ID.
   return std::string{wish_prefix} + to_string(x.kind) + '/'
-         + internal::hex_digits(internal::digest_of(x.subject));
+         + internal::hex_digits(internal::digest_of(x.subject))
+         + (x.is_exact ? "=" : "");
 }
 
 std::string encode(member x) {
@@ -113,7 +118,8 @@ std::optional<wish> decode_wish(const backend::row& record) {
     else
       each_key(x, in);
   }
-  for (auto kind : {wish_kind::pause, wish_kind::handover, wish_kind::drain}) {
+  for (auto kind : {wish_kind::pause, wish_kind::handover, wish_kind::drain,
+                    wish_kind::trigger}) {
     x.kind = kind;
     if (record_id(x) == record.work_id)
       return x;
@@ -154,7 +160,9 @@ bool is_in_force(const wish& x, std::int64_t now_us) {
 std::vector<token> leftovers(const backend::listing& records) {
   std::vector<token> result;
   for (auto& x : records.rows) {
-    if (is_held(x, records.now_us))
+    auto is_misdated = x.updated_us > records.now_us + clock_tolerance.count();
+    if (is_held(x, records.now_us)
+        && !(is_misdated && x.work_id.starts_with(member_prefix)))
       continue;
     auto found = decode_wish(x);
     if (x.work_id.starts_with(member_prefix)

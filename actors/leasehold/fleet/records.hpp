@@ -15,6 +15,9 @@ namespace leasehold::fleet {
 /// The ttl of the lock that a writer takes on a wish.
 inline constexpr duration writer_ttl = std::chrono::seconds{5};
 
+/// A member's record that is dated further ahead had a wrong clock.
+inline constexpr duration clock_tolerance = std::chrono::minutes{1};
+
 /// As identifier_problem, and refuses reserved names.
 std::string_view work_id_problem(std::string_view id) noexcept;
 

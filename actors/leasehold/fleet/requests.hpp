@@ -5,6 +5,7 @@
 #pragma once
 
 #include "leasehold/fleet/view.hpp"
+#include "leasehold/run_note.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -29,6 +30,10 @@ struct pause_request {
   /// Also stop running work, and wait up to `timeout` for that.
   bool stop = false;
   duration timeout = std::chrono::seconds{30};
+  /// First wait up to this long for running work to end by itself.
+  duration finish{0};
+  /// `prefix` is a whole work ID. Earlier versions ignore such a pause.
+  bool is_exact = false;
 };
 
 /// A lease that is held in spite of a pause.
@@ -84,6 +89,9 @@ struct handover_request {
   /// How long `from` stays drained, unless it is restarted or resumed. Zero =
   /// until then.
   duration drain = std::chrono::hours{1};
+  /// First wait up to this long for the runs to end by themselves. Meanwhile
+  /// `from` starts nothing.
+  duration finish{0};
 };
 
 enum class handover_result : std::uint8_t {
@@ -127,6 +135,44 @@ struct handed_unit {
 struct handover_report {
   /// In byte order of their work IDs.
   std::vector<handed_unit> units{};
+};
+
+/// Has a member run a unit now, whatever its schedule, backoff or quarantine.
+/// If the unit is running already, that run answers the request.
+struct trigger_request {
+  std::string work_id{};
+  /// Who asks, and why. At most 512 bytes each.
+  std::string by{};
+  std::string reason{};
+  /// Also wait for the end of the run, however long that takes.
+  bool wait = false;
+  /// How long a member may take to start it.
+  duration timeout = std::chrono::seconds{30};
+};
+
+struct trigger_report {
+  std::string holder_id{};
+  std::int64_t number = 0;
+  /// The run had begun before the request.
+  bool was_running = false;
+  run_ending ending = run_ending::running;
+  run_note note{};
+};
+
+/// Clears the failures of a unit that is not running, which ends a backoff or a
+/// quarantine. Also forgets due times that a wrong clock has settled early.
+struct reset_request {
+  std::string work_id{};
+  /// Who asks, and why. At most 512 bytes each.
+  std::string by{};
+  std::string reason{};
+};
+
+struct reset_report {
+  /// False if there was nothing to clear.
+  bool is_changed = false;
+  /// The count before.
+  std::uint32_t failures = 0;
 };
 
 /// Asks for the members and wishes.

@@ -12,8 +12,8 @@ namespace leasehold::fleet {
 
 namespace {
 
-constexpr internal::enum_names<3> wish_kinds{"wish_kind",
-                                             {"pause", "handover", "drain"}};
+constexpr internal::enum_names<4> wish_kinds{
+  "wish_kind", {"pause", "handover", "drain", "trigger"}};
 
 } // namespace
 
@@ -30,14 +30,15 @@ bool from_integer(std::uint8_t raw, wish_kind& x) {
 }
 
 std::string describe(const wish& x) {
-  auto text = internal::enum_names<3>{
-    "wish_kind",
-    {"paused", "being handed over",
-     "drained"}}.to_string(x.kind);
+  auto text = internal::enum_names<4>{"wish_kind",
+                                      {"paused", "being handed over", "drained",
+                                       "triggered"}}
+                .to_string(x.kind);
   if (!x.by.empty())
     text += " by " + printable(x.by);
   text += " since " + rfc3339(x.since_us);
-  if (x.until_us != 0 && x.kind != wish_kind::handover)
+  if (x.until_us != 0 && x.kind != wish_kind::handover
+      && x.kind != wish_kind::trigger)
     text += " until " + rfc3339(x.until_us);
   if (!x.reason.empty())
     text += ": " + printable(x.reason);
@@ -78,16 +79,35 @@ view to_view_by_group(const backend::listing& records) {
 const wish* pause_of(const view& all, std::string_view work_id) {
   const wish* result = nullptr;
   for (auto& x : all.wishes)
-    if (x.kind == wish_kind::pause && work_id.starts_with(x.subject)
+    if (x.kind == wish_kind::pause
+        && (x.is_exact ? work_id == x.subject : work_id.starts_with(x.subject))
         && (result == nullptr || x.stop))
       result = &x;
   return result;
 }
 
+std::string schedule_conflict(const view& all, const member& who) {
+  auto words = [](const member& x) {
+    return printable(x.holder_id) + " has "
+           + (x.schedule.empty() ? "none" : printable(x.schedule));
+  };
+  // Earlier versions do not name their schedule.
+  auto is_known = [](const member& x) {
+    return x.schedule_id != 0 || x.rerun.count() != 0;
+  };
+  for (auto& x : all.members)
+    if (x.schedule_id != who.schedule_id && are_peers(x, who) && is_known(x)
+        && is_known(who))
+      return "the members of pool " + printable(who.pool)
+             + " have different schedules: " + words(who) + ", " + words(x)
+             + "; give them all the same";
+  return {};
+}
+
 const wish* handover_of(const view& all, std::string_view work_id) {
   const wish* result = nullptr;
   for (auto& x : all.wishes)
-    if (x.units.contains(work_id)
+    if (x.kind == wish_kind::handover && x.units.contains(work_id)
         && (result == nullptr || x.since_us > result->since_us))
       result = &x;
   return result;

@@ -56,6 +56,11 @@ struct member {
 
   /// Its work IDs in a short form. Only the oldest member with a digest has it.
   std::string roster{};
+  /// See schedule::text and schedule::id. Empty and 0 for earlier versions.
+  std::string schedule{};
+  std::int64_t schedule_id = 0;
+  /// The name of the semaphore that limits its pool, if one does.
+  std::string semaphore{};
 
   friend bool operator==(const member&, const member&) = default;
 };
@@ -68,6 +73,9 @@ enum class wish_kind : std::uint8_t {
   /// The pools that holder `subject` was running at `since_us` take only units
   /// that nobody else takes.
   drain,
+  /// A member runs the unit `subject` now, unless a run has begun after the
+  /// grant in `units`.
+  trigger,
 };
 
 std::string to_string(wish_kind x);
@@ -101,11 +109,13 @@ struct wish {
   /// 0 = until it is withdrawn.
   std::int64_t until_us = 0;
 
-  /// pause: running work is stopped too.
+  /// pause: running work is stopped too. drain: the holder starts nothing.
   bool stop = false;
 
-  /// handover: by work ID.
+  /// handover, trigger: by work ID.
   std::map<std::string, transfer, std::less<>> units{};
+  /// pause: `subject` is a whole work ID.
+  bool is_exact = false;
 
   friend bool operator==(const wish&, const wish&) = default;
 };
@@ -132,6 +142,10 @@ const wish* pause_of(const view& all, std::string_view work_id);
 
 /// The handover that names a unit, or null.
 const wish* handover_of(const view& all, std::string_view work_id);
+
+/// Says with which member of its pool `who` disagrees about the schedule; empty
+/// if with none. Safe to print.
+std::string schedule_conflict(const view& all, const member& who);
 
 /// The holder of a lease, and its contact address.
 struct holder_info {

@@ -17,6 +17,10 @@ bool has_drained_pool(const view& all, std::string_view holder_id) {
 
 } // namespace
 
+bool are_peers(const member& x, const member& y) {
+  return x.pool == y.pool && (!x.pool.empty() || x.digest == y.digest);
+}
+
 bool is_drained(const view& all, const member& who) {
   return std::ranges::any_of(all.wishes, [&](const wish& x) {
     return x.kind == wish_kind::drain && x.subject == who.holder_id
@@ -28,6 +32,9 @@ const wish* obstacle(const view& all, std::string_view work_id,
                      std::string_view holder_id) {
   if (auto* paused = pause_of(all, work_id))
     return paused;
+  for (auto& x : all.wishes)
+    if (x.kind == wish_kind::drain && x.stop && x.subject == holder_id)
+      return &x;
   auto* found = handover_of(all, work_id);
   if (found == nullptr)
     return nullptr;
@@ -68,7 +75,10 @@ veto veto_of(const wish* cause, std::string_view work_id) {
   if (cause == nullptr)
     return {};
   return {cause->kind == wish_kind::pause ? ec::paused : ec::handover,
-          printable(work_id) + " is " + describe(*cause)};
+          printable(cause->kind == wish_kind::drain
+                      ? std::string_view{cause->subject}
+                      : work_id)
+            + " is " + describe(*cause)};
 }
 
 } // namespace leasehold::fleet

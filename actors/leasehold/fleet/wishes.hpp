@@ -10,6 +10,9 @@
 
 namespace leasehold::fleet {
 
+/// Whether two members share their units.
+bool are_peers(const member& x, const member& y);
+
 bool is_drained(const view& all, const member& who);
 
 /// The wish that keeps a holder from starting a unit, or null.

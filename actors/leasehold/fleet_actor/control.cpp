@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/control.hpp"
 
+#include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/row_finder.hpp"
+#include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet_actor/session.hpp"
 
 #include <condition_variable>
@@ -62,9 +64,7 @@ blocking::result<std::vector<run_record>>
 read_history(backend::store& store, std::string_view work_id) {
   return attempt([&] {
     check_work_id(work_id);
-    auto query = holder_query(work_id);
-    query.with_history = true;
-    auto got = session{store, {}}.list(query);
+    auto got = session{store, {}}.list(past_query(work_id));
     return got.rows.empty() ? std::vector<run_record>{}
                             : runs_of(got.rows.front(), got.now_us);
   });
@@ -78,27 +78,49 @@ pause(backend::store& store, const pause_request& request, const waiter& wait) {
     check_text("reason", request.reason);
     check_period("period", request.period);
     check_period("timeout", request.timeout);
+    check_period("time to finish", request.finish);
+    if (request.is_exact)
+      check_work_id(request.prefix);
     session steps{store, wait};
     pause_report report{
       {wish_kind::pause, request.prefix, request.by, request.reason}};
-    report.written.stop = request.stop;
+    auto& written = report.written;
+    written.stop = request.stop && request.finish == duration::zero();
+    written.is_exact = request.is_exact;
+    const auto* warning = "the pause may be in force all the same: repeat it "
+                          "to be sure, or resume the work";
     // We write the pause and then list the leases; holders acquire and then
     // read the pauses. So at least one side sees the other.
-    steps.write(report.written, request.period,
-                "the pause may be in force all the same: repeat it to be "
-                "sure, or resume the work");
+    steps.write(written, request.period, warning);
     grants running;
     steps.each_held(request.prefix, [&](const backend::row& x) {
-      running[x.work_id] = {x.holder_id, x.number};
+      if (!request.is_exact || x.work_id == request.prefix)
+        running[x.work_id] = {x.holder_id, x.number};
     });
-    auto at_first = running.size();
-    auto end = steps.now_us() + request.timeout.count();
-    while (request.stop && !running.empty() && steps.now_us() < end) {
-      steps.rest(running.size());
-      drop_ended(steps, running, report.written);
-    }
-    report.stopped = static_cast<std::uint32_t>(at_first - running.size());
     auto all = to_view(steps.list(view_query()));
+    std::erase_if(running,
+                  [&](auto& x) { return is_place_of_pool(all, x.first); });
+    auto at_first = running.size();
+    auto await_ends = [&](duration limit) {
+      for (auto end = steps.now_us() + limit.count();
+           !running.empty() && steps.now_us() < end;) {
+        steps.rest(running.size());
+        drop_ended(steps, running, written);
+      }
+    };
+    await_ends(request.finish);
+    // The pause may have been resumed or replaced meanwhile.
+    if (request.stop && !written.stop && !running.empty()
+        && steps.stands(written)) {
+      written.stop = true;
+      steps.write(
+        written,
+        duration{written.until_us == 0 ? 0 : written.until_us - steps.now_us()},
+        warning);
+    }
+    if (written.stop)
+      await_ends(request.timeout);
+    report.stopped = static_cast<std::uint32_t>(at_first - running.size());
     for (auto& [id, x] : running)
       report.running.push_back({id, x.from, is_member(all, x.from)});
     return report;
@@ -128,7 +150,7 @@ blocking::result<resume_report> resume(backend::store& store,
         report.withdrawn.push_back(x);
       } else if (is_pause
                  && (x.subject.starts_with(subject)
-                     || subject.starts_with(x.subject))) {
+                     || (!x.is_exact && subject.starts_with(x.subject)))) {
         report.remaining.push_back(x);
       }
     }

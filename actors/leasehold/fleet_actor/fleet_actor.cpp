@@ -21,7 +21,8 @@ using namespace std::chrono_literals;
 using fleet_call_actor
   = typed_actor<caf::result<pause_report>(pause_request),
                 caf::result<resume_report>(resume_request),
-                caf::result<handover_report>(handover_request)>;
+                caf::result<handover_report>(
+                  handover_request)>::extend_with<trigger_actor>;
 
 /// Makes one blocking call for a FLEET, on a thread of its own.
 class fleet_call : public fleet_call_actor::base {
@@ -49,6 +50,12 @@ protected:
       [this](const handover_request& x) {
         return reply(hand_over(*open(), x, wait_));
       },
+      [this](const trigger_request& x) {
+        return reply(fleet::trigger(*open(), x, wait_));
+      },
+      [this](const reset_request& x) {
+        return reply(fleet::reset(*open(), x, wait_));
+      },
     };
   }
 
@@ -71,6 +78,7 @@ private:
 };
 
 using fleet_impl = fleet_actor::extend_with<
+  trigger_actor,
   typed_actor<caf::result<void>(internal::wake), caf::result<void>(freed)>>;
 
 /// See fleet_actor.
@@ -110,6 +118,12 @@ protected:
         return post(this, std::move(x)).delegate(spawn_call());
       },
       [this](handover_request& x) -> caf::result<handover_report> {
+        return post(this, std::move(x)).delegate(spawn_call());
+      },
+      [this](trigger_request& x) -> caf::result<trigger_report> {
+        return post(this, std::move(x)).delegate(spawn_call());
+      },
+      [this](reset_request& x) -> caf::result<reset_report> {
         return post(this, std::move(x)).delegate(spawn_call());
       },
       [this](const internal::wake&) {

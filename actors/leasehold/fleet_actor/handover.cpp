@@ -3,6 +3,7 @@
 // The caller of a handover directs it: it rewrites a short-lived wish as units
 // move. So holders keep no state for it, and it ends when its caller dies.
 #include "leasehold/fleet/control.hpp"
+#include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/row_finder.hpp"
 #include "leasehold/fleet_actor/session.hpp"
@@ -35,6 +36,7 @@ public:
 
   handover_report run() {
     select();
+    let_finish();
     if (!wish_.units.empty()) {
       auto done = attempt([this] { return direct(); });
       // If this fails, the wish lapses.
@@ -92,21 +94,63 @@ private:
       return;
     // Drain the holder before listing its units, so that it starts none that
     // the list misses.
-    if (wish drain{wish_kind::drain, from, request_.by, request_.reason};
-        drains) {
+    if (drains) {
+      drain_ = {wish_kind::drain, from, request_.by, request_.reason};
+      drain_.stop = request_.finish > 0s;
       drain_warning_
         = "the drain of " + printable(from)
           + " may be in force: repeat the handover, or resume that holder";
-      steps_.write(drain, request_.drain, drain_warning_);
+      steps_.write(drain_,
+                   drain_.stop ? request_.finish + wish_life : request_.drain,
+                   drain_warning_);
     }
     steps_.each_held("", [&](const backend::row& x) {
-      if (x.holder_id == from)
+      if (x.holder_id == from && !is_place_of_pool(all, x.work_id))
         add(x.work_id, &x);
     });
     if (!drains && wish_.units.empty())
       reject(
         "holder " + printable(from)
         + " holds no lease and runs no pool on this store; check its name");
+  }
+
+  std::vector<std::string> open_units() const {
+    std::vector<std::string> ids;
+    ids.reserve(wish_.units.size());
+    for (auto& x : wish_.units)
+      ids.push_back(x.first);
+    return ids;
+  }
+
+  /// Waits for runs to end by themselves, while their holder starts no others.
+  void let_finish() {
+    auto done = attempt([this] {
+      for (auto end = steps_.now_us() + request_.finish.count();
+           !wish_.units.empty() && steps_.now_us() < end;) {
+        steps_.rest(wish_.units.size());
+        find(open_units(), [this](auto& id, const backend::row* x) {
+          auto& open = wish_.units.at(id);
+          if (x != nullptr && x->number == open.number
+              && is_held(*x, steps_.now_us()))
+            return;
+          auto has_lapsed = x != nullptr
+                            && (x->number == open.number
+                                  ? x->exit == exit_mode::none
+                                  : x->previous_exit == exit_mode::expired);
+          results_[id] = {
+            id, has_lapsed ? handover_result::lapsed : handover_result::ended,
+            open.from};
+          wish_.units.erase(id);
+        });
+      }
+      return true;
+    });
+    if (drain_.stop && steps_.stands(drain_)) {
+      drain_.stop = false;
+      steps_.write(drain_, request_.drain, drain_warning_);
+    }
+    if (!done.ok())
+      throw blocking::failure{done.why()};
   }
 
   bool direct() {
@@ -124,11 +168,7 @@ private:
         changed_ = false;
       }
       steps_.rest(wish_.units.size());
-      std::vector<std::string> ids;
-      ids.reserve(wish_.units.size());
-      for (auto& x : wish_.units)
-        ids.push_back(x.first);
-      find(std::move(ids), [this](auto& id, auto* x) { follow(id, x); });
+      find(open_units(), [this](auto& id, auto* x) { follow(id, x); });
     }
     return true;
   }
@@ -183,6 +223,7 @@ private:
   const handover_request& request_;
   /// Names the units that have no result yet.
   wish wish_;
+  wish drain_;
   bool changed_ = false;
   std::string drain_warning_;
   std::map<std::string, std::int64_t> free_since_;
@@ -222,6 +263,7 @@ blocking::result<handover_report> hand_over(backend::store& store,
     check_text("reason", request.reason);
     check_period("timeout", request.timeout);
     check_period("period", request.drain);
+    check_period("time to finish", request.finish);
     if (!request.to.empty() && request.to == request.from)
       reject("holder " + printable(request.to)
              + " cannot hand over to itself; name another successor");

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet_actor/session.hpp"
 
+#include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/row_finder.hpp"
 #include "leasehold/fleet/unit_list.hpp"
@@ -12,14 +13,15 @@ namespace leasehold::fleet {
 
 using namespace std::chrono_literals;
 
-template <class Answer>
-Answer session::or_throw(Answer got) const {
-  if (got.code == ec::none)
-    return got;
-  auto text = got.detail.empty() ? std::string{explain(got.code)} : got.detail;
+void session::raise(ec code, ec also, const std::string& detail) const {
+  auto text = detail.empty() ? std::string{explain(code)} : detail;
   if (!warning_.empty())
     text.append("; ").append(warning_);
-  throw blocking::failure{got.code, got.also, std::move(text)};
+  throw blocking::failure{code, also, std::move(text)};
+}
+
+bool session::stands(const wish& x) {
+  return std::ranges::count(to_view(list(view_query())).wishes, x) > 0;
 }
 
 backend::listing session::list(const backend::list_query& query) {
@@ -37,7 +39,8 @@ void session::each_held(const std::string& prefix,
     auto page = list_without_entities(
       query, [this](const backend::list_query& x) { return list(x); });
     for (auto& x : page.rows)
-      if (is_held(x, page.now_us) && !x.work_id.starts_with(reserved_prefix))
+      if (is_held(x, page.now_us) && !x.work_id.starts_with(reserved_prefix)
+          && !is_waiter(x.work_id))
         visit(x);
     if (page.rows.size() < page_rows)
       return;

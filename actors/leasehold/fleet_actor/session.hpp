@@ -43,11 +43,21 @@ public:
   /// Pauses between polls; longer for more rows.
   void rest(std::size_t rows = 0);
 
-private:
-  template <class Answer>
-  Answer or_throw(Answer got) const;
+  /// Whether a wish that was written is still in force, unchanged.
+  bool stands(const wish& x);
 
+  /// Does not throw.
   backend::outcome apply(const backend::operation& op);
+
+  template <class Answer>
+  Answer or_throw(Answer got) const {
+    if (got.code != ec::none)
+      raise(got.code, got.also, got.detail);
+    return got;
+  }
+
+private:
+  [[noreturn]] void raise(ec code, ec also, const std::string& detail) const;
 
   /// Acquires the record of a wish, waiting for other writers.
   token lock(const wish& x);

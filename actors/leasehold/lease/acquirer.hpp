@@ -37,6 +37,9 @@ public:
   /// The lease may be free: its first waiter tries at once.
   void on_free(const std::string& work_id);
 
+  /// Subscribes to the store's release notifications, once.
+  void subscribe();
+
   void on_notification(const freed& what);
 
   /// This process is releasing the lease: lets the first waiter acquire it in
@@ -112,9 +115,6 @@ private:
 
   /// Removes an acquisition; the next waiter in its queue, if any, takes over.
   acquisition take(std::uint64_t id);
-
-  /// Subscribes to the store's release notifications, once.
-  void subscribe();
 
   bool is_first(std::uint64_t id, const acquisition& x);
 

@@ -3,7 +3,9 @@
 
 #include "leasehold/backend/actor_port.hpp"
 #include "leasehold/compat/placement.hpp"
+#include "leasehold/fleet/places.hpp"
 #include "leasehold/lease/acquirer.hpp"
+#include "leasehold/lease/contender.hpp"
 #include "leasehold/lease/outbox.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/renewal/hold.hpp"
@@ -88,9 +90,14 @@ protected:
         if (is_remote(this, current_sender()))
           return local_only_error(x.work_id);
         prune();
-        return acquirer_.start(x);
+        return x.places == 0 ? acquirer_.start(x) : contend(x);
       },
-      [this](const cancel_acquire& x) { acquirer_.cancel(x); },
+      [this](const cancel_acquire& x) {
+        acquirer_.cancel(x);
+        for (auto [pos, end] = contenders_.equal_range(x.ticket);
+             pos != end && x.ticket != 0; ++pos)
+          post_anon(pos->second, x);
+      },
       [this](const keep_request& x) -> caf::result<confirmation> {
         auto* entry = find(x.tok);
         if (entry == nullptr || entry->stopped || !entry->hold)
@@ -120,7 +127,11 @@ protected:
         acquirer_.on_wake();
         outbox_.on_wake();
       },
-      [this](const freed& x) { acquirer_.on_notification(x); });
+      [this](const freed& x) {
+        acquirer_.on_notification(x);
+        for (auto& each : contenders_)
+          post_anon(each.second, x);
+      });
   }
 
   void on_exit() override {
@@ -130,6 +141,7 @@ protected:
         caf::anon_send_exit(entry.hold, caf::exit_reason::user_shutdown);
     held_.clear();
     caf::anon_send_exit(renewal_, caf::exit_reason::user_shutdown);
+    contenders_.clear();
     acquirer_.close();
     outbox_.close();
     renewal_ = nullptr;
@@ -168,6 +180,21 @@ private:
     /// keep working while the store is silent.
     std::vector<promise_ptr> pending;
   };
+
+  caf::result<grant> contend(acquire_request& request) {
+    if (auto problem
+        = fleet::semaphore_problem(request.work_id, request.places);
+        !problem.empty())
+      return fail(ec::invalid_argument, std::move(problem));
+    if (request.wait)
+      acquirer_.subscribe();
+    auto pos = contenders_.emplace(
+      request.ticket, spawn_contender(system(), lease_actor{lease_impl{this}},
+                                      options_.random));
+    watches_.add(this, pos->second,
+                 [this, pos](const caf::error&) { contenders_.erase(pos); });
+    return post(this, std::move(request)).delegate(pos->second);
+  }
 
   // -- held leases ------------------------------------------------------------
 
@@ -429,10 +456,13 @@ private:
     return *promise;
   }
 
-  caf::result<prior> annotate(const token& tok, const run_note& note) {
+  caf::result<prior> annotate(const token& tok, run_note note) {
     auto promise = make_response_promise<prior>();
-    if (auto* entry = find(tok))
+    if (auto* entry = find(tok)) {
+      if (!note.standing && entry->note && entry->note->standing)
+        note = with_start(std::move(note), *entry->note);
       entry->note = std::make_unique<run_note>(note);
+    }
     outbox_.annotate(
       tok, note, [promise](backend::outcome& got, const send_time&) mutable {
         // A store that knows no notes has read the record instead.
@@ -531,6 +561,8 @@ private:
   watches watches_;
   /// A key is the work ID in the token of its entry.
   std::unordered_map<std::string_view, held> held_;
+  /// By the ticket of their call.
+  std::multimap<std::uint64_t, contender_actor> contenders_;
   std::size_t prune_at_ = 1000;
 };
 

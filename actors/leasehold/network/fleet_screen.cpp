@@ -155,7 +155,8 @@ bool fleet_screen::screen_wish(backend::row& record) const {
       > 0)
     record.state = fleet::encode(*x);
   if (x->kind == fleet::wish_kind::pause)
-    return !rules_.visible_parts(x->subject).empty();
+    return x->is_exact ? rules_.may_see(x->subject)
+                       : !rules_.visible_parts(x->subject).empty();
   if (x->kind == fleet::wish_kind::drain)
     return rules_.owns_holder(x->subject) || holders_.contains(x->subject);
   return !x->units.empty();

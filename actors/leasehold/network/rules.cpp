@@ -82,7 +82,8 @@ bool access_rules::owns_holder(std::string_view holder_id) const {
 std::string access_rules::refusal_of(const backend::operation& op) const {
   if (is_restricted() && op.work_id.starts_with(reserved_prefix)
       && !op.work_id.starts_with(member_prefix))
-    return "this node's clients cannot pause or hand over work; use the "
+    return "this node's clients cannot pause or hand over work, or trigger it; "
+           "use the "
            "database, or a node without prefixes";
   if (!may_see(op.work_id) && !op.work_id.starts_with(member_prefix)) {
     std::string known;

@@ -42,6 +42,7 @@ agent::settings with_defaults(agent::settings how) {
   x.poll = x.poll <= 0s ? 1s : std::min<duration>(x.poll, 24h);
   if (x.weight != 0 && x.share == share_mode::greedy)
     x.share = share_mode::even;
+  x.jitter = std::clamp<duration>(x.jitter, 0s, max_duration);
   if (!x.observer)
     x.observer = std::make_shared<observer>();
   return how;
@@ -63,13 +64,25 @@ agent::agent(port& io, pool_side& pool, dispatcher& permits, settings how)
           {how_.holder_id, how_.idle,
            how_.wanted.poll
              * (is_greedy() ? greedy_takeover_polls : takeover_polls),
-           how_.random}) {
+           how_.random}),
+    planner_(io, pool,
+             {how_.wanted, view_poller_.seen(), how_.holder_id, how_.ttl,
+              how_.observer, how_.random, [this] { return rules(); },
+              how_.max_held != 0, [this](unit& x) { review(x); },
+              [this] {
+                warn(
+                  "each process keeps its own count of failures and due times",
+                  ec::store_failed,
+                  "the store keeps no history of runs; apply its schema, "
+                  "and leave history= at 2 or more");
+              }}) {
   self_.pool = how_.wanted.name;
   self_.holder_id = how_.holder_id;
   self_.contact = how_.contact;
   self_.version = LEASEHOLD_VERSION;
   self_.weight = std::max(how_.wanted.weight, 1u);
   self_.max_held = how_.max_held;
+  self_.semaphore = how_.wanted.semaphore;
 }
 
 // -- the life of the pool -----------------------------------------------------
@@ -81,8 +94,7 @@ void agent::start() {
   polled_us_.reset();
   plan_ = {};
   permits_.limit = 0;
-  if (how_.wanted.schedule)
-    timetable_.emplace(*how_.wanted.schedule, how_.wanted.missed);
+  planner_.is_stopping = false;
   view_poller_.refresh();
 }
 
@@ -90,6 +102,7 @@ void agent::leave() {
   if (leave_until_ != not_planned)
     return;
   leave_until_ = io_.now() + leave_limit;
+  planner_.is_stopping = true;
   membership_.leave();
 }
 
@@ -97,7 +110,8 @@ bool agent::finish() {
   leave();
   running_ = false;
   view_poller_.stop();
-  if (!membership_.is_busy() || io_.now() >= leave_until_)
+  if (!(membership_.is_busy() || planner_.is_busy())
+      || io_.now() >= leave_until_)
     return true;
   io_.wake_at(leave_until_);
   return false;
@@ -112,7 +126,7 @@ void agent::tick() {
     if (io_.now() >= handovers_at_)
       follow_handovers();
     io_.wake_at(std::min(gather_until_, handovers_at_));
-    follow_schedule();
+    planner_.tick();
     view_poller_.tick();
     if (polled_us_ && !gathering_)
       scan_.tick();
@@ -142,23 +156,28 @@ void agent::on_freed(const std::vector<std::string>& work_ids) {
 
 void agent::admit(unit& x) {
   auto& all = view_poller_.seen();
-  if ((timetable_ && x.done_us >= timetable_->at_us())
-      || obstacle(all, *x.id, how_.holder_id) != nullptr) {
+  auto is_barred = obstacle(all, *x.id, how_.holder_id) != nullptr;
+  if (is_barred)
+    planner_.on_barred(x);
+  if (is_barred || !planner_.allows(x)) {
     x.queued_on_time = false;
     permits_.step(x, unit_events::bar{});
     return;
   }
   if (!x.state.is_wanted())
     x.wanted_since = io_.now();
-  permits_.step(x, unit_events::queue{is_invited(all, *x.id, how_.holder_id)});
+  permits_.step(
+    x, unit_events::queue{is_invited(all, *x.id, how_.holder_id)
+                          || (planner_.is_urgent(x) && !plan_.drained)});
 }
 
-backend::due_rule agent::rule_for(unit& x) {
-  if (!timetable_)
-    return {.since_end = how_.rerun};
-  x.tried_us = timetable_->at_us();
-  return timetable_->rule(x.added <= due_since_,
-                          std::exchange(x.queued_on_time, false));
+run_rules agent::rules() const {
+  return {how_.wanted,
+          how_.holder_id,
+          how_.rerun,
+          how_.backoff,
+          how_.failures ? how_.failures() : failure_policy{},
+          plan_.members > 1 ? how_.wanted.poll + how_.idle : 0s};
 }
 
 void agent::review(unit& x) {
@@ -188,16 +207,28 @@ void agent::on_grant(const internal::slot_asks& what) {
   if (what.due_ignored == ec::schema_outdated)
     warn("rerun applies to each process, not to each unit", what.due_ignored,
          std::string{explain(what.due_ignored)});
-  view_poller_.check([this, what] {
+  auto answer = [this, what](veto why, const internal::slot_start& start) {
     auto& x = permits_.units[what.index];
     if (x.state.phase != unit_phase::checking || x.number != what.number)
       return;
     x.pinned = is_invited(view_poller_.seen(), *x.id, how_.holder_id)
                && !is_evacuated(view_poller_.seen(), *x.id);
-    pool_.answer(x, plan_.drained && !x.state.urgent
-                      ? veto{ec::handover}
-                      : view_poller_.verdict(*x.id, how_.holder_id));
-  });
+    if (why.code == ec::none)
+      why = plan_.drained && !x.state.urgent
+              ? veto{ec::handover}
+              : view_poller_.verdict(*x.id, how_.holder_id);
+    if (why.code == ec::none)
+      planner_.on_start(x);
+    pool_.answer(x, std::move(why), start);
+  };
+  planner_.check(granted, what,
+                 [this, answer](veto why, internal::slot_start start) {
+                   if (why.code != ec::none)
+                     answer(why, start);
+                   else
+                     view_poller_.check(std::bind_front(answer, std::move(why),
+                                                        std::move(start)));
+                 });
 }
 
 bool agent::on_sleep(const internal::slot_sleeps& what) {
@@ -207,10 +238,10 @@ bool agent::on_sleep(const internal::slot_sleeps& what) {
     = std::exchange(x.seen, is_held ? sighting::elsewhere : sighting::none);
   if (what.cause == ec::work_failed)
     x.failed_at = io_.now();
-  if (what.cause == ec::not_due)
-    x.done_us = x.tried_us;
+  x.queued_on_time = false;
+  auto is_planned = how_.failures && planner_.on_sleep(x, what);
   auto parks = is_held && permits_.limit;
-  if (!parks && what.pause > 0s)
+  if (!parks && !is_planned && what.pause > 0s)
     return true;
   admit(x);
   if (parks && seen != sighting::freed && x.state.phase == unit_phase::ready)
@@ -246,6 +277,7 @@ void agent::on_read(const view_poller::news& what) {
     on_failure(what.records);
     return;
   }
+  planner_.note_time(what.records.now_us);
   if (what.former != nullptr) {
     announce(*what.former);
     for (auto& x : permits_.units)
@@ -269,7 +301,7 @@ void agent::on_read(const view_poller::news& what) {
 
 void agent::on_failure(const backend::listing& got) {
   if (!is_outage(got.code)) {
-    if (got.also != ec::schema_missing || timetable_)
+    if (got.also != ec::schema_missing || how_.wanted.schedule)
       warn("members and wishes cannot be read", got.code, got.detail);
     set_limit(std::nullopt);
   } else if (!polled_us_) {
@@ -305,8 +337,11 @@ void agent::announce(const std::vector<wish>& former) {
     for (auto& x : unless_in)
       known.emplace(x.kind, x.subject, x.since_us);
     for (auto& x : these)
-      if (!known.contains({x.kind, x.subject, x.since_us}))
+      if (!known.contains({x.kind, x.subject, x.since_us})) {
         how_.wanted.observer->on_wish(x, in_force);
+        if (in_force && x.kind == wish_kind::trigger && how_.failures)
+          follow_trigger(x.subject);
+      }
   };
   tell(former, view_poller_.seen().wishes, false);
   tell(view_poller_.seen().wishes, former, true);
@@ -383,12 +418,17 @@ void agent::replan() {
 
 void agent::describe_work() {
   auto& all = view_poller_.seen();
-  if (!timetable_) {
+  if (auto& times = how_.wanted.schedule; !times) {
     self_.rerun = how_.rerun;
-  } else if (all.now_us >= self_.next_us) {
-    self_.due_us = how_.wanted.schedule->latest(all.now_us);
-    self_.next_us = how_.wanted.schedule->next(all.now_us);
+  } else if (all.now_us >= self_.next_us || all.now_us < self_.due_us) {
+    self_.due_us = times->latest(all.now_us);
+    self_.next_us = times->next(all.now_us);
+    self_.schedule = times->text();
+    self_.schedule_id = times->id();
   }
+  auto conflict = schedule_conflict(all, self_);
+  if (!std::exchange(has_conflict_, !conflict.empty()) && has_conflict_)
+    how_.wanted.observer->on_warning(ec::config_invalid, conflict);
   auto oldest = std::ranges::find_if(all.members, [this](auto& x) {
     return x.pool == self_.pool && x.digest == self_.digest
            && (x.id == self_.id || !x.roster.empty());
@@ -453,7 +493,7 @@ void agent::follow_handovers() {
   for (auto& each : view_poller_.seen().wishes) {
     for (auto& [id, what] : each.units) {
       auto* x = pool_.find_unit(id);
-      if (x == nullptr)
+      if (x == nullptr || each.kind != wish_kind::handover)
         continue;
       ++count;
       // Being named ends the backoff after a failure, once.
@@ -478,21 +518,13 @@ void agent::follow_handovers() {
     = count == 0 ? not_planned : io_.now() + handover_poll * (1 + count / 200);
 }
 
-void agent::follow_schedule() {
-  if (!timetable_ || !polled_us_)
-    return;
-  auto now_us = view_poller_.store_now();
-  if (timetable_->advance(now_us)) {
-    due_since_ = io_.now() - duration{now_us - timetable_->at_us()};
-    for (auto& x : permits_.units) {
-      x.queued_on_time = x.state.phase == unit_phase::barred
-                         && how_.max_held != 0
-                         && now_us <= timetable_->missed_us();
-      if (x.state.phase == unit_phase::barred)
-        admit(x);
-    }
+void agent::follow_trigger(const std::string& work_id) {
+  pool_.revive(work_id);
+  if (auto* x = pool_.find_unit(work_id)) {
+    planner_.call(*x);
+    if (x->state.is_waiting())
+      admit(*x);
   }
-  io_.wake_at(io_.now() + duration{timetable_->next_us() - now_us});
 }
 
 } // namespace leasehold::fleet

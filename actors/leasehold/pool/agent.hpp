@@ -4,8 +4,8 @@
 #include "leasehold/fleet/view_poller.hpp"
 #include "leasehold/pool/free_unit_scan.hpp"
 #include "leasehold/pool/membership.hpp"
+#include "leasehold/pool/planner.hpp"
 #include "leasehold/pool/shares.hpp"
-#include "leasehold/pool/timetable.hpp"
 
 #include <optional>
 #include <set>
@@ -28,6 +28,10 @@ public:
     duration idle;
     duration rerun;
     random_source_ptr random;
+    duration backoff;
+    /// Null if failures are not counted.
+    std::function<failure_policy()> failures;
+    pool_observer_ptr observer;
   };
 
   agent(port& io, pool_side& pool, dispatcher& permits, settings how);
@@ -61,7 +65,14 @@ public:
   void admit(unit& x);
 
   /// For an attempt that begins now.
-  backend::due_rule rule_for(unit& x);
+  backend::due_rule rule_for(const unit& x) const {
+    return planner_.rule_for(x);
+  }
+
+  /// Its slot has ended.
+  void forget(const unit& x) {
+    planner_.forget(x);
+  }
 
   /// Applies the wishes and the limit to a unit in any phase.
   void review(unit& x);
@@ -95,7 +106,8 @@ private:
 
   void follow_handovers();
 
-  void follow_schedule();
+  void follow_trigger(const std::string& work_id);
+  run_rules rules() const;
 
   void may_be_free(unit& x);
 
@@ -114,7 +126,7 @@ private:
   view_poller view_poller_;
   membership membership_;
   free_unit_scan scan_;
-  std::optional<timetable> timetable_;
+  planner planner_;
   member self_;
   share_plan plan_;
   /// The digest of the units in `self_.roster`.
@@ -122,8 +134,6 @@ private:
   /// The store's time at the last poll; absent before the first.
   std::optional<std::int64_t> polled_us_;
   std::int64_t gave_us_ = 0;
-  /// When the latest due time came.
-  moment due_since_ = long_ago;
   moment epoch_began_{0};
   moment gather_until_ = not_planned;
   moment handovers_at_ = not_planned;
@@ -132,6 +142,7 @@ private:
   bool gathering_ = false;
   /// The store refuses its member record, so other members do not see it.
   bool refused_ = false;
+  bool has_conflict_ = false;
   bool store_notifies_ = false;
   std::set<std::string> warned_;
 };

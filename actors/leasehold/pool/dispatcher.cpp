@@ -33,12 +33,17 @@ internal::unit_effect dispatcher::step(unit& x, const unit_events::any& event) {
   return effect;
 }
 
-unit* dispatcher::next() {
+bool dispatcher::has_next() const {
   if (queue_.empty() || (max_held_ != 0 && permits_ >= max_held_))
+    return false;
+  return units[queue_.begin()->second].state.urgent || !limit
+         || permits_ + yielded_ < *limit;
+}
+
+unit* dispatcher::next() {
+  if (!has_next())
     return nullptr;
   auto& x = units[queue_.begin()->second];
-  if (!x.state.urgent && limit && permits_ + yielded_ >= *limit)
-    return nullptr;
   step(x, unit_events::permit{.waits = max_held_ == 0 && !limit});
   x.seen = sighting::none;
   x.told_elsewhere = false;

@@ -38,7 +38,7 @@ struct unit {
   bool told_elsewhere = false;
   /// An operator has sent its run here.
   bool pinned = false;
-  /// See timetable::rule.
+  /// See unit_facts::is_queued.
   bool queued_on_time = false;
   std::uint64_t turn = 0;
   /// Of its ID; 0 once it is retired or removed.
@@ -47,9 +47,6 @@ struct unit {
   std::int64_t number = 0;
   /// The epoch in which it was last handed over for the balance.
   std::uint64_t given_in = 0;
-  /// Due times: that of its last attempt, and the last that is done or missed.
-  std::int64_t tried_us = 0;
-  std::int64_t done_us = 0;
   moment added{0};
   moment wanted_since{0};
   moment freed_at = long_ago;
@@ -79,6 +76,9 @@ public:
 
   /// Moves a unit, and with it its permit and its place in the queue.
   internal::unit_effect step(unit& x, const unit_events::any& event);
+
+  /// Whether `next` would give a permit.
+  bool has_next() const;
 
   /// Gives a permit to the next unit, if that is possible.
   unit* next();

@@ -5,7 +5,8 @@
 
 namespace leasehold::internal {
 
-/// Spawns a POOL whose timing no lease_config overrides.
+/// Spawns a POOL whose timing no lease_config overrides. Without
+/// `current_failures` it counts no failures.
 /// @pre `check(options)` finds nothing.
 pool_actor spawn_fixed_pool(caf::actor_system& sys, pool_options options);
 

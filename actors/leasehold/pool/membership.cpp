@@ -40,6 +40,9 @@ void membership::update(const member& self, const backend::listing& records) {
     join(stale.empty() ? "" : stale[random_->next() % stale.size()].work_id());
     return;
   }
+  // After the store's clock went back, this record would outlive a crash.
+  if (left > ttl_ + clock_tolerance)
+    return leave();
   // A report revives a record that has lapsed. The others need time to do so.
   if (self_ != reported_ || left <= ttl_ * 2 / 3)
     report();

@@ -2,12 +2,14 @@
 #include "leasehold/pool.hpp"
 
 #include "leasehold/backend/actor_port.hpp"
+#include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/pool/agent.hpp"
 #include "leasehold/pool/fixed_pool.hpp"
 #include "leasehold/protocol/alarms.hpp"
 #include "leasehold/settings/overrides.hpp"
+#include "leasehold/slot/place.hpp"
 #include "leasehold/slot/slot.hpp"
 
 #include <memory>
@@ -53,11 +55,18 @@ caf::error check(const fleet::options& x, const lease_actor& lease) {
                                           + std::to_string(x.weight)
                                           + " is out of range; use 1 to "
                                           + std::to_string(fleet::max_weight));
-  if ((x.schedule || x.weight != 0 || x.share != fleet::share_mode::greedy)
-      && (!x.enabled || fleet::facts_of(lease) == nullptr))
+  if (auto problem = fleet::semaphore_problem(
+        x.semaphore.empty() ? x.name : x.semaphore, x.places);
+      x.places != 0 && !problem.empty())
     return bad(ec::pool_config_invalid,
-               "shares and schedules need a fleet; leave fleet.enabled on and "
-               "use an actor from spawn_lease");
+               problem + " (fleet.semaphore, or else fleet.name)");
+  if ((x.schedule || x.places != 0 || x.weight != 0
+       || x.share != fleet::share_mode::greedy)
+      && (!x.enabled || fleet::facts_of(lease) == nullptr))
+    return bad(
+      ec::pool_config_invalid,
+      "shares, schedules and places need a fleet; leave fleet.enabled on and "
+      "use an actor from spawn_lease");
   return {};
 }
 
@@ -108,8 +117,17 @@ public:
     shared_ = share({std::move(options.lease), std::move(options.work),
                      options.timing, std::move(options.observer),
                      std::move(options.random), true, options.fleet.name,
-                     options.fleet.schedule});
+                     options.fleet.schedule.has_value(),
+                     options.fleet.places != 0, options.current_failures});
     auto* facts = fleet::facts_of(shared_->lease);
+    if (auto& x = options.fleet; x.places != 0 && facts != nullptr)
+      // A place must outlast the lease of its unit, which ends the work.
+      place_request_ = {.work_id = x.semaphore,
+                        .wait = true,
+                        .poll = shared_->timing.idle,
+                        .ttl = std::min(2 * facts->ttl, max_duration),
+                        .renew = facts->ttl / 2,
+                        .places = x.places};
     if (options.fleet.enabled && facts != nullptr
         && io_.emplace(this, *facts).store())
       agent_.emplace(
@@ -117,7 +135,8 @@ public:
         fleet::agent::settings{std::move(options.fleet), facts->holder_id,
                                facts->contact, options.max_held, facts->ttl,
                                shared_->timing.idle, shared_->timing.rerun,
-                               shared_->random});
+                               shared_->random, shared_->timing.backoff,
+                               shared_->failures, shared_->observer});
     slots_.reserve(options.work_ids.size());
     permits_.units.reserve(options.work_ids.size());
     for (auto& work_id : options.work_ids)
@@ -173,7 +192,10 @@ protected:
         if (agent_ && io_->on_wake())
           agent_->tick();
         while (auto index = alarms_.pop_due(clock().now()))
-          request_permit(permits_.units[*index]);
+          if (*index == place_alarm)
+            on_place(nullptr);
+          else
+            request_permit(permits_.units[*index]);
         alarms_.arm(this, pool_impl{this});
       },
     };
@@ -183,6 +205,8 @@ protected:
     if (agent_)
       if (auto ops = agent_->leave_operations(); !ops.empty())
         post_anon(io_->store(), store_request{std::move(ops)});
+    if (place_request_.ticket != 0)
+      post_anon(shared_->lease, cancel_acquire{place_request_.ticket});
     agent_.reset();
     io_.reset();
     // Not an exit message: it would end a SLOT before its worker, or before the
@@ -219,7 +243,12 @@ private:
     std::vector<std::shared_ptr<removal>> leaving;
     /// It was added again before its removal had ended.
     bool returns = false;
+    /// The place of its attempt, until its work starts.
+    std::shared_ptr<place> seat;
   };
+
+  /// In `alarms_`: the pause after a failed request for a place.
+  static constexpr auto place_alarm = std::numeric_limits<std::uint32_t>::max();
 
   void run(caf::typed_response_promise<pool_result> promise) {
     running_ = true;
@@ -246,6 +275,8 @@ private:
     if (agent_)
       agent_->leave();
     alarms_.clear();
+    if (std::exchange(is_place_delayed_, false))
+      place_request_.ticket = 0;
     for (auto& x : slots_)
       if (x.actor)
         post(this, slot_stop{how}).send(x.actor);
@@ -353,7 +384,13 @@ private:
     permits_.step(permits_.units[index], report);
     if (agent_)
       agent_->review(permits_.units[index]);
-    hand_out_permits();
+    // An attempt that came to nothing leaves its place to the next unit.
+    auto& seat = slots_[index].seat;
+    if (report.phase == unit_phase::running
+        || permits_.units[index].state.has_ended())
+      seat = nullptr;
+    hand_out_permits(report.phase == unit_phase::resting ? std::move(seat)
+                                                         : nullptr);
   }
 
   void on_sleep(const slot_sleeps& x) {
@@ -380,11 +417,59 @@ private:
     hand_out_permits();
   }
 
-  void hand_out_permits() {
-    while (auto* x = stopping_ ? nullptr : permits_.next())
+  /// With a semaphore, each permit takes a place: `seat`, or a new one.
+  void hand_out_permits(std::shared_ptr<place> seat = nullptr) {
+    while (!stopping_ && permits_.has_next()) {
+      if (shared_->needs_place && !(seat && seat->held.window->held()))
+        return request_place();
+      auto* x = permits_.next();
+      auto& entry = slots_[x->index];
+      entry.seat = std::exchange(seat, nullptr);
       post(this, slot_go{x->state.waits,
-                         agent_ ? agent_->rule_for(*x) : backend::due_rule{}})
-        .send(slots_[x->index].actor);
+                         agent_ ? agent_->rule_for(*x) : backend::due_rule{},
+                         entry.seat})
+        .send(entry.actor);
+    }
+    if (place_request_.ticket != 0 && !is_place_delayed_)
+      post(this, cancel_acquire{place_request_.ticket}).send(shared_->lease);
+  }
+
+  void request_place() {
+    if (place_request_.ticket != 0)
+      return;
+    place_request_.ticket = shared_->random->next() | 1;
+    post(this, place_request_)
+      .request(shared_->lease, caf::infinite)
+      .then(
+        [this](grant& won) {
+          on_place(std::make_shared<place>(shared_->lease, std::move(won)));
+        },
+        [this](const caf::error& err) {
+          if (stopping_ || (err == ec::cancelled && !lease_is_gone_))
+            return on_place(nullptr);
+          auto pause = shared_->timing.idle;
+          shared_->observer->on_slot_backoff(
+            place_request_.work_id, {}, code_of(err), detail_of(err), pause);
+          is_place_delayed_ = true;
+          alarms_.set(place_alarm, clock().now() + pause);
+          alarms_.arm(this, pool_impl{this});
+        });
+  }
+
+  void on_place(std::shared_ptr<place> seat) {
+    place_request_.ticket = 0;
+    is_place_delayed_ = false;
+    hand_out_permits(std::move(seat));
+    finish_if_all_ended();
+  }
+
+  void revive(const std::string& work_id) override {
+    auto pos = index_of_.find(work_id);
+    if (pos == index_of_.end() || stopping_ || slots_[pos->second].actor
+        || permits_.units[pos->second].state.phase != unit_phase::dead)
+      return;
+    ++alive_;
+    start_slot(pos->second);
   }
 
   fleet::unit* find_unit(const std::string& work_id) override {
@@ -399,8 +484,10 @@ private:
     post_anon(slots_[x.index].actor, slot_recall{ec::lease_held});
   }
 
-  void answer(const fleet::unit& x, fleet::veto why) override {
-    answer_grant(slots_[x.index].actor, x.number, std::move(why));
+  void answer(const fleet::unit& x, fleet::veto why,
+              slot_start start) override {
+    start.number = x.number;
+    answer_grant(slots_[x.index].actor, std::move(start), std::move(why));
   }
 
   void interrupt(const fleet::unit& x, fleet::veto why) override {
@@ -424,6 +511,9 @@ private:
     // A new slot must not inherit its pause or its place in the queue.
     alarms_.clear(index);
     auto& unit = permits_.units[index];
+    x.seat = nullptr;
+    if (agent_)
+      agent_->forget(unit);
     auto has_crashed = !unit.state.has_ended();
     if (has_crashed)
       permits_.step(unit, unit_events::follow{unit_phase::stopped});
@@ -451,7 +541,7 @@ private:
   void finish_if_all_ended() {
     if (!running_ || alive_ > 0 || (index_of_.empty() && !stopping_))
       return;
-    if (agent_ && !agent_->finish())
+    if ((agent_ && !agent_->finish()) || place_request_.ticket != 0)
       return;
     running_ = false;
     pool_result result;
@@ -474,6 +564,9 @@ private:
   /// Absent if the pool is no member of a fleet.
   std::optional<fleet::agent> agent_;
   bool subscribed_ = false;
+  /// Its ticket is set from the request until the next may be made.
+  acquire_request place_request_;
+  bool is_place_delayed_ = false;
   std::shared_ptr<const slot_options> shared_;
   watches watches_;
   std::vector<slot_entry> slots_;
@@ -504,6 +597,12 @@ spawned<pool_actor> spawn_pool(caf::actor_system& sys, pool_options options) {
                                                  {"cleanup", &timing.cleanup},
                                                  {"grace", &timing.grace}}))
     return err;
+  if (!options.current_failures)
+    options.current_failures = [policy = options.failures] { return policy; };
+  auto& x = options.fleet;
+  x.semaphore = x.places == 0 ? "" : x.semaphore.empty() ? x.name : x.semaphore;
+  if (x.places != 0 && (options.max_held == 0 || options.max_held > x.places))
+    options.max_held = x.places;
   return internal::spawn_fixed_pool(sys, std::move(options));
 }
 

@@ -20,8 +20,11 @@ public:
   /// These send the SLOT of a unit slot_recall, the answer to its slot_asks,
   /// and slot_interrupt.
   virtual void recall(const unit& x) = 0;
-  virtual void answer(const unit& x, veto why) = 0;
+  virtual void answer(const unit& x, veto why, internal::slot_start start) = 0;
   virtual void interrupt(const unit& x, veto why) = 0;
+
+  /// Gives a unit that has failed for good a new slot.
+  virtual void revive(const std::string& work_id) = 0;
 
   /// Makes the LEASE try these waiting acquires at once.
   virtual void hint(std::vector<std::string> work_ids) = 0;

@@ -70,7 +70,7 @@ std::uint32_t surplus_of(const member& self, const member_list& members,
 } // namespace
 
 std::vector<portion> divide(std::uint32_t units, const member_list& members) {
-  // Quarantined units do not count toward max_held.
+  // Units that have yielded do not count toward max_held.
   auto cap = [&](std::size_t i) -> std::uint64_t {
     auto& x = *members[i];
     return x.max_held == 0 ? units : std::max(x.max_held, x.held);
@@ -109,10 +109,6 @@ std::vector<portion> divide(std::uint32_t units, const member_list& members) {
   for (std::size_t i = 0; i < order.size() && i < rest; ++i)
     ++result[order[i]].share;
   return result;
-}
-
-bool are_peers(const member& x, const member& y) {
-  return x.pool == y.pool && (!x.pool.empty() || x.digest == y.digest);
 }
 
 share_plan plan_share(const view& all, const member& self, share_mode mode,

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "leasehold/fleet/options.hpp"
+#include "leasehold/fleet/wishes.hpp"
 
 #include <optional>
 #include <vector>
@@ -24,9 +25,6 @@ using member_list = std::vector<const member*>;
 /// Divides units by weight, capped by `max_held`. What is left goes to the
 /// largest fractions, then to the first members.
 std::vector<portion> divide(std::uint32_t units, const member_list& members);
-
-/// Whether two members share their units.
-bool are_peers(const member& x, const member& y);
 
 struct share_plan {
   std::uint32_t members = 1;

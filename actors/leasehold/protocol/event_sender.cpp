@@ -15,10 +15,10 @@ constexpr internal::enum_names<11> lease_events{
 constexpr internal::enum_names<3> leader_events{
   "leader_event_kind", {"elected", "lost", "relinquished"}};
 
-constexpr internal::enum_names<8> slot_events{"slot_event_kind",
-                                              {"acquired", "lost", "backoff",
-                                               "released", "retired", "dead",
-                                               "stuck", "entity_failed"}};
+constexpr internal::enum_names<9> slot_events{
+  "slot_event_kind",
+  {"acquired", "lost", "backoff", "released", "retired", "dead", "stuck",
+   "entity_failed", "gave_up"}};
 
 /// event_kind lists the values of each message's kind in order, from `first`.
 template <class Kind>
@@ -29,7 +29,7 @@ constexpr Kind message_kind(event_kind x, event_kind first) {
 static_assert(message_kind<lease_event_kind>(event_kind::overrun,
                                              event_kind::acquire)
               == last_lease_event_kind);
-static_assert(message_kind<slot_event_kind>(event_kind::entity_failed,
+static_assert(message_kind<slot_event_kind>(event_kind::slot_gave_up,
                                             event_kind::slot_acquired)
               == last_slot_event_kind);
 static_assert(message_kind<leader_event_kind>(event_kind::relinquished,
@@ -126,6 +126,10 @@ event_sender::event_sender(const caf::actor& receiver)
 void event_sender::on_event(const event_view& x) {
   auto receiver = caf::actor_cast<caf::actor>(receiver_.lock());
   if (!receiver)
+    return;
+  // A unit with attempts left has failed for good, which `dead` tells.
+  if (x.note != nullptr && x.note->standing && x.note->standing->attempts != 0
+      && !x.note->standing->is_quarantined)
     return;
   try {
     if (x.kind < event_kind::slot_acquired)

@@ -86,13 +86,27 @@ inspect_result<Inspector> inspect(Inspector& f, token& x) {
 LEASEHOLD_INSTANTIATE_INSPECT(LEASEHOLD_INSPECT_LINKAGE, token)
 
 LEASEHOLD_INSPECT(run_progress, field("done", x.done), field("total", x.total))
-LEASEHOLD_INSPECT(run_note, field("ending", x.ending),
-                  field("exit_code", x.exit_code), field("signal", x.signal),
-                  field("progress", x.progress), field("detail", x.detail),
-                  field("by", x.by), field("reason", x.reason),
-                  field("pool", x.pool), field("rerun", x.rerun),
-                  field("due_us", x.due_us), field("next_us", x.next_us),
-                  field("period", x.period))
+LEASEHOLD_INSPECT(unit_standing, field("failures", x.failures),
+                  field("attempts", x.attempts), field("is_open", x.is_open),
+                  field("has_given_up", x.has_given_up),
+                  field("is_quarantined", x.is_quarantined),
+                  field("is_triggered", x.is_triggered),
+                  field("pause", x.pause), field("state", x.state),
+                  field("schedule", x.schedule), field("offset", x.offset),
+                  field("owed_us", x.owed_us), field("tried_us", x.tried_us),
+                  field("covered_us", x.covered_us),
+                  field("settled", x.settled))
+LEASEHOLD_INSPECT_EXTENDED(
+  run_note, x.ending,
+  (field("late_after", x.late_after), field("attempt", x.attempt),
+   field("skipped", x.skipped), field("skipped_us", x.skipped_us),
+   field("is_unstarted", x.is_unstarted), field("output", x.output),
+   field("standing", x.standing)),
+  field("ending", tag), field("exit_code", x.exit_code),
+  field("signal", x.signal), field("progress", x.progress),
+  field("detail", x.detail), field("by", x.by), field("reason", x.reason),
+  field("pool", x.pool), field("rerun", x.rerun), field("due_us", x.due_us),
+  field("next_us", x.next_us), field("period", x.period))
 LEASEHOLD_INSPECT_EXTENDED(prior, x.exit, (field("reason", x.reason)),
                            field("state", x.state), field("exit", tag),
                            field("holder_id", x.holder_id))
@@ -153,13 +167,14 @@ LEASEHOLD_INSPECT(list_request, field("query", x.query),
 LEASEHOLD_INSPECT(sweep_request, field("query", x.query),
                   field("not_after", x.not_after))
 LEASEHOLD_INSPECT(get_token)
-LEASEHOLD_INSPECT(acquire_request, field("work_id", x.work_id),
-                  field("wait", x.wait), field("poll", x.poll),
-                  field("spread", x.spread), field("timeout", x.timeout),
-                  field("managed", x.managed), field("ticket", x.ticket),
-                  field("ttl", x.ttl), field("renew", x.renew),
-                  field("due", x.due),
-                  field("due_is_optional", x.due_is_optional))
+LEASEHOLD_INSPECT_EXTENDED(acquire_request, x.wait, (field("places", x.places)),
+                           field("work_id", x.work_id), field("wait", tag),
+                           field("poll", x.poll), field("spread", x.spread),
+                           field("timeout", x.timeout),
+                           field("managed", x.managed),
+                           field("ticket", x.ticket), field("ttl", x.ttl),
+                           field("renew", x.renew), field("due", x.due),
+                           field("due_is_optional", x.due_is_optional))
 LEASEHOLD_INSPECT(cancel_acquire, field("ticket", x.ticket),
                   field("after_attempt", x.after_attempt))
 LEASEHOLD_INSPECT(keep_request, field("tok", x.tok))
@@ -179,10 +194,11 @@ LEASEHOLD_INSPECT_EXTENDED(work_result, x.reason, (field("exit", x.exit)),
                            field("state", x.state), field("reason", tag),
                            field("note", x.note))
 LEASEHOLD_INSPECT(slot_stop, field("how", x.how))
-LEASEHOLD_INSPECT(run_work, field("work_id", x.work_id), field("wait", x.wait),
-                  field("poll", x.poll), field("timeout", x.timeout),
-                  field("ticket", x.ticket),
-                  field("at_most_every", x.at_most_every))
+LEASEHOLD_INSPECT_EXTENDED(run_work, x.wait, (field("places", x.places)),
+                           field("work_id", x.work_id), field("wait", tag),
+                           field("poll", x.poll), field("timeout", x.timeout),
+                           field("ticket", x.ticket),
+                           field("at_most_every", x.at_most_every))
 LEASEHOLD_INSPECT(stop_runs, field("ticket", x.ticket), field("how", x.how))
 LEASEHOLD_INSPECT(run_result, field("exit", x.exit), field("number", x.number))
 LEASEHOLD_INSPECT(elect, field("name", x.name), field("wait", x.wait),
@@ -239,33 +255,39 @@ LEASEHOLD_INSPECT(sweep_event, field("retention", x.retention),
 
 namespace fleet {
 
-LEASEHOLD_INSPECT(member, field("id", x.id), field("number", x.number),
-                  field("pool", x.pool), field("holder_id", x.holder_id),
-                  field("contact", x.contact), field("version", x.version),
-                  field("weight", x.weight), field("max_held", x.max_held),
-                  field("units", x.units), field("held", x.held),
-                  field("room", x.room), field("digest", x.digest),
-                  field("started_us", x.started_us),
-                  field("joined_us", x.joined_us),
-                  field("updated_us", x.updated_us),
-                  field("drained", x.drained), field("rerun", x.rerun),
-                  field("due_us", x.due_us), field("next_us", x.next_us),
-                  field("roster", x.roster))
+LEASEHOLD_INSPECT_EXTENDED(
+  member, x.drained,
+  (field("schedule", x.schedule), field("schedule_id", x.schedule_id),
+   field("semaphore", x.semaphore)),
+  field("id", x.id), field("number", x.number), field("pool", x.pool),
+  field("holder_id", x.holder_id), field("contact", x.contact),
+  field("version", x.version), field("weight", x.weight),
+  field("max_held", x.max_held), field("units", x.units), field("held", x.held),
+  field("room", x.room), field("digest", x.digest),
+  field("started_us", x.started_us), field("joined_us", x.joined_us),
+  field("updated_us", x.updated_us), field("drained", tag),
+  field("rerun", x.rerun), field("due_us", x.due_us),
+  field("next_us", x.next_us), field("roster", x.roster))
 LEASEHOLD_INSPECT(transfer, field("from", x.from), field("number", x.number),
                   field("to", x.to))
-LEASEHOLD_INSPECT(wish, field("kind", x.kind), field("subject", x.subject),
-                  field("by", x.by), field("reason", x.reason),
-                  field("since_us", x.since_us), field("until_us", x.until_us),
-                  field("stop", x.stop), field("units", x.units))
+LEASEHOLD_INSPECT_EXTENDED(wish, x.stop, (field("is_exact", x.is_exact)),
+                           field("kind", x.kind), field("subject", x.subject),
+                           field("by", x.by), field("reason", x.reason),
+                           field("since_us", x.since_us),
+                           field("until_us", x.until_us), field("stop", tag),
+                           field("units", x.units))
 LEASEHOLD_INSPECT(view, field("now_us", x.now_us), field("members", x.members),
                   field("wishes", x.wishes))
 LEASEHOLD_INSPECT(get_view)
 LEASEHOLD_INSPECT(find_holder, field("work_id", x.work_id))
 LEASEHOLD_INSPECT(watch_holder, field("work_id", x.work_id),
                   field("whom", x.whom), field("poll", x.poll))
-LEASEHOLD_INSPECT(pause_request, field("prefix", x.prefix), field("by", x.by),
-                  field("reason", x.reason), field("period", x.period),
-                  field("stop", x.stop), field("timeout", x.timeout))
+LEASEHOLD_INSPECT_EXTENDED(pause_request, x.stop,
+                           (field("finish", x.finish),
+                            field("is_exact", x.is_exact)),
+                           field("prefix", x.prefix), field("by", x.by),
+                           field("reason", x.reason), field("period", x.period),
+                           field("stop", tag), field("timeout", x.timeout))
 LEASEHOLD_INSPECT(running_unit, field("work_id", x.work_id),
                   field("holder_id", x.holder_id),
                   field("is_member", x.is_member))
@@ -275,10 +297,44 @@ LEASEHOLD_INSPECT(resume_request, field("prefix", x.prefix),
                   field("holder_id", x.holder_id))
 LEASEHOLD_INSPECT(resume_report, field("withdrawn", x.withdrawn),
                   field("remaining", x.remaining))
-LEASEHOLD_INSPECT(handover_request, field("work_ids", x.work_ids),
-                  field("from", x.from), field("to", x.to), field("by", x.by),
-                  field("reason", x.reason), field("timeout", x.timeout),
-                  field("drain", x.drain))
+
+// No released field has room for a flag, so `finish` follows the reason, behind
+// a NUL. Earlier versions refuse such a reason.
+template <class Inspector>
+inspect_result<Inspector> inspect(Inspector& f, handover_request& x) {
+  auto reason = x.reason;
+  if (x.finish != duration::zero())
+    reason += '\0' + format_duration(x.finish);
+  auto apply = [&] {
+    return fields(f, x, field("work_ids", x.work_ids), field("from", x.from),
+                  field("to", x.to), field("by", x.by), field("reason", reason),
+                  field("timeout", x.timeout), field("drain", x.drain));
+  };
+  if constexpr (is_loading<Inspector>) {
+    auto result = apply();
+    auto end = reason.find('\0');
+    auto finish
+      = parse_duration(end == reason.npos ? "" : reason.substr(end + 1));
+    x.finish = finish.value_or(duration::zero());
+    x.reason = finish ? reason.substr(0, end) : reason;
+    return result;
+  } else {
+    return apply();
+  }
+}
+LEASEHOLD_INSTANTIATE_INSPECT(LEASEHOLD_INSPECT_LINKAGE, handover_request)
+
+LEASEHOLD_INSPECT(trigger_request, field("work_id", x.work_id),
+                  field("by", x.by), field("reason", x.reason),
+                  field("wait", x.wait), field("timeout", x.timeout))
+LEASEHOLD_INSPECT(trigger_report, field("holder_id", x.holder_id),
+                  field("number", x.number),
+                  field("was_running", x.was_running),
+                  field("ending", x.ending), field("note", x.note))
+LEASEHOLD_INSPECT(reset_request, field("work_id", x.work_id), field("by", x.by),
+                  field("reason", x.reason))
+LEASEHOLD_INSPECT(reset_report, field("is_changed", x.is_changed),
+                  field("failures", x.failures))
 LEASEHOLD_INSPECT(handed_unit, field("work_id", x.work_id),
                   field("result", x.result), field("from", x.from),
                   field("to", x.to), field("took", x.took))
@@ -294,15 +350,11 @@ namespace internal {
 LEASEHOLD_INSPECT(flush)
 LEASEHOLD_INSPECT(wake)
 LEASEHOLD_INSPECT(close_run)
-LEASEHOLD_INSPECT(slot_go, field("wait", x.wait), field("due", x.due))
 LEASEHOLD_INSPECT(slot_recall, field("code", x.code), field("detail", x.detail))
 LEASEHOLD_INSPECT(slot_is, field("index", x.index), field("phase", x.phase),
                   field("yielded", x.yielded))
 LEASEHOLD_INSPECT(slot_sleeps, field("index", x.index), field("pause", x.pause),
                   field("cause", x.cause))
-LEASEHOLD_INSPECT(slot_asks, field("index", x.index), field("number", x.number),
-                  field("due_ignored", x.due_ignored))
-LEASEHOLD_INSPECT(slot_start, field("number", x.number))
 LEASEHOLD_INSPECT(slot_give_back, field("number", x.number),
                   field("code", x.code), field("detail", x.detail))
 LEASEHOLD_INSPECT(slot_interrupt, field("number", x.number),

@@ -54,6 +54,10 @@ std::string problem_in(const event_view& x) {
                : "will be tried again";
     case event_kind::slot_dead:
       return "is given up";
+    case event_kind::slot_gave_up:
+      return x.note->ending == run_ending::quarantined
+               ? "is quarantined until it is triggered or reset"
+               : "gets no further attempt";
     case event_kind::slot_stuck:
       return "did not stop within " + format_duration(x.span)
              + ", so its lease is left to lapse; make its work look at its "
@@ -61,7 +65,8 @@ std::string problem_in(const event_view& x) {
     case event_kind::entity_failed:
       return "failed";
     case event_kind::fleet_warning:
-      return "the pool goes on without a feature";
+      return code == ec::config_invalid ? "the members disagree"
+                                        : "the pool goes on without a feature";
     default:
       return {};
   }

@@ -7,6 +7,7 @@
 #include "leasehold/duration.hpp"
 #include "leasehold/error.hpp"
 #include "leasehold/exit_mode.hpp"
+#include "leasehold/run_note.hpp"
 #include "leasehold/token.hpp"
 
 #include <cstdint>
@@ -28,6 +29,9 @@ struct task {
   std::function<void()> run;
 };
 
+/// See slot/place.hpp.
+class place;
+
 /// POOL to SLOT: the permit to acquire.
 struct slot_go {
   /// Whether to leave the waiting to the LEASE, which asks the store for all of
@@ -35,6 +39,8 @@ struct slot_go {
   /// keep one from a slot that could work.
   bool wait = false;
   backend::due_rule due{};
+  /// Null unless the pool has a semaphore.
+  std::shared_ptr<place> seat{};
 };
 
 /// POOL or RUNNER to SLOT: cancel the acquire.
@@ -48,11 +54,21 @@ struct slot_asks {
   std::uint32_t index = 0;
   std::int64_t number = 0;
   ec due_ignored = ec::none;
+  /// A digest of the state, if the last run was no success; else 0, and the
+  /// unit has no failures.
+  std::uint32_t state = 0;
+  /// The unit has never had a holder.
+  bool is_new = false;
 };
 
 /// The answer to slot_asks: start the work.
 struct slot_start {
   std::int64_t number = 0;
+  /// The due time and the standing. Without a standing, the SLOT goes by the
+  /// failures that it has seen itself.
+  run_note note{};
+  /// The real predecessor, if marks came after it. Has no state.
+  std::optional<prior> found{};
 };
 
 /// The other answer: release the grant unused.

@@ -13,6 +13,10 @@ LEASEHOLD_LOCAL_MESSAGE(leasehold::lock_grant)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::grant)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::keep)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::task)
+// A SLOT is in the process of its POOL.
+LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::slot_go)
+LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::slot_asks)
+LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::slot_start)
 
 namespace leasehold::internal {
 
@@ -136,6 +140,11 @@ CAF_BEGIN_TYPE_ID_BLOCK(leasehold, LEASEHOLD_FIRST_TYPE_ID)
   CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::host_found))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::entity_requests))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::entity_replies))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::trigger_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::trigger_report))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::reset_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::reset_report))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::trigger_actor))
 CAF_END_TYPE_ID_BLOCK(leasehold)
 
 // The range that the guide reserves.

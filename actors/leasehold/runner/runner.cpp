@@ -64,7 +64,7 @@ protected:
         return accept({std::move(x.name), x.wait, x.poll, x.timeout, x.ticket});
       },
       [this](const resign& x) { stop(x.ticket, x.how); },
-      [this](const slot_asks& x) { on_grant(x.index, x.number); },
+      [this](const slot_asks& x) { on_grant(x); },
       [this](const wake&) {
         if (io_ && io_->on_wake() && poller_) {
           poller_->tick();
@@ -309,15 +309,37 @@ private:
     });
   }
 
-  void on_grant(std::uint32_t id, std::int64_t number) {
+  /// A single run ignores the standing of its unit, but hands it on.
+  void on_grant(const slot_asks& what) {
     // The report of a SLOT that was stopped may overtake its question.
-    auto pos = calls_.find(id);
+    auto pos = calls_.find(what.index);
     if (pos == calls_.end() || !pos->second.actor)
       return;
-    read_wishes(pos->second, call_stage::admitting, [this, number](call& x) {
+    auto& x = pos->second;
+    if (what.state == 0 || x.request.places != 0)
+      return admit(x, {what.number});
+    io_->list(fleet::past_query(x.request.work_id),
+              [this, what, asker = x.actor.id()](const backend::listing& got) {
+                auto own = calls_.find(what.index);
+                if (own == calls_.end() || !own->second.actor
+                    || own->second.actor.id() != asker)
+                  return;
+                slot_start start{what.number};
+                for (auto& record : got.rows) {
+                  auto past = fleet::past_of(record, got.now_us);
+                  fleet::note_progress(past.standing, what.state);
+                  start.note.standing = std::move(past.standing);
+                  start.found = std::move(past.found);
+                }
+                admit(own->second, start);
+              });
+  }
+
+  void admit(call& whom, const slot_start& start) {
+    read_wishes(whom, call_stage::admitting, [this, start](call& x) {
       enter(x, call_stage::attempting);
-      x.number = number;
-      answer_grant(x.actor, number,
+      x.number = start.number;
+      answer_grant(x.actor, start,
                    poller_->verdict(x.request.work_id, holder_id_));
     });
   }
@@ -376,7 +398,7 @@ private:
     if (!policy_.explains_losses || !io_ || x.report.code != ec::fenced)
       return rest(x);
     backend::list_query query;
-    query.work_id = x.request.work_id;
+    query.work_id = x.report.tok.work_id();
     io_->list(std::move(query), [this, &x](const backend::listing& got) {
       if (got.code == ec::none)
         x.report.detail = describe_successor(got.rows);
@@ -428,11 +450,15 @@ runner_impl spawn_runner_impl(caf::actor_system& sys, runner_options options,
                               pool_observer_ptr observer,
                               term_handler on_term) {
   slot_timing timing{.cleanup = options.cleanup, .grace = options.grace};
-  return sys.spawn<runner>(
-    share({std::move(options.lease), std::move(options.work), timing,
-           std::move(observer), std::move(options.random),
-           options.obeys_wishes}),
-    std::move(options.policy), std::move(on_term));
+  slot_options shared{
+    std::move(options.lease), std::move(options.work),   timing,
+    std::move(observer),      std::move(options.random), options.obeys_wishes};
+  if (!on_term)
+    shared.failures = [limit = options.time_limit] {
+      return failure_policy{.time_limit = limit};
+    };
+  return sys.spawn<runner>(share(std::move(shared)), std::move(options.policy),
+                           std::move(on_term));
 }
 
 } // namespace internal

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The end of a run in a SLOT: the final checkpoint and the release.
+#include "leasehold/fleet/places.hpp"
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/retry.hpp"
 #include "leasehold/slot/closer.hpp"
@@ -33,8 +34,6 @@ void slot::conclude() {
       = broken("no lease is released while its worker lives", work_id_);
     send_exit(x.worker, caf::exit_reason::kill);
   }
-  watches_.remove(this, x.held.hold.address());
-  // The HOLD's down message may still be on its way; the window knows.
   if (x.lost == ec::none)
     x.lost = x.held.window->why_lost();
   x.plan = plan_end(
@@ -46,11 +45,6 @@ void slot::conclude() {
   if (state_.phase == unit_phase::returning
       && x.plan.release != exit_mode::none)
     x.plan.release = unused_exit(x.held.found.exit);
-  // Work that retires is complete, whatever it was asked. Work that names its
-  // exit also names the reason.
-  if (x.result->reason == release_reason::none && x.result->code != ec::retire
-      && x.result->exit == exit_mode::none)
-    x.result->reason = x.control->stop_reason();
   // Never renew after the work has ended; and a renewal in flight is ignored.
   post(this, stop_request{x.held.tok}).send(options_->lease);
   x.cleanup_end = clock().now() + options_->timing.cleanup;
@@ -112,17 +106,12 @@ run_note slot::note() const {
     result.detail = run_->detail;
   if (!run_->interruption.empty() && run_->result->exit == exit_mode::none)
     result.reason = run_->interruption;
-  if (single_) {
-    result.period = single_->call.at_most_every;
-    return result;
-  }
-  result.pool = options_->pool;
-  if (auto& times = options_->schedule; times && due_.at_us != 0) {
-    result.due_us = due_.at_us;
-    result.next_us = times->next(due_.at_us);
-  } else {
-    result.rerun = options_->timing.rerun;
-  }
+  if (!single_)
+    return with_start(std::move(result), run_->start);
+  if (single_->call.places != 0 && result.reason.empty())
+    result.reason = fleet::place_remark;
+  result.period = single_->call.at_most_every;
+  result.standing = run_->start.standing;
   return result;
 }
 
@@ -132,7 +121,7 @@ void slot::release() {
     // Its lease is left to lapse, though this process lives.
     if (run_->plan.result == ec::work_threw && !run_->detail.empty()) {
       auto failure = note();
-      failure.ending = run_ending::failed;
+      failure.ending = std::max(failure.ending, run_ending::failed);
       post_anon(options_->lease, note_request(run_->held.tok, failure));
     }
     settle(run_->plan.result);

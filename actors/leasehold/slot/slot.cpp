@@ -29,6 +29,7 @@ std::shared_ptr<const slot_options> share(slot_options options) {
   fill(timing.backoff, 1s);
   fill(timing.cleanup, 5s);
   timing.grace = std::clamp(timing.grace, duration::zero(), max_duration);
+  timing.finish = std::clamp(timing.finish, duration::zero(), max_duration);
   if (!options.observer)
     options.observer = std::make_shared<pool_observer>();
   if (!options.random)
@@ -36,12 +37,13 @@ std::shared_ptr<const slot_options> share(slot_options options) {
   return std::make_shared<slot_options>(std::move(options));
 }
 
-void answer_grant(const slot_impl& whom, std::int64_t number, fleet::veto why) {
+void answer_grant(const slot_impl& whom, slot_start start, fleet::veto why) {
   // If an observer throws in the slot, CAF 1.1 would end the sender too.
   if (why.code == ec::none)
-    post_anon(whom, slot_start{number});
+    post_anon(whom, std::move(start));
   else
-    post_anon(whom, slot_give_back{number, why.code, std::move(why.detail)});
+    post_anon(whom,
+              slot_give_back{start.number, why.code, std::move(why.detail)});
 }
 
 slot::slot(caf::actor_config& cfg, std::string work_id, std::uint32_t index,
@@ -68,7 +70,8 @@ slot::behavior_type slot::make_behavior() {
       if (is_current(x.number))
         step(unit_events::yield{});
     },
-    [this](const slot_go& go) {
+    [this](slot_go& go) {
+      place_ = std::move(go.seat);
       due_ = go.due;
       step(unit_events::permit{go.wait});
     },
@@ -81,15 +84,15 @@ slot::behavior_type slot::make_behavior() {
       step(unit_events::permit{single_->call.wait});
       return promise;
     },
-    [this](const slot_stop& x) { step(unit_events::stop{x.how}); },
+    [this](const slot_stop& x) { on_stop(x.how); },
     [this](slot_recall& x) {
       if (single_)
         single_->recall = std::move(x.detail);
       step(unit_events::recall{x.code});
     },
-    [this](const slot_start& x) {
-      if (is_current(x.number))
-        on_start();
+    [this](slot_start& x) {
+      if (is_current(x.number) && state_.phase == unit_phase::checking)
+        begin_attempt(std::move(x));
     },
     [this](const slot_give_back& x) {
       if (is_current(x.number))
@@ -101,12 +104,7 @@ slot::behavior_type slot::make_behavior() {
           && !run_->control->stop_requested())
         step(unit_events::interrupt{x.code}, failed_run(x.code, x.detail));
     },
-    [this](const wake&) {
-      if (run_ && run_->escalate_at && clock().now() >= *run_->escalate_at)
-        on_grace_over();
-      if (run_ && run_->clean_up_at && clock().now() >= *run_->clean_up_at)
-        clean_up();
-    },
+    [this](const wake&) { on_wake(); },
   };
 }
 
@@ -120,6 +118,7 @@ void slot::on_exit() {
       caf::anon_send_exit(run_->worker, caf::exit_reason::user_shutdown);
   }
   run_.reset();
+  place_.reset();
   if (single_)
     single_->promise.deliver(fail(ec::work_threw, "the slot actor failed"));
   single_.reset();
@@ -160,6 +159,7 @@ bool slot::is_current(std::int64_t number) const {
 }
 
 void slot::on_refusal(const caf::error& why) {
+  place_.reset();
   auto code = code_of(why);
   auto cause = single_ && state_.is_recalled() && code == ec::cancelled
                  ? failed_run(state_.veto, single_->recall)
@@ -177,6 +177,35 @@ void slot::on_grant(grant& won) {
     run_->control = std::make_shared<work_control>(run_->held.window);
   }
   step(unit_events::granted{});
+}
+
+void slot::on_stop(stop_mode how) {
+  if (auto limit = options_->timing.finish;
+      how == stop_mode::stop && limit > 0s
+      && state_.phase == unit_phase::running) {
+    run_->stop_at = std::min<time_point>(run_->stop_at, clock().now() + limit);
+    watch_limits();
+    how = stop_mode::drain;
+  }
+  step(unit_events::stop{how});
+}
+
+void slot::on_wake() {
+  auto now = clock().now();
+  auto has_come = [now](time_point& when) {
+    return now >= when && (when = time_point::max(), true);
+  };
+  if (run_ && has_come(run_->overdue_at) && !run_->result
+      && !run_->control->stop_requested())
+    step(unit_events::overdue{});
+  if (run_ && has_come(run_->stop_at))
+    step(unit_events::stop{stop_mode::stop});
+  if (has_come(timer_at_) && run_)
+    watch_limits();
+  if (run_ && run_->escalate_at && now >= *run_->escalate_at)
+    on_grace_over();
+  if (run_ && run_->clean_up_at && now >= *run_->clean_up_at)
+    clean_up();
 }
 
 void slot::on_start() {
@@ -225,15 +254,20 @@ void slot::on_grace_over() {
 }
 
 void slot::settle(ec result) {
+  if (run_->gives_up && result != ec::fenced)
+    options_->observer->on_slot_gave_up(run_->held.tok, note());
   auto ended = std::exchange(run_, nullptr);
   if (state_.phase == unit_phase::returning) {
     // As if there had been no grant: nobody worked with it.
     on_refusal(fail(ended->result->code, ended->result->detail));
     return;
   }
+  auto is_complete = result == ec::none
+                     && ended->result->exit == exit_mode::finished
+                     && ended->result->reason == release_reason::none;
   auto obeyed = state_.veto != ec::none && ended->recorded != exit_mode::none
                 && ended->lost == ec::none && ended->plan.work != ec::retire
-                && result != ec::work_permanent;
+                && result != ec::work_permanent && !is_complete;
   if (obeyed) {
     result = state_.veto;
     ended->detail = ended->interruption;
@@ -243,8 +277,10 @@ void slot::settle(ec result) {
   auto lost = result == ec::fenced ? result : ended->lost;
   step(unit_events::released{result, ended->recorded, obeyed},
        {ended->held.tok, result,
-        result == ended->lost ? ended->lost_also : ec::none, ended->detail,
-        ended->recorded, is_loss(lost) ? lost : ec::none},
+        result == ended->lost ? ended->lost_also
+        : ended->is_overdue   ? ec::deadline_exceeded
+                              : ec::none,
+        ended->detail, ended->recorded, is_loss(lost) ? lost : ec::none},
        due_.at_us != 0 ? std::nullopt : std::optional{options_->timing.rerun});
 }
 
@@ -273,9 +309,13 @@ void slot::perform(unit_effect effect, const run_report& cause,
       return;
     case unit_effect::check_wishes:
       if (!admission_)
-        return on_start();
+        return begin_attempt({});
       post(this,
-           slot_asks{index_, run_->held.tok.number(), run_->held.due_ignored})
+           slot_asks{index_, run_->held.tok.number(), run_->held.due_ignored,
+                     options_->failures && !follows_success(run_->held.found)
+                       ? fleet::state_digest(run_->held.found.state)
+                       : 0,
+                     run_->held.found.exit == exit_mode::none})
         .send(admission_);
       return;
     case unit_effect::return_grant: {
@@ -300,6 +340,10 @@ void slot::perform(unit_effect effect, const run_report& cause,
       // Not a kill: a worker that owns child processes must have ended them
       // before the lease is released.
       return ask_worker(fail(ec::cancelled, "stopped at once"), 0s);
+    case unit_effect::stop_overdue_worker:
+      run_->is_overdue = true;
+      return ask_worker(stop_for(ec::deadline_exceeded, "its time is up"),
+                        timing.grace);
     case unit_effect::shorten_grace:
       return escalate_in(
         std::clamp(duration_cast<duration>(run_->held.window->until_end()),
@@ -318,7 +362,7 @@ void slot::perform(unit_effect effect, const run_report& cause,
       post(this, stop_request{run_->held.tok}).send(options_->lease);
       return;
     case unit_effect::release:
-      return conclude();
+      return end_attempt();
     case unit_effect::hurry_release:
       if (run_->clean_up_at)
         clean_up();
@@ -332,13 +376,21 @@ void slot::perform(unit_effect effect, const run_report& cause,
                    ec::lease_held);
     case unit_effect::wait_until_due:
       return rest(due_in);
-    case unit_effect::back_off:
-      observer.on_slot_backoff(work_id_, cause.tok, cause.code, cause.detail,
-                               timing.backoff);
-      return sleep(timing.backoff, cause.recorded == exit_mode::abandoned
-                                       && !is_loss(cause.code)
-                                     ? ec::work_failed
-                                     : ec::none);
+    case unit_effect::back_off: {
+      auto is_counted = failed_ && !cause.tok.empty();
+      auto pause = is_counted ? failed_->pause : timing.backoff;
+      if (!is_counted || (failed_->attempts != 0 && !failed_->is_quarantined))
+        observer.on_slot_backoff(work_id_, cause.tok, cause.code, cause.detail,
+                                 pause);
+      // It has given this due time up.
+      if (pause == 0s)
+        return sleep(pause, ec::not_due);
+      return sleep(pause, is_counted
+                              || (cause.recorded == exit_mode::abandoned
+                                  && !is_loss(cause.code))
+                            ? ec::work_failed
+                            : ec::none);
+    }
     case unit_effect::announce_retired:
       return observer.on_slot_retired(cause.tok);
     case unit_effect::announce_dead:
@@ -347,6 +399,9 @@ void slot::perform(unit_effect effect, const run_report& cause,
 }
 
 void slot::acquire() {
+  // After a fence, it has to get a new place from its POOL.
+  if (options_->needs_place && !place_)
+    return step(unit_events::refused{ec::handover});
   ticket_ = options_->random->next() | 1;
   acquire_request request;
   request.work_id = work_id_;
@@ -354,12 +409,14 @@ void slot::acquire() {
   request.ticket = ticket_;
   if (single_) {
     request.poll = single_->call.poll;
+    request.places = single_->call.places;
     request.timeout = single_->call.timeout;
     request.due.since_begin
       = std::clamp(single_->call.at_most_every, duration::zero(), max_duration);
   } else {
     request.due = due_;
-    request.due_is_optional = due_.since_end > duration::zero();
+    request.due_is_optional
+      = !options_->has_schedule && due_ != backend::due_rule{};
     request.poll = options_->timing.idle;
     request.spread = request.poll / 5;
   }
@@ -379,6 +436,24 @@ void slot::start_worker() {
   assignment job{held.tok,     held.found,      held.hold,
                  held.window,  options_->lease, slot_actor{slot_impl{this}},
                  run_->control};
+  auto& start = run_->start;
+  job.info = {start.due_us, std::max(start.attempt, 1u),
+              start.standing && start.standing->is_triggered};
+  if (place_) {
+    job.info.place = place_->held.tok;
+    place_->lapses = true;
+    watches_.add(this, place_->held.hold, [this](const caf::error& why) {
+      if (!is_loss(code_of(why)))
+        return;
+      // Work without a place ends as after the loss of its own lease.
+      run_->held.window->lose(ec::lease_window_exhausted);
+      post(this, stop_request{run_->held.tok}).send(options_->lease);
+    });
+  }
+  if (auto limit = run_->policy.time_limit; limit > 0s) {
+    run_->overdue_at = clock().now() + std::min(limit, max_duration);
+    watch_limits();
+  }
   run_->worker
     = start_work(options_->work, system(), std::move(job), run_->result);
   if (run_->worker)
@@ -402,11 +477,22 @@ void slot::escalate_in(duration pause) {
   post(this, wake{}).delay(pause).send(slot_impl{this});
 }
 
-void slot::rest(std::optional<duration> time) {
-  if (!time && due_.at_us != 0) {
-    sleep(0s, ec::not_due);
+void slot::watch_limits() {
+  auto when = std::min(run_->overdue_at, run_->stop_at);
+  if (when >= timer_at_)
     return;
-  }
+  timer_at_ = when;
+  post(this, wake{})
+    .delay(
+      std::max<duration>(std::chrono::ceil<duration>(when - clock().now()), 0s))
+    .send(slot_impl{this});
+}
+
+void slot::rest(std::optional<duration> time) {
+  // The POOL knows better, also if the store's clock has gone back.
+  if (due_.at_us != 0)
+    return time ? sleep(std::clamp<duration>(*time, 1ms, 1s))
+                : sleep(0s, ec::not_due);
   auto pause = std::clamp<duration>(time.value_or(options_->timing.idle), 1ms,
                                     max_duration);
   // Members wake at nearly the same time, so that each can take over from the

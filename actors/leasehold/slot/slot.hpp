@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/protocol/run_end.hpp"
-#include "leasehold/schedule.hpp"
 #include "leasehold/slot.hpp"
+#include "leasehold/slot/place.hpp"
 #include "leasehold/slot/unit_state.hpp"
 
 #include <cstdint>
@@ -26,7 +27,10 @@ struct slot_options {
 
   /// Of a pool, for the history.
   std::string pool = {};
-  std::optional<fleet::schedule> schedule = {};
+  bool has_schedule = false;
+  bool needs_place = false;
+  /// Null if failures are not counted.
+  std::function<failure_policy()> failures = {};
 };
 
 /// Fills in the defaults and caps all durations at max_duration.
@@ -43,7 +47,7 @@ using slot_impl = typed_actor<
   caf::result<void>(slot_stop), caf::result<void>(slot_recall),
   caf::result<void>(slot_start), caf::result<void>(slot_give_back),
   caf::result<void>(slot_interrupt),
-  // To itself: a grace period or a pause between releases is over.
+  // To itself: a time of `run` has come.
   caf::result<void>(wake)>;
 
 /// The POOL of a SLOT.
@@ -53,8 +57,14 @@ using slot_keeper
 /// The actor that reads the wishes for a SLOT, between its grant and its work.
 using slot_admission = typed_actor<caf::result<void>(slot_asks)>;
 
+/// Whether a unit is new or its last run has succeeded.
+inline bool follows_success(const prior& found) {
+  return found.exit != exit_mode::abandoned && found.exit != exit_mode::expired
+         && found.reason == release_reason::none;
+}
+
 /// Answers slot_asks.
-void answer_grant(const slot_impl& whom, std::int64_t number, fleet::veto why);
+void answer_grant(const slot_impl& whom, slot_start start, fleet::veto why);
 
 /// Runs one unit: turns messages into the events of unit_state.hpp, and carries
 /// out the effects. It ends normally, and never while its worker lives, unless
@@ -105,6 +115,15 @@ private:
     /// When to retry the cleanup.
     std::optional<time_point> clean_up_at;
     int attempts = 0;
+    /// As they were at its start.
+    failure_policy policy;
+    run_note start;
+    /// Its time limit, and the end of its time to finish after a stop.
+    time_point overdue_at = time_point::max();
+    time_point stop_at = time_point::max();
+    bool is_overdue = false;
+    /// Its failure has given the unit up.
+    bool gives_up = false;
   };
 
   // -- events: slot.cpp -------------------------------------------------------
@@ -124,6 +143,8 @@ private:
 
   void on_grant(grant& won);
 
+  void on_stop(stop_mode how);
+  void on_wake();
   void on_start();
 
   void on_hold_down(const caf::error& reason);
@@ -148,10 +169,22 @@ private:
   /// loss.
   void escalate_in(duration pause);
 
+  /// Sets a timer for the limits of the run, unless an earlier one is set.
+  void watch_limits();
+
   /// Pauses until the unit is due again: after `time`, or else by its schedule.
   void rest(std::optional<duration> time);
 
   void sleep(duration pause, ec cause = ec::none);
+
+  // -- the count of failures: attempts.cpp ------------------------------------
+
+  /// Notes the start of the run in the store, if a crash must be told from it.
+  void begin_attempt(slot_start start);
+
+  /// Finds out whether failed work has made progress, and concludes.
+  void end_attempt();
+  void count_failure(bool has_progress);
 
   // -- the final checkpoint and the release: release.cpp ----------------------
 
@@ -193,6 +226,12 @@ private:
   std::unique_ptr<single_run> single_;
   /// Names the acquire in flight, to cancel it.
   std::uint64_t ticket_ = 0;
+  /// From the permit to the end of the work, in a pool with a semaphore.
+  std::shared_ptr<place> place_;
+  /// After its last run, if that has failed.
+  std::unique_ptr<unit_standing> failed_;
+  /// See watch_limits.
+  time_point timer_at_ = time_point::max();
 };
 
 } // namespace leasehold::internal

@@ -129,6 +129,10 @@ struct unit_rules {
     return x.phase == running ? effect::shorten_grace : effect::illegal;
   }
 
+  effect operator()(unit_events::overdue) {
+    return x.phase == running ? effect::stop_overdue_worker : effect::none;
+  }
+
   effect operator()(unit_events::grace_over) {
     if (x.phase != running)
       return effect::illegal;
@@ -216,9 +220,10 @@ private:
 };
 
 constexpr std::array unit_event_names{
-  "queue",     "bar",    "park",    "withdraw",   "follow",      "permit",
-  "interrupt", "recall", "granted", "refused",    "start",       "give_back",
-  "yield",     "stop",   "lost",    "grace_over", "worker_down", "released"};
+  "queue",   "bar",        "park",        "withdraw", "follow",
+  "permit",  "interrupt",  "recall",      "granted",  "refused",
+  "start",   "give_back",  "yield",       "stop",     "lost",
+  "overdue", "grace_over", "worker_down", "released"};
 static_assert(unit_event_names.size() == std::variant_size_v<unit_events::any>);
 
 constexpr enum_names<12> unit_phases{

@@ -25,7 +25,7 @@ enum class unit_phase : std::uint8_t {
 
   /// It pauses after a run, a refusal or a failure.
   resting,
-  /// A wish or the schedule holds it back.
+  /// A wish, the schedule or its failures hold it back.
   barred,
   /// Another holder has it, and nobody polls it.
   parked,
@@ -180,6 +180,9 @@ struct stop {
 /// The HOLD has ended with an error.
 struct lost {};
 
+/// The run has reached its time limit.
+struct overdue {};
+
 struct grace_over {};
 
 struct worker_down {};
@@ -195,9 +198,10 @@ struct released {
   bool obeyed = false;
 };
 
-using any = std::variant<queue, bar, park, withdraw, follow, permit, interrupt,
-                         recall, granted, refused, start, give_back, yield,
-                         stop, lost, grace_over, worker_down, released>;
+using any
+  = std::variant<queue, bar, park, withdraw, follow, permit, interrupt, recall,
+                 granted, refused, start, give_back, yield, stop, lost, overdue,
+                 grace_over, worker_down, released>;
 
 } // namespace unit_events
 
@@ -217,10 +221,11 @@ enum class unit_effect : std::uint8_t {
   return_grant,
 
   start_worker,
-  /// These three send an exit message and start the grace period.
+  /// These four send an exit message and start the grace period.
   interrupt_worker,
   stop_worker,
   stop_worker_now,
+  stop_overdue_worker,
   /// End the grace period with the window.
   shorten_grace,
   ask_worker_again,

@@ -106,6 +106,12 @@ work_result succeeded(std::optional<std::string> state) {
   return {ec::none, {}, std::move(state)};
 }
 
+work_result completed(std::optional<std::string> state) {
+  auto result = succeeded(std::move(state));
+  result.exit = exit_mode::finished;
+  return result;
+}
+
 work_result retired(std::optional<std::string> state) {
   return {ec::retire, {}, std::move(state)};
 }

@@ -35,6 +35,14 @@ inline bool is_success(exit_mode exit, release_reason reason) noexcept {
          && reason == release_reason::none;
 }
 
+/// The end of a pause that began at `from_us`. One that begins further ahead
+/// than its own length and ten minutes was dated by a wrong clock, and is over.
+inline std::int64_t end_of_pause(std::int64_t from_us, duration pause,
+                                 std::int64_t now_us) noexcept {
+  auto reach = pause + std::chrono::minutes{10};
+  return from_us - now_us > reach.count() ? 0 : from_us + pause.count();
+}
+
 /// The answer to an acquire that is not due; nothing if it is.
 inline std::optional<backend::outcome>
 refuse_unless_due(const backend::due_rule& rule, const past_runs& past,
@@ -42,9 +50,11 @@ refuse_unless_due(const backend::due_rule& rule, const past_runs& past,
   auto due_us = rule.at_us;
   if (past.success_ended_us != 0 && rule.since_end.count() != 0
       && !past.is_retired)
-    due_us = std::max(due_us, past.success_ended_us + rule.since_end.count());
+    due_us = std::max(
+      due_us, end_of_pause(past.success_ended_us, rule.since_end, now_us));
   if (past.success_ended_us != 0 && rule.since_begin.count() != 0)
-    due_us = std::max(due_us, past.success_began_us + rule.since_begin.count());
+    due_us = std::max(
+      due_us, end_of_pause(past.success_began_us, rule.since_begin, now_us));
   auto is_missed = rule.missed_us != 0 && now_us > rule.missed_us
                    && past.attempted_us < rule.at_us
                    && (rule.schedule == 0 || rule.schedule != past.schedule);

@@ -64,7 +64,8 @@ bool from_integer(std::uint8_t raw, op_kind& kind);
 
 /// When a free lease may be acquired. All conditions that are set must hold, by
 /// the store's clock. A *success* is a release as finished or retired whose
-/// reason is `none`.
+/// reason is `none`. An interval ignores a success that is dated further in the
+/// future than its own length and ten minutes.
 struct due_rule {
   /// The last success ended at least this long ago, or the work is retired.
   duration since_end{0};

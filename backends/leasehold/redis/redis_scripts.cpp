@@ -213,10 +213,13 @@ local function not_due(rule, past, exit)
     return {'not_due', '0', '0'}
   end
   if exit == 'retired' then since_end = '0' end
-  if past.ended ~= '0' then
-    if since_end ~= '0' then due = math.max(due, past.ended + since_end) end
-    if since_begin ~= '0' then due = math.max(due, past.began + since_begin) end
+  local function wait(from, pause)
+    if past.ended ~= '0' and pause ~= '0' and from - now <= pause + 6e8 then
+      due = math.max(due, from + pause)
+    end
   end
+  wait(past.ended, since_end)
+  wait(past.began, since_begin)
   return due > now and {'not_due', '0', text(due)}, schedule
 end
 

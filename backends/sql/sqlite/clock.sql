@@ -25,13 +25,13 @@ values ('leasehold_leases', :boot_id, :started_at);
 -- move_with_clock
 -- The wall clock was set while the machine ran: shifts the leases by the same
 -- step. Rows outside the bounds predate the boot, or an older release wrote
--- them with the new time. Released records only matter to sweeps, so they move
--- only with large steps.
+-- them with the new time. Of the released records only retired ones move, and
+-- only with large steps, for the sake of sweeps: due rules read the others.
 update "leasehold_leases"
 set expires_at = expires_at + :step, acquired_at = acquired_at + :step,
   updated_at = updated_at + :step
 where updated_at > :since and updated_at <= :before
-  and (exit_mode is null or :is_large_step);
+  and (exit_mode is null or (:is_large_step and exit_mode = 'retired'));
 
 -- move_out_of_the_future
 -- The machine has rebooted, perhaps with a clock that is behind. Moves leases

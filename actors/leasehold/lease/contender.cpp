@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/lease/contender.hpp"
+
+#include "leasehold/backend/actor_port.hpp"
+#include "leasehold/fleet/places.hpp"
+#include "leasehold/protocol/run_end.hpp"
+
+namespace leasehold::internal {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+// A waiter that has died holds up one place for this long.
+constexpr duration waiter_ttl = 5s;
+// The waiters that are next poll this often, where no notices come.
+constexpr duration next_waiter_poll = 100ms;
+
+/// Has one request in flight at a time. The order of the waiters is a courtesy:
+/// only the leases of the places limit how many work.
+class contender : public contender_actor::base {
+public:
+  contender(caf::actor_config& cfg, const lease_actor& lease,
+            random_source_ptr random)
+    : contender_actor::base(cfg), lease_(lease), random_(std::move(random)),
+      holder_id_(fleet::facts_of(lease)->holder_id),
+      io_(std::make_unique<port>(this, *fleet::facts_of(lease))),
+      watches_(this) {
+    // nop
+  }
+
+  const char* name() const override {
+    return "leasehold.contender";
+  }
+
+protected:
+  behavior_type make_behavior() override {
+    watches_.add(this, lease_, [this](const caf::error&) { quit(); });
+    return {
+      [this](acquire_request& x) -> caf::result<grant> {
+        call_ = std::move(x);
+        if (call_.timeout > 0s)
+          deadline_ = io_->now() + std::min(call_.timeout, max_duration);
+        auto promise = promise_ = make_response_promise<grant>();
+        step();
+        return promise;
+      },
+      [this](const cancel_acquire&) {
+        is_cancelled_ = true;
+        step();
+      },
+      [this](const freed& x) {
+        store_notifies_ = true;
+        auto is_ours = [this](auto& id) { return id.starts_with(prefix()); };
+        if (x.work_ids.empty() || std::ranges::any_of(x.work_ids, is_ours))
+          step();
+      },
+      [this](const wake&) {
+        if (io_->on_wake())
+          step();
+      },
+    };
+  }
+
+  void on_exit() override {
+    if (auto promise = std::exchange(promise_, {}); promise.pending())
+      promise.deliver(fail(ec::cancelled, "the lease actor ended"));
+    lease_ = nullptr;
+    io_.reset();
+  }
+
+private:
+  using port = fleet::actor_port<contender_actor>;
+
+  std::string prefix() const {
+    return call_.work_id + '#';
+  }
+
+  void step() {
+    has_news_ = std::exchange(is_busy_, true);
+    if (has_news_)
+      return;
+    auto title = "a place of " + printable(call_.work_id);
+    if (is_cancelled_)
+      return answer(
+        fail(ec::cancelled, "the wait for " + title + " was cancelled"));
+    if (io_->now() >= deadline_)
+      return answer(
+        fail(ec::deadline_exceeded,
+             title + " was not free within " + approximate(call_.timeout)));
+    io_->list({.prefix = prefix()},
+              [this](const backend::listing& got) { on_list(got); });
+  }
+
+  void step_again() {
+    is_busy_ = false;
+    step();
+  }
+
+  void on_list(const backend::listing& got) {
+    if (got.code != ec::none)
+      return answer(fail(got.code, got.detail, got.also));
+    auto choice = fleet::choose_place(call_.work_id, call_.places, turn_, got);
+    std::vector<backend::operation> ops;
+    for (auto& x : choice.lapsed)
+      if (choice.ahead == 0)
+        ops.push_back(backend::operation::forget(x));
+    if (!ops.empty())
+      io_->execute(std::move(ops), [](auto&) {});
+    if (!choice.place.empty())
+      return try_place(choice.place);
+    if (!call_.wait)
+      return answer(
+        fail(ec::lease_held,
+             "semaphore " + printable(call_.work_id) + " has no free place"
+               + (choice.ahead == 0
+                    ? ""
+                    : ", and a queue of " + std::to_string(choice.ahead))));
+    if (turn_.empty() || io_->now() >= renew_at_)
+      return keep_turn();
+    if (has_news_)
+      return step_again();
+    is_busy_ = false;
+    auto poll = std::min(call_.poll > 0s ? call_.poll : 2s, choice.left + 1ms);
+    if (!store_notifies_)
+      poll
+        = std::min(poll, next_waiter_poll
+                           * static_cast<int>(1 + choice.ahead / call_.places));
+    io_->wake_at(std::min({io_->now() + poll, renew_at_, deadline_}));
+  }
+
+  /// A checkpoint also revives a record that has lapsed.
+  void keep_turn() {
+    renew_at_ = io_->now() + waiter_ttl / 3;
+    auto op = turn_.empty()
+                ? backend::operation::acquire(
+                  fleet::waiter_id(call_.work_id, random_->next()), holder_id_,
+                  waiter_ttl)
+                : backend::operation::checkpoint(turn_, waiter_ttl, {});
+    io_->execute({op}, [this, id = op.work_id](auto& outcomes) {
+      const backend::outcome& got = outcomes.front();
+      if (!is_released(got.code))
+        return answer(to_error(got));
+      if (!got.ok())
+        turn_ = {};
+      else if (turn_.empty())
+        turn_ = token_access::make(id, holder_id_, got.number, 0);
+      step_again();
+    });
+  }
+
+  void try_place(const std::string& place) {
+    post(this, acquire_request{.work_id = place,
+                               .managed = call_.managed,
+                               .ttl = call_.ttl,
+                               .renew = call_.renew,
+                               .due = call_.due})
+      .request(lease_, caf::infinite)
+      .then(
+        [this](grant& won) {
+          post_anon(lease_,
+                    note_request(won.tok,
+                                 {.reason = std::string{fleet::place_remark}}));
+          answer(std::move(won));
+        },
+        [this](caf::error& err) {
+          if (err != ec::lease_held)
+            return answer(std::move(err));
+          // A transaction can keep a place that looks free.
+          is_busy_ = false;
+          io_->wake_at(io_->now() + 10ms);
+        });
+  }
+
+  /// Leaves the queue first, since the process may end after the answer.
+  template <class T>
+  void answer(T what) {
+    if (turn_.empty()) {
+      std::exchange(promise_, {}).deliver(std::move(what));
+      return quit();
+    }
+    io_->execute({backend::operation::forget(std::exchange(turn_, {}))},
+                 [this, what](auto&) { answer(what); });
+  }
+
+  lease_actor lease_;
+  random_source_ptr random_;
+  std::string holder_id_;
+  std::unique_ptr<port> io_;
+  watches watches_;
+  acquire_request call_;
+  caf::typed_response_promise<grant> promise_;
+  /// Its record among the waiters.
+  token turn_;
+  fleet::moment renew_at_ = fleet::long_ago;
+  fleet::moment deadline_ = fleet::not_planned;
+  bool is_busy_ = false;
+  /// Something has happened since the list in flight was asked for.
+  bool has_news_ = false;
+  bool is_cancelled_ = false;
+  bool store_notifies_ = false;
+};
+
+} // namespace
+
+contender_actor spawn_contender(caf::actor_system& sys,
+                                const lease_actor& lease,
+                                random_source_ptr random) {
+  return sys.spawn<contender>(lease, std::move(random));
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/messages.hpp"
+#include "leasehold/random.hpp"
+
+namespace leasehold::internal {
+
+/// Serves one acquire_request with `places` for a LEASE, and ends.
+using contender_actor
+  = typed_actor<caf::result<grant>(acquire_request),
+                caf::result<void>(cancel_acquire),
+                // From LEASE, and to itself.
+                caf::result<void>(freed), caf::result<void>(wake)>;
+
+contender_actor spawn_contender(caf::actor_system& sys,
+                                const lease_actor& lease,
+                                random_source_ptr random);
+
+} // namespace leasehold::internal

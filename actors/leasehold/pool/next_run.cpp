@@ -1,0 +1,309 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/pool/next_run.hpp"
+
+#include "leasehold/backend/due.hpp"
+#include "leasehold/support/digest.hpp"
+
+#include <algorithm>
+
+namespace leasehold::fleet {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+// With `missed: skip`, a run may begin this late, or half an interval.
+constexpr duration start_tolerance = 1min;
+// A clock that is far behind for a moment must not reopen old gaps.
+constexpr duration reopening_reach = 7 * 24h;
+constexpr std::uint32_t most_counted_skips = 100;
+
+/// The steps that return bool return true once they have decided.
+class run_planning {
+public:
+  run_planning(const run_rules& rules, const unit_facts& facts)
+    : rules_(rules), facts_(facts), x_(facts.past.standing) {
+    out_.note.pool = rules.pool.name;
+    // No success since the record was read.
+    if (auto began_us = facts.details.success_began_us; began_us < facts.now_us)
+      out_.rule.at_us = began_us + 1;
+  }
+
+  next_run result() && {
+    auto& times = rules_.pool.schedule;
+    if (!apply_policy() && !(times ? follow(*times) : follow_rerun()))
+      start_or_back_off();
+    if (facts_.has_history || x_.is_triggered)
+      out_.note.standing = std::move(x_);
+    return std::move(out_);
+  }
+
+private:
+  using action = next_run::action;
+
+  bool is_forced() const {
+    return facts_.is_called || x_.is_triggered;
+  }
+
+  bool wait(std::int64_t until_us, bool is_watched) {
+    out_.until_us = until_us;
+    out_.is_watched = is_watched;
+    return true;
+  }
+
+  bool leave_mark(run_ending ending, std::string detail) {
+    out_.act = action::mark;
+    out_.note.ending = ending;
+    out_.note.detail = std::move(detail);
+    return true;
+  }
+
+  // -- failures ---------------------------------------------------------------
+
+  bool apply_policy() {
+    if (x_.state != 0 && x_.failures != 0 && facts_.state == 0) {
+      // Only a grant shows whether the last run has made progress.
+      out_.act = action::run;
+      return true;
+    }
+    note_progress(x_, facts_.state);
+    auto limit = rules_.policy.quarantine_after;
+    x_.is_quarantined = x_.is_quarantined && limit != 0 && x_.failures >= limit;
+    if (is_forced())
+      return false;
+    if (auto& last = facts_.past.last; last && facts_.past.failed_us != 0) {
+      auto failure = last->note;
+      if (failure.detail.empty())
+        failure.detail = "the run of " + printable(last->holder_id) + " "
+                         + to_string(last->ending);
+      // Or else a unit whose pauses outlast its interval would never give up.
+      auto policy = rules_.policy;
+      if (failure.next_us != 0 && x_.failures >= policy.attempts
+          && facts_.now_us - x_.offset.count() >= failure.next_us)
+        policy.attempts = std::min(policy.attempts, x_.attempts);
+      if (judge_failure(x_, failure, policy)) {
+        failure.pool = rules_.pool.name;
+        failure.skipped = 0;
+        out_.note = failure;
+        return leave_mark(run_ending::gave_up, failure.detail);
+      }
+    }
+    out_.is_quarantined = x_.is_quarantined;
+    return x_.is_quarantined && wait(never_us, true);
+  }
+
+  /// When the pause after the last failure ends; 0 if there is none.
+  std::int64_t retry_us() const {
+    auto& last = facts_.past.last;
+    if (!last || facts_.past.failed_us == 0)
+      return 0;
+    auto pause = backoff_after(x_.failures, rules_.backoff, rules_.policy);
+    if (has_ended_round_)
+      pause = rules_.pool.schedule ? 0s : std::max(pause, rules_.rerun);
+    else if (last->ending == run_ending::crashed && x_.failures <= 1)
+      return 0; // More likely the fault of a machine than of the unit.
+    if (last->holder_id == rules_.holder_id)
+      pause += rules_.head_start;
+    return internal::end_of_pause(facts_.past.failed_us, pause, facts_.now_us);
+  }
+
+  void start_or_back_off() {
+    // Our clock and the store's round to the microsecond in their own ways.
+    if (auto until_us = retry_us();
+        until_us > facts_.now_us + 1 && !is_forced()) {
+      wait(until_us, true);
+      return;
+    }
+    auto& last = facts_.past.last;
+    out_.act = action::run;
+    out_.is_urgent = is_forced()
+                     || (last && last->ending == run_ending::failed
+                         && last->holder_id != rules_.holder_id);
+    if (facts_.is_called) {
+      x_.failures = x_.attempts = 0;
+      x_.is_quarantined = false;
+      x_.is_triggered = true;
+    }
+  }
+
+  // -- time -------------------------------------------------------------------
+
+  bool follow_rerun() {
+    has_ended_round_ = x_.has_given_up && x_.attempts == 0;
+    x_.schedule = x_.owed_us = x_.tried_us = x_.covered_us = 0;
+    x_.settled.clear();
+    if (is_forced())
+      return false;
+    out_.rule = {.since_end = rules_.rerun};
+    auto ended_us = facts_.details.success_ended_us;
+    auto due_us = internal::end_of_pause(ended_us, rules_.rerun, facts_.now_us);
+    return ended_us != 0 && due_us > facts_.now_us && wait(due_us, false);
+  }
+
+  bool follow(const schedule& times) {
+    auto spread = static_cast<std::uint64_t>(rules_.pool.jitter / 1ms);
+    x_.offset
+      = 1ms
+        * static_cast<std::int64_t>(
+          spread == 0 ? 0 : internal::digest_of(facts_.work_id) % spread);
+    now_us_ = facts_.now_us - x_.offset.count();
+    due_us_ = times.latest(now_us_);
+    next_us_ = times.next(now_us_);
+    if (rules_.pool.missed == missed_mode::once)
+      out_.rule.schedule = times.id();
+    auto former = std::exchange(x_.schedule, times.id());
+    if (x_.owed_us == 0)
+      return begin(times);
+    has_ended_round_ = x_.has_given_up && x_.attempts == 0;
+    if (auto at_us = std::exchange(x_.covered_us, 0); at_us >= x_.owed_us)
+      settle(x_, std::max(x_.owed_us, times.latest(at_us)), times.next(at_us));
+    auto is_changed = former != 0 ? former != times.id()
+                                  : times.latest(x_.owed_us) != x_.owed_us;
+    // It came on the schedule while the clock was ahead.
+    if (x_.tried_us == 0 && x_.settled.size() == 1
+        && x_.settled[0].first > next_us_)
+      x_.settled[0] = {due_us_, due_us_};
+    join_stretches(times);
+    if (is_changed && x_.owed_us > now_us_)
+      return change(times);
+    if (auto open_us = first_open(times, next_us_);
+        open_us < x_.owed_us && open_us - next_us_ <= reopening_reach.count())
+      return move_to(open_us, "the store's clock went back");
+    x_.owed_us = first_open(times, x_.owed_us);
+    return x_.owed_us > now_us_ ? is_early() : take_due_time(times);
+  }
+
+  bool was_known() const {
+    return facts_.known_us - x_.offset.count() <= due_us_;
+  }
+
+  std::int64_t missed_us() const {
+    return due_us_
+           + std::min(start_tolerance.count(), (next_us_ - due_us_) / 2);
+  }
+
+  bool is_early() {
+    // A trigger repeats the due time that was given up.
+    if (x_.has_given_up && x_.tried_us != 0 && x_.tried_us < x_.owed_us) {
+      out_.note.due_us = x_.tried_us;
+      out_.note.next_us = x_.owed_us;
+    }
+    auto until_us = x_.owed_us == 0 ? next_us_ : std::min(x_.owed_us, next_us_);
+    return !is_forced()
+           && wait(until_us + x_.offset.count(), x_.owed_us > next_us_);
+  }
+
+  bool aim_at_due_time() {
+    if (std::exchange(x_.tried_us, due_us_) != due_us_)
+      x_.attempts = 0;
+    x_.owed_us = out_.note.due_us = due_us_;
+    out_.note.next_us = next_us_;
+    return false;
+  }
+
+  /// Nothing is known to be owed. The record may still show that an earlier
+  /// version has run the unit by this schedule.
+  bool begin(const schedule& times) {
+    if (facts_.refused_us == due_us_) {
+      if (!facts_.has_history)
+        return is_early();
+      settle(x_, due_us_, next_us_);
+      return leave_mark(run_ending::scheduled, {});
+    }
+    out_.asks_store = true;
+    out_.rule.at_us = due_us_;
+    if (rules_.pool.missed == missed_mode::once)
+      out_.rule.missed_us = was_known() ? 0 : due_us_;
+    else if (now_us_ > missed_us())
+      out_.rule.missed_us = due_us_;
+    if (!facts_.has_history)
+      return aim_at_due_time();
+    settle(x_, times.latest(due_us_ - 1), due_us_);
+    return leave_mark(run_ending::scheduled, {});
+  }
+
+  void join_stretches(const schedule& times) {
+    auto& all = x_.settled;
+    for (auto i = all.size(); i > 1; --i) {
+      if (times.next(all[i - 2].second) < all[i - 1].first)
+        continue;
+      all[i - 2].second = all[i - 1].second;
+      all.erase(all.begin() + static_cast<std::ptrdiff_t>(i - 1));
+    }
+  }
+
+  /// The first due time from `time_us` on that is not settled. Nothing is owed
+  /// from before the first stretch.
+  std::int64_t first_open(const schedule& times, std::int64_t time_us) const {
+    if (!x_.settled.empty())
+      time_us = std::max(time_us, x_.settled.front().first);
+    for (auto [first, last] : x_.settled)
+      if (first <= time_us && time_us <= last)
+        time_us = times.next(last);
+    return time_us;
+  }
+
+  bool move_to(std::int64_t time_us, const std::string& cause) {
+    auto before = std::exchange(x_.owed_us, time_us);
+    return leave_mark(run_ending::scheduled,
+                      cause + "; due at " + rfc3339(time_us)
+                        + (before == time_us
+                             ? " as before"
+                             : " instead of " + rfc3339(before)));
+  }
+
+  /// If the new schedule moves the coming run into the past, it keeps its time.
+  bool change(const schedule& times) {
+    auto has_passed = due_us_ > facts_.past.seen_us;
+    auto time_us = has_passed && was_known() ? due_us_
+                   : has_passed && x_.owed_us - due_us_ < next_us_ - x_.owed_us
+                     ? x_.owed_us
+                     : next_us_;
+    return move_to(first_open(times, time_us),
+                   "the schedule is now " + printable(times.text()));
+  }
+
+  bool take_due_time(const schedule& times) {
+    due_us_ = std::max(due_us_, x_.owed_us);
+    auto& last = facts_.past.last;
+    auto has_begun = x_.tried_us == due_us_
+                     || (last && last->ending == run_ending::handed_over
+                         && last->ended_us >= due_us_);
+    auto is_settled = first_open(times, due_us_) != due_us_;
+    auto is_missed = rules_.pool.missed == missed_mode::skip && !has_begun
+                     && now_us_ > missed_us() && !facts_.is_queued
+                     && !is_forced();
+    auto& note = out_.note;
+    for (auto time_us = x_.owed_us; time_us < (is_missed ? next_us_ : due_us_)
+                                    && note.skipped < most_counted_skips;
+         time_us = first_open(times, times.next(time_us))) {
+      ++note.skipped;
+      note.skipped_us = x_.owed_us;
+    }
+    if (!is_missed && !is_settled)
+      return aim_at_due_time();
+    x_.owed_us = first_open(times, next_us_);
+    return leave_mark(run_ending::skipped, is_settled
+                                             ? "the store's clock jumped ahead"
+                                             : "no run began in time");
+  }
+
+  const run_rules& rules_;
+  const unit_facts& facts_;
+  unit_standing x_;
+  next_run out_;
+  /// The last failure has used up the attempts.
+  bool has_ended_round_ = false;
+  /// The time less the unit's jitter, and the due times around it.
+  std::int64_t now_us_ = 0;
+  std::int64_t due_us_ = 0;
+  std::int64_t next_us_ = 0;
+};
+
+} // namespace
+
+next_run plan_run(const run_rules& rules, const unit_facts& facts) {
+  return run_planning{rules, facts}.result();
+}
+
+} // namespace leasehold::fleet

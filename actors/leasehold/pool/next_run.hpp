@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// When a unit runs next, by its schedule, its failures and triggers. A pure
+// function; times are the store's.
+#pragma once
+
+#include "leasehold/fleet/options.hpp"
+#include "leasehold/fleet/standing.hpp"
+
+#include <limits>
+
+namespace leasehold::fleet {
+
+inline constexpr auto never_us = std::numeric_limits<std::int64_t>::max();
+
+/// The same for all units of a pool.
+struct run_rules {
+  const options& pool;
+  std::string_view holder_id;
+  duration rerun;
+  duration backoff;
+  failure_policy policy;
+  /// How much longer than the others a member waits after its own failure.
+  duration head_start;
+};
+
+/// What is known of one unit.
+struct unit_facts {
+  std::string_view work_id;
+  std::int64_t now_us = 0;
+  /// If the store keeps no history, `past` is empty.
+  bool has_history = true;
+  unit_past past = {};
+  backend::row_details details = {};
+  /// The digest of its state; 0 if that is not known.
+  std::uint32_t state = 0;
+  /// Since when the pool has had the unit.
+  std::int64_t known_us = 0;
+  /// The last due time that the store has refused as done or missed.
+  std::int64_t refused_us = 0;
+  /// It was found due in time, and has only waited for its turn since.
+  bool is_queued = false;
+  /// A trigger is waiting for a run.
+  bool is_called = false;
+};
+
+struct next_run {
+  enum class action : std::uint8_t { wait, run, mark };
+
+  action act = action::wait;
+  /// wait: when to decide again.
+  std::int64_t until_us = never_us;
+  /// wait: an operator may end it early, so its record must be polled.
+  bool is_watched = false;
+  /// run: even beyond the pool's share.
+  bool is_urgent = false;
+  /// The standing has no due time, so the store decides by `rule`.
+  bool asks_store = false;
+  bool is_quarantined = false;
+  /// run: spares the members that come too late a grant.
+  backend::due_rule rule = {};
+  /// Of the start of the run, or of the mark.
+  run_note note = {};
+};
+
+next_run plan_run(const run_rules& rules, const unit_facts& facts);
+
+} // namespace leasehold::fleet

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How a SLOT hands the standing of its unit on: from the start of a run to the
+// note of its end.
+#include "leasehold/slot/slot.hpp"
+
+namespace leasehold::internal {
+
+void slot::begin_attempt(slot_start start) {
+  auto& x = *run_;
+  auto& found = x.held.found;
+  if (start.found) {
+    start.found->state = std::move(found.state);
+    found = std::move(*start.found);
+  }
+  auto& note = x.start = std::move(start.note);
+  if (options_->failures)
+    x.policy = options_->failures();
+  auto own = std::exchange(failed_, nullptr);
+  if (!note.standing && own && !follows_success(found)) {
+    if (std::exchange(own->tried_us, note.due_us) != note.due_us)
+      own->attempts = 0;
+    note.standing = std::move(*own);
+  }
+  if (!single_) {
+    note.pool = options_->pool;
+    note.rerun = options_->has_schedule ? duration{0} : options_->timing.rerun;
+  }
+  auto standing = std::exchange(note.standing, {}).value_or(unit_standing{});
+  if (standing == unit_standing{} && x.policy.attempts == 0
+      && x.policy.quarantine_after == 0)
+    return on_start();
+  note.attempt = single_ ? 0 : standing.attempts + 1;
+  standing.is_open = true;
+  standing.state = fleet::state_digest(found.state);
+  note.standing = std::move(standing);
+  auto request = note_request(x.held.tok, note);
+  if (x.policy.attempts == 0) {
+    post_anon(options_->lease, std::move(request));
+    return on_start();
+  }
+  // A start that the store has not heard of would be one attempt too many.
+  auto number = x.held.tok.number();
+  post(this, std::move(request))
+    .request(options_->lease, caf::infinite)
+    .then(
+      [this, number](const prior&) {
+        if (is_current(number))
+          on_start();
+      },
+      [this, number](const caf::error& err) {
+        if (is_current(number))
+          step(unit_events::give_back{code_of(err)},
+               failed_run(code_of(err), detail_of(err)));
+      });
+}
+
+void slot::end_attempt() {
+  auto& x = *run_;
+  auto& result = *x.result;
+  auto has_named_exit = result.exit != exit_mode::none;
+  if (x.is_overdue && result.code != ec::retire && !has_named_exit) {
+    if (result.code != ec::work_threw && !is_loss(result.code))
+      result.code = ec::work_failed;
+    result.detail = "it did not end within its time limit of "
+                    + format_duration(x.policy.time_limit);
+  } else {
+    x.is_overdue = false;
+    // Work that retires is complete, whatever it was asked. Work that names its
+    // exit also names the reason.
+    if (result.reason == release_reason::none && result.code != ec::retire
+        && !has_named_exit)
+      result.reason = x.control->stop_reason();
+  }
+  if (auto seat = std::exchange(place_, nullptr)) {
+    watches_.remove(this, seat->held.hold.address());
+    seat->lapses = result.code == ec::work_threw;
+  }
+  // The HOLD's down message may still be on its way; the window knows.
+  watches_.remove(this, x.held.hold.address());
+  auto has_failed = result.code != ec::none && result.code != ec::retire
+                    && !is_loss(result.code) && x.lost == ec::none
+                    && result.reason == release_reason::none
+                    && result.note.ending == run_ending::running
+                    && (!has_named_exit || result.exit == exit_mode::abandoned);
+  if (!has_failed || single_ || !options_->failures || !x.held.window->held())
+    return conclude();
+  auto compare = [this](const std::optional<std::string>& state) {
+    count_failure(fleet::state_digest(state)
+                  != fleet::state_digest(run_->held.found.state));
+  };
+  if (result.state && result.code != ec::work_threw)
+    return compare(result.state);
+  // The work may have stored its state in a transaction of its own.
+  post(this, read_request{x.held.tok})
+    .request(options_->lease, options_->timing.cleanup / 5)
+    .then([compare](const prior& now) { compare(now.state); },
+          [this](const caf::error&) { conclude(); });
+}
+
+void slot::count_failure(bool has_progress) {
+  auto& x = *run_;
+  auto& result = *x.result;
+  auto standing = x.start.standing.value_or(unit_standing{});
+  standing.is_open = standing.is_triggered = false;
+  standing.state = 0;
+  standing.failures = has_progress ? 0 : standing.failures + 1;
+  standing.pause = fleet::backoff_after(standing.failures,
+                                        options_->timing.backoff, x.policy);
+  if (x.start.due_us != 0)
+    standing.tried_us = x.start.due_us;
+  x.start.attempt = ++standing.attempts;
+  auto& note = result.note = with_start(std::move(result.note), x.start);
+  if (note.detail.empty())
+    note.detail = result.detail.empty() ? std::string{explain(result.code)}
+                                        : result.detail;
+  auto policy = x.policy;
+  auto is_permanent = result.code == ec::work_permanent;
+  if (is_permanent && !options_->has_schedule) {
+    // Each member tries once, and its slot ends. The first reports it.
+    x.gives_up = !std::exchange(standing.has_given_up, true);
+  } else {
+    // On a schedule, only this due time is hopeless.
+    if (is_permanent) {
+      policy.attempts = 1;
+      result.code = ec::work_failed;
+    }
+    x.gives_up = fleet::judge_failure(standing, note, policy);
+  }
+  x.start.standing = standing;
+  if (standing.is_quarantined)
+    standing.pause = max_duration;
+  else if (x.gives_up && !options_->has_schedule)
+    standing.pause = std::max(options_->timing.rerun, options_->timing.backoff);
+  failed_ = std::make_unique<unit_standing>(std::move(standing));
+  conclude();
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "support/fleet_world.hpp"
+
+namespace semaphore_test {
+
+using namespace leasehold;
+using namespace std::chrono_literals;
+
+struct fixture : test::fleet_world {
+  auto contend(const lease_actor& lease, duration timeout = {}) {
+    return call<grant>(lease, acquire_request{.work_id = "db",
+                                              .wait = true,
+                                              .timeout = timeout,
+                                              .ticket = 7,
+                                              .places = 2});
+  }
+
+  std::size_t records() {
+    return data.list({.prefix = "db#"}).rows.size();
+  }
+
+  std::vector<std::string> at_work() {
+    std::vector<std::string> result;
+    for (auto& [holder, pool] : pools)
+      std::ranges::copy(active(pool), std::back_inserter(result));
+    return result;
+  }
+};
+
+BOOST_FIXTURE_TEST_SUITE(semaphore_suite, fixture)
+
+// contract 380
+BOOST_AUTO_TEST_CASE(places_are_leases_and_go_to_waiters_in_order) {
+  std::vector<std::shared_ptr<answer<grant>>> calls(6);
+  for (auto& x : calls)
+    x = contend(node("x"));
+  for (std::size_t i = 0; i < 4; ++i) {
+    BOOST_TEST(!calls[i + 2]->ended);
+    auto tok = calls[i]->result.value_or(grant{}).tok;
+    BOOST_TEST(tok.work_id() == (i % 2 == 0 ? "db#1" : "db#2"));
+    ask<confirmation>(a, release_request{tok, exit_mode::finished});
+    // It is free, and promised.
+    BOOST_TEST(code_of(ask_error<grant>(
+                 a, acquire_request{.work_id = "db", .places = 2}))
+               == ec::lease_held);
+    advance(1s);
+  }
+  BOOST_TEST(records() == 2u);
+}
+
+// contract 380
+BOOST_AUTO_TEST_CASE(a_waiter_that_goes_away_leaves_the_queue) {
+  auto first = contend(a);
+  auto second = contend(a);
+  auto doomed = node("doomed");
+  auto crashed = contend(doomed);
+  auto cancelled = contend(a);
+  auto impatient = contend(node("b"), 2s);
+  auto last = contend(node("c"));
+  caf::anon_send_exit(doomed, caf::exit_reason::kill);
+  post_anon(a, cancel_acquire{7});
+  advance(2s);
+  BOOST_TEST(code_of(crashed->failed) == ec::cancelled);
+  BOOST_TEST(code_of(cancelled->failed) == ec::cancelled);
+  BOOST_TEST(code_of(impatient->failed) == ec::deadline_exceeded);
+  ask<confirmation>(a, release_request{first->result.value_or(grant{}).tok,
+                                       exit_mode::finished});
+  advance(4s);
+  BOOST_TEST(last->result.has_value());
+  BOOST_TEST(records() == 2u);
+  BOOST_TEST(code_of(ask_error<grant>(
+               a, acquire_request{.work_id = "db", .places = 1001}))
+             == ec::invalid_argument);
+}
+
+// contract 381
+BOOST_AUTO_TEST_CASE(a_fleet_runs_as_many_units_as_it_has_places) {
+  use_units(7, fleet::share_mode::greedy);
+  next.fleet.name = "db";
+  next.fleet.places = 2;
+  next.timing.rerun = 1h;
+  for (const auto* holder : {"a", "b", "c"})
+    join(holder);
+  for (std::size_t left = 7; left > 0; --left) {
+    advance(12s);
+    for (auto& id : next.work_ids)
+      BOOST_TEST(!is_trouble(report_of(id).condition));
+    auto units = at_work();
+    BOOST_TEST_REQUIRE(units.size() == std::min<std::size_t>(left, 2));
+    BOOST_TEST(jobs.at(units[0]).info.place.work_id().starts_with("db#"));
+    tell(units[0], succeeded());
+  }
+  advance(5s);
+  BOOST_TEST(starts == 7);
+  for (auto& x : data.list({.prefix = "db#"}).rows)
+    BOOST_TEST(x.exit == exit_mode::finished);
+}
+
+// contract 381
+BOOST_AUTO_TEST_CASE(work_ends_with_its_place_and_a_stop_ends_the_wait) {
+  next.fleet.semaphore = "db";
+  next.fleet.places = 1;
+  auto pool = make(next);
+  auto running = run_it(pool);
+  auto worker = watch(workers.at("w"));
+  steal("db#1");
+  advance(16s);
+  BOOST_TEST(worker->reason.has_value());
+  advance(1min);
+  BOOST_TEST(starts == 1);
+  post_anon(pool, stop_pool{});
+  run();
+  BOOST_TEST(running->ended);
+  BOOST_TEST(records() == 1u);
+}
+
+BOOST_AUTO_TEST_CASE(a_place_that_has_lapsed_is_no_trouble) {
+  auto got = contend(a);
+  caf::anon_send_exit(a, caf::exit_reason::kill);
+  advance(1min);
+  BOOST_TEST(to_string(report_of("db#1").runs.at(0).ending) == "crashed");
+  BOOST_TEST(!is_trouble(report_of("db#1").condition));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace semaphore_test

@@ -1,0 +1,292 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A hundred nights of jobs that fail, hang and crash, with restarts around the
+// due time, edited schedules, and steps of the store's clock.
+#include "leasehold/fleet/overview.hpp"
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/pool.hpp"
+#include "leasehold/worker.hpp"
+
+#include "simulation/stage.hpp"
+#include "simulation/users.hpp"
+
+namespace leasehold::proof {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr std::int64_t day_us = duration{24h}.count();
+
+/// Learns what became of each due time from the workers and from the store.
+class due_scene : public node_program {
+public:
+  explicit due_scene(const run_options& how)
+    : how_(how), luck_(dice{how.seed}.next()) {
+    wanted_.work_ids = {"export", "invoices"};
+    wanted_.timing = {.idle = 3s, .backoff = 4s, .grace = 1s};
+    wanted_.failures = {.max_backoff = 16s,
+                        .attempts = static_cast<std::uint32_t>(luck_.below(4)),
+                        .time_limit = 6s};
+    wanted_.max_held = static_cast<std::uint32_t>(luck_.below(2));
+    wanted_.fleet = {.name = "nightly",
+                     .share = static_cast<fleet::share_mode>(luck_.below(3)),
+                     .schedule = fleet::schedule{"0 2 * * *"},
+                     .missed = static_cast<fleet::missed_mode>(luck_.below(2)),
+                     .poll = 3s,
+                     .jitter = luck_.chance(0.5) ? 20s : 0s};
+  }
+
+  run_report play() {
+    open();
+    pass(30s);
+    auto first = outside().store_time() / day_us + 1;
+    for (auto day = first; day < first + nights; ++day) {
+      go_to_night(day);
+      disturb();
+      pass(until_morning(day));
+    }
+    // One quiet night settles what is still owed.
+    trouble_ = 0;
+    go_to_night(first + nights);
+    pass(4min);
+    for (auto& id : wanted_.work_ids)
+      for (auto day = first; day <= first + nights; ++day)
+        if (!settled_.contains({id, day})
+            && (day == first + nights || !reported_.contains({id, day})))
+          stage_->complain("due", id,
+                           "night " + std::to_string(day - first)
+                             + " was lost in silence");
+    if (settled_.size() < static_cast<std::size_t>(nights))
+      stage_->complain("due", {}, "most nights had no run");
+    return stage_->report();
+  }
+
+  std::vector<caf::actor> spawn_users(caf::actor_system& sys, site& at,
+                                      const lease_actor& lease) override {
+    auto options = wanted_;
+    options.lease = lease;
+    options.random = std::make_shared<dice_source>(at.luck.split());
+    options.work = worker_from(
+      [this, &at](caf::event_based_actor* self, const assignment& job) {
+        return work(self, at, job);
+      });
+    auto pool = *spawn_pool(sys, std::move(options));
+    at.own(pool.address());
+    return {spawn_pool_user(sys, at, pool, wanted_.work_ids, 0)};
+  }
+
+private:
+  static constexpr std::int64_t nights = 100;
+  static constexpr std::size_t members = 3;
+
+  /// A work ID, with a due time or a day.
+  using key = std::pair<std::string, std::int64_t>;
+
+  struct failures {
+    /// Their tokens.
+    std::set<std::int64_t> runs;
+    /// By the store's clock.
+    std::int64_t retry_us = 0;
+  };
+
+  // -- what happens -----------------------------------------------------------
+
+  void open() {
+    plan what;
+    what.luck = luck_.split();
+    what.ttl = 10s;
+    what.tells_releases = luck_.chance(0.5);
+    what.same_names = true;
+    what.in_bursts = 0.8;
+    what.in_order = 0.5;
+    for (std::size_t i = 0; i < members; ++i) {
+      auto& x = what.nodes.emplace_back();
+      x.holder_id = "node-" + std::to_string(i);
+      x.ttl = what.ttl;
+      x.seed = luck_.next();
+      x.program = {std::shared_ptr<void>{}, this};
+    }
+    stage_ = std::make_unique<stage>(how_, std::move(what));
+    outside().audit = std::bind_front(&due_scene::audit, this);
+  }
+
+  void go_to_night(std::int64_t day) {
+    true_day_ = day;
+    step_clock(duration{day * day_us - outside().store_time()} + 2h - 20s);
+  }
+
+  duration until_morning(std::int64_t day) {
+    return std::max<duration>(
+      duration{day * day_us - outside().store_time()} + 2h + 110s, 20s);
+  }
+
+  void disturb() {
+    pass(std::chrono::milliseconds{luck_.between(5'000, 30'000)});
+    auto who = luck_.below(members);
+    auto lasts = luck_.between(second, 40 * second);
+    switch (luck_.below(9)) {
+      case 0:
+        wanted_.fleet.schedule.emplace(
+          std::array{"0 2 * * *", "1 2 * * *", "59 1 * * *"}.at(
+            luck_.below(3)));
+        [[fallthrough]];
+      case 1:
+        for (std::size_t i = 0; i < members; ++i)
+          stage_->restart(i);
+        return;
+      case 2:
+        for (std::size_t i = 0; i < members; ++i)
+          stage_->begin({fault_kind::crash, 0, 3 * lasts, i});
+        return;
+      case 3:
+        return stage_->begin({fault_kind::crash, 0, lasts, who});
+      case 4: {
+        fault outage{luck_.chance(0.5) ? fault_kind::down : fault_kind::cut, 0,
+                     lasts, who};
+        outside().begin(outage);
+        pass(duration{lasts / microsecond});
+        return outside().end(outage);
+      }
+      case 5:
+      case 6:
+        return mislead(duration{lasts / microsecond});
+      default:
+        return;
+    }
+  }
+
+  /// Sets the store's clock wrong for a while.
+  void mislead(duration time) {
+    auto error = std::array<duration, 5>{30s, 1h, 25h, 73h, 365 * 24h}.at(
+      luck_.below(5));
+    if (luck_.chance(0.5))
+      error = -error;
+    step_clock(error);
+    pass(time);
+    step_clock(-error);
+    pass(20s);
+    // A lease of the wrong time outlasts its holder. `check` says so, and names
+    // this remedy.
+    auto got = outside().list_now(fleet::overview_query());
+    for (auto& x : fleet::to_overview(got, fleet::to_view(got)).units)
+      if (x.is_misdated && x.record && fleet::is_held(*x.record, got.now_us)) {
+        outside().operate(fault_kind::fence, *x.record);
+        failed_.clear();
+      }
+  }
+
+  void step_clock(duration by) {
+    outside().begin(
+      {by > 0s ? fault_kind::clock_forward : fault_kind::clock_back, 0,
+       std::abs(by.count()) * microsecond});
+    // The count is that of the latest due time, which may be another by now.
+    failed_.clear();
+  }
+
+  caf::behavior work(caf::event_based_actor* self, site& at,
+                     const assignment& job) {
+    at.own(self->address());
+    key due{job.tok.work_id(), job.info.due_us};
+    auto number = job.tok.number();
+    if (!at.is_dead)
+      check_start(due, number);
+    self->attach_functor([this, &at, due, number, window = job.window] {
+      if (at.is_dead && window->held() && failed_.contains(due))
+        failed_[due].runs.insert(number);
+    });
+
+    enum : std::uint8_t { fails, throws, hangs, succeeds };
+
+    auto fate
+      = at.luck.chance(trouble_) ? at.luck.below(3) : std::uint64_t{succeeds};
+    if (fate != hangs)
+      post(self, 1).delay(at.pause(0.01, 0.4)).send(caf::actor{self});
+    return {[self, job, fate](int) {
+      finish(self, job,
+             fate == succeeds ? succeeded()
+             : fate == fails  ? failed("not today")
+                              : work_result{ec::work_threw, "boom", {}});
+    }};
+  }
+
+  // -- invariants -------------------------------------------------------------
+
+  void check_start(const key& due, std::int64_t number) {
+    due_of_[number] = due;
+    auto& before = failed_[due];
+    auto complain = [&](const char* rule, const char* text) {
+      stage_->complain(rule, due.first,
+                       "the run due at " + rfc3339(due.second) + text);
+    };
+    if (done_.contains(due))
+      complain("once", " was done already");
+    if (auto most = wanted_.failures.attempts;
+        most != 0 && before.runs.size() >= most)
+      complain("attempts", " has had all its attempts");
+    if (outside().store_time() < before.retry_us)
+      complain("backoff", " began inside its backoff");
+  }
+
+  void audit(const backend::operation& op, const backend::outcome& got) {
+    auto note = decode_note(op.note);
+    auto today = outside().store_time() / day_us;
+    auto last = note.due_us != 0
+                  ? note.due_us
+                  : note.standing.value_or(unit_standing{}).owed_us;
+    for (auto day = note.skipped_us / day_us;
+         note.skipped != 0 && day < last / day_us && day <= true_day_; ++day)
+      reported_.emplace(op.work_id, day);
+    if (note.ending == run_ending::scheduled
+        && note.detail.starts_with("the schedule"))
+      reported_.emplace(op.work_id, today);
+    if (auto& x = note.standing;
+        x && !x->is_open && x->has_given_up && x->attempts == 0)
+      settled_.emplace(op.work_id, note.due_us / day_us);
+    auto pos = due_of_.find(op.number);
+    if (op.kind != backend::op_kind::release || pos == due_of_.end()
+        || op.reason != release_reason::none)
+      return;
+    auto& due = pos->second;
+    if (op.exit == exit_mode::finished) {
+      done_.insert(due);
+      settled_.emplace(op.work_id, due.second / day_us);
+    } else if (auto& x = failed_[due]; x.runs.insert(op.number).second) {
+      x.retry_us = got.now_us
+                   + (wanted_.timing.backoff.count()
+                      << std::min<std::size_t>(x.runs.size() - 1, 2));
+    }
+  }
+
+  void pass(duration time) {
+    stage_->run_until(outside().now() + time.count() * microsecond);
+  }
+
+  environment& outside() {
+    return stage_->outside();
+  }
+
+  const run_options& how_;
+  dice luck_;
+  pool_options wanted_;
+  /// How probably a run goes wrong.
+  double trouble_ = 0.4;
+  /// A report on a night that is yet to come excuses nothing.
+  std::int64_t true_day_ = 0;
+  std::map<std::int64_t, key> due_of_;
+  std::map<key, failures> failed_;
+  std::set<key> done_;
+  /// The days with a success or a last attempt, and those that a history
+  /// reports as skipped or moved.
+  std::set<key> settled_;
+  std::set<key> reported_;
+  std::unique_ptr<stage> stage_;
+};
+
+} // namespace
+
+run_report simulate_due(const run_options& how) {
+  return due_scene{how}.play();
+}
+
+} // namespace leasehold::proof

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Fifty contenders for three places, while processes crash, pause and lose the
+// store. Two of the contenders are pools.
+#include "leasehold/pool.hpp"
+#include "leasehold/runner.hpp"
+#include "leasehold/worker.hpp"
+
+#include "simulation/stage.hpp"
+#include "simulation/users.hpp"
+
+namespace leasehold::proof {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+class places_scene : public node_program {
+public:
+  run_report play(const run_options& how) {
+    dice luck{dice{how.seed}.next()};
+    plan what;
+    what.luck = luck.split();
+    what.ttl = 4s;
+    what.tells_releases = luck.chance(0.5);
+    what.same_names = true;
+    what.in_bursts = 0.8;
+    what.in_order = 0.5;
+    for (std::size_t i = 0; i < contenders; ++i) {
+      auto& x = what.nodes.emplace_back();
+      x.holder_id = (i < 2 ? "pool-" : "node-") + std::to_string(i);
+      x.ttl = what.ttl;
+      x.seed = luck.next();
+      x.program = {std::shared_ptr<void>{}, this};
+    }
+    stage world{how, std::move(what)};
+    // Half of the faults hit a process at work.
+    for (ticks time = 3 * second; time < 60 * second; time += 2 * second) {
+      world.run_until(time);
+      fault x{
+        std::array{fault_kind::crash, fault_kind::pause, fault_kind::cut}.at(
+          luck.below(3)),
+        0, luck.between(second, 10 * second),
+        luck.chance(0.5) ? last_ : luck.below(contenders)};
+      world.begin(x);
+      if (x.kind == fault_kind::cut)
+        world.outside().after(x.lasts, [&world, x] { world.outside().end(x); });
+    }
+    world.run_until(80 * second);
+    // Enough for two rounds.
+    served_.clear();
+    world.run_until(125 * second);
+    if (served_.size() < contenders)
+      world.complain("fair", "db",
+                     std::to_string(contenders - served_.size())
+                       + " contenders starve");
+    if (most_ < places)
+      world.complain("places", "db", "a place was never used");
+    return world.report();
+  }
+
+  std::vector<caf::actor> spawn_users(caf::actor_system& sys, site& at,
+                                      const lease_actor& lease) override {
+    auto make = worker_from(
+      [this, &at](caf::event_based_actor* self, const assignment& job) {
+        return work(self, at, job);
+      });
+    auto random = std::make_shared<dice_source>(at.luck.split());
+    if (at.outside.name_of(at.me).starts_with("pool")) {
+      auto pool = *spawn_pool(sys, {lease,
+                                    {"a", "b", "c", "d"},
+                                    make,
+                                    {},
+                                    0,
+                                    nullptr,
+                                    random,
+                                    {.name = "db", .places = places}});
+      at.own(pool.address());
+      post_anon(pool, run_pool{});
+      return {};
+    }
+    runner_options options{
+      .lease = lease, .work = make, .random = random, .obeys_wishes = false};
+    options.policy.repeat = [](auto&, auto&, bool) { return duration{10ms}; };
+    auto runner = *spawn_runner(sys, std::move(options));
+    at.own(runner.address());
+    post_anon(runner,
+              run_work{.work_id = "db", .wait = true, .places = places});
+    return {};
+  }
+
+private:
+  static constexpr std::size_t contenders = 50;
+  static constexpr std::uint32_t places = 3;
+
+  caf::behavior work(caf::event_based_actor* self, site& at,
+                     const assignment& job) {
+    at.own(self->address());
+    windows_.insert(job.window);
+    self->attach_functor(
+      [this, window = job.window] { windows_.erase(window); });
+    // A process that is paused does nothing after its window.
+    auto count = std::ranges::count_if(windows_, &lease_window::held);
+    if (!at.is_dead) {
+      most_ = std::max(most_, count);
+      if (count > places)
+        at.outside.complain("places", "db",
+                            std::to_string(count) + " are at work");
+      served_.insert(last_ = std::stoul(job.tok.holder_id().substr(5)));
+    }
+    post(self, 1).delay(at.pause(0.1, 0.3)).send(caf::actor{self});
+    return {[self, job](int) { finish(self, job, succeeded()); }};
+  }
+
+  /// Of the workers that live.
+  std::set<lease_window_ptr> windows_;
+  std::ptrdiff_t most_ = 0;
+  std::set<std::size_t> served_;
+  std::size_t last_ = 0;
+};
+
+} // namespace
+
+run_report simulate_places(const run_options& how) {
+  return places_scene{}.play(how);
+}
+
+} // namespace leasehold::proof
