@@ -50,7 +50,9 @@ defaults:
   # Delay before the work runs again after a success. In a pool it applies to
   # all processes; in an election, to the last leader only.
   rerun: 1s
-  # Delay before the work runs again after a failure.
+  # Delay before the work runs again after a failure; in a pool, on any member.
+  # There, {first: 10s, max: 10m} doubles it with each failure in a row. That
+  # is the default with a schedule, up to its interval.
   backoff: 1s
   # Time allowed for the final checkpoint and the release, including retries.
   cleanup: 5s
@@ -109,6 +111,20 @@ pools:
     # What to do about due times at which a unit could not start: make up for
     # them with one run (once, the default), or wait for the next (skip).
     #   missed: skip
+    # Each unit starts up to this long after its due time. Its delay follows
+    # from its work ID, and is the same each time.
+    #   jitter: 5m
+    # How many units run at once in all processes together. No limit by
+    # default.
+    # semaphore:
+    #   places: 3
+    # Pools, and run or lock with --places, share the places of one name. The
+    # default is the name of the pool.
+    #   name: database
+    # When the pool stops or drops a unit, how long running work may go on
+    # before it gets stop.signal. Nothing new starts meanwhile.
+    # stop:
+    #   finish: 10m
     run:
       # The program and its arguments. {work} is replaced by the work ID. No
       # shell is involved.
@@ -136,6 +152,14 @@ pools:
       #   retired: [10]
       # Exit codes that mean the work failed and retrying will not help.
       #   permanent: [11, 12]
+      # Exit codes that mean success even after the stop signal, so that the
+      # run is not repeated. Name 0 only if unfinished work never exits with
+      # it.
+      #   completed: [0]
+      # Whether the history keeps the last 400 bytes or so that a failed
+      # command wrote to standard error. All who can read the store or the
+      # status page see them, secrets included.
+      keep-stderr: false
     checkpoint:
       # Size limit for a checkpoint; larger ones are refused.
       max-size: 16MiB
@@ -146,13 +170,20 @@ pools:
     # is released as after a failure. Off by default.
     # progress:
     #   within: 10m
+    # A run that lasts longer is stopped, and has failed. Off by default.
+    # timeout: 2h
+    # After this many failed runs for one due time, the unit shows as failed
+    # and waits for its next. No limit by default.
+    # attempts: 4
     quarantine:
-      # If a unit fails this many times in a row without storing a new
-      # checkpoint, the pool stops running it. It keeps the lease, so no other
-      # process runs the unit either. `leasehold break` or a restart of the
-      # pool lets it run again. Quarantined units do not count toward max-held.
-      # 0 means never.
+      # If a unit fails, crashes or times out this many times in a row without
+      # storing a new checkpoint, no pool runs it until `leasehold trigger` or
+      # `leasehold reset`. 0 means never.
       after: 0
+    # Runs on one member, for up to 30s, when a unit has used up its attempts,
+    # is quarantined or fails permanently. {work} is replaced by the work ID;
+    # docs/guides/failures.md lists its variables.
+    # on-failure: [/bin/echo, "{work} has failed"]
 
 elections:
     # The name of the election, and the work ID of its lease.
@@ -184,6 +215,14 @@ elections:
       #   retired: [10]
       # Exit codes that mean the work failed and retrying will not help.
       #   permanent: [11, 12]
+      # Exit codes that mean success even after the stop signal, so that the
+      # run is not repeated. Name 0 only if unfinished work never exits with
+      # it.
+      #   completed: [0]
+      # Whether the history keeps the last 400 bytes or so that a failed
+      # command wrote to standard error. All who can read the store or the
+      # status page see them, secrets included.
+      keep-stderr: false
     checkpoint:
       # Size limit for a checkpoint; larger ones are refused.
       max-size: 16MiB

@@ -26,6 +26,8 @@ inline constexpr int bad_config = 78;
 inline constexpr int lost = 79;
 inline constexpr int paused = 80;
 inline constexpr int handed_over = 81;
+/// As timeout(1).
+inline constexpr int timed_out = 124;
 
 } // namespace exit_code
 

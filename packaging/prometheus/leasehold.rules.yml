@@ -81,7 +81,7 @@ groups:
       - alert: LeaseholdNoSuccessInTime
         expr: >-
           max by (job, pool)
-            (sum without (condition) (leasehold_fleet_units{condition=~"late|failing",pool!=""})
+            (sum without (condition) (leasehold_fleet_units{condition=~"late|failing|failed",pool!=""})
               or leasehold_fleet_units{condition="late",pool=""}) > 0
         for: 15m
         labels: {severity: warning}

@@ -100,10 +100,6 @@ struct model {
         BOOST_TEST_REQUIRE((is_renewed && !is_giving_up));
         is_giving_up = true;
         break;
-      case effect::judge:
-        BOOST_TEST_REQUIRE((!is_interrupted() && !is_lost));
-        pending = {event::quarantined, event::cleared};
-        break;
       case effect::finish:
         // A loss must reach the observers before the result does.
         BOOST_TEST_REQUIRE((!is_giving_up || has_lease_ended));

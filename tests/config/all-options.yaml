@@ -44,11 +44,18 @@ pools:
       environment: {MODE: batch}
       pass-environment: [PGPASSWORD, "AWS_*"]
       output: prefix             # inherit, discard, or {file: PATH}
-      exit-codes: {retired: [10], permanent: [11, 12]}
+      exit-codes: {retired: [10], permanent: [11, 12], completed: [0]}
+      keep-stderr: true
     checkpoint: {max-size: 1MiB}
   - name: regions
     work: {list: [eu, us]}
-    schedule: {cron: "0 2 * * *", timezone: Europe/Berlin, missed: skip}
+    schedule: {cron: "0 2 * * *", timezone: Europe/Berlin, missed: skip, jitter: 5m}
+    backoff: {first: 10s, max: 10m}
+    attempts: 4
+    timeout: 2h
+    on-failure: [/bin/echo, "{work}"]
+    semaphore: {places: 3, name: database}
+    stop: {finish: 10m}
     run: {command: [echo], output: {file: "/tmp/{work}.log"}}
 
 sweep: {older: 30d, every: 1h, include-expired: false}   # left out: off

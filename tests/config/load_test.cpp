@@ -1010,10 +1010,10 @@ BOOST_AUTO_TEST_CASE(no_name_becomes_a_part_of_a_script) {
 }
 
 BOOST_AUTO_TEST_CASE(a_time_limit_for_runs_is_looked_for_at_the_right_place) {
-  auto got = load_pool("    timeout: 10m\n");
+  auto got = load_pool("    time-limit: 10m\n");
   BOOST_TEST_REQUIRE(!got.problems.empty());
   auto& text = got.problems.at(0).text;
-  BOOST_TEST(text.find("progress: {within: 10m}") != std::string::npos, text);
+  BOOST_TEST(text.find("\"timeout\"?") != std::string::npos, text);
 }
 
 BOOST_AUTO_TEST_CASE(who_took_a_name_with_its_blanks_is_told) {

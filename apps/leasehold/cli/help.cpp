@@ -28,9 +28,10 @@ std::size_t end_of_examples(const std::string& footer) {
 /// every command. Others get N if they take a number, or else their own name.
 constexpr std::pair<const char*, std::string_view> placeholders[] = {
   {"ADDRESS", "contact http listen"},
-  {"CODE", "conflict-exit-code held-exit retired-exit"},
+  {"CODE", "completed-exit conflict-exit-code held-exit retired-exit"},
   {"COMMAND", "on-lost stop-command"},
-  {"DURATION", "at-most-every for grace interval margin older renew since "
+  {"DURATION", "at-most-every finish for grace interval late-after margin "
+               "older renew since start-within "
                "time-limit timeout ttl wait warn within"},
   {"FILE", "config report state-in state-out"},
   {"FORMAT", "log-format output"},

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/fleet/standing.hpp"
 #include "leasehold/log/log.hpp"
 #include "leasehold/process/at_work.hpp"
+#include "leasehold/store/fleet.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/output.hpp"
@@ -97,6 +99,20 @@ void print_break(const globals& flags, const found_lease& found,
   print_records(flags, rows, now, {"before", "after"});
 }
 
+int end_quarantine(const globals& flags, const found_lease& found,
+                   const break_options& options) {
+  // Other members have taken and returned the lease since its last run.
+  if (runs_of(found.lease(), found.got.now_us).front().number != options.number)
+    require_token(flags, found, options.number);
+  auto& id = found.lease().work_id;
+  confirm(flags, printable(id) + " is quarantined; this will let it run again");
+  auto by = operator_name();
+  require_value(found.source,
+                fleet::reset(*found.session, {id, by, options.reason}));
+  print_break(flags, found, list_one(*found.session, id), options, by);
+  return exit_code::ok;
+}
+
 int break_lease(const globals& flags, const break_options& options) {
   if (options.reason.empty())
     fail(exit_code::usage,
@@ -104,6 +120,9 @@ int break_lease(const globals& flags, const break_options& options) {
   auto found = find_lease(flags, options.work_id);
   auto& x = found.lease();
   auto now = found.got.now_us;
+  if (x.exit != exit_mode::none
+      && fleet::past_of(x, now).standing.is_quarantined)
+    return end_quarantine(flags, found, options);
   require_token(flags, found, options.number);
   if (x.exit != exit_mode::none)
     fail(exit_code::no, fmt::format("{} is {} in {}; there is nothing to break",
@@ -161,7 +180,8 @@ running until its next call to the store; with --wait, nobody gets the lease
 until it has expired, by which time that work has stopped too.
 
 The checkpoint is kept, and the next holder sees the previous exit as
-expired. Exits 77 if the token does not match, 1 if the lease is not held.)");
+expired. The count of failures starts again, and a quarantine ends. Exits 77 if
+the token does not match, 1 if there is neither a lease nor a quarantine.)");
   auto& options = set_action(*cmd, flags, run, break_lease);
   cmd->add_option("work", options.work_id, "The work ID")->required();
   cmd

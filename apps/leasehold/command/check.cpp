@@ -8,6 +8,7 @@
 #include "leasehold/support/threads.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
+#include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/runs.hpp"
 
@@ -68,6 +69,12 @@ public:
     auto [code, text] = within_.count() != 0 || warn_.count() != 0
                           ? by_age(x, all)
                           : by_condition(x, all);
+    if (!conflicts_)
+      conflicts_ = schedule_conflicts(all);
+    if (auto pos = conflicts_->find(x.pool); pos != conflicts_->end()) {
+      code = std::max(code, plugin_warning);
+      text += "; " + pos->second;
+    }
     add(code, x.work_id, text);
     if (x.success_us() != 0)
       oldest_ = std::max(oldest_.value_or(duration{0}),
@@ -127,6 +134,8 @@ private:
     auto text = condition_text(x, all);
     if (x.condition == fleet::unit_condition::paused)
       return "is " + text;
+    if (x.condition == fleet::unit_condition::failed)
+      return text;
     return "is " + to_string(x.condition) + (text.empty() ? "" : ": " + text);
   }
 
@@ -141,7 +150,7 @@ private:
   verdict by_age(const fleet::unit_report& x, const fleet::view& all) const {
     auto is_older = [&](duration limit) {
       return limit.count() != 0 && x.condition != fleet::unit_condition::retired
-             && (x.success_us() == 0
+             && (x.success_us() == 0 || x.is_misdated
                  || all.now_us - x.success_us() > limit.count());
     };
     auto text = x.success_us() == 0
@@ -149,7 +158,8 @@ private:
                   : "last succeeded " + time_ago(x.success_us(), all.now_us);
     if (x.condition != fleet::unit_condition::idle)
       text += ", and " + state_text(x, all);
-    return {is_older(within_) ? plugin_critical
+    return {is_older(within_) || x.condition <= fleet::unit_condition::failed
+              ? plugin_critical
             : is_older(warn_) ? plugin_warning
                               : plugin_ok,
             text};
@@ -158,6 +168,7 @@ private:
   duration within_{0};
   duration warn_{0};
   std::optional<duration> oldest_;
+  std::optional<std::map<std::string, std::string>> conflicts_;
   std::array<std::size_t, plugin_words.size()> counts_{};
   std::array<std::vector<std::string>, plugin_words.size()> texts_;
 };
@@ -317,7 +328,8 @@ Prints one line and exits as Nagios plugins do: 0 OK, 1 WARNING, 2 CRITICAL,
 
 With --within or --warn, the end of the last success decides; retired work is
 always OK. Without, a unit is CRITICAL if it is quarantined, failing, uncovered
-or late, and a WARNING if it is paused.
+or late, and a WARNING if it is paused. Either way it is CRITICAL from its last
+attempt until a success, and a WARNING if members disagree about its schedule.
 
 As in other plugins, a number without a unit means seconds, and -c DURATION is
 --critical, unless a file has that name.

@@ -12,6 +12,7 @@
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/escape.hpp"
+#include "leasehold/text/fleet.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/table.hpp"
 
@@ -124,6 +125,14 @@ int check(const globals& flags, bool connect) {
   print(fmt::format("{}, store {} ({}){}\n", text, source.display(),
                     origin_of_store(flags, loaded),
                     connect ? ", which is reachable" : ""));
+  for (auto& pool : settings->pools)
+    if (auto& x = pool.schedule; !x.cron.empty())
+      print(fmt::format(
+        "pool {}: {}{}\n", printable(pool.name),
+        schedule_text(fleet::schedule{x.cron, x.timezone}.text(),
+                      system_store_clock()()),
+        x.jitter.count() == 0 ? ""
+                              : "; plus up to " + format_duration(x.jitter)));
   return exit_code::ok;
 }
 

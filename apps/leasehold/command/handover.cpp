@@ -24,6 +24,7 @@ using fleet::handover_result;
 
 struct handover_options {
   fleet::handover_request request;
+  std::string finish;
   std::string wait = "60s";
   std::string drain = "1h";
 };
@@ -113,6 +114,9 @@ fleet::handover_request checked_handover(const handover_options& options) {
   request.by = operator_name();
   request.timeout = duration_flag("--wait", options.wait, 1s, max_duration);
   request.drain = duration_flag("--for", options.drain, 1s, max_duration);
+  if (!options.finish.empty())
+    request.finish
+      = duration_flag("--finish", options.finish, 1ms, max_duration);
   return request;
 }
 
@@ -191,6 +195,9 @@ or says why they do not and exits 1. For a dead holder, use break.)");
   cmd->add_option("--to", request.to, "Give this holder a head start of 5s");
   cmd->add_option("--reason", request.reason,
                   "Why; shown in the holders' logs");
+  cmd->add_option("--finish", options.finish,
+                  "First wait up to this long for the runs to end by "
+                  "themselves; meanwhile --from starts nothing");
   cmd->add_option("--wait", options.wait, "How long the work may take to stop")
     ->capture_default_str();
   cmd

@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <tuple>
 
 namespace leasehold::app {
@@ -96,6 +97,14 @@ void print_runs(const globals& flags, const std::vector<unit_run>& runs,
     if (flags.output == "wide")
       on.width = 0;
     print(runs_table(runs, now_us, with_work, !flags.no_headers, on));
+    // Of each unit the newest, since retries tend to say the same.
+    std::set<std::string_view> shown;
+    for (auto& [work_id, run] : runs)
+      if (!run.note.output.empty() && !flags.no_headers
+          && (shown.insert(work_id).second || flags.output == "wide"))
+        print(fmt::format("\nThe end of standard error of {} (token {}):\n{}\n",
+                          shown_id(work_id), run.number,
+                          quoted_lines(run.note.output)));
   }
 }
 
@@ -171,7 +180,8 @@ failure; ?history=N in the store's URL changes that. -o wide cuts nothing.
 Exits 1 if WORK has no record.
 
 crashed: the lease lapsed, and its holder was never heard of again. lost: it
-lapsed, and its holder lived to report that. broken: by leasehold break.)");
+lapsed, and its holder lived to report that. broken: by leasehold break. No work
+ran for the lines gave_up, skipped, reset and scheduled.)");
   auto& options = set_action(*cmd, flags, run, show_history);
   auto* work = cmd->add_option("work", options.work_id,
                                "The work ID (default: all work)");

@@ -225,7 +225,7 @@ void add_list(CLI::App& app, globals& flags, chosen& run) {
   leasehold list -0 -c leasehold.yaml | xargs -0 -n 1 echo
 
 held: in use. lapsed: the holder crashed or was cut off. free: released.
-retired: permanently done. quarantined: held, but given up after too many
+retired: permanently done. quarantined: given up by all pools after too many
 failures. paused: kept from starting. late: overdue.
 
 A HOLDER in parentheses has released the lease. LAST EXIT is how the last
@@ -245,8 +245,9 @@ the table has the units of running pools that have not run yet.)");
     ->delimiter(',')
     ->expected(1)
     ->take_all()
-    ->check(CLI::IsMember({"held", "lapsed", "free", "retired", "quarantined",
-                           "paused", "late", "failing", "uncovered"}));
+    ->check(
+      CLI::IsMember({"held", "lapsed", "free", "retired", "quarantined",
+                     "paused", "late", "failed", "failing", "uncovered"}));
   cmd->add_option("--holder", options.holder,
                   "Only this holder's held or lapsed leases");
   cmd->add_option("--sort", options.sort, "Sort order")

@@ -55,6 +55,8 @@ void print_members(const globals& flags, const fleet::view& all) {
        or_dash(x.contact)});
   constexpr std::array<std::size_t, 4> minor{8, 6, 7, 9};
   print(to_table(lines, minor, {}, canvas_of(flags)));
+  for (auto& [pool, text] : schedule_conflicts(all))
+    complain(text);
   if (!flags.quiet)
     for (auto& wish : all.wishes)
       if (!is_spent(all, wish))

@@ -27,6 +27,7 @@ struct pause_options {
   fleet::pause_request request;
   bool all = false;
   std::string period;
+  std::string finish;
   std::string wait = "60s";
 };
 
@@ -97,6 +98,9 @@ int pause_work(const globals& flags, const pause_options& options) {
   require_text("--reason", request.reason);
   request.by = operator_name();
   request.timeout = duration_flag("--wait", options.wait, 1ms, max_duration);
+  if (!options.finish.empty())
+    request.finish
+      = duration_flag("--finish", options.finish, 1ms, max_duration);
   if (!options.period.empty())
     request.period = duration_flag("--for", options.period, 1s, max_duration);
   auto source = choose_store(flags);
@@ -110,7 +114,9 @@ int pause_work(const globals& flags, const pause_options& options) {
   print_running(flags, got);
   if (!flags.quiet && !wants_document(flags))
     explain_pause(flags, got);
-  return request.stop && !got.running.empty() ? exit_code::no : exit_code::ok;
+  return (request.stop || request.finish > 0s) && !got.running.empty()
+           ? exit_code::no
+           : exit_code::ok;
 }
 
 void reject_drained_holder(const globals& flags, const fleet::view& all,
@@ -139,7 +145,10 @@ int resume_work(const globals& flags, const resume_options& options) {
     print_document(flags, {{"withdrawn", to_json(got.withdrawn)},
                            {"remaining", to_json(got.remaining)}});
   } else if (!flags.quiet) {
-    auto what = holder.empty() ? "pause of " + prefix_text(prefix)
+    auto what = holder.empty() ? "pause of "
+                                   + (got.withdrawn.empty()
+                                        ? prefix_text(prefix)
+                                        : paused_text(got.withdrawn.front()))
                                : "drain of " + printable(holder);
     tell(got.withdrawn.empty() ? "there was no " + what : "ended the " + what);
     for (auto& x : got.remaining)
@@ -160,15 +169,23 @@ void add_pause(CLI::App& app, globals& flags, chosen& run) {
   cmd->footer(R"(Examples:
   leasehold pause shard- --for 2h --reason "database migration"
   leasehold pause --all --stop
+  leasehold pause orders-1 --exact --finish 10m
 
 Pools, elections, run, lead and lock obey a pause, even if they start later.
-Work that is still running is listed. With --stop, that makes pause exit 1.
-A second pause of the same prefix replaces the first.)");
+Work that is still running is listed. With --stop or --finish, that makes pause
+exit 1. A second pause of the same prefix replaces the first.)");
   auto& options = set_action(*cmd, flags, run, pause_work);
   auto& request = options.request;
   auto* prefix = cmd->add_option("prefix", request.prefix,
                                  "Pause all work IDs with this prefix");
   cmd->add_flag("--all", options.all, "Pause all work")->excludes(prefix);
+  cmd
+    ->add_flag("--exact", request.is_exact,
+               "Pause only the unit with exactly this ID")
+    ->needs(prefix);
+  cmd->add_option("--finish", options.finish,
+                  "Wait up to this long for running work to end by itself; "
+                  "--stop then stops the rest");
   cmd->add_option("--for", options.period,
                   "End the pause after this long (default: at resume)");
   cmd->add_option("--reason", request.reason,
@@ -192,7 +209,7 @@ Ends the pause of exactly this prefix, and lists other pauses that apply to the
 same work. Exits 1 if there are only such others.)");
   auto& options = set_action(*cmd, flags, run, resume_work);
   auto* prefix = cmd->add_option("prefix", options.request.prefix,
-                                 "The prefix that was paused");
+                                 "The prefix or work ID that was paused");
   auto* all
     = cmd->add_flag("--all", options.all, "Undo pause --all")->excludes(prefix);
   cmd

@@ -54,6 +54,8 @@ struct run_words {
   std::string margin;
   std::string wait;
   std::string at_most_every;
+  std::string late_after;
+  std::string time_limit;
   CLI::Option* wait_option = nullptr;
   bool no_wait = false;
   std::string grace = "10s";
@@ -105,6 +107,8 @@ std::string explain_taken_work(const run_words& words) {
     = {{"--wait", words.wait},
        {"--ttl", words.ttl},
        {"--at-most-every", words.at_most_every},
+       {"--late-after", words.late_after},
+       {"--time-limit", words.time_limit},
        {"--grace", words.grace},
        {"--renew", words.renew},
        {"--margin", words.margin}};
@@ -158,6 +162,11 @@ std::string explain_usage(const globals& flags, const run_words& words) {
     error = explain_taken_work(words);
   if (!error.empty())
     return error;
+  if (words.settings.is_lock && words.no_wait && !words.stray.empty()
+      && internal::parse_number<unsigned>(work))
+    return fmt::format("-n means not to wait; for a semaphore write: leasehold "
+                       "lock --places {} {} -- COMMAND...",
+                       work, shell_word(words.stray.front()));
   if (!words.stray.empty())
     return fmt::format("put the command after --: leasehold {} {} -- {}",
                        words.verb, work, fmt::join(words.stray, " "));
@@ -209,6 +218,10 @@ run_settings check(const globals& flags, const run_words& words) {
   if (!words.margin.empty())
     result.margin = reader.read("--margin", words.margin, 0ms, result.ttl / 4);
   result.grace = reader.read("--grace", words.grace, 0ms);
+  if (!words.time_limit.empty())
+    result.time_limit = reader.read("--time-limit", words.time_limit, 1ms);
+  if (!words.late_after.empty())
+    result.late_after = reader.read("--late-after", words.late_after, 1s);
   if (result.is_election || result.is_lock)
     result.wait.reset();
   if (!words.at_most_every.empty()) {
@@ -306,11 +319,20 @@ backend::failure prepare_in_time(const backend::store_source& source,
 int run_words_of(const globals& flags, const run_words& words) {
   auto passed = process::take_inherited();
   auto settings = check(flags, words);
+  if (auto limit = parse_duration(flags.timeout);
+      words.verb == "run" && limit >= (isatty(STDERR_FILENO) != 0 ? 0min : 1min)
+      && words.time_limit.empty() && !flags.quiet
+      && !is_exported("LEASEHOLD_TIMEOUT", flags.timeout))
+    complain(fmt::format("--timeout is for calls to the store; to limit the "
+                         "command, use --time-limit {}",
+                         flags.timeout));
   std::optional<config::schema_policy> policy;
   auto source = open_for(flags, settings, policy);
   if (source.kind() == "memory" && !flags.quiet)
     complain("a memory: store is private to this process and does not keep "
              "others from running the same work");
+  if (settings.places != 0)
+    require_leases(source, "--places");
   auto is_timed = settings.at_most_every > 0ms;
   if (is_timed || !settings.contact.empty())
     require_leases(source, is_timed ? "--at-most-every" : "--contact");
@@ -366,6 +388,15 @@ void add_held_exit(CLI::App& cmd, run_words& words, const char* name) {
     ->capture_default_str();
 }
 
+CLI::Option* add_places(CLI::App& cmd, run_words& words) {
+  return cmd
+    .add_option(
+      "--places", words.settings.places,
+      "Let this many commands run under the name at once; each holds a lease "
+      "NAME#1, NAME#2 and so on, and those that wait are served in order")
+    ->check(CLI::Range(1u, fleet::max_places));
+}
+
 void add_process_options(CLI::App& cmd, run_words& words) {
   auto& settings = words.settings;
   cmd
@@ -384,6 +415,16 @@ void add_process_options(CLI::App& cmd, run_words& words) {
     ->check(CLI::Range(0, 255))
     ->delimiter(',')
     ->allow_extra_args(false);
+  cmd
+    .add_option(
+      "--completed-exit", settings.completed_codes,
+      "Exit code that means success even after a stop signal; repeatable")
+    ->check(CLI::Range(0, 255))
+    ->delimiter(',')
+    ->allow_extra_args(false);
+  cmd.add_flag("--keep-stderr", settings.keeps_stderr,
+               "If the command fails, keep the end of its standard error in "
+               "the history, where all readers of the store see it");
   cmd.add_option("--state-in", settings.state_in,
                  "Write the last checkpoint to this file before the command "
                  "starts; the file is empty if there is none");
@@ -436,7 +477,7 @@ Exits with the command's exit code, or 128 + signal. Otherwise: 75 if someone
 else holds the lease; 79 if it was lost (the message says whether the command
 was stopped); 126 or 127 if the command could not be started; 69 if the store
 was unavailable, even if only the release failed; 80 if the work is paused; 81
-if it was handed over.
+if it was handed over; 124 after --time-limit.
 
 Signals are forwarded to the command and its child processes. A second TERM or
 INT, at least a second after the first, kills them. On a terminal, Ctrl-C only
@@ -450,6 +491,12 @@ leasehold schema apply once. With --config, store.schema decides.)");
     "--at-most-every", words.at_most_every,
     "Exit with 0 instead of running if the last success, on any machine, began "
     "less than this long ago; waits for a present holder, who may yet fail");
+  cmd.add_option("--late-after", words.late_after,
+                 "Show the work as late if no success follows within this time "
+                 "(default: twice --at-most-every)");
+  cmd.add_option("--time-limit", words.time_limit,
+                 "Stop the command after this long, and exit with 124");
+  add_places(cmd, words)->excludes("--at-most-every");
   add_process_options(cmd, words);
   add_lease_options(cmd, words);
 }
@@ -474,6 +521,7 @@ and last exit are preserved, and no new record is left behind.)");
   cmd.add_flag("-n,--nonblock,--nonblocking,--nb", words.no_wait,
                "Do not wait, even with -w");
   cmd.add_flag("-x,-e,--exclusive", "Ignored: every lock is exclusive");
+  add_places(cmd, words);
   add_held_exit(cmd, words, "-E,--conflict-exit-code");
 }
 

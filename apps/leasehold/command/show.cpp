@@ -43,21 +43,27 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
   line("state", to_text(state_cell(state_of(unit, now_us), on), on));
   if (is_trouble(unit.condition))
     line("problem", on_one_line(condition_text(unit, view)));
+  if (unit.standing.failures != 0)
+    line("failures", fmt::format("{} in a row", unit.standing.failures));
+  if (unit.standing.owed_us != 0 && unit.due_us != 0)
+    line("due", rfc3339(unit.due_us));
   if (unit.shard || unit.progress)
     line(unit.shard ? "entities" : "progress", activity_text(unit));
+  auto* ended = ended_run(unit);
   line(x.exit == exit_mode::none ? "holder" : "last holder",
-       shown_id(x.holder_id));
+       shown_id(ended != nullptr ? ended->holder_id : x.holder_id));
   if (!x.details.contact.empty())
     line("contact", shown_id(x.details.contact));
   line("token", std::to_string(x.number));
   line("left", left_of(x, now_us));
   line("acquired", ago(x.acquired_us));
   line("updated", ago(x.updated_us));
-  auto* ended = ended_run(unit);
   line("exit",
        ended == nullptr ? "-" : to_text(ending_cell(ended->ending, on), on));
   if (auto why = ended == nullptr ? "" : why_text(*ended); !why.empty())
     line("exit reason", on_one_line(why));
+  if (ended != nullptr && !ended->note.output.empty())
+    print(quoted_lines(ended->note.output) + '\n');
   if (x.details.success_ended_us != 0)
     line("last success", ago(x.details.success_ended_us));
   for (auto* wish : {pause_of(view, x.work_id), handover_of(view, x.work_id)}) {
@@ -69,7 +75,7 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
     if (wish->kind == fleet::wish_kind::pause) {
       line("  until",
            wish->until_us == 0 ? "it is resumed" : rfc3339(wish->until_us));
-      line("  applies to", prefix_text(wish->subject));
+      line("  applies to", paused_text(*wish));
     }
   }
   line("previous exit", to_text(previous_ending_cell(unit, on), on));

@@ -61,6 +61,14 @@ json schema_of(const config::option& decl) {
       result["type"] = "string";
       break;
   }
+  if (decl.path == "defaults.backoff" || decl.path == "pools[].backoff") {
+    result["type"] = {"string", "object"};
+    for (const auto* key : {"first", "max"}) {
+      result["properties"][key]["type"] = "string";
+      result["required"].push_back(key);
+    }
+    result["additionalProperties"] = false;
+  }
   if (!decl.standard.empty())
     result["default"] = decl.standard;
   result["examples"] = {decl.example};

@@ -49,7 +49,7 @@ std::string bounds_of(const config::option& decl) {
     case option_kind::size:
       return words[0] == words[1] ? words[0] : words[0] + " to " + words[1];
     case option_kind::codes:
-      return "1 to 255";
+      return decl.bounds.empty() ? "1 to 255" : "0 to 255";
     default:
       return internal::join(words);
   }

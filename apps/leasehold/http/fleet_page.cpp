@@ -34,27 +34,16 @@ public:
 
   html body() const {
     auto units = find_units(all_, query_.text);
-    std::erase_if(units, [this](auto* x) { return !is_selected(*x); });
+    std::erase_if(units,
+                  [this](auto* x) { return !query_.selects(*x, now_us_); });
     if (query_.is_filtered() || query_.is_searching || query_.page > 1)
       return tiles() + runs(units);
     return markup("{}<div class=halves><div>{}</div><div>{}{}</div></div>{}",
-                  tiles(), attention(units), failures(units), members(),
-                  runs(units));
+                  tiles(), attention(units), failures(units),
+                  members() + schedules(), runs(units));
   }
 
 private:
-  bool is_selected(const unit_report& x) const {
-    auto* failure = past_failure(x, now_us_);
-    return (query_.condition.empty()
-            || query_.condition == to_string(x.condition))
-           && (query_.holder.empty() || query_.holder == present_holder(x)
-               || (failure != nullptr && query_.holder == failure->holder_id
-                   && failure->ending == run_ending::crashed))
-           && (query_.failure.empty()
-               || (failure != nullptr
-                   && query_.failure == to_string(failure->ending)));
-  }
-
   html tiles() const {
     auto result = markup("<div class=tiles><a href=./><b>{}</b>unit{}</a>",
                          all_.units.size(), all_.units.size() == 1 ? "" : "s");
@@ -124,15 +113,32 @@ private:
     return rows;
   }
 
+  html trouble_of(const unit_report& x) const {
+    return markup("{} <code class=\"soft small\">{}</code>",
+                  condition_text(x, all_.fleet), remedy_of(x, all_.fleet));
+  }
+
+  html schedules() const {
+    html rows;
+    for (auto& [pool, text] : schedules_of(all_.fleet))
+      rows += markup("<div class=row><span class=name>{}</span><div "
+                     "class=\"soft small\">{}</div></div>\n",
+                     pool, schedule_text(text, now_us_));
+    return rows.empty() ? rows : card("schedules", "Schedules", rows);
+  }
+
   html attention(const unit_refs& units) const {
     auto rows = missing_members();
-    for (auto condition : {unit_condition::quarantined, unit_condition::failing,
-                           unit_condition::uncovered, unit_condition::late}) {
+    for (auto condition : {unit_condition::quarantined, unit_condition::failed,
+                           unit_condition::failing, unit_condition::uncovered,
+                           unit_condition::late}) {
       auto some = units;
       std::erase_if(some, [&](auto* x) { return x->condition != condition; });
       rows += items(some, badge(condition), {.condition = to_string(condition)},
-                    [this](auto& x) { return condition_text(x, all_.fleet); });
+                    [this](auto& x) { return trouble_of(x); });
     }
+    for (auto& [pool, text] : schedule_conflicts(all_.fleet))
+      rows += item(badge("schedule", tone::attention), text);
     auto& wishes = all_.fleet.wishes;
     for (std::size_t i = 0; i < std::min(wishes.size(), members_shown); ++i)
       rows += item(badge(to_string(wishes[i].kind), tone::attention),
@@ -244,7 +250,7 @@ private:
     if (!query_.failure.empty() && failure != nullptr)
       return result + remark(run_text(*failure, now_us_));
     if (query_.is_filtered() && x.condition <= unit_condition::paused)
-      return result + remark(condition_text(x, all_.fleet));
+      return result + remark(trouble_of(x));
     return result;
   }
 

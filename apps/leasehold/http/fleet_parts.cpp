@@ -2,6 +2,7 @@
 #include "leasehold/http/fleet_parts.hpp"
 
 #include "leasehold/http/page_query.hpp"
+#include "leasehold/support/text.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/runs.hpp"
@@ -37,6 +38,15 @@ html progress_bar(const fleet::unit_report& x) {
     percent
       ? markup("<div class=track><i style=\"width:{}%\"></i></div>", *percent)
       : "");
+}
+
+html output_of(const run_record& run) {
+  if (run.note.output.empty())
+    return {};
+  html lines;
+  for (auto& line : internal::split(run.note.output, '\n'))
+    lines += markup("{}\n", line);
+  return markup("<pre class=output>{}</pre>", lines);
 }
 
 html card(std::string_view id, const html& title, const html& body,

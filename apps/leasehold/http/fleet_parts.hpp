@@ -29,4 +29,7 @@ html card(std::string_view id, const html& title, const html& body,
 /// A warning if the snapshot is missing, old or incomplete; else empty.
 html warnings_of(const fleet_snapshot& x);
 
+/// The end of its standard error, if that was kept.
+html output_of(const run_record& run);
+
 } // namespace leasehold::app::http

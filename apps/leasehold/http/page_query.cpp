@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/page_query.hpp"
 
+#include "leasehold/overview/summary.hpp"
 #include "leasehold/support/text.hpp"
+#include "leasehold/text/runs.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -58,6 +60,17 @@ std::string page_query::link() const {
   add("page", page == 1 ? "" : std::to_string(page));
   add("find", is_searching ? "1" : "");
   return result;
+}
+
+bool page_query::selects(const fleet::unit_report& x,
+                         std::int64_t now_us) const {
+  auto* run = past_failure(x, now_us);
+  return (condition.empty() || condition == to_string(x.condition))
+         && (holder.empty() || holder == present_holder(x)
+             || (run != nullptr && holder == run->holder_id
+                 && run->ending == run_ending::crashed))
+         && (failure.empty()
+             || (run != nullptr && failure == to_string(run->ending)));
 }
 
 } // namespace leasehold::app::http

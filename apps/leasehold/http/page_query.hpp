@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/duration.hpp"
+#include "leasehold/fleet/overview.hpp"
 
 #include <cstddef>
 #include <string>
@@ -39,6 +40,9 @@ struct page_query {
 
   /// A relative address.
   std::string link() const;
+
+  /// By `condition`, `holder` and `failure`.
+  bool selects(const fleet::unit_report& x, std::int64_t now_us) const;
 };
 
 } // namespace leasehold::app::http

@@ -134,10 +134,13 @@ html timeline::draw(const fleet::unit_report& x) const {
     bars = bar(x.due_us, now_us_, "gap", "nobody has worked on it");
   for (auto& run : x.runs) {
     auto end_us = run.ended_us == 0 ? now_us_ : run.ended_us;
-    // Crashed and quarantined work ended before its lease did.
-    auto work_end_us = run.ending == run_ending::crashed       ? run.seen_us
-                       : run.ending == run_ending::quarantined ? run.began_us
-                                                               : end_us;
+    // Crashed work ended before its lease did, and so did work that an earlier
+    // version has quarantined.
+    auto work_end_us
+      = run.ending == run_ending::crashed ? run.seen_us
+        : run.ending == run_ending::quarantined && !run.note.standing
+          ? run.began_us
+          : end_us;
     auto gap_us = !is_success(run.ending) ? work_end_us
                   : next_us == now_us_    ? x.due_us
                                           : 0;

@@ -22,8 +22,8 @@ html unit_facts(const fleet::unit_report& x, const fleet::view& all) {
   add("condition", badge(x.condition) + " " + condition_text(x, all));
   if (x.shard || x.progress)
     add(x.shard ? "entities" : "progress", progress_bar(x));
-  for (auto& [name, text] : facts_of(x, all.now_us))
-    add(name, text);
+  for (auto& [name, text] : facts_of(x, all))
+    add(name, name == "remedy" ? markup("<code>{}</code>", text) : html{text});
   return result;
 }
 
@@ -47,7 +47,8 @@ html past_runs(const fleet::unit_report& x, std::int64_t now_us,
       run.began_us == 0 ? "-" : approximate(length_of(run, now_us)),
       badge(ending_text(run.ending), tone_of(run.ending)),
       colors.label(run.holder_id), run.number,
-      run.state_bytes == 0 ? "–" : short_size(run.state_bytes), why_text(run));
+      run.state_bytes == 0 ? "–" : short_size(run.state_bytes),
+      html{why_text(run)} + output_of(run));
   }
   return result;
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/log/event_log.hpp"
 
+#include "leasehold/text/escape.hpp"
 #include "leasehold/text/quantity.hpp"
 
 #include <fmt/format.h>
@@ -44,6 +45,15 @@ void event_log::read(const event_view& x) {
   switch (x.kind) {
     case kind::acquire:
       return write_refusal(x);
+    case kind::fleet_waiting:
+      return write_refusal(
+        {.work_id = x.work_id,
+         .result
+         = {.code = ec::not_due,
+            .detail
+            = x.in_force
+                ? "it is quarantined"
+                : "its due time or the end of its backoff is yet to come"}});
     case kind::checkpoint:
       if (is_verbose && is_ok)
         log_.write(log_level::debug, "checkpointed",
@@ -109,6 +119,17 @@ void event_log::read(const event_view& x) {
       return log_.write(
         log_level::error, "dead",
         {pool_, work_field(x), code_field(x, "reason"), detail_field(x)});
+    case kind::slot_gave_up:
+      return log_.write(
+        log_level::error,
+        x.note->ending == run_ending::quarantined ? "quarantined" : "gave_up",
+        {pool_,
+         work_field(x),
+         token_field(x),
+         {"failures",
+          std::to_string(x.note->standing.value_or(unit_standing{}).failures)},
+         detail_field(x),
+         {"next", unit_command("trigger", x.work_id)}});
     case kind::slot_stuck:
       return log_.write(
         log_level::error, "stuck",

@@ -50,8 +50,7 @@ pool_watch monitor::add_pool(const config::pool& pool) {
                             reader_of(board), reader_of(counters),
                             reader_of(&outages_), reader_of(lines)}),
           std::bind_front(&event_log::note_lost_run, lines),
-          std::bind_front(&pool_metrics::note_exit, counters),
-          std::bind_front(&pool_board::note_quarantine, board), board};
+          std::bind_front(&pool_metrics::note_exit, counters), board};
 }
 
 event_stream_ptr monitor::add_election(const config::pool& election) {

@@ -32,10 +32,6 @@ struct pool_watch {
   std::function<void(const token&)> on_lost;
   /// See run_child.
   std::function<void(const process::child_exit&)> on_exit;
-  /// A unit keeps its lease without running, after `failures` in a row.
-  std::function<void(const token&, std::uint32_t failures,
-                     std::string_view detail)>
-    on_quarantine;
   std::shared_ptr<pool_board> board;
 };
 

@@ -123,6 +123,20 @@ void pool_board::update(unit_status& unit, const event_view& x) const {
         unit.problem.clear();
       }
       return enter_phase(unit, shown_phase::idle);
+    case event_kind::slot_gave_up:
+      unit.problem = x.note->detail;
+      if (auto& standing = x.note->standing)
+        unit.failures_in_a_row = standing->failures;
+      return enter_phase(unit, x.note->ending == run_ending::quarantined
+                                 ? shown_phase::quarantined
+                                 : shown_phase::idle);
+    case event_kind::fleet_waiting:
+      // A backoff of its own has begun with its failure.
+      if (x.in_force || unit.phase != shown_phase::backoff
+          || unit.again_at <= steady_clock::now())
+        keep_phase(unit,
+                   x.in_force ? shown_phase::quarantined : shown_phase::idle);
+      return;
     case event_kind::slot_retired:
       return enter_phase(unit, shown_phase::retired);
     case event_kind::slot_dead:
@@ -131,18 +145,6 @@ void pool_board::update(unit_status& unit, const event_view& x) const {
     default:
       return;
   }
-}
-
-void pool_board::note_quarantine(const token& tok, std::uint32_t failures,
-                                 std::string_view detail) {
-  std::lock_guard guard{mtx_};
-  auto pos = units_.find(tok.work_id());
-  if (pos == units_.end() || !is_held(tok))
-    return;
-  auto& unit = pos->second;
-  enter_phase(unit, shown_phase::quarantined);
-  unit.problem = detail;
-  unit.failures_in_a_row = failures;
 }
 
 void pool_board::note_next_due(std::int64_t time_us) {

@@ -26,10 +26,6 @@ public:
 
   void read(const event_view& x);
 
-  /// The unit keeps its lease without running, after `failures` in a row.
-  void note_quarantine(const token& tok, std::uint32_t failures,
-                       std::string_view detail);
-
   void note_next_due(std::int64_t time_us);
 
 private:

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/overview/summary.hpp"
 
+#include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/text/runs.hpp"
@@ -93,6 +94,15 @@ count_conditions(const fleet::overview& all) {
   return result;
 }
 
+std::set<std::pair<std::string, std::string>>
+schedules_of(const fleet::view& all) {
+  std::set<std::pair<std::string, std::string>> result;
+  for (auto& x : all.members)
+    if (!x.schedule.empty())
+      result.emplace(x.pool, x.schedule);
+  return result;
+}
+
 std::string_view present_holder(const fleet::unit_report& x) {
   if (x.runs.empty() || x.runs.front().ended_us != 0)
     return {};
@@ -100,10 +110,16 @@ std::string_view present_holder(const fleet::unit_report& x) {
 }
 
 std::vector<std::pair<std::string_view, std::string>>
-facts_of(const fleet::unit_report& x, std::int64_t now_us) {
+facts_of(const fleet::unit_report& x, const fleet::view& all) {
   std::vector<std::pair<std::string_view, std::string>> result;
+  auto now_us = all.now_us;
+  if (auto remedy = remedy_of(x, all); !remedy.empty())
+    result.emplace_back("remedy", remedy);
   if (!x.pool.empty())
     result.emplace_back("pool", x.pool);
+  if (auto pos = std::ranges::find(all.members, x.pool, &fleet::member::pool);
+      pos != all.members.end() && !x.pool.empty() && !pos->schedule.empty())
+    result.emplace_back("schedule", schedule_text(pos->schedule, now_us));
   if (x.record) {
     result.emplace_back("lease", standing(*x.record, now_us));
     if (!x.record->details.contact.empty())

@@ -8,6 +8,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -48,12 +49,16 @@ std::string load_text(const holder_load& x, std::int64_t now_us);
 std::array<std::size_t, fleet::unit_condition_count>
 count_conditions(const fleet::overview& all);
 
+/// The pools that have a schedule, each with its text.
+std::set<std::pair<std::string, std::string>>
+schedules_of(const fleet::view& all);
+
 /// The current holder of the unit; empty if nobody does.
 std::string_view present_holder(const fleet::unit_report& x);
 
 /// Further details of a unit, as names and texts that need escaping.
 std::vector<std::pair<std::string_view, std::string>>
-facts_of(const fleet::unit_report& x, std::int64_t now_us);
+facts_of(const fleet::unit_report& x, const fleet::view& all);
 
 /// Orders names as people do: shard-9 before shard-10.
 bool is_before_by_name(std::string_view x, std::string_view y);

@@ -44,12 +44,16 @@ struct fleet_watch::pool_reader {
     auto& log = owner.context_.log;
     if (x.kind == event_kind::fleet_view) {
       owner.note(*x.view);
-      if (!schedule || x.view->now_us < next_due_us)
+      if (!schedule || schedule->next(x.view->now_us) == next_due_us)
         return;
       next_due_us = schedule->next(x.view->now_us);
       board->note_next_due(next_due_us);
       log.write(log_level::info, "scheduled",
                 {{"pool", pool}, {"next", rfc3339(next_due_us)}});
+    } else if (x.kind == event_kind::fleet_warning
+               && x.result.code == ec::config_invalid) {
+      log.write(log_level::warning, "schedules_differ",
+                {{"pool", pool}, {"detail", std::string{x.result.detail}}});
     } else if (x.kind == event_kind::fleet_warning) {
       // The schema check at startup has logged this.
       if (x.result.code == ec::schema_outdated
@@ -114,6 +118,9 @@ fleet::options fleet_watch::options_for(const config::pool& x,
   fleet::options result;
   result.name = x.name;
   result.weight = x.weight;
+  result.jitter = x.schedule.jitter;
+  result.places = x.places;
+  result.semaphore = x.semaphore;
   if (x.share != config::share_mode::greedy)
     result.share = x.share == config::share_mode::move
                      ? fleet::share_mode::move
@@ -123,7 +130,8 @@ fleet::options fleet_watch::options_for(const config::pool& x,
   if (x.schedule.missed == config::missed_mode::skip)
     result.missed = fleet::missed_mode::skip;
   // A schedule that a reload adds must fail on plain locks, not be ignored.
-  result.enabled = has_fencing_tokens(context_.source) || result.schedule;
+  result.enabled
+    = has_fencing_tokens(context_.source) || result.schedule || x.places != 0;
   result.observer = stream_events_to(
     {pool_reader{*this, x.name, result.schedule, watched.board},
      std::bind_front(&event_stream::on_event, watched.events)});

@@ -9,6 +9,7 @@
 #include "leasehold/pool/service.hpp"
 #include "leasehold/pool/serving.hpp"
 #include "leasehold/pool/status_log.hpp"
+#include "leasehold/pool/workers.hpp"
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/signals.hpp"
 #include "leasehold/store/choice.hpp"
@@ -85,7 +86,9 @@ duration longest_stop(const config::file& settings) {
   duration result{0};
   for (const auto* group : {&settings.pools, &settings.elections})
     for (const auto& x : *group)
-      result = std::max(result, time_to_stop(x.stop.grace, true) + x.cleanup);
+      result = std::max(
+        result, x.stop.finish + time_to_stop(x.stop.grace, true) + x.cleanup
+                  + (x.on_failure.empty() ? 0s : on_failure_limit));
   return result + slack;
 }
 

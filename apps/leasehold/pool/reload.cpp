@@ -70,6 +70,9 @@ void reload_settings(live_settings& live, const config::pool& fresh,
   next.min_interval = fresh.min_interval;
   next.progress_within = fresh.progress_within;
   next.quarantine_after = fresh.quarantine_after;
+  next.attempts = fresh.attempts;
+  next.timeout = fresh.timeout;
+  next.on_failure = fresh.on_failure;
   next.stop.signal = fresh.stop.signal;
   next.stop.command = fresh.stop.command;
   live.set(std::move(next));

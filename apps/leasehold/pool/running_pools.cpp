@@ -37,8 +37,12 @@ lease_options options_of(const config::file& settings, const config::pool& pool,
 }
 
 slot_timing timing_of(const config::pool& pool) {
-  return {pool.idle, pool.rerun, pool.backoff, pool.cleanup,
-          time_to_stop(pool.stop.grace, !pool.stop.command.empty())};
+  return {pool.idle,
+          pool.rerun,
+          pool.backoff,
+          pool.cleanup,
+          time_to_stop(pool.stop.grace, !pool.stop.command.empty()),
+          pool.stop.finish};
 }
 
 std::vector<std::string> missing_in(const std::vector<std::string>& some,
@@ -119,6 +123,13 @@ void running_pools::start() {
 
 void running_pools::stop(bool now) {
   lists_.keep([](auto&) { return false; });
+  for (auto& each : pools_)
+    if (auto limit = each.settings->get()->stop.finish;
+        !now && limit > duration::zero())
+      context_.log.write(log_level::info, "finishing",
+                         {{"pool", each.name},
+                          {"within", format_duration(limit)},
+                          {"hint", "a second signal ends its runs at once"}});
   for (auto* group : {&pools_, &elections_})
     for (auto& each : *group)
       post_anon(each.keeper, stop_pool{now ? stop_mode::now : stop_mode::stop});
@@ -209,7 +220,9 @@ void running_pools::add_pool(const config::pool& x) {
   auto live = std::make_shared<live_settings>(x);
   pool_options slots;
   slots.work_ids = x.work;
-  slots.observer = watched.events;
+  slots.observer = stream_events_to(
+    {std::bind_front(&event_stream::on_event, watched.events),
+     failure_hook(context_, live, activity_)});
   auto done = retired_.extract(slots.work_ids, *slots.observer);
   if (!done.empty() && slots.work_ids.empty()) {
     done_[x.name] = x.work;
@@ -222,6 +235,11 @@ void running_pools::add_pool(const config::pool& x) {
   slots.lease = add_lease(x, watched.events);
   slots.work = pool_workers(context_, live, watched);
   slots.timing = timing_of(x);
+  slots.current_failures = [live] {
+    auto now = live->get();
+    return failure_policy{now->max_backoff, now->attempts,
+                          now->quarantine_after, now->timeout};
+  };
   slots.max_held = x.max_held;
   slots.fleet = fleet_.options_for(x, watched);
   auto pool = checked(spawn_pool(*sys_, slots), x.name);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/pool/service.hpp"
 
+#include "leasehold/http/fleet_json.hpp"
 #include "leasehold/http/fleet_page.hpp"
 #include "leasehold/http/page.hpp"
 #include "leasehold/http/server.hpp"
@@ -177,6 +178,9 @@ struct service::impl {
     if (x.path == "/status.json")
       return {200, "application/json",
               to_json_text(http::to_json(watch.status()), 1) + '\n'};
+    if (x.path == "/fleet.json" && options.page)
+      return http::make_fleet_json(fleet.get({}, fleet_read_timeout),
+                                   http::page_query::parse(x.query));
     if (x.path == "/process" && options.page)
       return {200, http::html_text, http::make_page(watch.status())};
     if ((x.path == "/" || x.path == "/unit") && options.page) {

@@ -4,10 +4,8 @@
 #include "leasehold/errors.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/support/text.hpp"
-#include "leasehold/text/escape.hpp"
 #include "leasehold/worker/child_environment.hpp"
 #include "leasehold/worker/child_worker.hpp"
-#include "leasehold/worker/failure_counts.hpp"
 
 #include <fmt/format.h>
 
@@ -33,14 +31,14 @@ process::output_mode to_process(config::output_mode mode) {
 }
 
 process::child_spec spec_of(const config::pool& settings,
-                            const assignment& job) {
+                            const std::vector<std::string>& command,
+                            const std::string& work_id) {
   auto& run = settings.run;
-  auto& work_id = job.tok.work_id();
   auto expand = [&work_id](const std::string& text) {
     return internal::replace_all(text, "{work}", work_id);
   };
   process::child_spec spec;
-  for (auto& word : run.argv)
+  for (auto& word : command)
     spec.argv.push_back(expand(word));
   spec.user = run.user;
   spec.directory = run.directory;
@@ -60,12 +58,14 @@ process::child_spec spec_of(const config::pool& settings,
 /// The part of the plan that pools and elections share.
 child_plan plan_of(const pool_context& context, const settings_ptr& settings) {
   child_plan result;
-  result.spec = [settings](auto& job) { return spec_of(*settings, job); };
+  result.spec = [settings](auto& job) {
+    return spec_of(*settings, settings->run.argv, job.tok.work_id());
+  };
   result.result
     = [settings](auto& how) { return result_of(how, settings->run); };
   result.min_interval = settings->min_interval;
   result.progress_within = settings->progress_within;
-  result.may_quarantine = settings->quarantine_after > 0;
+  result.keeps_stderr = settings->run.keeps_stderr;
   result.has_tokens = has_fencing_tokens(context.source);
   result.on_stalled = [&context, settings](const assignment& job) {
     context.log.write(log_level::error, "no_progress",
@@ -91,57 +91,47 @@ child_plan plan_of(const pool_context& context, const settings_ptr& settings) {
   return result;
 }
 
-/// Decides after each run whether to keep the lease but stop running the unit.
-struct quarantine_rule {
-  logger& log;
-  settings_ptr settings;
-  std::shared_ptr<failure_counts> counts;
-  decltype(pool_watch::on_quarantine) notify;
-
-  std::string operator()(const assignment& job, const work_result& how,
-                         bool has_new_state) const {
-    auto& tok = job.tok;
-    if (how.code != ec::work_failed || has_new_state) {
-      counts->reset(tok.work_id());
-      return {};
-    }
-    auto failures = counts->increment(tok.work_id());
-    auto limit = settings->quarantine_after;
-    if (limit == 0 || failures < limit)
-      return {};
-    // After the quarantine, the count starts again from zero.
-    counts->reset(tok.work_id());
-    notify(tok, failures, how.detail);
-    log.write(log_level::error, "quarantined",
-              {{"pool", settings->name},
-               {"work", tok.work_id()},
-               {"token", std::to_string(tok.number())},
-               {"failures", std::to_string(failures)},
-               {"detail", how.detail},
-               {"next", fmt::format("leasehold break {} --expect-token {} "
-                                    "--reason repaired",
-                                    shell_word(as_name(tok.work_id())),
-                                    tok.number())}});
-    return fmt::format("{}, {} time{} in a row", how.detail, failures,
-                       failures == 1 ? "" : "s");
-  }
-};
-
 } // namespace
 
 worker_factory pool_workers(const pool_context& context, live_settings_ptr live,
                             const pool_watch& watched) {
-  auto counts = std::make_shared<failure_counts>();
-  return [&context, live = std::move(live), watched,
-          counts](caf::actor_system& sys, assignment job) {
+  return [&context, live = std::move(live), watched](caf::actor_system& sys,
+                                                     assignment job) {
     auto settings = live->get();
     auto plan = plan_of(context, settings);
     plan.events.on_exit = watched.on_exit;
     plan.on_lost = [note = watched.on_lost](auto& x) { note(x.tok); };
-    plan.quarantine_reason
-      = quarantine_rule{context.log, settings, counts, watched.on_quarantine};
     return spawn_child_worker(sys, std::move(job), std::move(plan),
                               context.children);
+  };
+}
+
+event_reader failure_hook(const pool_context& context, live_settings_ptr live,
+                          activity& busy) {
+  return [&context, &busy, live = std::move(live)](const event_view& x) {
+    auto settings = x.kind == event_kind::slot_gave_up ? live->get() : nullptr;
+    if (!settings || settings->on_failure.empty())
+      return;
+    auto spec = spec_of(*settings, settings->on_failure, x.tok.work_id());
+    add_failure_variables(spec, x.tok, *x.note);
+    spec.label += " on-failure";
+    spec.stop_command.clear();
+    spec.stop_before = spec.kill_before = std::chrono::milliseconds{100};
+    // A window that is never extended serves as its timeout.
+    auto& clock = system_window_clock();
+    spec.window
+      = std::make_shared<lease_window>(clock, clock.now() + on_failure_limit);
+    process::child_events events;
+    events.on_exit = [&context, &busy, settings,
+                      id = x.tok.work_id()](const process::child_exit& how) {
+      if (auto got = result_of(how, {}); got.code != ec::none)
+        context.log.write(
+          log_level::error, "on_failure_failed",
+          {{"pool", settings->name}, {"work", id}, {"detail", got.detail}});
+      busy.end(true);
+    };
+    busy.begin();
+    context.children.start(std::move(spec), std::move(events));
   };
 }
 

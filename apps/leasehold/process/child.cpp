@@ -129,7 +129,8 @@ void child::start() {
   for (auto& pipe : prepared_.pipes)
     pumps_.push_back(std::make_unique<output_pump>(
       context_.loop, context_.sink, std::move(pipe),
-      line_prefix(spec_.label, context_.sink.coloured())));
+      line_prefix(spec_.label, context_.sink.coloured()),
+      &pipe == &prepared_.pipes.back() ? spec_.error_tail : nullptr));
   serve(std::move(prepared_.socket));
   check();
 }
@@ -509,13 +510,15 @@ void child::finish() {
       context_.keep_pump(std::move(pump));
   }
   pumps_.clear();
-  auto log = std::exchange(prepared_, {}).log;
-  if (!log) {
+  auto logs = std::exchange(prepared_, {}).logs;
+  if (logs.empty()) {
     report_exit();
     return;
   }
   // The file must be complete before the next run appends to it.
-  context_.relay->flush(std::move(log), [this, inbox = context_.loop.inbox()] {
+  for (; logs.size() > 1; logs.pop_back())
+    context_.relay->flush(logs.back(), [] {});
+  context_.relay->flush(logs.back(), [this, inbox = context_.loop.inbox()] {
     inbox->post([this] { report_exit(); });
   });
 }

@@ -32,7 +32,7 @@ struct prepared_child {
   descriptor error_output;
   descriptor stop_output;
   /// For mode file; null if the child writes to the file directly.
-  file_relay::stream_ptr log;
+  std::vector<file_relay::stream_ptr> logs;
   /// Why it cannot be started.
   std::optional<child_exit> failure;
 };

@@ -75,11 +75,11 @@ std::optional<child_exit> open_output_file(prepared_child& x) {
     auto ends = make_output_pipe(x.plan.user);
     if (!ends)
       return failed(errno, "pipe");
-    x.log = std::make_shared<file_relay::stream>();
-    x.log->path = path;
-    x.log->user = x.plan.user;
-    x.log->file = std::exchange(x.output, std::move(ends->write));
-    x.log->pipe = std::move(ends->read);
+    auto& log = x.logs.emplace_back(std::make_shared<file_relay::stream>());
+    log->path = path;
+    log->user = x.plan.user;
+    log->file = std::exchange(x.output, std::move(ends->write));
+    log->pipe = std::move(ends->read);
     std::error_code ignored;
     x.spec.environment.emplace_back(
       relay_variable,
@@ -125,6 +125,34 @@ std::optional<child_exit> open_streams(prepared_child& x) {
   }
   plan.output = x.output.get();
   plan.error = x.error_output.get();
+  return std::nullopt;
+}
+
+/// Leads standard error through the relay, unless a pump reads it anyway.
+std::optional<child_exit> tap_errors(prepared_child& x) {
+  if (!x.spec.error_tail || x.spec.output == output_mode::prefix)
+    return std::nullopt;
+  auto log = std::make_shared<file_relay::stream>();
+  auto target = x.plan.error;
+  if (!x.logs.empty()) {
+    log->path = x.spec.output_file;
+    log->user = x.plan.user;
+    target = x.logs.front()->file.get();
+  }
+  log->file.reset(::fcntl(target, F_DUPFD_CLOEXEC, STDERR_FILENO + 1));
+  auto ends = make_output_pipe(x.plan.user);
+  if (!log->file || !ends)
+    return failed(errno, "pipe");
+  log->pipe = std::move(ends->read);
+  log->tail = x.spec.error_tail;
+  x.logs.push_back(std::move(log));
+  // The stop command also runs after we were killed, when the relay is gone.
+  if (!x.stop_output && !x.spec.stop_command.empty()) {
+    x.plan.stop_output = ::fcntl(target, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    x.stop_output.reset(x.plan.stop_output);
+  }
+  x.error_output = std::move(ends->write);
+  x.plan.error = x.error_output.get();
   return std::nullopt;
 }
 
@@ -209,6 +237,8 @@ prepared_child prepare_child(child_id id, child_spec spec, child_events events,
     result.failure = find_user(result);
   if (!result.failure)
     result.failure = open_streams(result);
+  if (!result.failure)
+    result.failure = tap_errors(result);
   if (!result.failure)
     result.failure = make_safe_files(result, id, folder);
   auto& plan = result.plan;

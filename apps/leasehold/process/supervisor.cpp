@@ -123,9 +123,10 @@ private:
     try {
       if (!relay_)
         relay_.emplace(options_.on_output_file_error);
-      relay_->add(x.log);
+      for (auto& log : x.logs)
+        relay_->add(log);
     } catch (const std::system_error& error) {
-      x.log.reset();
+      x.logs.clear();
       auto& failure = x.failure.emplace();
       failure.code = error.code().value();
       failure.detail = "cannot start the thread for output files: "
@@ -148,7 +149,7 @@ private:
     if (!entry)
       return;
     auto& prepared = entry.mapped();
-    if (prepared.log)
+    if (!prepared.logs.empty())
       relay_output(prepared);
     if (is_cancelled && !prepared.failure) {
       prepared.failure.emplace();

@@ -4,6 +4,7 @@
 #include "leasehold/duration.hpp"
 #include "leasehold/lease_window.hpp"
 #include "leasehold/process/checkpoint/checkpoint_protocol.hpp"
+#include "leasehold/process/output/output_tail.hpp"
 #include "leasehold/process/runtime_folder.hpp"
 #include "leasehold/process/spawn.hpp"
 
@@ -57,6 +58,8 @@ struct child_spec {
   /// Not 0: its standard output goes to `child_exit::output` instead, and it is
   /// killed as soon as that is longer than this. Only with `prefix`.
   std::size_t capture_limit = 0;
+  /// Also gets its standard error, which is then a pipe. May be null.
+  output_tail_ptr error_tail;
   /// Names the child in prefixes, for example "shards/shard-5".
   std::string label;
   /// Our controlling terminal, if the child is to take its foreground; the

@@ -39,6 +39,8 @@ child_plan leased_command::plan() {
   result.result = [this](auto& how) { return collect_result(how); };
   result.state_time = [this] { return state_out_->written(); };
   result.keep_retired = !settings_.retired_codes.empty();
+  result.keeps_stderr = settings_.keeps_stderr;
+  result.late_after = settings_.late_after;
   result.is_lock = settings_.is_lock;
   return result;
 }
@@ -135,9 +137,11 @@ void leased_command::on_exit(const child_exit& how) {
 work_result leased_command::collect_result(const child_exit& how) {
   config::command rules;
   rules.retired_codes = settings_.retired_codes;
+  rules.completed_codes = settings_.completed_codes;
   auto result = result_of(how, rules);
-  if (std::lock_guard guard{mtx_};
-      stop_signal_ != 0 && result.code != ec::retire)
+  if (std::lock_guard guard{mtx_}; result.exit == exit_mode::finished)
+    term_.report.is_complete = true;
+  else if (stop_signal_ != 0 && result.code != ec::retire)
     result.reason = release_reason::stop;
   if (!state_out_ || how.how != child_exit::kind::exited)
     return result;
@@ -184,7 +188,7 @@ term_report leased_command::end_term(const run_report& run,
   auto was_stopped = x.child->stop_requested || x.child->killed;
   auto was_cut_off = !killed_by_user
                      && (settings_.is_lock ? x.child->is_cut_off : was_stopped);
-  x.lost = x.code != ec::none && !x.obeyed_wish()
+  x.lost = x.code != ec::none && !x.obeyed_wish() && !x.timed_out()
            && (x.lost || was_cut_off || is_loss || x.code == ec::lease_expired);
   // After a fence, the RUNNER names the new holder.
   if (x.lost && x.code != ec::fenced && !ended.why_lost.empty())

@@ -175,9 +175,9 @@ private:
       caller_ = own(spawn_caller<stop_runs>(
         sys, own(*spawn_runner(sys, setup<runner_options>(store))),
         run_work{settings_.work_id, waits, poll_interval, timeout, 0,
-                 settings_.at_most_every},
+                 settings_.at_most_every, settings_.places},
         on_reply));
-    if (waits && isatty(STDERR_FILENO) != 0)
+    if (waits && settings_.places == 0 && isatty(STDERR_FILENO) != 0)
       own(sys.spawn(refresh_display, store, &settings_, &display_));
   }
 
@@ -211,10 +211,14 @@ private:
     Options options;
     options.lease = lease_;
     options.work = [this, plan](caf::actor_system& sys, assignment job) {
+      if (settings_.places != 0)
+        job.info.place = job.tok;
       return spawn_child_worker(sys, std::move(job), plan, children_);
     };
     options.grace
       = time_to_stop(settings_.grace, !settings_.stop_command.empty());
+    if constexpr (std::is_same_v<Options, runner_options>)
+      options.time_limit = settings_.time_limit;
     options.policy = {
       .reads_wishes_first = true,
       .waits_for_resume = settings_.waits_for_resume,
@@ -252,7 +256,7 @@ private:
     }
     display_.end();
     if (settings_.is_lock && x.child && x.prior == exit_mode::none
-        && x.recorded == exit_mode::finished)
+        && x.recorded == exit_mode::finished && settings_.places == 0)
       new_lock_ = run.tok;
     x.stopped = x.stopped || stop_signal_ != 0;
     if (auto began_us = began_us_.exchange(0); x.number != 0) {
@@ -293,7 +297,11 @@ private:
     auto is_empty = false;
     post(self, read_request{new_lock_})
       .request(lease_, limit)
-      .receive([&](const prior& found) { is_empty = !found.state; }, ignore);
+      .receive(
+        [&](const prior& found) {
+          is_empty = !found.state && found.exit == exit_mode::none;
+        },
+        ignore);
     if (is_empty)
       post(self, forget_request{new_lock_})
         .request(lease_, limit)

@@ -41,10 +41,16 @@ struct run_settings {
 
   /// Run only if the last success began at least this long ago.
   duration at_most_every{0};
+  /// Zero: none.
+  duration late_after{0};
+  duration time_limit{0};
+  std::uint32_t places = 0;
+  bool keeps_stderr = false;
 
   int stop_signal = SIGTERM;
   duration grace = std::chrono::seconds{10};
   std::vector<int> retired_codes;
+  std::vector<int> completed_codes;
 
   /// Files; empty: none.
   std::string state_in;

@@ -22,6 +22,8 @@ using exit_kind = process::child_exit::kind;
 std::string cause_of(const term_report& x) {
   if (x.lost)
     return "lost";
+  if (x.timed_out())
+    return "timed_out";
   if (x.obeyed_wish() || x.code == ec::not_due)
     return to_string(x.code);
   if (x.gave_up != 0)
@@ -68,10 +70,10 @@ void print_notice(const term_report& x, const run_settings& settings) {
   auto has_waited = wait > duration{0};
   if (cause == "held")
     complain(fmt::format(
-      "{}\n  wait {} with --wait {}, or inspect it with: leasehold show {}{}",
+      "{}\n  wait {} with --wait {}, or inspect it with: leasehold {} {}{}",
       x.detail, has_waited ? "longer" : "for it",
       format_duration(has_waited ? wait * 2 : std::chrono::minutes{1}),
-      argument, settings.store_flags));
+      settings.places == 0 ? "show" : "list", argument, settings.store_flags));
   else if (cause == "already_retired")
     complain(fmt::format(
       "{} is retired; to run it again: leasehold forget {} --expect-token {}{}",
@@ -93,7 +95,9 @@ void print_notice(const term_report& x, const run_settings& settings) {
 int exit_code_of(const term_report& x, int held_exit) {
   if (x.lost)
     return exit_code::lost;
-  if (x.child && !x.obeyed_wish())
+  if (x.timed_out())
+    return exit_code::timed_out;
+  if (x.child && !x.obeyed_wish() && !x.is_complete)
     if (auto code = process::shell_exit_code(*x.child); code != 0)
       return code;
   if (x.gave_up != 0)
@@ -127,6 +131,8 @@ void print_outcome(const term_report& x, const run_settings& settings,
                   work, x.detail));
   } else if (cause == "not_started" && x.child) {
     complain(x.child->detail);
+  } else if (cause == "timed_out") {
+    complain(work + " was stopped: " + x.detail);
   } else if (cause == "state_file") {
     complain(x.detail);
   } else if (cause == "store") {

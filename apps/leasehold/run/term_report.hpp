@@ -45,6 +45,8 @@ struct term_report {
 
   /// The file of `--state-in` or `--state-out` could not be used.
   bool io_failed = false;
+  /// The command has exited with a code of --completed-exit.
+  bool is_complete = false;
 
   /// The command was in the terminal's foreground, so only it saw Ctrl-C.
   bool had_terminal = false;
@@ -55,6 +57,10 @@ struct term_report {
   /// A pause or a handover has prevented or ended the run.
   bool obeyed_wish() const {
     return code == ec::paused || code == ec::handover;
+  }
+
+  bool timed_out() const {
+    return code == ec::work_failed && also == ec::deadline_exceeded;
   }
 };
 

@@ -37,6 +37,8 @@ void require_support(const backend::store_source& source,
       };
       if (x.share != config::share_mode::greedy)
         require_leases(source, option("share"));
+      if (x.places != 0)
+        require_leases(source, option("semaphore"));
       if (!x.contact.empty())
         require_leases(source, option("contact"));
       if (!x.schedule.cron.empty()) {

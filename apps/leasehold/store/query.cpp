@@ -3,6 +3,8 @@
 
 #include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/control.hpp"
+#include "leasehold/fleet/places.hpp"
+#include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet/unit_list.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/text/escape.hpp"
@@ -78,7 +80,8 @@ backend::listing list_pages(backend::store& from, backend::list_query query,
 void hide_reserved(std::vector<backend::row>& rows, std::string_view prefix) {
   if (!prefix.starts_with(reserved_prefix))
     std::erase_if(rows, [](const backend::row& x) {
-      return x.work_id.starts_with(reserved_prefix);
+      return x.work_id.starts_with(reserved_prefix)
+             || fleet::is_waiter(x.work_id);
     });
 }
 
@@ -154,6 +157,9 @@ int report(const backend::store_source& source, ec code, ec also,
 backend::listing list_work_or_entity(backend::store& from,
                                      backend::list_query query) {
   auto own = from.list(query);
+  std::erase_if(own.rows, [&own](auto& x) {
+    return fleet::awaits_first_run(x, own.now_us);
+  });
   if (own.code != ec::none || !own.rows.empty()
       || query.work_id.find(':') == std::string::npos)
     return own;
@@ -170,12 +176,13 @@ std::string awaited_text(const backend::store_source& source,
     return {};
   auto all = std::move(got).value();
   fleet::unit_judge judge{all};
-  auto pos = judge.named().find(work_id);
-  if (pos == judge.named().end())
+  auto own = list_one(from, work_id);
+  if (own.rows.empty() && !judge.named().contains(work_id))
     return {};
-  auto unit = judge.judge_absent(work_id);
+  auto unit = own.rows.empty() ? judge.judge_absent(work_id)
+                               : judge.judge(own.rows.front(), own.now_us);
   return fmt::format("it has not run yet\n  in pool {} it is {}: {}",
-                     printable(pos->second->pool), to_string(unit.condition),
+                     printable(unit.pool), to_string(unit.condition),
                      on_one_line(condition_text(unit, all)));
 }
 

@@ -114,4 +114,10 @@ std::string without_passwords(std::string text) {
   return text;
 }
 
+std::string unit_command(std::string_view verb, std::string_view work_id) {
+  return "leasehold " + std::string{verb}
+         + (work_id.starts_with('-') ? " -- " : " ")
+         + shell_word(as_name(std::string{work_id}));
+}
+
 } // namespace leasehold::app

@@ -34,4 +34,7 @@ std::string shell_word(const std::string& word);
 /// truncated before its "@".
 std::string without_passwords(std::string text);
 
+/// "leasehold VERB ID", ready to be pasted into a shell.
+std::string unit_command(std::string_view verb, std::string_view work_id);
+
 } // namespace leasehold::app

@@ -18,8 +18,60 @@ std::string prefix_text(std::string_view prefix) {
                         : "work that starts with " + printable(prefix);
 }
 
+std::string paused_text(const fleet::wish& x) {
+  return x.is_exact ? printable(x.subject) : prefix_text(x.subject);
+}
+
+std::array<std::int64_t, 3> next_due_times(const fleet::schedule& times,
+                                           std::int64_t now_us) {
+  std::array<std::int64_t, 3> result{};
+  for (auto& due_us : result)
+    due_us = now_us = times.next(now_us);
+  return result;
+}
+
+std::string schedule_text(const std::string& schedule, std::int64_t now_us) {
+  auto text = schedule;
+  const auto* separator = "; next at ";
+  if (auto times = fleet::schedule::from_text(schedule))
+    for (auto due_us : next_due_times(*times, now_us))
+      text.append(std::exchange(separator, ", "))
+        .append(local_time(due_us, "%a %Y-%m-%d %H:%M %Z"));
+  return text;
+}
+
+std::map<std::string, std::string> schedule_conflicts(const fleet::view& all) {
+  std::map<std::string, std::string> result;
+  for (auto& x : all.members)
+    if (x.schedule_id != 0 && !result.contains(x.pool))
+      if (auto text = schedule_conflict(all, x); !text.empty())
+        result[x.pool] = std::move(text);
+  return result;
+}
+
+std::string remedy_of(const fleet::unit_report& x, const fleet::view& all) {
+  if (auto* paused = pause_of(all, x.work_id))
+    return paused->subject.empty() ? "leasehold resume --all"
+                                   : unit_command("resume", paused->subject);
+  if (!is_trouble(x.condition))
+    return {};
+  if (x.record && state_of(*x.record, all.now_us) == "held")
+    return x.is_late || x.condition == fleet::unit_condition::quarantined
+             ? unit_command(
+               fmt::format("break --expect-token {} --wait --reason stuck",
+                           x.record->number),
+               x.work_id)
+             : unit_command("history", x.work_id);
+  if (x.is_misdated && x.standing.owed_us != 0)
+    return unit_command("reset", x.work_id);
+  if (std::ranges::count(all.members, x.pool, &fleet::member::pool) > 0)
+    return unit_command("trigger", x.work_id);
+  return x.pool.empty() ? unit_command("run", x.work_id) + " -- COMMAND"
+                        : "leasehold pool -c FILE";
+}
+
 std::string wish_text(const fleet::wish& x) {
-  auto what = x.kind == wish_kind::pause   ? prefix_text(x.subject)
+  auto what = x.kind == wish_kind::pause   ? paused_text(x)
               : x.kind == wish_kind::drain ? "holder " + printable(x.subject)
               : x.units.size() == 1
                 ? printable(x.units.begin()->first)
@@ -28,7 +80,7 @@ std::string wish_text(const fleet::wish& x) {
 }
 
 std::string wish_summary(const fleet::wish& x, std::int64_t now_us) {
-  auto text = x.kind == wish_kind::pause   ? x.subject + '*'
+  auto text = x.kind == wish_kind::pause   ? x.subject + (x.is_exact ? "" : "*")
               : x.kind == wish_kind::drain ? x.subject
               : x.units.size() == 1        ? x.units.begin()->first
                                     : fmt::format("{} units", x.units.size());
@@ -72,6 +124,7 @@ void write_fields(document_writer& out, const fleet::wish& x) {
   out.time("since", x.since_us);
   out.time_or_null("until", x.until_us);
   out.flag("stop", x.stop || x.kind == wish_kind::handover);
+  out.flag("exact", x.is_exact);
   out.text("text", wish_text(x));
 }
 
@@ -95,6 +148,7 @@ ordered_json to_json(const std::vector<fleet::member>& all) {
     item["units"] = x.units;
     item["held"] = x.held;
     item["drained"] = x.drained;
+    item["schedule"] = text_or_null(x.schedule);
     item["started_at"] = rfc3339(x.started_us);
   }
   return result;
@@ -113,11 +167,15 @@ void write_fields(document_writer& out, const fleet::unit_report& x,
   auto* last = x.runs.empty() ? nullptr : &x.runs.front();
   if (x.record)
     write_fields(out, *x.record, last, all.now_us);
+  else
+    out.text("work_id", x.work_id);
   object_or_null("pause", pause_of(all, x.work_id), write_wish);
   object_or_null("handover", handover_of(all, x.work_id), write_wish);
   out.text("condition", to_string(x.condition));
   out.time_or_null("due_at", x.due_us);
   out.flag("late", x.is_late);
+  out.number("failures", x.standing.failures);
+  out.time_or_null("retry_at", x.retry_us);
   write_progress(out, x.progress);
   object_or_null("last_run", last, [&](const run_record& run) {
     write_fields(out, x.work_id, run, all.now_us);

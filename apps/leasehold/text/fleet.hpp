@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/fleet/overview.hpp"
+#include "leasehold/schedule.hpp"
 #include "leasehold/text/document.hpp"
 
 #include <string>
@@ -14,6 +15,23 @@ namespace leasehold::app {
 
 /// `work that starts with "shard-"`, or `all work`.
 std::string prefix_text(std::string_view prefix);
+
+/// What a pause applies to.
+std::string paused_text(const fleet::wish& x);
+
+/// The next three due times.
+std::array<std::int64_t, 3> next_due_times(const fleet::schedule& times,
+                                           std::int64_t now_us);
+
+/// "0 2 * * * UTC; next at 2027-03-01 02:00 UTC, ...", in this machine's zone.
+/// `schedule` is as schedule::text returns it.
+std::string schedule_text(const std::string& schedule, std::int64_t now_us);
+
+/// By pool, how its members disagree about the schedule.
+std::map<std::string, std::string> schedule_conflicts(const fleet::view& all);
+
+/// The command that mends the trouble of a unit; empty if it has none.
+std::string remedy_of(const fleet::unit_report& x, const fleet::view& all);
 
 /// One line that says what a wish applies to, who made it, why and until when.
 std::string wish_text(const fleet::wish& x);
@@ -38,7 +56,6 @@ nlohmann::ordered_json to_json(const std::vector<fleet::wish>& all);
 nlohmann::ordered_json to_json(const std::vector<fleet::member>& all);
 
 /// A lease with the wishes that apply to it, its condition and its last run.
-/// @pre It has a record.
 void write_fields(document_writer& out, const fleet::unit_report& x,
                   const fleet::view& all);
 

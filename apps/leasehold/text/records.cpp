@@ -42,10 +42,24 @@ enum list_column : std::size_t {
   note_column,
 };
 
+/// Whether the last holder gave its lease back without a run.
+bool was_left_unused(const backend::row& x) {
+  return x.exit != exit_mode::none
+         && x.details.reason == release_reason::unused;
+}
+
+/// Whether the record shows a lock, and not a run. Members that find a unit in
+/// its backoff also return their lease unused.
+bool shows_lock(const fleet::unit_report& x) {
+  return x.record && was_left_unused(*x.record)
+         && x.standing == unit_standing{};
+}
+
 cell note_cell(const fleet::unit_report& x, const fleet::view& all) {
   auto text = wish_note(all, x.work_id);
-  if (x.condition == fleet::unit_condition::failing)
-    text = "failing: " + on_one_line(brief_text(x, all));
+  if (x.condition == fleet::unit_condition::failing
+      || x.condition == fleet::unit_condition::failed)
+    text = to_string(x.condition) + ": " + on_one_line(brief_text(x, all));
   else if (x.condition == fleet::unit_condition::uncovered)
     text = "nobody works on it";
   else if (is_trouble(x.condition))
@@ -56,10 +70,10 @@ cell note_cell(const fleet::unit_report& x, const fleet::view& all) {
 std::vector<cell> to_cells(const fleet::unit_report& unit,
                            const backend::row& x, const fleet::view& all,
                            bool wide, const canvas& on) {
-  auto holder = shown_id(x.holder_id);
+  auto* ended = ended_run(unit);
+  auto holder = shown_id(ended != nullptr ? ended->holder_id : x.holder_id);
   auto previous
     = x.previous_holder_id.empty() ? "-" : shown_id(x.previous_holder_id);
-  auto* ended = ended_run(unit);
   return {
     {},
     {shown_id(x.work_id)},
@@ -88,12 +102,6 @@ std::vector<cell> cells_without_record(const fleet::unit_report& x,
                           ? cell{condition_text(x, all)}
                           : note_cell(x, all);
   return result;
-}
-
-/// Whether the last holder gave its lease back without a run.
-bool was_left_unused(const backend::row& x) {
-  return x.exit != exit_mode::none
-         && x.details.reason == release_reason::unused;
 }
 
 } // namespace
@@ -180,7 +188,7 @@ std::string release_word(const backend::row& x, std::int64_t now_us) {
 }
 
 const run_record* ended_run(const fleet::unit_report& x) {
-  if (!x.record || x.runs.empty() || was_left_unused(*x.record)
+  if (!x.record || x.runs.empty() || shows_lock(x)
       || x.runs.front().ended_us == 0)
     return nullptr;
   return &x.runs.front();
@@ -194,7 +202,7 @@ cell ending_cell(run_ending x, const canvas& on) {
 }
 
 cell previous_ending_cell(const fleet::unit_report& x, const canvas& on) {
-  std::size_t index = x.record && was_left_unused(*x.record) ? 0 : 1;
+  std::size_t index = shows_lock(x) ? 0 : 1;
   if (index < x.runs.size() && !x.runs[index].is_detached)
     return ending_cell(x.runs[index].ending, on);
   switch (x.record ? x.record->previous_exit : exit_mode::none) {

@@ -23,16 +23,27 @@ std::string time_span(std::int64_t from_us, std::int64_t to_us) {
 }
 
 std::string failing_text(const fleet::unit_report& x, std::int64_t now_us) {
-  auto first
-    = std::ranges::find(x.runs, run_ending::failed, &run_record::ending);
-  auto last = std::find_if(first, x.runs.end(), [](auto& run) {
-    return run.ending != run_ending::failed || run.is_detached;
+  auto run = std::ranges::find_if(x.runs, [](auto& each) {
+    return each.ending == run_ending::failed
+           || each.ending == run_ending::crashed
+           || each.ending == run_ending::quarantined
+           || each.ending == run_ending::gave_up;
   });
-  auto text = run_text(*first, now_us);
-  if (last - first > 1)
-    text += fmt::format("; {}{} times in a row",
-                        last == x.runs.end() ? "at least " : "", last - first);
+  auto text = run == x.runs.end() ? "it has failed" : run_text(*run, now_us);
+  if (x.standing.failures > 1 && x.condition == unit_condition::failing)
+    text += fmt::format("; {} times in a row", x.standing.failures);
+  if (auto next_us = std::max(x.retry_us, x.due_us);
+      next_us > now_us + 1'000'000)
+    text += "; next run in " + time_span(now_us, next_us);
   return text;
+}
+
+std::string skipped_text(const run_note& x) {
+  auto first = local_time(x.skipped_us, "%Y-%m-%d %H:%M");
+  return x.skipped == 1
+           ? "the run due at " + first
+           : fmt::format("{}{} runs due since {}",
+                         x.skipped >= 100 ? "at least " : "", x.skipped, first);
 }
 
 std::string uncovered_text(const fleet::unit_report& x, std::int64_t now_us) {
@@ -42,6 +53,16 @@ std::string uncovered_text(const fleet::unit_report& x, std::int64_t now_us) {
 }
 
 std::string late_text(const fleet::unit_report& x, std::int64_t now_us) {
+  if (x.is_misdated)
+    return "its record is dated "
+           + time_ago(
+             std::max(x.record ? x.record->updated_us : 0, x.success_us()),
+             now_us)
+           + ", so the store's clock was ahead or is behind";
+  if (auto run
+      = std::ranges::find(x.runs, run_ending::skipped, &run_record::ending);
+      x.has_skipped && run != x.runs.end())
+    return why_text(*run);
   auto is_running = !x.runs.empty() && x.runs.front().ended_us == 0;
   return fmt::format("was due {}, and {}; {}", time_ago(x.due_us, now_us),
                      is_running ? "is still running" : "nobody works on it",
@@ -57,9 +78,42 @@ std::string exit_code_text(const run_note& x) {
                          : "-";
 }
 
+std::string ending_reason(const run_record& x) {
+  auto& note = x.note;
+  auto or_else = [](const std::string& text, const char* otherwise) {
+    return text.empty() ? std::string{otherwise} : text;
+  };
+  switch (x.ending) {
+    case run_ending::running:
+      return {};
+    case run_ending::failed:
+      return or_else(note.detail, "it was released unfinished");
+    case run_ending::crashed:
+      return "its holder was last heard of at "
+             + local_time(x.seen_us, "%H:%M:%S");
+    case run_ending::lost:
+      return or_else(note.detail, "its holder was too late to renew it");
+    case run_ending::broken:
+    case run_ending::reset:
+      return note.by.empty()
+               ? note.reason
+               : "by " + note.by + (note.reason.empty() ? "" : ": ")
+                   + note.reason;
+    case run_ending::handed_over:
+    case run_ending::paused:
+      return note.reason;
+    case run_ending::stopped:
+      return or_else(note.reason, "its holder was asked to stop");
+    default:
+      return note.detail;
+  }
+}
+
 } // namespace
 
 std::string time_ago(std::int64_t when_us, std::int64_t now_us) {
+  if (when_us > now_us + fleet::least_lateness.count())
+    return time_span(now_us, when_us) + " in the future";
   return when_us == 0 ? "-" : time_span(when_us, now_us) + " ago";
 }
 
@@ -82,7 +136,8 @@ std::string ending_text(run_ending x) {
 }
 
 tone tone_of(run_ending x) {
-  return is_failure(x)                               ? tone::bad
+  return is_failure(x) || x == run_ending::gave_up   ? tone::bad
+         : x == run_ending::skipped                  ? tone::attention
          : is_success(x) || x == run_ending::running ? tone::good
                                                      : tone::quiet;
 }
@@ -101,31 +156,20 @@ cell marked_cell(std::string text, tone color, const canvas& on) {
 }
 
 std::string why_text(const run_record& x) {
-  auto& note = x.note;
-  auto or_else = [](const std::string& text, const char* otherwise) {
-    return text.empty() ? std::string{otherwise} : text;
-  };
-  switch (x.ending) {
-    case run_ending::running:
-      return {};
-    case run_ending::failed:
-      return or_else(note.detail, "it was released unfinished");
-    case run_ending::crashed:
-      return "its holder was last heard of at "
-             + local_time(x.seen_us, "%H:%M:%S");
-    case run_ending::lost:
-      return or_else(note.detail, "its holder was too late to renew it");
-    case run_ending::broken:
-      return note.by.empty() ? note.reason
-                             : "by " + note.by + ": " + note.reason;
-    case run_ending::handed_over:
-    case run_ending::paused:
-      return note.reason;
-    case run_ending::stopped:
-      return or_else(note.reason, "its holder was asked to stop");
-    default:
-      return note.detail;
-  }
+  auto text = ending_reason(x);
+  if (x.note.skipped == 0)
+    return text;
+  if (x.ending == run_ending::skipped)
+    return "skipped " + skipped_text(x.note) + ": " + text;
+  return text + (text.empty() ? "" : "; ") + "also stands for "
+         + skipped_text(x.note);
+}
+
+std::string quoted_lines(const std::string& output) {
+  std::string result;
+  for (auto& line : internal::split(output, '\n'))
+    result.append(result.empty() ? "  | " : "\n  | ").append(on_one_line(line));
+  return result;
 }
 
 std::string run_text(const run_record& x, std::int64_t now_us) {
@@ -135,7 +179,8 @@ std::string run_text(const run_record& x, std::int64_t now_us) {
   constexpr duration week = std::chrono::hours{6 * 24};
   auto when_us = x.ended_us != 0 ? x.ended_us : x.began_us;
   auto is_verb = x.ending == run_ending::failed || is_success(x.ending)
-                 || x.ending == run_ending::crashed;
+                 || x.ending == run_ending::crashed
+                 || x.ending == run_ending::gave_up;
   auto text = fmt::format(
     "{}{} {} ({}) on {}", is_verb || x.ended_us == 0 ? "" : "was ",
     x.ended_us == 0 ? "began" : ending_text(x.ending),
@@ -178,9 +223,11 @@ const run_record* past_failure(const fleet::unit_report& x,
 
 std::string brief_text(const fleet::unit_report& x, const fleet::view& all) {
   auto run = std::ranges::find(x.runs, run_ending::failed, &run_record::ending);
-  if (x.condition == unit_condition::failing && run != x.runs.end())
+  if ((x.condition == unit_condition::failing
+       || x.condition == unit_condition::failed)
+      && run != x.runs.end())
     return why_text(*run);
-  if (x.condition == unit_condition::late)
+  if (x.condition == unit_condition::late && !x.has_skipped && !x.is_misdated)
     return "due " + time_ago(x.due_us, all.now_us);
   auto* pause = pause_of(all, x.work_id);
   if (x.condition == unit_condition::paused && pause != nullptr
@@ -194,7 +241,12 @@ std::string condition_text(const fleet::unit_report& x,
   auto now_us = all.now_us;
   switch (x.condition) {
     case unit_condition::quarantined:
-      return why_text(x.runs.front());
+      for (auto& run : x.runs)
+        if (run.ending == run_ending::quarantined
+            || run.ending == run_ending::gave_up)
+          return why_text(run);
+      [[fallthrough]];
+    case unit_condition::failed:
     case unit_condition::failing:
       return failing_text(x, now_us);
     case unit_condition::uncovered:
@@ -202,8 +254,13 @@ std::string condition_text(const fleet::unit_report& x,
     case unit_condition::late:
       return late_text(x, now_us);
     case unit_condition::idle:
+      if (x.awaits_place)
+        return "waits for a place in its semaphore";
       if (x.due_us > now_us)
-        return "due in " + time_span(now_us, x.due_us);
+        return "due in " + time_span(now_us, x.due_us)
+               + (x.runs.empty() || x.runs.front().note.skipped == 0
+                    ? ""
+                    : "; its last run " + why_text(x.runs.front()));
       return x.runs.empty() ? "has not run yet" : "";
     case unit_condition::retired:
       return {};
@@ -272,6 +329,10 @@ void write_fields(document_writer& out, const std::string& work_id,
              x.note.exit_code.has_value());
   out.number("signal", x.note.signal, x.note.signal != 0);
   out.number("state_bytes", x.state_bytes, x.state_bytes != 0);
+  out.time_or_null("due_at", x.note.due_us);
+  out.number("attempt", x.note.attempt, x.note.attempt != 0);
+  out.number("skipped", x.note.skipped);
+  out.text_or_null("stderr", x.note.output);
   write_progress(out, x.note.progress);
 }
 

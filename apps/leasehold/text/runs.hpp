@@ -15,7 +15,8 @@
 
 namespace leasehold::app {
 
-/// "3m12s ago"; "-" for 0, as lock tables record no times.
+/// "3m12s ago" or "2h in the future"; "-" for 0, as lock tables record no
+/// times.
 std::string time_ago(std::int64_t when_us, std::int64_t now_us);
 
 /// In this machine's time zone; `format` is that of strftime.
@@ -40,6 +41,9 @@ std::string why_text(const run_record& x);
 
 /// "failed 9h ago (Thu 02:00) on node-b: the command exited with 3"
 std::string run_text(const run_record& x, std::int64_t now_us);
+
+/// The output of a command for a terminal, each line behind "  | ".
+std::string quoted_lines(const std::string& output);
 
 /// Whole percent, if the total is known.
 std::optional<unsigned> percent_of(const run_progress& x);

@@ -34,7 +34,8 @@ constexpr std::string_view key_help = R"(Keys
 
 Conditions
 
-  quarantined          Its holder has given up, and keeps others from trying
+  quarantined          It has failed too often, and waits for an operator
+  failed               It has used up its attempts, and not succeeded since
   failing              Its last run failed
   uncovered            It should be running, and nobody holds it
   late                 Periodic work that is overdue
@@ -325,8 +326,12 @@ screen::lines screen::unit_lines(const canvas& on) const {
   add_fact(result, "condition",
            to_string(x->condition) + (why.empty() ? "" : ": " + why), on);
   add_fact(result, x->shard ? "entities" : "progress", activity_text(*x), on);
-  for (auto& [name, text] : facts_of(*x, all.now_us))
+  for (auto& [name, text] : facts_of(*x, all))
     add_fact(result, name, text, on);
+  if (auto* run = x->last_failure())
+    for (const auto* name = "stderr";
+         auto& line : internal::split(run->note.output, '\n'))
+      add_fact(result, std::exchange(name, ""), line, on);
   result.emplace_back();
   std::vector<unit_run> runs;
   runs.reserve(x->runs.size());

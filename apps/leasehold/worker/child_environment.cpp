@@ -49,6 +49,12 @@ std::string path_of(const process::child_spec& spec) {
   return path + ':' + own;
 }
 
+/// 2027-03-01T02:00:00Z, or nothing.
+std::string due_variable(std::int64_t due_us) {
+  auto text = rfc3339(due_us);
+  return due_us == 0 ? "" : text.substr(0, text.find('.')) + 'Z';
+}
+
 } // namespace
 
 void add_lease_variables(process::child_spec& spec, const assignment& job,
@@ -67,10 +73,39 @@ void add_lease_variables(process::child_spec& spec, const assignment& job,
   set("LEASEHOLD_PRIOR_EXIT", to_string(job.found.exit));
   set("LEASEHOLD_PRIOR_HOLDER", job.found.holder_id);
   set("LEASEHOLD_PRIOR_REASON", to_string(job.found.reason));
+  auto& info = job.info;
+  set("LEASEHOLD_DUE", due_variable(info.due_us));
+  set("LEASEHOLD_ATTEMPT", std::to_string(info.attempt));
+  set("LEASEHOLD_TRIGGERED", info.is_triggered ? "1" : "");
+  set("LEASEHOLD_PLACE", info.place.work_id());
+  set("LEASEHOLD_PLACE_TOKEN",
+      info.place.empty() ? "" : std::to_string(info.place.number()));
   // Only for the stop command, which gets it from the guard.
   spec.removed_environment.emplace_back("LEASEHOLD_STOP_REASON");
   // May hold a password.
   spec.removed_environment.emplace_back("LEASEHOLD_STORE");
+}
+
+void add_failure_variables(process::child_spec& spec, const token& tok,
+                           const run_note& last) {
+  auto failures = last.standing ? last.standing->failures : 0;
+  spec.environment.insert(
+    spec.environment.end(),
+    {{"PATH", path_of(spec)},
+     {"LEASEHOLD_WORK_ID", tok.work_id()},
+     {"LEASEHOLD_HOLDER_ID", tok.holder_id()},
+     {"LEASEHOLD_POOL", last.pool},
+     {"LEASEHOLD_CONDITION",
+      last.ending == run_ending::quarantined ? "quarantined" : "failed"},
+     {"LEASEHOLD_DUE", due_variable(last.due_us)},
+     {"LEASEHOLD_ATTEMPT", std::to_string(last.attempt)},
+     {"LEASEHOLD_FAILURES", std::to_string(failures)},
+     {"LEASEHOLD_EXIT_CODE", last.exit_code ? std::to_string(*last.exit_code)
+                             : last.signal != 0
+                               ? std::to_string(128 + last.signal)
+                               : ""},
+     {"LEASEHOLD_WHY", last.detail},
+     {"LEASEHOLD_STDERR", last.output}});
 }
 
 void withhold_variables(process::child_spec& spec, const config::command& run) {

@@ -17,4 +17,8 @@ void add_lease_variables(process::child_spec& spec, const assignment& job,
 /// program needs. Those in `run.pass-environment` stay.
 void withhold_variables(process::child_spec& spec, const config::command& run);
 
+/// Sets the variables of `on-failure`.
+void add_failure_variables(process::child_spec& spec, const token& tok,
+                           const run_note& last);
+
 } // namespace leasehold::app

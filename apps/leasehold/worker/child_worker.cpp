@@ -70,6 +70,7 @@ protected:
     return exit_aware(
       this,
       [this](caf::exit_msg& msg) {
+        is_overdue_ |= also_of(msg.reason) == ec::deadline_exceeded;
         // A delayed checkpoint may be the last one.
         flush_delayed();
         handle(msg.reason == caf::exit_reason::user_shutdown
@@ -139,9 +140,6 @@ private:
         return save();
       case worker_effect::give_up:
         return give_up();
-      case worker_effect::judge:
-        return handle(begins_quarantine() ? event::quarantined
-                                          : event::cleared);
       case worker_effect::finish:
         return report();
     }
@@ -178,6 +176,8 @@ private:
     add_lease_variables(spec, job_, plan_.has_tokens);
     spec.state = job_.found.state;
     spec.window = job_.window;
+    if (plan_.keeps_stderr)
+      spec.error_tail = errors_ = std::make_shared<process::output_tail>();
     stop_before_ = spec.stop_before;
     child_ = children_.start(std::move(spec), std::move(events));
     if (plan_.on_start)
@@ -187,6 +187,8 @@ private:
   }
 
   std::string stop_reason() const {
+    if (is_overdue_)
+      return "timeout";
     auto why = job_.control->stop_reason();
     return to_string(why == release_reason::none ? release_reason::stop : why);
   }
@@ -212,20 +214,19 @@ private:
       note_.exit_code = how.code;
     if (how.how == process::child_exit::kind::signalled)
       note_.signal = how.code;
-    handle(how.is_cut_off && result_.code != ec::retire ? event::cut_off
-                                                        : event::exited);
+    note_.is_unstarted = how.how == process::child_exit::kind::not_started;
+    auto is_complete
+      = result_.code == ec::retire || result_.exit == exit_mode::finished;
+    handle(how.is_cut_off && !is_complete ? event::cut_off : event::exited);
   }
 
   // -- the final state --------------------------------------------------------
 
   void begin_check() {
-    auto may_be_quarantined = plan_.may_quarantine
-                              && result_.code == ec::work_failed
-                              && !tracker_.has_new_state();
     auto is_held = job_.window->held();
     if (is_held && result_.state)
       check_final_state();
-    else if (is_held && (may_be_quarantined || !delayed_.empty()))
+    else if (is_held && !delayed_.empty())
       read_state([this](auto&) { end_check(); });
     else
       end_check();
@@ -330,22 +331,14 @@ private:
 
   // -- the result -------------------------------------------------------------
 
-  bool begins_quarantine() {
-    // A command that cannot start on this machine may run on another.
-    if (!plan_.quarantine_reason || !job_.window->held()
-        || exit_.how == process::child_exit::kind::not_started)
-      return false;
-    auto why = plan_.quarantine_reason(job_, result_, tracker_.has_new_state());
-    if (why.empty())
-      return false;
-    note_.ending = run_ending::quarantined;
-    note_.detail = std::move(why);
-    store_note();
-    yield_place(job_);
-    return true;
-  }
-
   void report() {
+    auto has_failed = result_.code == ec::work_failed
+                      || result_.code == ec::work_permanent
+                      || (is_overdue_ && result_.code != ec::retire
+                          && result_.exit == exit_mode::none);
+    if (errors_ && has_failed)
+      note_.output = errors_->text();
+    note_.late_after = plan_.late_after;
     result_.note = note_;
     auto is_held = job_.window->held();
     if (plan_.on_lost && !is_held)
@@ -475,6 +468,8 @@ private:
   process::child_exit exit_;
   work_result result_;
   run_note note_;
+  process::output_tail_ptr errors_;
+  bool is_overdue_ = false;
   std::vector<child_call> delayed_;
   bool is_progress_due_ = false;
   duration stop_before_{0};
@@ -501,6 +496,9 @@ work_result result_of(const process::child_exit& how,
   using kind = process::child_exit::kind;
   if (how.is_uncertain)
     return {ec::work_threw, "some of its processes may still be running", {}};
+  if (how.how == kind::exited
+      && internal::is_one_of(how.code, rules.completed_codes))
+    return completed();
   if (how.how == kind::exited && how.code == 0)
     return succeeded();
   if (how.how == kind::exited

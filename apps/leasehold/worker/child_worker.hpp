@@ -58,13 +58,10 @@ struct child_plan {
   std::function<void(const assignment&)> on_lost;
   /// A checkpoint was not stored.
   std::function<void(const assignment&, const caf::error&)> on_refused;
-  /// Called after a run that ended by itself. Returns the reason to keep its
-  /// lease with nothing running, or nothing.
-  std::function<std::string(const assignment&, const work_result&,
-                            bool has_new_state)>
-    quarantine_reason;
-  /// Whether that depends on `has_new_state`, which may cost a read.
-  bool may_quarantine = false;
+  /// Whether the note of a failure has the end of its standard error.
+  bool keeps_stderr = false;
+  /// See run_note.
+  duration late_after{0};
   /// False for tables of plain locks, whose tokens are random.
   bool has_tokens = true;
   /// Whether a retired unit is retired again without starting a child.

@@ -27,8 +27,7 @@ public:
     std::uint64_t requests;
   };
 
-  explicit state_tracker(const state& found)
-    : found_(digest_of(found)), possible_{found_} {
+  explicit state_tracker(const state& found) : possible_{digest_of(found)} {
     // nop
   }
 
@@ -48,7 +47,6 @@ public:
     if (is_confirmed) {
       possible_.clear();
       by_transaction_ = false;
-      has_new_state_ = has_new_state_ || digest != found_;
     }
     possible_.insert(digest);
   }
@@ -66,7 +64,7 @@ public:
     auto changed = !possible_.contains(digest);
     possible_ = {digest};
     if (changed)
-      by_transaction_ = has_new_state_ = true;
+      by_transaction_ = true;
     if (begun.requests == requests_ && request_ == request_status::fresh)
       request_ = request_status::compared;
     else if (begun.requests == requests_ && changed)
@@ -79,11 +77,6 @@ public:
     return by_transaction_;
   }
 
-  /// Whether the run has stored a state other than the one it found.
-  bool has_new_state() const {
-    return has_new_state_;
-  }
-
   /// Whether a transaction has changed the state after the latest request.
   bool is_request_superseded() const {
     return request_ == request_status::superseded;
@@ -93,7 +86,6 @@ private:
   /// The first read after a request is the baseline for later ones.
   enum class request_status : std::uint8_t { fresh, compared, superseded };
 
-  std::size_t found_;
   /// The digests that the state may have, unless a transaction has changed it.
   std::set<std::size_t> possible_;
   std::uint64_t requests_ = 0;
@@ -101,7 +93,6 @@ private:
   std::uint64_t ended_puts_ = 0;
   request_status request_ = request_status::fresh;
   bool by_transaction_ = false;
-  bool has_new_state_ = false;
 };
 
 } // namespace leasehold::app

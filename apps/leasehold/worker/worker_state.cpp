@@ -46,8 +46,7 @@ std::optional<worker_step> next(worker_state state, worker_event event) {
       break;
     case phase::checking:
       if (event == checked)
-        return is_interrupted ? go(phase::done, effect::finish)
-                              : go(phase::judging, effect::judge);
+        return go(phase::done, effect::finish);
       break;
     case phase::checking_cut_off:
       if (event == checked)
@@ -67,16 +66,6 @@ std::optional<worker_step> next(worker_state state, worker_event event) {
     case phase::saving:
       if (event == saved)
         return go(phase::giving_up, effect::give_up);
-      break;
-    case phase::judging:
-      if (event == quarantined && !is_interrupted)
-        return go(phase::quarantined);
-      if (event == quarantined || event == cleared)
-        return go(phase::done, effect::finish);
-      break;
-    case phase::quarantined:
-      if (is_stop)
-        return go(phase::done, effect::finish);
       break;
     case phase::giving_up:
     case phase::done:

@@ -22,10 +22,6 @@ enum class worker_phase : std::uint8_t {
   saving,
   /// The window is marked as lost; the HOLD's down message is pending.
   giving_up,
-  /// The quarantine rule is consulted.
-  judging,
-  /// Keeps the lease, with nothing running.
-  quarantined,
   done,
 };
 
@@ -58,8 +54,6 @@ enum class worker_event : std::uint8_t {
   renewed,
   not_renewed,
   saved,
-  quarantined,
-  cleared,
 };
 
 enum class worker_effect : std::uint8_t {
@@ -80,8 +74,6 @@ enum class worker_effect : std::uint8_t {
   save,
   /// Leads to `lease_ended`.
   give_up,
-  /// Leads to `quarantined` or `cleared`.
-  judge,
   /// Sends the result to the SLOT and quits.
   finish,
 };

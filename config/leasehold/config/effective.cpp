@@ -80,8 +80,9 @@ bool is_unset(std::string_view key, const T& member) {
                          {"store.table", "name", "work.list", "run.command"});
   else
     return member <= T{}
-           && is_one_of(
-             key, {"sweep.older", "work.every", "progress.within", "weight"});
+           && is_one_of(key, {"sweep.older", "work.every", "progress.within",
+                              "weight", "schedule.jitter", "semaphore.places",
+                              "stop.finish", "timeout", "attempts"});
 }
 
 /// A field visitor that formats the member of one option.
@@ -137,6 +138,9 @@ std::string value_of(const file& x, std::string_view path) {
 std::string value_of(const pool& x, std::string_view key) {
   if (key == "stop.signal")
     return sigabbrev_np(x.stop.signal);
+  if (key == "backoff" && x.max_backoff > x.backoff)
+    return "{first: " + to_yaml(x.backoff) + ", max: " + to_yaml(x.max_backoff)
+           + "}";
   if (key == "run.output")
     return output_yaml(x.run);
   if (x.schedule == schedule_options{} ? key.starts_with("schedule.")

@@ -52,7 +52,9 @@ constexpr bool reloadable = false;
     "to all processes; in an election, to the last leader only.",              \
     "1h"},                                                                     \
   option{prefix "backoff", duration, "1s", positive_duration,                  \
-    "Delay before the work runs again after a failure.",                       \
+    "Delay before the work runs again after a failure; in a pool, on any "     \
+    "member. There, {first: 10s, max: 10m} doubles it with each failure in a " \
+    "row. That is the default with a schedule, up to its interval.",           \
     "30s"},                                                                    \
   option{prefix "cleanup", duration, "5s", positive_duration,                  \
     "Time allowed for the final checkpoint and the release, including "        \
@@ -110,6 +112,15 @@ constexpr bool reloadable = false;
   option{prefix "run.exit-codes.permanent", codes, "", "",                     \
     "Exit codes that mean the work failed and retrying will not help.",        \
     "[11, 12]", reloadable},                                                   \
+  option{prefix "run.exit-codes.completed", codes, "", "0 255",                \
+    "Exit codes that mean success even after the stop signal, so that the "    \
+    "run is not repeated. Name 0 only if unfinished work never exits with it.",\
+    "[0]", reloadable},                                                        \
+  option{prefix "run.keep-stderr", choice, "false", "true false",              \
+    "Whether the history keeps the last 400 bytes or so that a failed "        \
+    "command wrote to standard error. All who can read the store or the "      \
+    "status page see them, secrets included.",                                 \
+    "true", reloadable},                                                       \
   option{prefix "checkpoint.max-size", size, "16MiB", "1 512MiB",              \
     "Size limit for a checkpoint; larger ones are refused.",                   \
     "1MiB"},                                                                   \
@@ -203,15 +214,41 @@ constexpr std::array options{
     "What to do about due times at which a unit could not start: make up for "
     "them with one run (once, the default), or wait for the next (skip).",
     "skip"},
+  option{"pools[].schedule.jitter", duration, "", any_duration,
+    "Each unit starts up to this long after its due time. Its delay follows "
+    "from its work ID, and is the same each time.",
+    "5m"},
+  option{"pools[].semaphore.places", count, "", "1 1000",
+    "How many units run at once in all processes together. No limit by "
+    "default.",
+    "3"},
+  option{"pools[].semaphore.name", text, "", "",
+    "Pools, and run or lock with --places, share the places of one name. The "
+    "default is the name of the pool.",
+    "database"},
   LEASEHOLD_SHARED("pools[]."),
+  option{"pools[].stop.finish", duration, "", any_duration,
+    "When the pool stops or drops a unit, how long running work may go on "
+    "before it gets stop.signal. Nothing new starts meanwhile.",
+    "10m"},
   LEASEHOLD_RUN("pools[]."),
+  option{"pools[].timeout", duration, "", positive_duration,
+    "A run that lasts longer is stopped, and has failed. Off by default.",
+    "2h", reloadable},
+  option{"pools[].attempts", count, "", "1 1000000",
+    "After this many failed runs for one due time, the unit shows as failed "
+    "and waits for its next. No limit by default.",
+    "4", reloadable},
   option{"pools[].quarantine.after", count, "0", "0 1000",
-    "If a unit fails this many times in a row without storing a new "
-    "checkpoint, the pool stops running it. It keeps the lease, so no other "
-    "process runs the unit either. `leasehold break` or a restart of the pool "
-    "lets it run again. Quarantined units do not count toward max-held. 0 "
-    "means never.",
+    "If a unit fails, crashes or times out this many times in a row without "
+    "storing a new checkpoint, no pool runs it until `leasehold trigger` or "
+    "`leasehold reset`. 0 means never.",
     "5", reloadable},
+  option{"pools[].on-failure", words, "", "",
+    "Runs on one member, for up to 30s, when a unit has used up its attempts, "
+    "is quarantined or fails permanently. {work} is replaced by the work ID; "
+    "docs/guides/failures.md lists its variables.",
+    "[/bin/echo, \"{work} has failed\"]", reloadable},
   option{"elections[].name", text, "", "",
     "The name of the election, and the work ID of its lease.",
     "scheduler", reloadable},

@@ -27,6 +27,8 @@ struct stop_options {
   /// Ends what is no descendant of the command. `{work}` stands for the work
   /// ID, as in a command; empty: there is nothing of that kind.
   std::vector<std::string> command;
+  /// How long running work may go on before it gets the signal.
+  duration finish{0};
 };
 
 enum class output_mode : std::uint8_t { prefix, inherit, file, discard };
@@ -48,6 +50,10 @@ struct command {
   std::string output_file;
   std::vector<int> retired_codes;
   std::vector<int> permanent_codes;
+  /// A success, even after the stop signal.
+  std::vector<int> completed_codes = {};
+  /// Whether the history keeps the end of a failed run's standard error.
+  bool keeps_stderr = false;
 };
 
 /// The file for the output of a unit of work. What a file name cannot hold of
@@ -76,6 +82,7 @@ struct schedule_options {
   std::string cron;
   std::string timezone = "UTC";
   missed_mode missed = missed_mode::once;
+  duration jitter{0};
 
   bool operator==(const schedule_options&) const = default;
 };
@@ -100,7 +107,7 @@ struct pool {
   duration min_interval{0};
   /// Work without a checkpoint for so long is stuck; 0: never.
   duration progress_within{0};
-  /// After so many crashes in a row without new state the work is not run
+  /// After so many failures in a row without new state the work is not run
   /// again; 0: never.
   std::uint32_t quarantine_after = 0;
   share_mode share = share_mode::greedy;
@@ -109,6 +116,17 @@ struct pool {
   schedule_options schedule = {};
   /// Published with each lease; empty: nothing is.
   std::string contact = {};
+  /// `backoff` doubles up to this; 0: it is fixed.
+  duration max_backoff{0};
+  /// 0: no limit.
+  std::uint32_t attempts = 0;
+  duration timeout{0};
+  /// Runs when a unit is given up; empty: nothing does.
+  std::vector<std::string> on_failure = {};
+  /// How many units run at once in all processes; 0: no limit.
+  std::uint32_t places = 0;
+  /// Empty: the name of the pool.
+  std::string semaphore = {};
 };
 
 enum class schema_policy : std::uint8_t { check, apply, off };

@@ -159,7 +159,8 @@ class Page(troubles.TroubledFleet):
             for answer in answers:
                 self.assertLess(answer["bottom"],
                                 size[1] * (2 if size == PHONE else 1))
-            for pattern in ("quarantined.*billing.*with 4, 2 times in a row",
+            for pattern in ("quarantined.*billing.*with 4; 2 times in a row",
+                            "leasehold trigger billing",
                             "failing.*import.*exited with 11",
                             "late.*backup · was due 1d4h ago",
                             "pause.*report.*quarter close"):

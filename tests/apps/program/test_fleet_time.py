@@ -73,10 +73,11 @@ class Schedules(fleets.FleetTest):
             "FAKETIME_DONT_FAKE_MONOTONIC": "1",
             "FAKETIME_TIMESTAMP_FILE": self.world.path("clock")})
 
-    def stop_after(self, pools, attempts):
+    def stop_after(self, pools, runs):
+        wait_for(lambda: sum(len(x.having("released")) for x in pools) >= runs,
+                 5, self.told)
         for x in pools:
-            wait_for(lambda: len(x.having("not_due") + x.having("released"))
-                     >= attempts, 5, self.told)
+            x.await_event("not_due")
             self.assertEqual(x.stop(), 0)
 
     def test_a_due_time_is_one_run_and_missed_ones_are_made_up_once(self):
@@ -90,8 +91,11 @@ class Schedules(fleets.FleetTest):
         self.set_clock("2031-01-10T00:59:58")
         self.stop_after(pools, 2)
         self.assertEqual(sorted(self.world.lines("runs")), ["o", "s"])
-        # As after a reboot; otherwise the records would move with the clock.
-        self.world.sql("update leasehold_clock set run = 'earlier'")
         self.set_clock("2031-01-13T12:00:00")
         self.stop_after([self.nightly(*x) for x in kinds], 1)
         self.assertEqual(self.world.lines("runs")[2:], ["o"])
+        told = self.call("history").out
+        self.assertIn("also stands for 2 runs due since", told)
+        self.assertIn("skipped 3 runs due since", told)
+        self.assertIn("in the future",
+                      self.call("check", "o", "--within", "1d", code=2).out)

@@ -17,7 +17,8 @@ FIELDS = {"work_id", "state", "holder_id", "last_holder_id", "token",
           "previous_exit", "previous_holder_id", "state_bytes", "contact",
           "exit_reason", "last_success_began_at", "last_success_ended_at",
           "pause", "handover", "began_at", "ended_at", "duration_seconds",
-          "condition", "due_at", "late", "progress", "last_run"}
+          "condition", "due_at", "late", "progress", "last_run", "failures",
+          "retry_at"}
 
 
 class Look(worlds.ProgramTest):

@@ -492,12 +492,13 @@ class ServiceManager(MonitorTest):
     def test_is_asked_for_as_long_as_the_grace_lasts(self):
         receiver = self.listen(self.world.path("notify"))
         pool = self.world.pool(
-            self.world.config(command=["sleep", "60"], stop={"grace": "1h"}),
+            self.world.config(command=["sleep", "60"], stop={"grace": "1h"},
+                              pool={"stop": {"finish": "1h"}}),
             env={"NOTIFY_SOCKET": self.world.path("notify")})
         self.heard(receiver, "READY=1")
         pool.send(signal.SIGTERM)
         asked = self.heard(receiver, "EXTEND_TIMEOUT_USEC=")[-1]
-        self.assertGreater(int(asked.split("=")[1]), 3630e6)
+        self.assertGreater(int(asked.split("=")[1]), 7230e6)
 
     def test_the_units_are_good(self):
         if not shutil.which("systemd-analyze"):

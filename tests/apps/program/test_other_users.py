@@ -191,6 +191,7 @@ class OutputFile(worlds.ProgramTest):
         self.assertEqual(pool.stop(), 0 if pool.having("released", exit=(
             "finished")) else pool.process.returncode)
         self.world.make_due()
+        self.world.run("reset", "w")
         return pool
 
     def test_links_lead_nowhere_that_the_user_could_not_go(self):

@@ -66,8 +66,8 @@ class OnATerminal(troubles.TroubledFleet):
         terminal = Terminal(self)
         terminal.press("leasehold top", "Enter")
         screen = terminal.expect("q quit")
-        for line in (r"node-b +17 +█{16}", r"node-c +8 ",
-                     r"> billing +✗ quarantined +node-c",
+        for line in (r"node-b +17 +█{16}", r"node-c +7 ",
+                     r"> billing +✗ quarantined ",
                      r"import +✗ failing .* exited with 11",
                      "earlier: export failed 9h ago: .* exited with 28",
                      r"pause report\*: quarter close",
@@ -97,13 +97,13 @@ class OnATerminal(troubles.TroubledFleet):
         terminal.press("clear; leasehold list", "Enter")
         screen = terminal.expect(
             "39 leases: .*1 late, 1 paused, 1 quarantined")
-        for line in (r"billing +✗ quarantined +node-c ", r"backup +▲ late ",
+        for line in (r"billing +✗ quarantined +.node-c", r"backup +▲ late ",
                      r"report +▲ paused ", r"export +○ free +\(cron-1\)"):
             self.assertRegex(screen, line)
         self.assertEqual(
             self.call("list", "--state", "late,quarantined", "-o", "name").out,
             "backup\nbilling\n")
-        self.assertIn("billing", self.call("list", "--state", "held").out)
+        self.assertIn("billing", self.call("list", "--state", "free").out)
         metrics = fetch(self.serve() + "/metrics")
         for line in ('{condition="late",pool=""} 1',
                      '{condition="uncovered",pool="shards"} 1',

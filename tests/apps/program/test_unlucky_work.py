@@ -30,25 +30,22 @@ class QuarantineTest(worlds.ProgramTest):
     def tries(self, work="w"):
         return self.world.read("tries").decode().split().count(work)
 
-    def test_is_kept_and_not_run_until_its_lease_is_broken(self):
+    def test_outlasts_its_pool_until_an_operator_ends_it(self):
         path = self.failing()
         pool = self.world.pool(path, holder="a")
         told = pool.await_event("quarantined", work="w", failures="3")
         self.assertIn("exited with 7", told["detail"])
-        # Nobody else gets it, however often it tries.
-        other = self.world.pool(
-            with_more(self.world, path, log={"level": "debug"}), holder="b")
-        other.await_event("held", work="w", count=4)
+        self.assertEqual(pool.stop(), 0)
+        pool = self.world.pool(path, holder="b")
+        pool.await_event("not_due", detail="it is quarantined")
         self.assertEqual(self.tries(), 3)
         shown = self.world.show()
-        self.assertEqual((shown["state"], shown["holder_id"]), ("held", "a"))
-        # An operator says so.
-        self.assertEqual(other.stop(), 0)
+        self.assertEqual((shown["state"], shown["condition"]),
+                         ("free", "quarantined"))
         got = self.world.run("break", "w", "--yes", "--expect-token",
-                             str(shown["token"]), "--reason", "repaired")
+                             told["token"], "--reason", "repaired")
         self.assertEqual(got.code, 0, got.err)
-        pool.await_event("lost", work="w")
-        pool.await_event("quarantined", work="w", count=2)
+        pool.await_event("quarantined", work="w")
         self.assertEqual(self.tries(), 6)
         # The successor is told of the failure, not of a stop.
         self.assertEqual(pool.stop(), 0)

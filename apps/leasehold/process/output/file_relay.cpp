@@ -58,6 +58,8 @@ void file_relay::flush(stream_ptr x, std::function<void()> done) {
 void file_relay::reopen() {
   loop_.inbox()->post([this] {
     for (auto& x : streams_) {
+      if (x->path.empty())
+        continue;
       auto file = open_to_append(x->path, x->user);
       if (file && is_rotatable(file))
         x->file = std::move(file);
@@ -76,6 +78,8 @@ bool file_relay::copy_block(const stream_ptr& x) {
     close(x);
   if (n <= 0)
     return false;
+  if (x->tail)
+    x->tail->add({block.data(), static_cast<std::size_t>(n)});
   auto code = write_all(x->file, {block.data(), static_cast<std::size_t>(n)});
   if (std::exchange(x->error, code) != code && code != 0)
     report(*x, code, "dropping output until it can be written again");

@@ -3,6 +3,7 @@
 
 #include "leasehold/process/descriptor.hpp"
 #include "leasehold/process/identity.hpp"
+#include "leasehold/process/output/output_tail.hpp"
 
 #include <functional>
 #include <memory>
@@ -23,6 +24,7 @@ class file_relay {
 public:
   /// The output of one command. After `add`, only the relay touches it.
   struct stream {
+    /// Empty for a file that is never reopened.
     std::string path;
     /// Whose permissions the file is opened with; absent: ours.
     std::optional<identity> user;
@@ -31,6 +33,8 @@ public:
     event_loop::watch watch;
     /// Result of the last write, so that a full disk is reported only once.
     int error = 0;
+    /// May be null.
+    output_tail_ptr tail;
   };
 
   using stream_ptr = std::shared_ptr<stream>;

@@ -86,9 +86,9 @@ std::string line_prefix(std::string_view label, bool coloured) {
 }
 
 output_pump::output_pump(event_loop& loop, output_sink& sink, descriptor pipe,
-                         std::string prefix)
+                         std::string prefix, output_tail_ptr tail)
   : loop_(loop), sink_(sink), pipe_(std::move(pipe)),
-    prefix_(std::move(prefix)) {
+    prefix_(std::move(prefix)), tail_(std::move(tail)) {
   set_nonblocking(pipe_);
   resume();
 }
@@ -136,6 +136,8 @@ bool output_pump::read_block() {
   std::array<char, block_bytes> block;
   auto n = ::read(pipe_.get(), block.data(), block.size());
   if (n > 0) {
+    if (tail_)
+      tail_->add({block.data(), static_cast<std::size_t>(n)});
     auto is_new = !lines_.has_piece();
     lines_.feed({block.data(), static_cast<std::size_t>(n)},
                 [&](std::string_view line) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/process/output/output_sink.hpp"
+#include "leasehold/process/output/output_tail.hpp"
 
 #include <cstddef>
 #include <functional>
@@ -44,7 +45,7 @@ std::string line_prefix(std::string_view label, bool coloured = false);
 class output_pump {
 public:
   output_pump(event_loop& loop, output_sink& sink, descriptor pipe,
-              std::string prefix);
+              std::string prefix, output_tail_ptr tail = nullptr);
 
   output_pump(const output_pump&) = delete;
   output_pump& operator=(const output_pump&) = delete;
@@ -72,6 +73,7 @@ private:
   output_sink& sink_;
   descriptor pipe_;
   std::string prefix_;
+  output_tail_ptr tail_;
   line_splitter lines_;
   event_loop::watch watch_;
   event_loop::timer piece_timer_;

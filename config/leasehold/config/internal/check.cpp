@@ -49,6 +49,8 @@ pool check_section(scope options, std::string_view kind,
   find_work(options, x);
   check_timing(options, store, x);
   check_fleet(options, x);
+  if (kind != "pool")
+    x.max_backoff = {};
   check_run(options, x);
   return x;
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Shares, schedule and contact.
+// Shares, schedule, failures, semaphore and contact.
 #include "leasehold/config/internal/check.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/schedule.hpp"
@@ -20,13 +20,80 @@ void check_schedule(const scope& options, const schedule_options& x) {
     try_parse(key, x.cron.c_str(), "UTC");
   if (options.has("schedule.timezone"))
     try_parse("schedule.timezone", "@daily", x.timezone.c_str());
-  for (auto* other : {"schedule.timezone", "schedule.missed"})
+  for (auto* other :
+       {"schedule.timezone", "schedule.missed", "schedule.jitter"})
     if (options.has(other) && options.is_missing(key))
       options.error(other, other, " requires schedule.cron, which ",
                     options.title, " does not have");
+  if (contains(x.cron, "TZ=") && options.has("schedule.timezone")
+      && !contains(x.cron, x.timezone))
+    options.error("schedule.timezone", "schedule.cron of ", options.title,
+                  " names another zone than its timezone ",
+                  printable(x.timezone), "; keep one");
   if (options.has(key) && options.own.values.contains("rerun"))
     options.warning("rerun", "rerun has no effect, because ", options.title,
                     " has a schedule; remove it");
+}
+
+/// The shortest time between due times, changes of clocks aside; nothing
+/// without a valid schedule.
+std::optional<duration> interval_of(const schedule_options& x) {
+  auto got = fleet::schedule::parse(x.cron);
+  auto* times = std::get_if<fleet::schedule>(&got);
+  if (times == nullptr)
+    return std::nullopt;
+  auto result = max_duration;
+  auto due_us = times->next(0);
+  for (int i = 0; i < 8; ++i) {
+    auto before_us = std::exchange(due_us, times->next(due_us));
+    result = std::min(result, duration{due_us - before_us});
+  }
+  return result;
+}
+
+void check_failures(const scope& options, pool& x) {
+  using namespace std::chrono_literals;
+  auto& own = options.own.values;
+  // A single duration stays fixed, whatever `defaults` says.
+  if (own.contains("backoff.max") || !own.contains("backoff"))
+    x.max_backoff = options.get("backoff.max", duration{0});
+  if (x.max_backoff > 0s && x.max_backoff < x.backoff && options.has("backoff"))
+    options.error("backoff", "the first backoff (", format_duration(x.backoff),
+                  ") must not be longer than its max (",
+                  format_duration(x.max_backoff), "); swap them");
+  auto interval = interval_of(x.schedule);
+  if (interval && options.is_missing("backoff")) {
+    x.backoff = 10s;
+    x.max_backoff = std::min<duration>(10min, *interval);
+  }
+  if (interval && x.schedule.jitter > *interval)
+    options.error("schedule.jitter", "schedule.jitter (",
+                  format_duration(x.schedule.jitter),
+                  ") is longer than the time between two runs of ",
+                  options.title, "; use at most ", format_duration(*interval));
+  if (x.attempts != 0 && x.schedule.cron.empty() && options.is_missing("rerun"))
+    options.warning("attempts", options.title,
+                    " gets new attempts after rerun, which is 1s; set rerun or "
+                    "a schedule, or use quarantine.after to stop for good");
+  if (!x.on_failure.empty() && options.is_missing("attempts")
+      && x.quarantine_after == 0 && x.run.permanent_codes.empty())
+    options.warning("on-failure", options.title,
+                    " retries without end, so on-failure does not run; set "
+                    "attempts or quarantine.after");
+}
+
+void check_semaphore(const scope& options, const pool& x) {
+  constexpr std::size_t longest_name = 490;
+  if (options.has("semaphore.name") && options.is_missing("semaphore.places"))
+    options.error("semaphore.name",
+                  "semaphore.name requires semaphore.places, which ",
+                  options.title, " does not have");
+  auto& name = x.semaphore.empty() ? x.name : x.semaphore;
+  auto why = name.size() > longest_name ? "is longer than 490 bytes; shorten it"
+                                        : work_id_problem(name);
+  if (x.places != 0 && !why.empty())
+    options.error("semaphore.places", "the name ", printable(name),
+                  " of a semaphore ", why);
 }
 
 } // namespace
@@ -43,6 +110,8 @@ void check_fleet(const scope& options, pool& x) {
       !x.contact.empty() && !why.empty())
     options.error("contact", "contact ", why);
   check_schedule(options, x.schedule);
+  check_failures(options, x);
+  check_semaphore(options, x);
 }
 
 } // namespace leasehold::config::internal

@@ -176,6 +176,15 @@ void check_run(const scope& options, pool& x) {
       options.error("run.exit-codes.permanent", "exit code ",
                     std::to_string(code),
                     " cannot be both retired and permanent");
+  for (auto code :
+       std::set(run.completed_codes.begin(), run.completed_codes.end()))
+    if (is_one_of(code, run.permanent_codes)
+        || is_one_of(code, run.retired_codes))
+      options.error("run.exit-codes.completed", "exit code ",
+                    std::to_string(code),
+                    " has another meaning already; keep one");
+  if (!x.on_failure.empty())
+    check_command(options, "on-failure", x.on_failure, run.directory);
   if (options.has("run.command"))
     check_command(options, "run.command", run.argv, run.directory);
   else if (options.is_missing("run.command"))

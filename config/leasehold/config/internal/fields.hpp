@@ -88,6 +88,15 @@ void for_each_pool_field(Pool& x, Visitor visit) {
   visit("checkpoint.min-interval", x.min_interval);
   visit("progress.within", x.progress_within);
   visit("quarantine.after", x.quarantine_after);
+  visit("schedule.jitter", x.schedule.jitter);
+  visit("semaphore.places", x.places);
+  visit("semaphore.name", x.semaphore);
+  visit("stop.finish", x.stop.finish);
+  visit("run.exit-codes.completed", x.run.completed_codes);
+  visit("run.keep-stderr", x.run.keeps_stderr);
+  visit("timeout", x.timeout);
+  visit("attempts", x.attempts);
+  visit("on-failure", x.on_failure);
 }
 
 } // namespace leasehold::config::internal

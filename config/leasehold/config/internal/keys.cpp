@@ -31,6 +31,10 @@ constexpr std::pair<std::string_view, std::string_view> key_synonyms[]
      {"ttl", "lease"},
      {"renew", "heartbeat"},
      {"schedule", "cron"},
+     {"attempts", "retries maxattempts backofflimit"},
+     {"timeout", "timelimit deadline"},
+     {"semaphore", "places concurrency"},
+     {"finish", "wait drain"},
      {"timezone", "tz zone"}};
 
 using key_tree = std::map<std::string, std::vector<std::string>>;
@@ -132,10 +136,6 @@ key_advice advise_on_key(const std::string& group, const std::string& typed) {
     return {"put the arguments in command, after the program", ""};
   if (auto key = similar_key(group, typed); !key.empty())
     return {"did you mean \"" + key + "\"?", path_of(group, key)};
-  if (folded(typed) == "timeout" && group.starts_with("pools"))
-    return {"runs have no timeout, but progress: {within: 10m} stops a run "
-            "that stores no checkpoint for that long",
-            ""};
   if (auto proper = proper_group(group, typed))
     return {proper->empty() ? "it belongs at the top level, not indented"
                             : "it belongs in " + *proper,

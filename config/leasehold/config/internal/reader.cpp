@@ -18,10 +18,10 @@ namespace {
 /// The option that a group is short for when it has a value instead of keys:
 /// `log: debug` means `log: {level: debug}`.
 constexpr std::pair<std::string_view, std::string_view> shorthands[]
-  = {{"node", "holder"},      {"store", "url"},    {"http", "listen"},
-     {"log", "level"},        {"stop", "signal"},  {"progress", "within"},
-     {"quarantine", "after"}, {"work", "list"},    {"run", "command"},
-     {"network", "listen"},   {"schedule", "cron"}};
+  = {{"node", "holder"},      {"store", "url"},     {"http", "listen"},
+     {"log", "level"},        {"stop", "signal"},   {"progress", "within"},
+     {"quarantine", "after"}, {"work", "list"},     {"run", "command"},
+     {"network", "listen"},   {"schedule", "cron"}, {"semaphore", "places"}};
 
 /// Null if `node` cannot stand in for the group.
 const option* shorthand_option(const std::string& group,
@@ -191,8 +191,33 @@ private:
     auto& slot = into.values[std::string{key_of(decl.path)}];
     if (slot.is_valid()) // Set both by a dotted path and in its group.
       report_duplicate(position_of(node), decl.path, slot.where);
+    else if (node.IsMap()
+             && is_one_of(decl.path, {"defaults.backoff", "pools[].backoff"}))
+      read_growing_pause(node, decl, into);
     else
       slot = read_value(node, decl, env, report, doc.store_variables);
+  }
+
+  /// Sets both "backoff" and "backoff.max".
+  void read_growing_pause(const YAML::Node& node, const option& decl,
+                          section& into) {
+    std::map<std::string, entry> given;
+    for (const auto& pair : node) {
+      auto key = folded(pair.first.Scalar());
+      if (!is_one_of(key, {"first", "max"}) || given.contains(key))
+        return reject(pair.first, decl.path, into, decl.path,
+                      " cannot have the key ", printable(pair.first.Scalar()),
+                      " here; write: backoff: {first: 10s, max: 10m}");
+      given[key]
+        = read_value(pair.second, decl, env, report, doc.store_variables);
+    }
+    if (given.size() != 2)
+      return reject(
+        node, decl.path, into, decl.path,
+        " needs both first and max; write: backoff: {first: 10s, max: 10m}");
+    std::string key{key_of(decl.path)};
+    into.values[key] = given["first"];
+    into.values[key + ".max"] = given["max"];
   }
 };
 

@@ -194,12 +194,14 @@ private:
   value read_codes(const YAML::Node& list) {
     std::vector<int> result;
     for_each_element(list, [&](const YAML::Node& item, std::string_view text) {
-      auto code = parse_decimal(trimmed(text)).value_or(0);
-      if (code >= 1 && code <= 255)
+      auto code = parse_decimal(trimmed(text)).value_or(256);
+      auto takes_zero = decl.bounds.starts_with('0');
+      if ((code >= 1 || (code == 0 && takes_zero)) && code <= 255)
         result.push_back(static_cast<int>(code));
       else
         fail(item, decl.path, " ", printable(string_of(item)),
-             ": expected an exit code from 1 to 255");
+             ": expected an exit code from ", takes_zero ? "0" : "1",
+             " to 255");
     });
     return result;
   }
