@@ -102,7 +102,8 @@ void print_break(const globals& flags, const found_lease& found,
 int end_quarantine(const globals& flags, const found_lease& found,
                    const break_options& options) {
   // Other members have taken and returned the lease since its last run.
-  if (runs_of(found.lease(), found.got.now_us).front().number != options.number)
+  if (auto runs = runs_of(found.lease(), found.got.now_us);
+      runs.empty() || runs.front().number != options.number)
     require_token(flags, found, options.number);
   auto& id = found.lease().work_id;
   confirm(flags, printable(id) + " is quarantined; this will let it run again");

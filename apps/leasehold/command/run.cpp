@@ -520,7 +520,8 @@ and last exit are preserved, and no new record is left behind.)");
                                      "Wait at most this long (10, 500ms, 2m)");
   cmd.add_flag("-n,--nonblock,--nonblocking,--nb", words.no_wait,
                "Do not wait, even with -w");
-  cmd.add_flag("-x,-e,--exclusive", "Ignored: every lock is exclusive");
+  cmd.add_flag("-x,-e,--exclusive")
+    ->description("Ignored: every lock is exclusive");
   add_places(cmd, words);
   add_held_exit(cmd, words, "-E,--conflict-exit-code");
 }
