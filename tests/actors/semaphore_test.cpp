@@ -114,6 +114,22 @@ BOOST_AUTO_TEST_CASE(work_ends_with_its_place_and_a_stop_ends_the_wait) {
   BOOST_TEST(records() == 1u);
 }
 
+BOOST_AUTO_TEST_CASE(a_pool_ends_after_the_release_of_its_place) {
+  next.fleet.semaphore = "db";
+  next.fleet.places = 1;
+  auto pool = make(next);
+  auto running = run_it(pool);
+  post_anon(pool, stop_pool{stop_mode::drain});
+  run();
+  // The store answers the release of the unit, and nothing after it.
+  script->during = [this] { *line_is_up = false; };
+  tell("w", succeeded());
+  BOOST_TEST(report_of("w").success_us() != 0);
+  BOOST_TEST(!running->ended);
+  advance(6s);
+  BOOST_TEST(running->ended);
+}
+
 BOOST_AUTO_TEST_CASE(a_place_that_has_lapsed_is_no_trouble) {
   auto got = contend(a);
   caf::anon_send_exit(a, caf::exit_reason::kill);

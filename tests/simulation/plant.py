@@ -185,7 +185,9 @@ BUGS = {
     "place_is_freed_early": (
         "actors/leasehold/slot/slot.cpp",
         "  if (place_) {",
-        "  if (BUG) { place_.reset(); } if (place_) {"),
+        "  if (BUG) if (place_) {"
+        " post_anon(options_->lease, place_->take_release());"
+        " place_.reset(); } if (place_) {"),
 }
 
 

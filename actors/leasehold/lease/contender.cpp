@@ -52,7 +52,9 @@ protected:
       [this](const freed& x) {
         store_notifies_ = true;
         auto is_ours = [this](auto& id) { return id.starts_with(prefix()); };
-        if (x.work_ids.empty() || std::ranges::any_of(x.work_ids, is_ours))
+        auto count = std::ranges::count_if(x.work_ids, is_ours);
+        skips_ -= count;
+        if (x.work_ids.empty() || (count > 0 && skips_ < 0))
           step();
       },
       [this](const wake&) {
@@ -101,6 +103,7 @@ private:
     if (got.code != ec::none)
       return answer(fail(got.code, got.detail, got.also));
     auto choice = fleet::choose_place(call_.work_id, call_.places, turn_, got);
+    skips_ = (static_cast<std::ptrdiff_t>(choice.ahead) - call_.places) / 2;
     std::vector<backend::operation> ops;
     for (auto& x : choice.lapsed)
       if (choice.ahead == 0)
@@ -194,6 +197,8 @@ private:
   token turn_;
   fleet::moment renew_at_ = fleet::long_ago;
   fleet::moment deadline_ = fleet::not_planned;
+  /// Far back in the queue, it lets so many releases pass without a list.
+  std::ptrdiff_t skips_ = 0;
   bool is_busy_ = false;
   /// Something has happened since the list in flight was asked for.
   bool has_news_ = false;

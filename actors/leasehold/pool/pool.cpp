@@ -243,7 +243,7 @@ private:
     std::vector<std::shared_ptr<removal>> leaving;
     /// It was added again before its removal had ended.
     bool returns = false;
-    /// The place of its attempt, until its work starts.
+    /// The place of its attempt and its run.
     std::shared_ptr<place> seat;
   };
 
@@ -384,13 +384,12 @@ private:
     permits_.step(permits_.units[index], report);
     if (agent_)
       agent_->review(permits_.units[index]);
-    // An attempt that came to nothing leaves its place to the next unit.
     auto& seat = slots_[index].seat;
-    if (report.phase == unit_phase::running
-        || permits_.units[index].state.has_ended())
-      seat = nullptr;
-    hand_out_permits(report.phase == unit_phase::resting ? std::move(seat)
-                                                         : nullptr);
+    if (seat && report.phase == unit_phase::running)
+      seat->is_used = true;
+    auto is_over = report.phase == unit_phase::resting
+                   || permits_.units[index].state.has_ended();
+    hand_out_permits(is_over ? std::move(seat) : nullptr);
   }
 
   void on_sleep(const slot_sleeps& x) {
@@ -419,8 +418,13 @@ private:
 
   /// With a semaphore, each permit takes a place: `seat`, or a new one.
   void hand_out_permits(std::shared_ptr<place> seat = nullptr) {
+    // After a run, other waiters have their turn.
+    if (seat
+        && (seat->is_used || !seat->held.window->held() || stopping_
+            || !permits_.has_next()))
+      vacate(*std::exchange(seat, nullptr));
     while (!stopping_ && permits_.has_next()) {
-      if (shared_->needs_place && !(seat && seat->held.window->held()))
+      if (shared_->needs_place && !seat)
         return request_place();
       auto* x = permits_.next();
       auto& entry = slots_[x->index];
@@ -432,6 +436,21 @@ private:
     }
     if (place_request_.ticket != 0 && !is_place_delayed_)
       post(this, cancel_acquire{place_request_.ticket}).send(shared_->lease);
+  }
+
+  /// The POOL outlasts the release, since its process may end with it.
+  void vacate(place& seat) {
+    if (seat.lapses)
+      return;
+    ++vacating_;
+    auto go_on = [this] {
+      --vacating_;
+      finish_if_all_ended();
+    };
+    post(this, seat.take_release())
+      .request(shared_->lease, shared_->timing.cleanup)
+      .then([go_on](const confirmation&) { go_on(); },
+            [go_on](const caf::error&) { go_on(); });
   }
 
   void request_place() {
@@ -511,7 +530,8 @@ private:
     // A new slot must not inherit its pause or its place in the queue.
     alarms_.clear(index);
     auto& unit = permits_.units[index];
-    x.seat = nullptr;
+    if (auto seat = std::exchange(x.seat, nullptr))
+      vacate(*seat);
     if (agent_)
       agent_->forget(unit);
     auto has_crashed = !unit.state.has_ended();
@@ -541,7 +561,8 @@ private:
   void finish_if_all_ended() {
     if (!running_ || alive_ > 0 || (index_of_.empty() && !stopping_))
       return;
-    if ((agent_ && !agent_->finish()) || place_request_.ticket != 0)
+    if ((agent_ && !agent_->finish()) || place_request_.ticket != 0
+        || vacating_ > 0)
       return;
     running_ = false;
     pool_result result;
@@ -567,6 +588,7 @@ private:
   /// Its ticket is set from the request until the next may be made.
   acquire_request place_request_;
   bool is_place_delayed_ = false;
+  std::size_t vacating_ = 0;
   std::shared_ptr<const slot_options> shared_;
   watches watches_;
   std::vector<slot_entry> slots_;

@@ -5,8 +5,8 @@
 
 namespace leasehold::internal {
 
-/// A place in the semaphore of a pool. It is released when neither the POOL nor
-/// a SLOT needs it, however they end.
+/// A place in the semaphore of a pool. The POOL releases it. If the POOL ends
+/// first, it is released when its SLOT no longer needs it.
 class place {
 public:
   place(lease_actor lease, grant won)
@@ -20,17 +20,25 @@ public:
   ~place() {
     if (lapses)
       post_anon(lease_, stop_request{held.tok});
-    else
-      post_anon(lease_, release_request{held.tok, exit_mode::finished,
-                                        release_reason::unused});
+    else if (!is_released_)
+      post_anon(lease_, take_release());
   }
 
+  /// The caller must send it.
+  release_request take_release() {
+    is_released_ = true;
+    return {held.tok, exit_mode::finished, release_reason::unused};
+  }
+
+  /// Work has started in it.
+  bool is_used = false;
   const grant held;
   /// Its work may still be running.
   bool lapses = false;
 
 private:
   lease_actor lease_;
+  bool is_released_ = false;
 };
 
 } // namespace leasehold::internal
