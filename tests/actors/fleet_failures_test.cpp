@@ -286,6 +286,20 @@ BOOST_AUTO_TEST_CASE(a_trigger_outwaits_a_lock_and_an_impatient_trigger) {
   BOOST_TEST(starts == 2);
 }
 
+BOOST_AUTO_TEST_CASE(a_grant_that_is_returned_does_not_answer_a_trigger) {
+  next.timing.rerun = 1h;
+  join_all("a");
+  tell("w", succeeded());
+  script->during = [this] { BOOST_TEST(fleet::pause(admin, {"w"}).ok()); };
+  auto got = fleet::trigger(admin, {"w"}, [this](duration) {
+    advance(5s);
+    return fleet::resume(admin, {"w"}).ok();
+  });
+  BOOST_TEST(got.ok());
+  BOOST_TEST(script->count(backend::op_kind::acquire) == 3u);
+  BOOST_TEST(starts == 2);
+}
+
 BOOST_AUTO_TEST_CASE(a_reset_revives_a_unit_that_has_failed_for_good) {
   next.work_ids = {"v", "w"};
   join_all("a");

@@ -18,6 +18,23 @@ struct fixture : test::fleet_world {
     next.fleet.schedule.emplace("*/10 * * * *");
     advance(1s);
   }
+
+  /// Sets the store's clock to each day in turn, under a nightly job.
+  std::string days_with_a_run(std::initializer_list<int> days) {
+    next.fleet.schedule.emplace("0 2 * * *");
+    join("a");
+    std::string result;
+    for (int day : days) {
+      store_skew = day * 24h;
+      auto before = starts;
+      advance(30s);
+      if (starts == before)
+        continue;
+      result += std::to_string(day) + ' ';
+      tell("w", succeeded());
+    }
+    return result;
+  }
 };
 
 BOOST_FIXTURE_TEST_SUITE(fleet_time_suite, fixture)
@@ -197,19 +214,14 @@ BOOST_AUTO_TEST_CASE(an_edit_cannot_move_the_coming_run_into_the_past) {
 
 // contract 378
 BOOST_AUTO_TEST_CASE(a_wrong_clock_neither_costs_nor_repeats_a_night) {
-  next.fleet.schedule.emplace("0 2 * * *");
-  join("a");
-  std::string days;
-  for (int day : {1, 365, 1, 2, -365, 2, 1, 2, 4, 2, 3, 4, 5}) {
-    store_skew = day * 24h;
-    auto before = starts;
-    advance(30s);
-    if (starts == before)
-      continue;
-    days += std::to_string(day) + ' ';
-    tell("w", succeeded());
-  }
-  BOOST_TEST(days == "1 365 2 4 3 5 ");
+  BOOST_TEST(days_with_a_run({1, 365, 1, 2, -365, 2, 1, 2, 4, 2, 3, 4, 5, 365})
+             == "1 365 2 4 3 5 365 ");
+}
+
+// Before the first run, nothing tells which of two times is the true one.
+BOOST_AUTO_TEST_CASE(a_clock_that_falls_far_behind_twice_repeats_no_night) {
+  BOOST_TEST(days_with_a_run({-365, 1, 2, 3, -362, -361, 3, 4})
+             == "1 2 3 -361 4 ");
 }
 
 // contract 378

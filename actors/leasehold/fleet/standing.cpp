@@ -123,10 +123,16 @@ void settle(unit_standing& x, std::int64_t due_us, std::int64_t next_us) {
   x.attempts = 0;
   auto& all = x.settled;
   // What a clock has run this far ahead to must be done again in its time.
-  constexpr duration horizon = std::chrono::days{30};
-  std::erase_if(all, [&](auto& stretch) {
-    return stretch.first - due_us > horizon.count();
-  });
+  // But if most was done there, it is more likely behind now.
+  auto is_far = [due_us](auto& stretch) {
+    return duration{stretch.first - due_us} > std::chrono::days{30};
+  };
+  duration near{0};
+  duration far{0};
+  for (auto& stretch : all)
+    (is_far(stretch) ? far : near) += duration{stretch.second - stretch.first};
+  if (near >= far)
+    std::erase_if(all, is_far);
   auto pos = std::ranges::find_if(
     all, [due_us](auto& stretch) { return stretch.second >= due_us; });
   if (pos == all.end() || pos->first > due_us)
