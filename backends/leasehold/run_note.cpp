@@ -34,6 +34,7 @@ void each_note_field(Note& x, F&& f) {
   f("skipped", x.skipped);
   f("since", x.skipped_us);
   f("unstarted", x.is_unstarted);
+  f("overdue", x.is_overdue);
   f("standing", x.standing);
   f("pool", x.pool);
   f("by", x.by);

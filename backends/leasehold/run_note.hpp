@@ -148,6 +148,8 @@ struct run_note {
   std::int64_t skipped_us = 0;
   /// The work could not start on this machine, which causes no quarantine.
   bool is_unstarted = false;
+  /// It was stopped at its time limit.
+  bool is_overdue = false;
   /// The end of what a failed command wrote to standard error. Long text loses
   /// its beginning.
   std::string output = {};

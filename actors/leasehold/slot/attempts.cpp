@@ -62,6 +62,7 @@ void slot::end_attempt() {
   if (x.is_overdue && result.code != ec::retire && !has_named_exit) {
     if (result.code != ec::work_threw && !is_loss(result.code))
       result.code = ec::work_failed;
+    result.note.is_overdue = true;
     result.detail = "it did not end within its time limit of "
                     + format_duration(x.policy.time_limit);
   } else {

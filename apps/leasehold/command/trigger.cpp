@@ -27,6 +27,8 @@ int exit_code_after(const fleet::trigger_report& x) {
       return exit_code::ok;
     case run_ending::failed:
     case run_ending::quarantined:
+      if (x.note.is_overdue)
+        return exit_code::timed_out;
       return x.note.signal != 0
                ? 128 + x.note.signal
                : std::clamp(x.note.exit_code.value_or(0), 1, 255);
@@ -120,7 +122,8 @@ running already, no second run starts.
 
 Exits 0 once it has started, 75 if no member started it in time, and 80 if it is
 paused. With --wait: 0 for a success, the command's exit code or 128 + signal
-for a failure, 79 if its holder crashed, and 80 or 81 if it was stopped.)");
+for a failure, 124 after a timeout, 79 if its holder crashed, and 80 or 81 if it
+was stopped.)");
   auto& options = set_action(*cmd, flags, run, trigger_unit);
   auto& request = options.request;
   cmd->add_option("work", request.work_id, "The work ID")->required();

@@ -136,6 +136,7 @@ class OnOneStore(fleets.FleetTest):
                          rerun="1h")
         self.assertIn("limit of 3s", pool.await_event("gave_up")["detail"])
         self.assertEqual(self.world.lines("stops"), ["w a timeout"])
+        self.call("trigger", "w", "--wait", code=124)
 
     def test_a_stop_a_pause_and_a_drain_wait_for_the_run(self):
         pool = self.pool("a", [self.world.script(PATIENT)], rerun="1h",
