@@ -50,9 +50,14 @@ public:
     // Enough for two rounds.
     served_.clear();
     world.run_until(125 * second);
-    if (served_.size() < contenders)
+    std::map<std::size_t, std::size_t> turns;
+    for (std::size_t i = 0; i < served_.size(); ++i)
+      if (auto [pos, is_new] = turns.emplace(served_[i], i);
+          !is_new && i - std::exchange(pos->second, i) < contenders / 2)
+        world.complain("fair", "db", "a contender has jumped the queue");
+    if (turns.size() < contenders)
       world.complain("fair", "db",
-                     std::to_string(contenders - served_.size())
+                     std::to_string(contenders - turns.size())
                        + " contenders starve");
     if (most_ < places)
       world.complain("places", "db", "a place was never used");
@@ -106,7 +111,7 @@ private:
       if (count > places)
         at.outside.complain("places", "db",
                             std::to_string(count) + " are at work");
-      served_.insert(last_ = std::stoul(job.tok.holder_id().substr(5)));
+      served_.push_back(last_ = std::stoul(job.tok.holder_id().substr(5)));
     }
     post(self, 1).delay(at.pause(0.1, 0.3)).send(caf::actor{self});
     return {[self, job](int) { finish(self, job, succeeded()); }};
@@ -115,7 +120,7 @@ private:
   /// Of the workers that live.
   std::set<lease_window_ptr> windows_;
   std::ptrdiff_t most_ = 0;
-  std::set<std::size_t> served_;
+  std::vector<std::size_t> served_;
   std::size_t last_ = 0;
 };
 
