@@ -57,6 +57,7 @@ std::string make_document(const process_status& x, const page_parts& page) {
   body += page.body;
   body += markup(
     "</main><footer>process {} · store {} · {}<a "
+    "href=fleet.json>fleet.json</a> · <a "
     "href=status.json>status.json</a> · <a href=metrics>metrics</a> · <a "
     "href=\"readyz?verbose\">readyz</a></footer></body></html>\n",
     x.pid, x.store_name, page.refreshes ? "refreshes every 5 s · " : "");
