@@ -114,7 +114,8 @@ private:
       if (!is_ours || guards_.contains(pid) || is_detached(pid))
         continue;
       ::kill(pid, SIGKILL);
-      left |= ::waitpid(pid, nullptr, WNOHANG) == 0;
+      // One that has just ended may have left us children that are not listed.
+      left |= ::waitpid(pid, nullptr, WNOHANG) >= 0;
     }
     return left;
   }
