@@ -114,7 +114,7 @@ private:
   }
 
   html trouble_of(const unit_report& x) const {
-    return markup("{}<br><code class=\"soft small\">{}</code>",
+    return markup("{} <code class=\"soft small\">{}</code>",
                   condition_text(x, all_.fleet), remedy_of(x, all_.fleet));
   }
 
