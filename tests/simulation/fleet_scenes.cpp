@@ -105,8 +105,9 @@ private:
     std::map<std::string, std::int64_t> due_us;
     std::set<std::pair<std::string, std::int64_t>> done;
     for (auto& [number, x] : book_.runs) {
-      expect(x.granted_us >= due_us[x.work], "once", x.work,
-             "was granted before it was due");
+      // A pool decides under the lease, and may return it unused.
+      expect(x.began == 0 || x.granted_us >= due_us[x.work], "once", x.work,
+             "ran before it was due");
       if (x.succeeded_us == 0)
         continue;
       auto slot = x.granted_us / minute.count();
