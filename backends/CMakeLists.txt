@@ -19,6 +19,7 @@ leasehold_add_component(backends
     leasehold/random.hpp
     leasehold/run_history.hpp
     leasehold/run_note.hpp
+    leasehold/tls_files.hpp
     leasehold/token.hpp
   PRIVATE_HEADERS leasehold/support/enum_names.hpp
   OLD_PATHS internal/enum_names=support/enum_names
@@ -60,6 +61,13 @@ leasehold_add_component(stores
   PUBLIC leasehold::backends
   PRIVATE SOCI::core Threads::Threads)
 
+leasehold_sources(tls_sources leasehold/tls)
+leasehold_add_component(tls
+  ABOUT "TLS for nodes and stores"
+  SOURCES ${tls_sources}
+  PUBLIC leasehold::stores
+  PRIVATE OpenSSL::SSL)
+
 set(built_stores leasehold::stores)
 function(leasehold_add_store name folder)
   leasehold_sources(sources leasehold/${folder})
@@ -76,7 +84,7 @@ endfunction()
 leasehold_add_store(sqlite sqlite)
 leasehold_add_store(postgresql postgres SOCI::core)
 leasehold_add_store(mysql mysql)
-leasehold_add_store(redis redis)
+leasehold_add_store(redis redis leasehold::tls)
 
 leasehold_add_component(sql
   ABOUT "All stores"

@@ -25,7 +25,7 @@ THIRD_PARTY = {
     "prometheus/": (["apps"], False),
     "fmt/": (["apps"], True),
     "nlohmann/": (["apps", "backends"], True),
-    "openssl/": (["actors"], False),
+    "openssl/": (["backends"], False),
     "caf/": (["actors"], True),
 }
 
@@ -34,7 +34,7 @@ THIRD_PARTY = {
 EXCEPTIONS = {"backends": {"nlohmann/": ["backends/leasehold/codec/json.hpp"]}}
 
 # Folders whose headers are not installed.
-PRIVATE = r"/internal/|/network/tls|^backends/leasehold/(?!backend/|codec/)\w+/"
+PRIVATE = r"/internal/|^backends/leasehold/(?!backend/|codec/)\w+/"
 
 # Defines functions of third-party libraries, and calls none.
 STAND_INS = "apps/libraries/"

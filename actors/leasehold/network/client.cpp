@@ -43,7 +43,7 @@ std::optional<tls_session> node_list::start_tls(const endpoint& to) {
     return std::nullopt;
   std::lock_guard lock{mtx_};
   if (!tls_)
-    tls_.emplace(options.tls, false);
+    tls_.emplace(options.tls, tls_role::client);
   auto& name = options.server_name;
   return tls_session{tls_->current(), name.empty() ? to.host : name};
 }

@@ -3,7 +3,6 @@
 
 #include "leasehold/compat/network/basp.hpp"
 #include "leasehold/network/socket.hpp"
-#include "leasehold/network/tls.hpp"
 
 #include <chrono>
 #include <cstddef>

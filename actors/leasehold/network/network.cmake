@@ -1,4 +1,4 @@
-# A library of its own, because nothing else needs CAF::io and OpenSSL.
+# A library of its own, because nothing else needs CAF::io.
 leasehold_sources(sources leasehold)
 list(FILTER sources INCLUDE REGEX "/network/")
 leasehold_add_component(network
@@ -10,4 +10,4 @@ leasehold_add_component(network
     leasehold/network/peers.hpp
   SOURCES ${sources}
   PUBLIC leasehold::actors leasehold::sql
-  PRIVATE CAF::io OpenSSL::SSL)
+  PRIVATE CAF::io leasehold::tls)

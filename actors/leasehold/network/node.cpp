@@ -80,7 +80,7 @@ public:
       = std::min(options_.max_state_bytes, 512 * mebibyte);
     options_.max_silence = std::min(options_.max_silence, max_duration);
     if (!options_.tls.empty())
-      tls_.emplace(options_.tls, true);
+      tls_.emplace(options_.tls, tls_role::server);
     basp_session::prepare();
     listener_ = listen_on(
       where_, tls_ ? nullptr

@@ -6,6 +6,7 @@
 #include "leasehold/duration.hpp"
 #include "leasehold/error.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/tls_files.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -15,20 +16,6 @@
 #include <vector>
 
 namespace leasehold {
-
-/// The PEM files for mutual TLS: all three, or none. New connections use their
-/// current contents, so certificates can be renewed without a restart.
-struct tls_files {
-  /// The authority that signed the certificate of the other side.
-  std::string ca = {};
-  std::string certificate = {};
-  /// Without a passphrase.
-  std::string key = {};
-
-  bool empty() const noexcept {
-    return ca.empty() && certificate.empty() && key.empty();
-  }
-};
 
 /// What the clients of a node may do. With both fields empty: everything.
 /// Otherwise they cannot sweep, and of the fleet's records they can read all

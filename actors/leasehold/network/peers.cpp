@@ -52,14 +52,14 @@ public:
     : options_(std::move(options)), middleman_(sys),
       directory_(std::move(directory)) {
     if (!options_.tls.empty())
-      client_tls_.emplace(options_.tls, false);
+      client_tls_.emplace(options_.tls, tls_role::client);
     else if (!options_.server_name.empty())
       throw std::runtime_error{
         "a server name needs TLS; set a CA, a certificate and a key"};
     if (options_.listen.empty())
       return;
     if (client_tls_)
-      server_tls_.emplace(options_.tls, true);
+      server_tls_.emplace(options_.tls, tls_role::server);
     where = parse_endpoint(options_.listen, default_peer_port);
     listener_ = listen_on(
       *where, server_tls_ || options_.trusted_network

@@ -5,6 +5,7 @@
 
 #include "leasehold/session/store_call.hpp"
 #include "leasehold/support/socket.hpp"
+#include "leasehold/tls/tls.hpp"
 
 #include <cstdint>
 #include <string>
@@ -12,8 +13,12 @@
 
 namespace leasehold::network {
 
+using internal::certificate_error;
 using internal::descriptor;
 using internal::limit_clock;
+using internal::tls_context;
+using internal::tls_role;
+using internal::tls_session;
 using deadline = limit_clock::time_point;
 
 struct endpoint {

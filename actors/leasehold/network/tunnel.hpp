@@ -2,7 +2,6 @@
 #pragma once
 
 #include "leasehold/network/socket.hpp"
-#include "leasehold/network/tls.hpp"
 #include "leasehold/support/event_loop.hpp"
 
 #include <functional>

@@ -36,6 +36,15 @@ enum class schema_policy : std::uint8_t {
   off,
 };
 
+/// What a session logs in with.
+struct credentials {
+  /// Empty for the user of the URL.
+  std::string user = {};
+  std::string password = {};
+
+  friend bool operator==(const credentials&, const credentials&) = default;
+};
+
 /// How a store is opened. `store_source::parse` checks each field.
 struct store_options {
   /// Name of the lease table: letters, digits and underscores, at most 63; on
@@ -54,6 +63,12 @@ struct store_options {
   /// share a SQLite file share a machine, and with it the default, its wall
   /// clock. PostgreSQL and MySQL ask the server instead.
   store_clock clock = system_store_clock();
+
+  /// For secrets that change; its result wins over the URL. Called before the
+  /// first login, after a refused one and after `reload_credentials`, on a
+  /// thread of the store. It may block. If it throws a std::exception, the text
+  /// is reported, so it must contain no secret.
+  std::function<credentials()> get_credentials = {};
 };
 
 /// The options for a holder with this store timeout and size limit. Each call
@@ -100,21 +115,14 @@ struct [[nodiscard]] failure {
 ///     mysql://user:password@host:3306/database?table=leases&ssl-ca=...
 ///     mysql://user@/database?socket=/run/mysqld/mysqld.sock
 ///     redis://user:password@host:6379/0?table=leases&durability=none
+///     rediss://host     redis://s1,s2,s3?sentinel=NAME     redis://n1,n2,n3
+///     etcd://user:password@host1,host2,host3?table=leases&ssl-ca=...
 ///     sqlite:///absolute/path     sqlite:relative/path     memory:
 ///
-/// What a `postgresql` (or `postgres`) URL leaves out comes from libpq's usual
-/// places: PGHOST and its kin, the password file. Releases are announced with
-/// NOTIFY, and who waits listens on a session of its own, unless `wake=poll`
-/// says that it is not worth it (a pooler in transaction mode passes nothing
-/// on); all that share a table should say the same. A `mysql` (or
-/// `mariadb`) URL names a database on either of these servers; `localhost`
-/// without a port is libmariadb's default socket; with an `ssl-` parameter
-/// (`ssl-ca`, `ssl-cert`, `ssl-key`: files) an unencrypted connection is
-/// refused, but the server's name is not compared with its certificate. A
-/// `redis` URL names one server (not a cluster) of version 5 or later, or its
-/// `socket`; a server is refused that evicts leases when it is full. So is,
-/// unless `durability=none` accepts that, a server of any kind that forgets
-/// leases when it is started again or its machine crashes.
+/// The store reference of the manual has all parameters. What a `postgresql`
+/// URL leaves out comes from libpq's usual places: PGHOST and its kin, the
+/// password file. A server is refused if it evicts leases when it is full and,
+/// unless `durability=none` accepts that, if it forgets them in a crash.
 ///
 /// With `tokens=clock` every new fencing token is at least the store's time
 /// in microseconds since 1970, which keeps a restored SQL store from repeating
@@ -176,6 +184,10 @@ public:
   /// what is wrong shows as the outcome of the operations.
   store_ptr open() const;
 
+  /// Makes the next login of any session of this source read its credentials
+  /// again. Open connections stay. Thread-safe.
+  void reload_credentials() const;
+
   /// Whether the store has one writer at a time, so that more than one session
   /// gains nothing.
   bool single_writer() const noexcept;
@@ -185,7 +197,7 @@ public:
     return single_writer() ? 1 : 2;
   }
 
-  /// "postgresql", "mysql", "redis", "sqlite" or "memory".
+  /// "postgresql", "mysql", "redis", "etcd", "sqlite" or "memory".
   std::string_view kind() const noexcept;
 
   /// The table, from the URL or else the options; empty for `memory:`.

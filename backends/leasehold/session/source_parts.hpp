@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/session/login.hpp"
 #include "leasehold/session/store_call.hpp"
 
 #include <functional>
@@ -18,6 +19,7 @@ struct source_parts {
   std::function<failure()> check_schema;
   std::function<failure()> apply_schema;
   std::vector<std::string> statements = {};
+  std::shared_ptr<login_source> login = {};
 };
 
 } // namespace leasehold::internal

@@ -155,6 +155,11 @@ store_ptr store_source::open() const {
   return impl_->open();
 }
 
+void store_source::reload_credentials() const {
+  if (impl_->login)
+    impl_->login->forget();
+}
+
 bool store_source::single_writer() const noexcept {
   return impl_->single_writer;
 }

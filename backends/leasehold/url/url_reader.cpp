@@ -148,6 +148,12 @@ void url_reader::take_table(dialect kind, table_options& out) {
                         "on PostgreSQL, use the search path"};
 }
 
+std::shared_ptr<login_source> url_reader::take_login() {
+  return std::make_shared<login_source>(
+    credentials{user.value_or(""), password.value_or("")},
+    options_.get_credentials);
+}
+
 void url_reader::check_port(std::string_view port) const {
   // The value is not shown: it may be part of a password.
   if (!is_digits(port.substr(port.starts_with('-') ? 1 : 0)))

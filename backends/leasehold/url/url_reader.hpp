@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/locks/lock_store.hpp"
+#include "leasehold/session/login.hpp"
 #include "leasehold/sql/schema.hpp"
 #include "leasehold/url/url.hpp"
 
@@ -52,6 +53,9 @@ public:
 
   /// Takes `table`, `tokens` and `history`. Call it after one of the two above.
   void take_table(dialect kind, table_options& out);
+
+  /// Where the user and the password come from.
+  std::shared_ptr<login_source> take_login();
 
   void check_port(std::string_view port) const;
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/network/tls.hpp"
+#include "leasehold/tls/tls.hpp"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -12,8 +12,9 @@
 #include <new>
 #include <system_error>
 #include <utility>
+#include <vector>
 
-namespace leasehold::network {
+namespace leasehold::internal {
 
 namespace {
 
@@ -48,25 +49,7 @@ std::string stamp_of(const std::string& role, const std::string& path) {
          + std::to_string(info.st_ctim.tv_nsec) + ';';
 }
 
-std::shared_ptr<SSL_CTX> load_files(const tls_files& files, bool is_server) {
-  std::shared_ptr<SSL_CTX> result{SSL_CTX_new(TLS_method()), SSL_CTX_free};
-  auto* ctx = result.get();
-  if (ctx == nullptr)
-    throw std::bad_alloc{};
-  SSL_CTX_set_min_proto_version(ctx, TLS1_3_VERSION);
-  SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
-                     nullptr);
-  // Every connection has to show a certificate that is valid now.
-  SSL_CTX_set_num_tickets(ctx, 0);
-  SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
-  SSL_CTX_set_mode(ctx, SSL_MODE_RELEASE_BUFFERS);
-  // A group may have an intermediate CA, without trusting all of its root's.
-  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ctx),
-                              X509_V_FLAG_PARTIAL_CHAIN);
-  // OpenSSL would ask for a passphrase on the terminal.
-  SSL_CTX_set_default_passwd_cb(ctx, [](char*, int, int, void*) { return -1; });
-  if (SSL_CTX_load_verify_locations(ctx, files.ca.c_str(), nullptr) != 1)
-    bad_file("CA", files.ca, "has no certificate in PEM format");
+void load_identity(SSL_CTX* ctx, const tls_files& files, bool is_server) {
   if (SSL_CTX_use_PrivateKey_file(ctx, files.key.c_str(), SSL_FILETYPE_PEM)
       != 1)
     bad_file("key", files.key,
@@ -85,23 +68,54 @@ std::shared_ptr<SSL_CTX> load_files(const tls_files& files, bool is_server) {
     bad_file("certificate", files.certificate,
              is_server ? "is not for servers; it needs the usage serverAuth"
                        : "is not for clients; it needs the usage clientAuth");
+}
+
+std::shared_ptr<SSL_CTX> load_files(const tls_files& files, tls_role role) {
+  std::shared_ptr<SSL_CTX> result{SSL_CTX_new(TLS_method()), SSL_CTX_free};
+  auto* ctx = result.get();
+  if (ctx == nullptr)
+    throw std::bad_alloc{};
+  SSL_CTX_set_min_proto_version(
+    ctx, role == tls_role::store_client ? TLS1_2_VERSION : TLS1_3_VERSION);
+  SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
+                     nullptr);
+  // Every connection has to show a certificate that is valid now.
+  SSL_CTX_set_num_tickets(ctx, 0);
+  SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_mode(ctx, SSL_MODE_RELEASE_BUFFERS);
+  // A group may have an intermediate CA, without trusting all of its root's.
+  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ctx),
+                              X509_V_FLAG_PARTIAL_CHAIN);
+  // OpenSSL would ask for a passphrase on the terminal.
+  SSL_CTX_set_default_passwd_cb(ctx, [](char*, int, int, void*) { return -1; });
+  if (files.ca.empty())
+    SSL_CTX_set_default_verify_paths(ctx);
+  else if (SSL_CTX_load_verify_locations(ctx, files.ca.c_str(), nullptr) != 1)
+    bad_file("CA", files.ca, "has no certificate in PEM format");
+  if (!files.certificate.empty())
+    load_identity(ctx, files, role == tls_role::server);
   return result;
 }
 
 } // namespace
 
-tls_context::tls_context(tls_files files, bool is_server)
-  : files_(std::move(files)), is_server_(is_server) {
+tls_context::tls_context(tls_files files, tls_role role)
+  : files_(std::move(files)), role_(role) {
   refresh();
 }
 
 void tls_context::refresh() {
-  auto stamps = stamp_of("CA", files_.ca);
-  stamps += stamp_of("certificate", files_.certificate);
-  stamps += stamp_of("key", files_.key);
-  if (stamps == stamps_)
+  auto needs_all = role_ != tls_role::store_client;
+  std::string stamps;
+  if (needs_all || !files_.ca.empty())
+    stamps += stamp_of("CA", files_.ca);
+  if (needs_all || !files_.certificate.empty()) {
+    stamps += stamp_of("certificate", files_.certificate);
+    stamps += stamp_of("key", files_.key);
+  }
+  if (native_ && stamps == stamps_)
     return;
-  native_ = load_files(files_, is_server_);
+  native_ = load_files(files_, role_);
   stamps_ = std::move(stamps);
 }
 
@@ -115,7 +129,8 @@ const tls_context& tls_context::current() {
 }
 
 tls_session::tls_session(const tls_context& context,
-                         const std::string& server_name)
+                         const std::string& server_name,
+                         std::string_view protocol)
   : native_(SSL_new(context.native_.get()), SSL_free) {
   auto* ssl = native_.get();
   if (ssl == nullptr)
@@ -125,7 +140,15 @@ tls_session::tls_session(const tls_context& context,
     SSL_set_accept_state(ssl);
     return;
   }
+  if (!protocol.empty()) {
+    std::vector<unsigned char> offer{protocol.begin(), protocol.end()};
+    offer.insert(offer.begin(), static_cast<unsigned char>(protocol.size()));
+    SSL_set_alpn_protos(ssl, offer.data(), static_cast<unsigned>(offer.size()));
+  }
   auto name = server_name;
+  // Certificates name a host without the dot of an absolute name.
+  if (name.size() > 1 && name.ends_with('.'))
+    name.pop_back();
   if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), name.c_str()) != 1) {
     if (SSL_set1_host(ssl, name.c_str()) != 1)
       give_up();
@@ -196,4 +219,4 @@ void tls_session::give_up() {
   throw std::runtime_error{"TLS failed: " + reason};
 }
 
-} // namespace leasehold::network
+} // namespace leasehold::internal

@@ -1,29 +1,40 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Mutual TLS 1.3 on buffers in memory.
+// TLS on buffers in memory.
 #pragma once
 
-#include "leasehold/network/options.hpp"
+#include "leasehold/tls_files.hpp"
 
-#include <openssl/ossl_typ.h>
-
+#include <cstdint>
 #include <memory>
 #include <stdexcept>
 #include <string>
 #include <string_view>
 
-namespace leasehold::network {
+struct ssl_ctx_st;
+struct ssl_st;
+
+namespace leasehold::internal {
 
 /// A certificate was refused or cannot be used; a retry does not help.
 struct certificate_error : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
+enum class tls_role : std::uint8_t {
+  /// Between our own processes: mutual TLS 1.3, with all three files.
+  server,
+  client,
+  /// To the server of a store: TLS 1.2 or later. Without a CA those of the
+  /// system count, and a certificate is optional.
+  store_client,
+};
+
 /// The loaded `tls_files`. Not thread-safe.
 class tls_context {
 public:
   /// @throws certificate_error
-  tls_context(tls_files files, bool is_server);
+  tls_context(tls_files files, tls_role role);
 
   /// Loads the files again if they have changed.
   /// @throws certificate_error, and then keeps the old ones.
@@ -37,16 +48,18 @@ private:
   friend class tls_session;
 
   tls_files files_;
-  bool is_server_;
+  tls_role role_;
   std::string stamps_;
-  std::shared_ptr<SSL_CTX> native_;
+  std::shared_ptr<ssl_ctx_st> native_;
 };
 
 /// One side of one connection. Errors are std::runtime_error.
 class tls_session {
 public:
   /// A client names the server that it expects; a server names nothing.
-  tls_session(const tls_context& context, const std::string& server_name);
+  /// A client may offer a `protocol`, such as "h2".
+  tls_session(const tls_context& context, const std::string& server_name,
+              std::string_view protocol = {});
 
   /// Takes bytes from the network and appends their content to `plain`.
   void decrypt(std::string_view bytes, std::string& plain);
@@ -62,7 +75,7 @@ public:
 private:
   [[noreturn]] void give_up();
 
-  std::shared_ptr<SSL> native_;
+  std::shared_ptr<ssl_st> native_;
 };
 
-} // namespace leasehold::network
+} // namespace leasehold::internal

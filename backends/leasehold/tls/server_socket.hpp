@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/support/socket.hpp"
+#include "leasehold/tls/tls.hpp"
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace leasehold::internal {
+
+/// A connection to the server of a store, with or without TLS. Every wait ends
+/// at a deadline. Errors are std::runtime_error, and end its use.
+class server_socket {
+public:
+  /// Connects, and completes the handshake of `tls`.
+  server_socket(const socket_address& to, std::optional<tls_session> tls,
+                socket_deadline end);
+
+  void send(std::string_view bytes, socket_deadline end);
+
+  /// Appends at least one byte to `to`. Returns false if there is none by
+  /// `end`, which may be in the past, or when `stop` is readable.
+  bool receive(std::string& to, socket_deadline end, int stop = -1);
+
+private:
+  /// Appends what has arrived to `unread_`. Returns whether anything has.
+  bool read_some();
+
+  void write(std::string_view bytes, socket_deadline end);
+
+  descriptor fd_;
+  std::optional<tls_session> tls_;
+  std::string unread_;
+};
+
+} // namespace leasehold::internal

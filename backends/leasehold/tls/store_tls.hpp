@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/tls/tls.hpp"
+
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+
+namespace leasehold::internal {
+
+class url_reader;
+
+/// The TLS settings that all sessions of a source share. Thread-safe.
+class store_tls {
+public:
+  store_tls(tls_files files, std::string server_name);
+
+  /// Takes `ssl-ca`, `ssl-cert`, `ssl-key` and `ssl-name`. Null if the URL has
+  /// none of them, unless its scheme `is_secure`. Touches no file.
+  static std::shared_ptr<store_tls> take(url_reader& in, bool is_secure);
+
+  /// With the files as they are now.
+  /// @throws certificate_error
+  tls_session start(const std::string& host, std::string_view protocol = {});
+
+private:
+  const tls_files files_;
+  const std::string server_name_;
+  std::mutex mtx_;
+  std::optional<tls_context> context_;
+};
+
+} // namespace leasehold::internal
