@@ -10,15 +10,44 @@ target_link_libraries(chaos_process PRIVATE
 # All stores side by side.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(support "${PROJECT_SOURCE_DIR}/tests/support")
+set(run_chaos "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/run.py"
+  --program $<TARGET_FILE:chaos_process>
+  --check $<TARGET_FILE:leasehold-check>
+  --leasehold $<TARGET_FILE:leasehold>)
 add_test(NAME chaos
   COMMAND "${support}/postgres_server" run "${support}/mariadb_server" run
-          "${Python3_EXECUTABLE}" "${CMAKE_CURRENT_SOURCE_DIR}/run.py"
-          --program $<TARGET_FILE:chaos_process>
-          --check $<TARGET_FILE:leasehold-check>
-          --leasehold $<TARGET_FILE:leasehold>
-          sqlite postgres mysql)
+          ${run_chaos} sqlite postgres mysql)
 set_tests_properties(chaos PROPERTIES
   LABELS "chaos;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77 RUN_SERIAL ON)
+
+# The same on a replicated store. Further arguments start it; see group.py.
+function(add_group_chaos name)
+  add_test(NAME chaos.group.${name}
+    COMMAND ${ARGN} ${run_chaos} --seconds 10 --units 3 group)
+  set_tests_properties(chaos.group.${name} PROPERTIES
+    LABELS "chaos;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
+endfunction()
+
+add_executable(failover_process failover_process.cpp)
+target_link_libraries(failover_process PRIVATE
+  leasehold::actors leasehold::sql leasehold_warnings)
+
+# A short run of failover.py: add_failover(NAME WRAPPER... [OPTIONS OPTION...])
+function(add_failover name)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" OPTIONS)
+  add_test(NAME chaos.failover.${name}
+    COMMAND ${arg_UNPARSED_ARGUMENTS} "${Python3_EXECUTABLE}" -B
+            "${CMAKE_CURRENT_SOURCE_DIR}/failover.py"
+            --program $<TARGET_FILE:failover_process> --leases 40 --ttl 3
+            --count 2 --every 2 --may-lose-leases ${arg_OPTIONS})
+  set_tests_properties(chaos.failover.${name} PROPERTIES
+    LABELS "chaos;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
+endfunction()
+
+add_group_chaos(postgres "${support}/postgres_group" run)
+add_failover(postgres "${support}/postgres_group" run OPTIONS --skew)
+add_failover(postgres_lagging "${support}/postgres_group" run
+  OPTIONS --faults lag --count 1 --must-lose-checkpoints)
 
 add_executable(entity_process entity_process.cpp)
 target_link_libraries(entity_process PRIVATE

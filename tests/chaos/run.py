@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Real processes, databases and networks, and what happens to them.
 
-    tests/chaos/run.py [OPTION...] STORE...     sqlite postgres mysql
+    tests/chaos/run.py [OPTION...] STORE...     sqlite postgres mysql group
 
 Several processes on each store work on the same units and write down all that
 they do. Meanwhile processes are stopped and killed, connections cut, swallowed
@@ -17,6 +17,8 @@ Stores run side by side. Those that need a server take it from the wrappers in
 tests/support:
 
     tests/support/postgres_server run tests/chaos/run.py postgres
+
+`group` is a replicated store, whose members fail over; see group.py.
 
 --faults restart kills the server alone, again and again, and says how long it
 took until each process was answered, and what memory it had then.
@@ -36,6 +38,8 @@ import sys
 import tempfile
 import threading
 import time
+
+from group import Group
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(
     os.path.abspath(__file__))))
@@ -198,6 +202,8 @@ class Chaos:
                           encoding="ascii", buffering=1)
         if kind == "sqlite":
             self.store = Sqlite(self)
+        elif kind == "group":
+            self.store = Group()
         else:
             self.store = Server(self, "LEASEHOLD_TEST_" + kind.upper())
         self.url = self.store.url
@@ -228,8 +234,10 @@ class Chaos:
 
     def hurt_store(self, end):
         faults = self.store.faults()
+        untried = self.random.sample(list(faults), len(faults))
         while time.monotonic() < end:
-            name = self.random.choice(list(faults))
+            name = (untried.pop() if untried
+                    else self.random.choice(list(faults)))
             faults[name](self.ttl * self.random.uniform(0.1, 1.2))
             self.happened[name] += 1
             time.sleep(self.random.uniform(0.1, 0.6))
@@ -382,8 +390,11 @@ class Chaos:
 
     def judge(self):
         files = self.histories()
+        traits = (["--client-clocks", "--tokens-per-unit"]
+                  if self.url.startswith("etcd") else [])
         got = subprocess.run(
-            [self.options.check, "--slack", self.options.slack, *files],
+            [self.options.check, "--slack", self.options.slack, *traits,
+             *files],
             text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         *broken, summary = got.stdout.strip().split("\n")
         # A renewal and the release after it travel on different sessions, and
@@ -449,7 +460,7 @@ def main():
         description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     build = os.path.join(ROOT, "build", "ci")
     parser.add_argument("stores", nargs="+", metavar="STORE",
-                        choices=("sqlite", "postgres", "mysql"))
+                        choices=("sqlite", "postgres", "mysql", "group"))
     parser.add_argument("--seconds", type=float, default=20)
     parser.add_argument("--ttl", type=float, default=1)
     parser.add_argument("--units", type=int, default=6)

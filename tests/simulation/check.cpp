@@ -14,14 +14,16 @@
 namespace {
 
 constexpr const char* usage
-  = "Usage: leasehold-check [--slack TIME] FILE...\n"
+  = "Usage: leasehold-check [OPTION...] FILE...\n"
     "\n"
     "Reads what the users of one store did and saw, as JSON lines (see\n"
     "tests/simulation/recordings.md), from all files together; - is standard "
     "input.\n"
     "Prints each violation.\n"
     "\n"
-    "  --slack TIME  how long a process may take to stop (100ms)\n"
+    "  --slack TIME       how long a process may take to stop (100ms)\n"
+    "  --client-clocks    the times in answers are those of each client\n"
+    "  --tokens-per-unit  tokens need to grow only within each unit\n"
     "\n"
     "Exit codes: 0 no violation, 1 violations, 64 usage error, 65 bad "
     "history\n";
@@ -49,6 +51,14 @@ int main(int argc, char** argv) {
       if (!value)
         return refuse(64, "--slack needs a time such as 100ms");
       options.slack = value->count();
+      continue;
+    }
+    if (arg == "--client-clocks") {
+      options.client_clocks = true;
+      continue;
+    }
+    if (arg == "--tokens-per-unit") {
+      options.tokens_per_unit = true;
       continue;
     }
     if (arg.size() > 1 && arg.front() == '-')

@@ -64,6 +64,15 @@ struct surroundings {
     return result;
   }
 
+  /// The earliest expiry, and the latest time of a decision, on one clock.
+  instant expiry_of(const call& x) const {
+    return options.client_clocks ? x.begin + x.expires - x.now : x.expires;
+  }
+
+  instant time_of(const call& x) const {
+    return options.client_clocks ? x.end : x.now;
+  }
+
   bool clock_was_set(instant from, instant to) const {
     auto pos = std::lower_bound(steps.begin(), steps.end(), from);
     return pos != steps.end() && *pos <= to;
@@ -279,14 +288,14 @@ private:
       if (c->op == op_kind::fence && c->got != answer::refused)
         ended = true;
       if (c->got == answer::ok && extends(*c))
-        expiry = std::max(expiry, c->expires);
+        expiry = std::max(expiry, all_.expiry_of(*c));
     }
     // The repeat of an older call is answered with the time of the repeat.
     auto is_first = x.granted.low >= won.begin;
-    if (!ended && is_first && won.now != 0 && won.now < expiry)
+    if (!ended && is_first && won.now != 0 && all_.time_of(won) < expiry)
       report("early", won.end,
              who + " while token " + std::to_string(before.token)
-               + " had another " + ago(expiry - won.now) + " left");
+               + " had another " + ago(expiry - all_.time_of(won)) + " left");
     auto ghost = first_ghost_ <= x.granted.high;
     if (won.knows_state) {
       auto left = states(before, x.granted.high, x.granted.high);
@@ -343,7 +352,7 @@ private:
     std::vector<std::pair<instant, std::int64_t>> expiries;
     for (auto* c : x.calls)
       if (c->got == answer::ok && extends(*c))
-        expiries.emplace_back(effect_of(*c).high, c->expires);
+        expiries.emplace_back(effect_of(*c).high, all_.expiry_of(*c));
     std::sort(expiries.begin(), expiries.end());
     auto known = expiries.begin();
     for (auto* c : x.calls) {
@@ -382,10 +391,10 @@ private:
                  name_of(*c)
                    + " was fenced, but nobody else had got the lease");
       } else if (c->code == ec::lease_expired && c->now != 0) {
-        if (c->now < expiry && given_up > when.high)
+        if (all_.time_of(*c) < expiry && given_up > when.high)
           report("refusal", c->end,
                  name_of(*c) + " found the lease expired, which had another "
-                   + ago(expiry - c->now) + " left");
+                   + ago(expiry - all_.time_of(*c)) + " left");
       }
       if (c->op == op_kind::renew && c->by == x.won->by && c->begin > given_up
           && c->begin > all_.excused(c->by, given_up) - all_.options.slack)

@@ -27,6 +27,10 @@ struct check_options {
 
   /// Whether tokens need to grow only within each unit.
   bool tokens_per_unit = false;
+
+  /// Whether the store has no clock, so that `now` and `expires` of an answer
+  /// say only how much time was left.
+  bool client_clocks = false;
 };
 
 /// All violations in order of time; none means that nothing contradicts the

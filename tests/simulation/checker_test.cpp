@@ -70,9 +70,9 @@ struct story {
   }
 
   /// The names of the rules that are broken.
-  std::string broken() const {
+  std::string broken(check_options options = {}) const {
     std::set<std::string> rules;
-    for (auto& x : check(what))
+    for (auto& x : check(what, options))
       rules.insert(x.rule);
     std::string result;
     for (auto& rule : rules)
@@ -154,6 +154,18 @@ BOOST_AUTO_TEST_CASE(what_an_operator_fenced_is_dead) {
 BOOST_AUTO_TEST_CASE(nobody_gets_a_lease_before_it_expires) {
   acquire("b", 4, 2500 * ms, "two", exit_mode::expired);
   BOOST_TEST(broken() == "early");
+}
+
+BOOST_AUTO_TEST_CASE(the_clocks_of_clients_neither_accuse_nor_excuse) {
+  auto shift = [](call& x, instant by) {
+    x.now += by;
+    x.expires += by;
+  };
+  shift(what.calls.back(), -60 * ttl);
+  BOOST_TEST(broken() == "early");
+  BOOST_TEST(broken({.client_clocks = true}) == "");
+  shift(acquire("b", 4, 2500 * ms, "two", exit_mode::expired), 60 * ttl);
+  BOOST_TEST(broken({.client_clocks = true}) == "early");
 }
 
 BOOST_AUTO_TEST_CASE(the_exit_is_what_was_declared) {
@@ -315,8 +327,7 @@ BOOST_AUTO_TEST_CASE(a_bad_line_is_named) {
                      "\n";
   BOOST_TEST(problem(call) == "");
   BOOST_TEST(problem("7\n") == "h.jsonl:1: not a JSON object");
-  BOOST_TEST(problem(call + call)
-             == "h.jsonl:2: call 1 of a is a duplicate");
+  BOOST_TEST(problem(call + call) == "h.jsonl:2: call 1 of a is a duplicate");
   BOOST_TEST(problem(R"({"by":"a","event":"gone"})"
                      "\n")
              == "h.jsonl:1: \"at\" is missing");
