@@ -2,14 +2,11 @@
 #include "on_demand.hpp"
 
 #include <mysql.h>
-#include <soci/soci-backend.h>
-
-#define LEASEHOLD_LIBRARY LEASEHOLD_MYSQL_FILE
 
 // SOCI's backend, which brings the client library with it.
-extern "C" const soci::backend_factory* factory_mysql();
+#define LEASEHOLD_LIBRARY LEASEHOLD_MYSQL_FILE
 
-LEASEHOLD_FORWARD(factory_mysql, 0)
+LEASEHOLD_FORWARD(mysql_close, 1)
 LEASEHOLD_FORWARD(mysql_errno, 1)
 LEASEHOLD_FORWARD(mysql_error, 1)
 LEASEHOLD_FORWARD(mysql_fetch_field, 1)
@@ -18,12 +15,15 @@ LEASEHOLD_FORWARD(mysql_fetch_row, 1)
 LEASEHOLD_FORWARD(mysql_free_result, 1)
 LEASEHOLD_FORWARD(mysql_get_socket, 1)
 LEASEHOLD_FORWARD(mysql_get_ssl_cipher, 1)
+LEASEHOLD_FORWARD(mysql_init, 1)
 LEASEHOLD_FORWARD(mysql_next_result, 1)
 LEASEHOLD_FORWARD(mysql_num_rows, 1)
 LEASEHOLD_FORWARD(mysql_options, 3)
+LEASEHOLD_FORWARD(mysql_real_connect, 8)
 LEASEHOLD_FORWARD(mysql_real_query, 3)
 LEASEHOLD_FORWARD(mysql_server_init, 3)
 LEASEHOLD_FORWARD(mysql_set_server_option, 2)
+LEASEHOLD_FORWARD(mysql_ssl_set, 6)
 LEASEHOLD_FORWARD(mysql_stmt_bind_param, 2)
 LEASEHOLD_FORWARD(mysql_stmt_close, 1)
 LEASEHOLD_FORWARD(mysql_stmt_errno, 1)

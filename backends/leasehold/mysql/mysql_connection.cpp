@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/mysql/mysql_connection.hpp"
 
+#include "leasehold/mysql/mysql_login.hpp"
+
+#include <errmsg.h>
 #include <fcntl.h>
+#include <mysql.h>
 #include <poll.h>
-#include <soci/mysql/soci-mysql.h>
-#include <soci/soci.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -13,8 +15,6 @@
 #include <csignal>
 #include <iterator>
 #include <mutex>
-#include <optional>
-#include <stdexcept>
 #include <utility>
 
 namespace leasehold::internal {
@@ -120,24 +120,13 @@ std::string_view mysql_rows::bytes(column name) const noexcept {
   return {row_[positions_[name]], lengths_[positions_[name]]};
 }
 
-/// A SOCI session whose libmariadb handle is used directly.
-struct mysql_connection::session {
-  explicit session(const std::string& parameters) {
-    try {
-      // Unlike the variable soci::mysql, a function can be loaded on demand.
-      sql.emplace(*soci::factory_mysql(), parameters);
-    } catch (const soci::mysql_soci_error& e) {
-      if (!is_refused_login(e.err_num_))
-        throw;
-      refused = e.err_num_;
-      problem = e.get_error_message();
+/// A login whose later waits end at `wait_end`.
+struct mysql_connection::session : mysql_login {
+  explicit session(mysql_login made) : mysql_login(std::move(made)) {
+    if (!handle)
       return;
-    }
     mysql_options(conn(), MARIADB_OPT_IO_WAIT,
                   reinterpret_cast<const void*>(on_io_wait));
-    // A server must not be able to ask for our files.
-    unsigned off = 0;
-    mysql_options(conn(), MYSQL_OPT_LOCAL_INFILE, &off);
     // Otherwise OpenSSL would block without calling on_io_wait.
     auto fd = mysql_get_socket(conn());
     ::fcntl(fd, F_SETFL, ::fcntl(fd, F_GETFL) | O_NONBLOCK);
@@ -149,24 +138,15 @@ struct mysql_connection::session {
   }
 
   MYSQL* conn() {
-    return static_cast<soci::mysql_session_backend*>(sql->get_backend())->conn_;
+    return handle.get();
   }
-
-  /// Empty if the server refused the login, with this error number and message.
-  std::optional<soci::session> sql;
-  unsigned refused = 0;
-  std::string problem;
 };
 
 mysql_connection::mysql_connection(mysql_connection_options options)
   : options_(std::move(options)),
     opener_(
-      [parameters = options_.parameters] {
-        try {
-          return std::make_unique<session>(parameters);
-        } catch (const soci::soci_error& e) {
-          throw std::runtime_error{e.get_error_message()};
-        }
+      [options = options_](const opening& how) {
+        return std::make_unique<session>(log_in_to_mysql(options, how));
       },
       options_.timeout) {
   // nop
@@ -180,7 +160,7 @@ st_mysql* mysql_connection::conn() const noexcept {
 
 void mysql_connection::drop() noexcept {
   // Nothing that is sent or received after this reaches either end.
-  if (session_ && session_->sql)
+  if (session_ && session_->handle)
     ::shutdown(mysql_get_socket(conn()), SHUT_RDWR);
   session_.reset();
 }

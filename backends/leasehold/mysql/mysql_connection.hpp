@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/session/login.hpp"
 #include "leasehold/session/server_io.hpp"
 #include "leasehold/session/session_opener.hpp"
 #include "leasehold/sql/columns.hpp"
+#include "leasehold/tls_files.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -87,8 +89,22 @@ inline constexpr unsigned unfit_number = 1;
 bool is_refused_login(unsigned number) noexcept;
 
 struct mysql_connection_options {
-  /// For SOCI, which passes it on to libmariadb.
-  std::string parameters;
+  /// libmariadb has defaults for those that are empty or 0.
+  std::string host;
+  std::uint16_t port = 0;
+  std::string socket;
+
+  std::string database;
+
+  std::shared_ptr<login_source> login;
+
+  /// Whether an empty password is meant, rather than that of MYSQL_PWD.
+  bool has_password = false;
+
+  tls_files tls;
+
+  /// Whether the server's certificate must name `host`.
+  bool checks_name = false;
 
   /// Removed from every message.
   std::vector<std::string> secrets;
@@ -103,7 +119,7 @@ struct mysql_connection_options {
   bool durable = true;
 };
 
-/// One connection to a MySQL or MariaDB server. SOCI opens it. Calls go through
+/// One connection to a MySQL or MariaDB server. Calls go through
 /// libmariadb, so that several statements share a packet and every wait has a
 /// deadline. A call on a lost connection reconnects, with a short pause after a
 /// failed attempt. Not thread-safe.

@@ -105,9 +105,11 @@ source_parts mysql_locks(const mysql_options& options,
                          const lock_layout& names) {
   auto create
     = lock_sql(dialect::mysql, options.table, names).render("create_locks");
-  return lock_source(
+  auto result = lock_source(
     options, [=] { return std::make_unique<mysql_lock_store>(options, names); },
     [=] { return migrate(options, create); }, {create});
+  result.login = options.connection.login;
+  return result;
 }
 
 } // namespace leasehold::internal

@@ -10,71 +10,60 @@
 #include <soci/mysql/soci-mysql.h>
 #include <soci/soci.h>
 
-#include <algorithm>
-#include <chrono>
-
 namespace leasehold::internal {
 
 namespace {
 
-/// One item of SOCI's connection string.
-std::string soci_parameter(std::string_view key, std::string_view value) {
-  return std::string{key} + "='"
-         + substitute(value, {{"\\", "\\\\"}, {"'", "\\'"}}) + "' ";
-}
-
-/// SOCI's name for a URL parameter; empty if it is unknown.
-std::string soci_key(std::string_view key) {
-  if (is_one_of(key, {"ssl-ca", "ssl-cert", "ssl-key"}))
-    return replace_all(key, "-", "");
-  return key == "socket" ? "unix_socket" : "";
+/// Returns whether the host name is checked. Accepts MySQL's own spelling.
+bool take_ssl_mode(url_reader& in) {
+  for (auto& [key, value] : in.query)
+    if (key == "ssl-mode")
+      value = replace_all(to_lower(value), "_", "-");
+  if (in.has("ssl-mode") && !in.has("ssl-ca"))
+    in.refuse("has ssl-mode, but no ssl-ca; add the CA certificate that signed "
+              "the server's, as in &ssl-ca=/etc/ssl/certs/ca-certificates.crt");
+  return in.take_switch("ssl-mode", "verify-ca", "verify-identity");
 }
 
 void add_address(const url_reader& in, mysql_connection_options& connection) {
   auto [host, port] = in.single_host();
   if (in.has("socket") && !host.empty())
     in.refuse("names a host and a socket; use one of them");
-  // libmariadb takes localhost for a Unix socket, even with a port.
-  if (host == "localhost" && !port.empty())
+  if (connection.checks_name) {
+    // No certificate has the final dot.
+    if (host.ends_with('.'))
+      host.pop_back();
+    if (host.empty())
+      in.refuse("has ssl-mode=verify-identity, but no host to verify; name "
+                "one, or remove ssl-mode");
+  } else if (host == "localhost" && !port.empty()) {
+    // libmariadb takes localhost for a Unix socket, even with a port.
     host = "127.0.0.1";
-  auto& parameters = connection.parameters;
-  if (in.user)
-    parameters += soci_parameter("user", *in.user);
-  if (in.password) {
-    parameters += soci_parameter("password", *in.password);
-    connection.secrets.push_back(*in.password);
   }
-  if (!host.empty())
-    parameters += soci_parameter("host", host);
-  if (!port.empty())
-    parameters += soci_parameter("port", port);
+  connection.host = host;
+  connection.port = parse_number<std::uint16_t>(port).value_or(0);
 }
 
 void add_parameters(url_reader& in, mysql_connection_options& connection) {
-  auto& parameters = connection.parameters;
   for (auto& [key, value] : in.query) {
-    auto known = soci_key(key);
-    if (known.empty())
-      in.refuse(
-        "has an unknown parameter " + printable(key)
-        + "; use table, tokens, history, layout, durability, socket, ssl-ca, "
-          "ssl-cert or ssl-key");
-    parameters += soci_parameter(known, value);
+    if (key == "socket")
+      connection.socket = value;
+    else if (key == "ssl-ca")
+      connection.tls.ca = value;
+    else if (key == "ssl-cert")
+      connection.tls.certificate = value;
+    else if (key == "ssl-key")
+      connection.tls.key = value;
+    else
+      in.refuse("has an unknown parameter " + printable(key)
+                + "; use table, tokens, history, layout, durability, socket, "
+                  "password-file, ssl-mode, ssl-ca, ssl-cert or ssl-key");
     connection.encrypted = connection.encrypted || key.starts_with("ssl-");
     in.show(key, value);
   }
   if (connection.encrypted && !in.has("ssl-ca"))
     in.refuse("has ssl-cert or ssl-key, but no ssl-ca; add the CA certificate "
               "that signed the server's, as in ?ssl-ca=/etc/ssl/db-ca.pem");
-  auto seconds = std::chrono::ceil<std::chrono::seconds>(connection.timeout);
-  auto limit = std::to_string(seconds.count() + 1);
-  parameters
-    += soci_parameter("charset", "utf8mb4")
-       + soci_parameter("connect_timeout",
-                        std::to_string(std::max<long long>(2, seconds.count())))
-       // These apply while connecting; later each call has its own deadline.
-       + soci_parameter("read_timeout", limit)
-       + soci_parameter("write_timeout", limit);
 }
 
 source_parts configure_mysql(const std::string& text,
@@ -86,13 +75,17 @@ source_parts configure_mysql(const std::string& text,
   auto& connection = options.connection;
   connection.durable = !in.take_switch("durability", "full", "none");
   connection.timeout = given.timeout;
+  connection.login = in.take_login();
+  connection.has_password = in.password.has_value();
+  connection.secrets = {in.password.value_or("")};
+  connection.checks_name = take_ssl_mode(in);
   auto database = in.database("mysql://user@host/database");
   add_address(in, connection);
   if (database.empty())
     in.refuse("names no database; write mysql://user@host/database");
   if (database.find('/') != std::string::npos)
     in.refuse("has a / in its database name");
-  connection.parameters += soci_parameter("db", database);
+  connection.database = database;
   add_parameters(in, connection);
   options.display = in.display("mysql://" + in.shown_user() + in.hosts + "/"
                                + percent_encode(database));
@@ -103,7 +96,8 @@ source_parts configure_mysql(const std::string& text,
           [options] { return make_mysql_store(options); },
           [options] { return check_mysql_schema(options); },
           [options] { return apply_mysql_schema(options); },
-          schema_statements(dialect::mysql, options.table)};
+          schema_statements(dialect::mysql, options.table),
+          connection.login};
 }
 
 std::string libmariadb_version() {

@@ -53,7 +53,11 @@ postgres_connection::postgres_connection(connection_options options)
   : options_(std::move(options)),
     opener_(
       [options = options_](const opening& how) {
-        return std::make_unique<session>(options, how);
+        return options.login->log_in(
+          [&](const credentials& who) {
+            return std::make_unique<session>(options, who, how);
+          },
+          [](auto& made) { return made->login_refusal(); });
       },
       options_.timeout, session::attempt_delay(options_)) {
   // nop

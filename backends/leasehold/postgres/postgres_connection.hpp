@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/postgres/binary.hpp"
+#include "leasehold/session/login.hpp"
 #include "leasehold/session/server_io.hpp"
 #include "leasehold/session/session_opener.hpp"
 #include "leasehold/sql/columns.hpp"
@@ -134,6 +135,9 @@ inline constexpr std::string_view hidden_state = "hidden";
 struct connection_options {
   /// A libpq connection URI.
   std::string uri;
+
+  /// Wins over the user and the password in `uri`.
+  std::shared_ptr<login_source> login;
 
   /// Removed from every message.
   std::vector<std::string> secrets;

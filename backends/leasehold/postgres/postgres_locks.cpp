@@ -85,10 +85,12 @@ failure migrate(postgres_options options, const sql_text& sql) {
 source_parts postgres_locks(const postgres_options& options,
                             const lock_layout& names) {
   auto sql = lock_sql(dialect::postgres, options.table, names);
-  return lock_source(
+  auto result = lock_source(
     options,
     [=] { return std::make_unique<postgres_lock_store>(options, names); },
     [=] { return migrate(options, sql); }, {sql.render("create_locks")});
+  result.login = options.connection.login;
+  return result;
 }
 
 } // namespace leasehold::internal

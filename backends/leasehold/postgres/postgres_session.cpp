@@ -40,6 +40,7 @@ struct server_list {
   std::vector<std::string> hosts;
   std::vector<std::string> addresses;
   std::vector<std::string> ports;
+  bool checks_names = false;
 
   std::size_t size() const noexcept {
     return std::max(hosts.size(), addresses.size());
@@ -55,10 +56,13 @@ server_list servers_of(const std::string& uri) {
     = value_of(given, "host").empty() && value_of(given, "hostaddr").empty()
         ? defaults
         : given;
-  auto ports = value_of(given, "port");
+  auto setting = [&](std::string_view key) {
+    return value_of(value_of(given, key).empty() ? defaults : given, key);
+  };
   return {split_list(value_of(where, "host"), ','),
           split_list(value_of(where, "hostaddr"), ','),
-          split_list(ports.empty() ? value_of(defaults, "port") : ports, ',')};
+          split_list(setting("port"), ','),
+          setting("sslmode") == "verify-full"};
 }
 
 /// A name may resolve to several servers.
@@ -71,13 +75,33 @@ void add_addresses(server_list& all) {
   all.hosts.assign(std::max<std::size_t>(all.addresses.size(), 1), name);
 }
 
+/// The last value of a parameter wins. libpq has defaults for missing ones.
+std::string with_login(std::string uri, const credentials& who) {
+  if (!who.user.empty())
+    uri += "&user=" + percent_encode(who.user);
+  if (!who.password.empty())
+    uri += "&password=" + percent_encode(who.password);
+  return uri;
+}
+
+bool has_final_dot(const std::string& host) {
+  return host.ends_with('.');
+}
+
 /// Starts with a different server than the `others` attempts in progress.
-PGconn* start_at_another(const std::string& uri, int others) {
+PGconn* start_connecting(const std::string& uri, int others) {
   auto all = servers_of(uri);
-  if (all.hosts.size() == 1 && all.addresses.empty())
+  // libpq would look for the dot in the certificate.
+  auto drops_dots
+    = all.checks_names && std::ranges::any_of(all.hosts, has_final_dot);
+  if ((others > 0 || drops_dots) && all.hosts.size() == 1
+      && all.addresses.empty())
     add_addresses(all);
-  if (all.size() < 2)
+  if ((others == 0 || all.size() < 2) && !drops_dots)
     return PQconnectStart(uri.c_str());
+  for (auto& host : all.hosts)
+    if (drops_dots && has_final_dot(host))
+      host.pop_back();
   auto first = static_cast<std::size_t>(others) % all.size();
   for (auto list : {&all.hosts, &all.addresses, &all.ports})
     if (list->size() == all.size())
@@ -104,6 +128,9 @@ refusal refusal_in(std::string_view text) {
     if (pos == line.npos || line.substr(pos + 3 + code_size, 2) != ": ")
       continue;
     auto code = line.substr(pos + 3, code_size);
+    // PgBouncer has this code for all of its errors.
+    if (code == "08P01" && line.ends_with("authentication failed"))
+      code = "28P01";
     if (code.starts_with("28") || code == "42501" || code == "3D000")
       return {std::string{code},
               std::string{line.substr(pos + 3 + code_size + 2)}};
@@ -114,9 +141,9 @@ refusal refusal_in(std::string_view text) {
 } // namespace
 
 postgres_connection::session::session(const connection_options& options,
+                                      const credentials& who,
                                       const opening& how)
-  : conn_(how.others == 0 ? PQconnectStart(options.uri.c_str())
-                          : start_at_another(options.uri, how.others),
+  : conn_(start_connecting(with_login(options.uri, who), how.others),
           PQfinish) {
   if (!conn_)
     throw std::bad_alloc{};
@@ -136,7 +163,8 @@ postgres_connection::session::session(const connection_options& options,
     if (refusal_.sqlstate.empty() && PQconnectionNeedsPassword(conn()) != 0)
       refusal_ = {"28P01", "the server asks for a password"};
     if (refusal_.sqlstate.empty())
-      throw std::runtime_error{PQerrorMessage(conn())};
+      throw std::runtime_error{
+        without_secret(PQerrorMessage(conn()), who.password)};
   }
   PQsetErrorVerbosity(conn(), PQERRORS_DEFAULT);
   PQsetnonblocking(conn(), 1);

@@ -13,7 +13,8 @@ class postgres_connection::session {
 public:
   /// Connects, or throws. A server that rejects the user is not an exception,
   /// because no other attempt would help: see `why_refused`.
-  session(const connection_options& options, const opening& how);
+  session(const connection_options& options, const credentials& who,
+          const opening& how);
 
   /// How long an attempt runs before another starts beside it. Each of several
   /// servers gets a turn within the timeout.
@@ -26,6 +27,11 @@ public:
   /// Has no SQLSTATE if the server accepted us.
   const refusal& why_refused() const {
     return refusal_;
+  }
+
+  /// The message of a refusal that other credentials may cure; else null.
+  std::string* login_refusal() {
+    return refusal_.sqlstate.starts_with("28") ? &refusal_.message : nullptr;
   }
 
   /// Whether a commit's wait for a standby was cancelled. The server only warns

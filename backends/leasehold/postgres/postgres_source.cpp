@@ -25,9 +25,9 @@ bool is_libpq_key(std::string_view key) {
 /// An & in a password turns the rest of it into parameters, which the error for
 /// an unknown parameter would show.
 void check_password(const url_reader& in) {
-  constexpr std::array<std::string_view, 9> ours{
-    "tokens", "history",    "table",        "wake",          "durability",
-    "layout", "key-column", "owner-column", "expires-column"};
+  constexpr std::array<std::string_view, 10> ours{
+    "password-file", "tokens", "history",    "table",        "wake",
+    "durability",    "layout", "key-column", "owner-column", "expires-column"};
   auto follows_secret = false;
   for (auto& [key, value] : in.query) {
     follows_secret = follows_secret || is_secret_parameter(key);
@@ -116,6 +116,7 @@ source_parts configure_postgres(const std::string& text,
   options.notify = !in.take_switch("wake", "notify", "poll");
   auto& connection = options.connection;
   connection.durable = !in.take_switch("durability", "full", "none");
+  connection.login = in.take_login();
   connection.table = options.table;
   connection.timeout = given.timeout;
   auto database = in.database("postgresql://user@host/database");
@@ -137,7 +138,8 @@ source_parts configure_postgres(const std::string& text,
           [options] { return make_postgres_store(options); },
           [options] { return check_postgres_schema(options); },
           [options] { return apply_postgres_schema(options); },
-          postgres_schema_statements(options)};
+          postgres_schema_statements(options),
+          connection.login};
 }
 
 std::string libpq_version() {

@@ -3,35 +3,87 @@
 
 #include "leasehold/backend/open.hpp"
 
+#include <chrono>
+#include <condition_variable>
 #include <functional>
 #include <mutex>
 #include <optional>
+#include <string>
 
 namespace leasehold::internal {
 
 using backend::credentials;
 
-/// The credentials that all sessions of a source share. Thread-safe. `current`
-/// and `has_changed` may block and throw a std::exception, so they belong on
-/// the threads of a `session_opener`.
+/// How long a secret may lag its server. Kubernetes updates a mounted one only
+/// at intervals.
+inline constexpr std::chrono::minutes longest_rotation{5};
+
+/// The credentials that all sessions of a source share (ADR 64). Thread-safe.
+/// `log_in`, `current` and `has_changed` may block and throw a std::exception,
+/// so they belong on the threads of a `session_opener`.
 class login_source {
 public:
-  /// `read` may be empty.
-  login_source(credentials of_url, std::function<credentials()> read);
+  /// `read` may be empty. It is never called twice at once.
+  login_source(credentials of_url, std::function<credentials()> read,
+               const window_clock& clock = system_window_clock());
 
+  /// Returns `connect(credentials)`, after a second call if they were out of
+  /// date. `refusal_of(result)` points to the server's message if it refused
+  /// the login, and is null otherwise. Throws as `refused` does.
+  template <class Connect, class RefusalOf>
+  auto log_in(Connect connect, RefusalOf refusal_of) {
+    auto used = current();
+    auto result = connect(used);
+    if (refusal_of(result) != nullptr && has_changed(used)) {
+      used = current();
+      result = connect(used);
+    }
+    if (std::string* message = refusal_of(result))
+      *message = refused(used, *message);
+    else
+      accepted();
+    return result;
+  }
+
+  /// The last that could be read. Throws if there never were any.
   credentials current();
 
-  /// Reads them again, because a server has refused these.
-  bool has_changed(const credentials& refused);
+  /// Whether there are others than these, which a server has refused. Reads
+  /// them again, unless that was done a moment ago.
+  bool has_changed(const credentials& used);
 
-  /// Makes `current` read them again.
+  /// Notes that a server has accepted a login.
+  void accepted();
+
+  /// Returns the server's `message` without the password, and with any likely
+  /// cause. Throws it instead while a rotation may be under way, so that the
+  /// refusal counts as an outage.
+  std::string refused(const credentials& used, std::string message);
+
+  /// Makes `current` read them again. Does not wait for a read.
   void forget();
 
 private:
+  /// Joins the read in progress, or starts one unless it is too soon.
+  void refresh(std::unique_lock<std::mutex>& guard);
+
   const credentials of_url_;
   const std::function<credentials()> read_;
+  const window_clock& clock_;
+
+  /// Not held during a read.
   std::mutex mtx_;
+  std::condition_variable read_ended_;
   std::optional<credentials> known_;
+  /// Why the last read failed; empty if it did not.
+  std::string problem_;
+  bool is_reading_ = false;
+  bool is_stale_ = false;
+  bool has_worked_ = false;
+  /// Grows with each read, until a login is accepted.
+  duration pause_{0};
+  window_time next_read_{0};
+  std::optional<window_time> refused_since_;
 };
 
 } // namespace leasehold::internal

@@ -2,8 +2,10 @@
 #include "leasehold/url/url_reader.hpp"
 
 #include "leasehold/identifier.hpp"
+#include "leasehold/session/password.hpp"
 #include "leasehold/support/socket.hpp"
 #include "leasehold/support/text.hpp"
+#include "leasehold/url/url_login.hpp"
 
 #include <algorithm>
 #include <set>
@@ -149,9 +151,24 @@ void url_reader::take_table(dialect kind, table_options& out) {
 }
 
 std::shared_ptr<login_source> url_reader::take_login() {
-  return std::make_shared<login_source>(
-    credentials{user.value_or(""), password.value_or("")},
-    options_.get_credentials);
+  if (has("password-command"))
+    refuse("has password-command, but a URL never starts a program; set "
+           "store.password-command in the configuration file");
+  auto own = credentials_of(*this);
+  auto read = options_.get_credentials;
+  if (has("password-file")) {
+    auto file = take("password-file", "");
+    if (file.empty())
+      refuse("needs a name after password-file=");
+    if (!own.password.empty())
+      refuse("has a password and a password-file; keep one");
+    show("password-file", file);
+    if (!read)
+      read = [get = password_reader("password-file", file)] {
+        return credentials{.password = get()};
+      };
+  }
+  return std::make_shared<login_source>(std::move(own), std::move(read));
 }
 
 void url_reader::check_port(std::string_view port) const {

@@ -54,7 +54,7 @@ public:
   /// Takes `table`, `tokens` and `history`. Call it after one of the two above.
   void take_table(dialect kind, table_options& out);
 
-  /// Where the user and the password come from.
+  /// Takes `password-file`. Returns where the user and the password come from.
   std::shared_ptr<login_source> take_login();
 
   void check_port(std::string_view port) const;

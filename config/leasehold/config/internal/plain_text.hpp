@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Text files as editors, spreadsheets and other systems save them.
+// Lists of work as editors, spreadsheets and other systems save them.
 #pragma once
+
+#include "leasehold/session/text_file.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -12,18 +14,10 @@
 
 namespace leasehold::config::internal {
 
-bool is_directory(const std::string& path);
-
-/// Reads a whole file of at most `limit` bytes; returns the reason if it
-/// cannot. Waits for the writer of a FIFO.
-std::string read_text(const std::string& path, std::size_t limit,
-                      std::string& into);
-
-/// Converts UTF-16 and CR-only newlines, and removes a byte order mark.
-std::string to_utf8(std::string text);
-
-/// Removes whitespace and invisible characters from both ends.
-std::string_view trimmed(std::string_view text) noexcept;
+using leasehold::internal::is_directory;
+using leasehold::internal::read_text;
+using leasehold::internal::to_utf8;
+using leasehold::internal::trimmed;
 
 /// A pool with more units of work has an error in its range or file.
 inline constexpr std::uint64_t max_units = 1'000'000;

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Chooses one of a host's addresses, sets up TLS, and logs in.
+#pragma once
+
+#include "leasehold/mysql/mysql_connection.hpp"
+
+namespace leasehold::internal {
+
+struct mysql_login {
+  struct closer {
+    void operator()(st_mysql* ptr) const noexcept;
+  };
+
+  /// Null if the login failed, with this error number and message.
+  std::unique_ptr<st_mysql, closer> handle;
+  unsigned refused = 0;
+  std::string problem = {};
+};
+
+/// Blocks. Throws unless the server accepts the login or refuses it for good.
+mysql_login log_in_to_mysql(const mysql_connection_options& options,
+                            const opening& how);
+
+} // namespace leasehold::internal

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/url/url_login.hpp"
+
+#include "leasehold/session/text_file.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace leasehold::internal {
+
+url parts_of(std::string_view text) {
+  std::string ignored;
+  return parse_url(tidy_url(text), ignored).value_or(url{});
+}
+
+std::optional<std::string> parameter_of(const url& x, std::string_view key) {
+  std::optional<std::string> result;
+  for (const auto& [name, value] : x.query)
+    if (name == key)
+      result = value;
+  return result;
+}
+
+backend::credentials credentials_of(const url& x) {
+  return {parameter_of(x, "user").value_or(x.user.value_or("")),
+          parameter_of(x, "password").value_or(x.password.value_or(""))};
+}
+
+bool takes_password(const url& x) {
+  return !is_one_of(x.scheme, {"", "sqlite", "memory", "leasehold"});
+}
+
+bool names_password(const url& x) {
+  return !credentials_of(x).password.empty()
+         || parameter_of(x, "password-file");
+}
+
+bool is_same_server(const url& x, const url& y) {
+  constexpr std::array keys{"host",    "hostaddr", "port",
+                            "service", "socket",   "sentinel"};
+  return x.scheme == y.scheme && x.hosts == y.hosts
+         && std::ranges::all_of(keys, [&](auto key) {
+              return parameter_of(x, key) == parameter_of(y, key);
+            });
+}
+
+bool is_same_but_for_login(url x, url y) {
+  for (auto* each : {&x, &y})
+    std::erase_if(each->query, [](auto& item) {
+      return is_one_of(item.first, {"user", "password"});
+    });
+  return takes_password(x) && is_same_server(x, y) && x.path == y.path
+         && x.query == y.query;
+}
+
+std::string url_in(std::string text) {
+  auto lines = split(to_utf8(std::move(text)), '\n');
+  std::erase_if(lines, [](auto& line) {
+    auto rest = trimmed(line);
+    return rest.empty() || rest.starts_with('#') || rest.starts_with("```");
+  });
+  return std::string{trimmed(join(lines, "\n"))};
+}
+
+} // namespace leasehold::internal
