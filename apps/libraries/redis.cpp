@@ -6,10 +6,7 @@
 #define LEASEHOLD_LIBRARY LEASEHOLD_REDIS_FILE
 
 LEASEHOLD_FORWARD(freeReplyObject, 1)
-LEASEHOLD_FORWARD(redisCommandArgv, 4)
-LEASEHOLD_FORWARD(redisConnectUnixWithTimeout, 2)
-LEASEHOLD_FORWARD(redisConnectWithTimeout, 3)
-LEASEHOLD_FORWARD(redisFree, 1)
+LEASEHOLD_FORWARD(redisReaderCreate, 0)
 LEASEHOLD_FORWARD(redisReaderFeed, 3)
+LEASEHOLD_FORWARD(redisReaderFree, 1)
 LEASEHOLD_FORWARD(redisReaderGetReply, 2)
-LEASEHOLD_FORWARD(redisSetTimeout, 2)

@@ -51,7 +51,7 @@ bool has_password(std::string_view url) {
   auto begin = url.find("://");
   auto end = url.rfind('@');
   return url.find("password=") != url.npos
-         || (url.starts_with("redis:") && end != url.npos)
+         || (url.starts_with("redis") && end != url.npos)
          || (begin != url.npos && end != url.npos
              && url.find(':', begin + 3) < end);
 }

@@ -41,6 +41,11 @@ std::string escape_matches(std::string_view text, Matcher match) {
   return result;
 }
 
+bool ends_with_redis_scheme(std::string_view text) {
+  return text.ends_with("redis://") || text.ends_with("rediss://")
+         || text.ends_with("valkey://") || text.ends_with("valkeys://");
+}
+
 } // namespace
 
 std::string to_json_string(std::string_view text) {
@@ -98,7 +103,7 @@ std::string without_passwords(std::string text) {
       text.replace(colon + 1, stop - colon - 1, "***");
     // A lone user name is usually a password with the colon missing.
     else if (stop < end && stop > at
-             && std::string_view{text}.substr(0, at).ends_with("redis://"))
+             && ends_with_redis_scheme(std::string_view{text}.substr(0, at)))
       text.replace(at, stop - at, "***");
   }
   constexpr std::string_view key = "password=";

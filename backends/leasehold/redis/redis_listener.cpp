@@ -9,11 +9,13 @@ namespace leasehold::internal {
 std::unique_ptr<backend::listener>
 make_redis_listener(const redis_options& options, backend::on_freed tell) {
   auto connection = std::make_shared<redis_connection>(
-    options.connection, std::vector<std::string>{});
+    options.group, std::vector<redis_script>{});
   return start_listener(
     [connection, options, tell = std::move(tell)](listener_stop stop) {
-      const redis_keys keys{options.table};
-      auto end = limit_clock::now() + options.connection.timeout;
+      auto end = limit_clock::now() + options.group->settings.timeout;
+      if (!connection->connect(end).ok())
+        return false;
+      const redis_keys keys{options};
       if (!connection->subscribe(keys.names, end).ok())
         return false;
       // Earlier messages were missed.
@@ -21,7 +23,7 @@ make_redis_listener(const redis_options& options, backend::on_freed tell) {
       while (!stop.is_requested()) {
         auto got = connection->next_message(
           limit_clock::now() + max_listener_silence, stop.fd);
-        if (!got.ok() || !got.value)
+        if (!got.ok())
           break;
         if (got.view()[0].text() == "message") {
           auto work_id = keys.work_id(got.view()[2].text());

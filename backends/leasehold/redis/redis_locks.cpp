@@ -10,7 +10,7 @@ namespace leasehold::internal {
 
 namespace {
 
-// redis_connection.hpp lists the variables of all scripts. A lock is a string
+// redis_session.hpp lists the variables of all scripts. A lock is a string
 // key with a ttl, whose value is the owner. A key of another type blocks the
 // lock.
 
@@ -69,9 +69,10 @@ enum lock_script : std::size_t { run_script, look_script };
 
 class redis_lock_store : public lock_store {
 public:
-  redis_lock_store(const redis_connection_options& options, std::string prefix)
-    : lock_store(options.timeout), prefix_(std::move(prefix)),
-      connection_(options, {std::string{run_lua}, std::string{look_lua}}) {
+  redis_lock_store(const redis_group_ptr& group, std::string prefix)
+    : lock_store(group->settings.timeout), prefix_(std::move(prefix)),
+      connection_(group, {{std::string{run_lua}, redis_script::kind::confirmed},
+                          {std::string{look_lua}}}) {
     // nop
   }
 
@@ -156,10 +157,8 @@ private:
 
 source_parts redis_locks(const redis_options& options,
                          const lock_layout& names) {
-  auto connection = options.connection;
-  connection.volatile_keys = true;
-  auto open = [connection, prefix = names.prefix] {
-    return std::make_unique<redis_lock_store>(connection, prefix);
+  auto open = [group = options.group, prefix = names.prefix] {
+    return std::make_unique<redis_lock_store>(group, prefix);
   };
   // There is nothing to create.
   return lock_source(options, open, [] { return failure{}; }, {});

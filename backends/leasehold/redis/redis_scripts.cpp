@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The Lua scripts of the lease store. They follow the rules in README.md;
-// redis_connection.hpp says what every script can use.
+// redis_session.hpp says what every script can use.
 #include "leasehold/redis/redis_store.hpp"
 
 namespace leasehold::internal {
@@ -401,6 +401,23 @@ local written = redis.pcall('HSET', KEYS[2], unpack(writes))
 return {at, type(written) == 'number' and 1 or nil}
 )";
 
+// Renewals while a cluster moves the slot. KEYS: the records. ARGV from 2: the
+// lease, the owner and the ttl of each. Replies with the time and, for each,
+// its expiry, or 0 if it was not renewed.
+constexpr std::string_view roaming_renew_lua = R"(
+local out = {at}
+for i = 2, #ARGV, 3 do
+  local expires, _, exit, owner = parts(redis.call('HGET', KEYS[1], ARGV[i]))
+  local till = 0
+  if owner == ARGV[i + 1] and exit == '' and tonumber(expires) > now then
+    till = text(math.max(expires, now + ARGV[i + 2]))
+    redis.call('HSET', KEYS[1], ARGV[i], till .. ' ' .. at .. '  ' .. owner)
+  end
+  out[#out + 1] = till
+end
+return out
+)";
+
 // KEYS: the names, the records. ARGV from 2: the start, whether to exclude it,
 // the limits for rows and for bytes of state, whether to read only that key,
 // the end, whether to add details (1) and the history too (2), and the largest
@@ -497,15 +514,20 @@ return {at, cursor}
 
 } // namespace
 
-std::vector<std::string> lease_scripts(const table_options& options) {
+std::vector<redis_script> lease_scripts(const table_options& options) {
   // `lead` is how far tokens are ahead of the clock: beyond a thousand earlier
   // jumps.
   auto settings
     = "local kept_runs = " + std::to_string(options.history_runs)
       + (options.clock_tokens ? " local lead = 1e14" : " local lead = 0");
   auto whole = [](auto body) { return std::string{record_lua}.append(body); };
-  return {settings + whole(execute_lua), whole(list_lua), whole(sweep_lua),
-          whole(scan_lua), std::string{renew_lua}};
+  using kind = redis_script::kind;
+  return {{settings + whole(execute_lua), kind::confirmed},
+          {whole(list_lua)},
+          {whole(sweep_lua)},
+          {whole(scan_lua)},
+          {std::string{renew_lua}, kind::confirmed},
+          {whole(roaming_renew_lua), kind::roaming}};
 }
 
 } // namespace leasehold::internal

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads redis:// URLs.
+// Reads redis:// and rediss:// URLs.
 #include "leasehold/identifier.hpp"
 #include "leasehold/redis/redis_store.hpp"
 #include "leasehold/url/url_reader.hpp"
@@ -19,50 +19,135 @@ failure check_server(const redis_options& options) {
   return {found.code, found.also, std::move(found.detail)};
 }
 
+/// Comes first: an & in the password turns the rest of it into parameters,
+/// which other errors would show.
+void take_sentinel(url_reader& in, redis_settings& out) {
+  if (in.has("sentinel-password")
+      && in.query.back().first != "sentinel-password")
+    in.refuse("has parameters after sentinel-password; put it last, and write "
+              "%26 for an & in it");
+  auto& login = out.sentinel_login;
+  login = {in.take("sentinel-user", ""), in.take("sentinel-password", "")};
+  if (!in.has("sentinel") && login == credentials{})
+    return;
+  out.sentinel = in.take("sentinel", "");
+  if (out.sentinel.empty())
+    in.refuse("needs the name that the Sentinels have for the primary, as in "
+              "?sentinel=mymaster");
+  if (!login.user.empty() && login.password.empty())
+    in.refuse("has sentinel-user without sentinel-password; add that");
+}
+
+unsigned take_replicas(url_reader& in) {
+  auto value = in.take("replicas", "0");
+  auto count = parse_number<std::uint8_t>(value);
+  if (!count)
+    in.refuse("has replicas=" + printable(value)
+              + "; use the number of replicas that must confirm a write, as in "
+                "replicas=1");
+  if (*count != 0)
+    in.show("replicas", value);
+  return *count;
+}
+
+std::vector<redis_place> take_seeds(url_reader& in, std::uint16_t usual_port) {
+  if (auto socket = in.take("socket", ""); !socket.empty()) {
+    if (!in.hosts.empty())
+      in.refuse("names a host and a socket; use one of them");
+    in.show("socket", socket);
+    return {{socket}};
+  }
+  if (in.hosts.find('%') != std::string::npos)
+    in.refuse(
+      "has a % in its host; for a Unix socket write ?socket=/path/to/socket");
+  std::vector<redis_place> result;
+  for (auto& each : split(in.hosts, ',')) {
+    if (each.empty() && !in.hosts.empty())
+      in.refuse("has an empty host; remove the extra comma");
+    auto place = split_address(each);
+    auto host = place.bare_host();
+    result.push_back({host.empty() ? "127.0.0.1" : host,
+                      place.port_number().value_or(usual_port)});
+  }
+  return result;
+}
+
+std::string database_of(const url_reader& in) {
+  auto result = in.database("redis://host:6379/0");
+  if (result.size() > 5 || (!result.empty() && !is_digits(result)))
+    in.refuse("has a path that is not a database number, as in "
+              "redis://host:6379/0; to name the keys write ?table=NAME");
+  return result;
+}
+
+std::string display_of(const url_reader& in, const std::string& database) {
+  // A user without a password is usually a password without its colon.
+  auto hides_user
+    = !in.password && !is_one_of(in.user.value_or(""), {"", "default"});
+  return in.display(in.scheme + "://" + (hides_user ? "***@" : in.shown_user())
+                    + in.hosts + "/" + database);
+}
+
+/// Whether all keys that begin with `prefix` are in one slot of a cluster.
+bool has_hash_tag(std::string_view prefix) {
+  auto open = prefix.find('{');
+  auto close = prefix.find('}', open);
+  return close != std::string_view::npos && close > open + 1;
+}
+
+void describe_keys(const redis_options& options,
+                   const std::optional<lock_layout>& locks,
+                   redis_settings& out) {
+  out.volatile_keys = locks.has_value();
+  if (locks) {
+    out.spare_key = locks->prefix + std::string{reserved_prefix} + "spare";
+    out.slot_key = has_hash_tag(locks->prefix) ? out.spare_key : "";
+  } else {
+    out.spare_key = redis_keys{options.table, options.hash_tag}.spare;
+    out.slot_key = redis_keys{options.table, true}.spare;
+  }
+}
+
+source_parts redis_leases(const redis_options& options) {
+  auto check = [options] { return check_server(options); };
+  return {options.display, options.table.plain(),
+          [options] { return make_redis_store(options); }, check, check};
+}
+
 source_parts configure_redis(const std::string& text,
                              const backend::store_options& given) {
   url_reader in{text, given};
   redis_options options;
+  redis_settings settings;
+  take_sentinel(in, settings);
   auto locks = in.take_lock_prefix();
   // Keys start with the table name.
   in.take_table(dialect::mysql, options);
-  auto& connection = options.connection;
-  connection.durable = !in.take_switch("durability", "aof", "none");
-  connection.socket = in.take("socket", "");
+  if (!settings.sentinel.empty())
+    in.show("sentinel", settings.sentinel);
+  options.hash_tag = in.take_switch("hash-tag", "auto", "on");
+  if (locks && options.hash_tag)
+    in.refuse("has hash-tag=on with layout=locks; put the tag into the prefix, "
+              "as in prefix={locks}:");
+  describe_keys(options, locks, settings);
+  settings.durable = !in.take_switch("durability", "aof", "none");
+  settings.replicas = take_replicas(in);
+  settings.seeds = take_seeds(in, settings.sentinel.empty() ? 6379 : 26379);
+  settings.tls = store_tls::take(in, in.scheme == "rediss");
+  settings.login = in.take_login();
   if (!in.query.empty())
     in.refuse("has an unknown parameter " + printable(in.query.front().first)
-              + "; use table, tokens, history, layout, durability or socket");
-  auto database = in.database("redis://host:6379/0");
-  auto place = in.single_host();
-  if (!connection.socket.empty()) {
-    if (!in.hosts.empty())
-      in.refuse("names a host and a socket; use one of them");
-    in.show("socket", connection.socket);
-  }
-  if (database.size() > 5
-      || database.find_first_not_of("0123456789") != std::string::npos)
-    in.refuse("has a path that is not a database number, as in "
-              "redis://host:6379/0; to name the keys write ?table=NAME");
-  if (!database.empty())
-    connection.database = std::stoi(database);
-  if (!place.host.empty())
-    connection.host = place.host;
-  if (!place.port.empty())
-    connection.port = std::stoi(place.port);
-  connection.user = in.user.value_or("");
-  connection.password = in.password.value_or("");
-  connection.timeout = given.timeout;
-  // A user without a password is usually a password without its colon.
-  auto hides_user
-    = !in.password && !connection.user.empty() && connection.user != "default";
-  options.display
-    = in.display("redis://" + (hides_user ? "***@" : in.shown_user()) + in.hosts
-                 + "/" + database);
-  if (locks)
-    return redis_locks(options, *locks);
-  auto check = [options] { return check_server(options); };
-  return {options.display, options.table.plain(),
-          [options] { return make_redis_store(options); }, check, check};
+              + "; use table, tokens, history, layout, durability or socket; "
+                "sentinel, replicas or hash-tag; or rediss:// with ssl-ca, "
+                "ssl-cert, ssl-key or ssl-name");
+  auto database = database_of(in);
+  settings.database = parse_number<int>(database).value_or(0);
+  settings.timeout = given.timeout;
+  settings.display = options.display = display_of(in, database);
+  options.group = std::make_shared<redis_group>(std::move(settings));
+  auto result = locks ? redis_locks(options, *locks) : redis_leases(options);
+  result.login = options.group->settings.login;
+  return result;
 }
 
 std::string hiredis_version() {

@@ -35,6 +35,10 @@ failure explain_record(const redis_keys& keys, std::string_view key,
 }
 
 /// An owner is a token, a space and the holder.
+std::string owner_of(const operation& op) {
+  return std::to_string(op.number) + ' ' + op.holder_id;
+}
+
 std::string_view holder_of(redis_view owner) {
   auto text = owner.text();
   return text.substr(std::min(text.find(' '), text.size() - 1) + 1);
@@ -53,13 +57,12 @@ std::string rule_of(const operation& op) {
 class redis_store : public backend::store {
 public:
   explicit redis_store(const redis_options& options)
-    : options_(options), keys_(options.table),
-      connection_(options.connection, lease_scripts(options)) {
+    : options_(options), keys_(options),
+      connection_(options.group, lease_scripts(options)) {
     // nop
   }
 
   std::vector<outcome> execute(std::span<const operation> ops) override {
-    begin();
     std::vector<outcome> results;
     results.reserve(ops.size());
     indexes all;
@@ -67,6 +70,11 @@ public:
       results.push_back(check(ops[i], options_.max_state_bytes));
       if (results[i].ok())
         all.push_back(i);
+    }
+    if (auto why = all.empty() ? failure{} : begin(); !why.ok()) {
+      for (auto i : all)
+        results[i] = result_of(why);
+      return results;
     }
     // The given order is all that operations on one work ID need.
     for_each_chunk(ops, all, limits, [&](const indexes& chunk) {
@@ -77,7 +85,8 @@ public:
   }
 
   listing list(const list_query& query) override {
-    begin();
+    if (auto why = begin(); !why.ok())
+      return result_of<listing>(why);
     auto result = read_rows(query);
     // Not for probes, single leases, later pages, the fleet's records or the
     // overview that pages read again and again.
@@ -96,8 +105,20 @@ public:
   }
 
 private:
-  void begin() {
-    deadline_ = call_deadline{limit_clock::now() + options_.connection.timeout};
+  duration timeout() const {
+    return options_.group->settings.timeout;
+  }
+
+  /// Starts a call. The first connection decides on the names of the keys.
+  failure begin() {
+    deadline_ = call_deadline{limit_clock::now() + timeout()};
+    if (knows_keys_)
+      return {};
+    if (auto got = connection_.connect(deadline_.end()); !got.ok())
+      return explain(got, false);
+    keys_ = redis_keys{options_};
+    knows_keys_ = true;
+    return {};
   }
 
   redis_answer run(lease_script which, const redis_words& keys,
@@ -114,8 +135,7 @@ private:
   /// in each later one.
   std::string find_foreign_key(const std::string& prefix) {
     auto steps = std::exchange(scan_steps_, 1);
-    while (steps-- > 0
-           && deadline_.has_more_than(options_.connection.timeout / 2)) {
+    while (steps-- > 0 && deadline_.has_more_than(timeout() / 2)) {
       auto got = run(scan_script, {keys_.number},
                      {scan_cursor_, keys_.prefix, keys_(prefix)});
       if (!got.ok())
@@ -158,7 +178,7 @@ private:
                   .append(" ")
                   .append(ops[i].holder_id));
     auto got = run(renew_script, {keys_.number, keys_.records}, words);
-    if (got.ok() && got.view().size() < 2)
+    if (is_moving(got) || (got.ok() && got.view().size() < 2))
       return false;
     auto answer = got.ok() ? outcome{} : result_of(explain(got, true));
     answer.now_us = got.view()[0].integer();
@@ -190,6 +210,32 @@ private:
       if (results[i].ok() && size > inline_limit)
         fetch_state(ops[i], results[i]);
     }
+    if (is_moving(got))
+      renew_during_move(ops, chunk, results);
+  }
+
+  /// A renewal needs only the records, on whichever node has them now. What is
+  /// not renewed keeps its result.
+  void renew_during_move(std::span<const operation> ops, indexes chunk,
+                         std::vector<outcome>& results) {
+    std::erase_if(chunk, [&](auto i) { return ops[i].kind != op_kind::renew; });
+    if (chunk.empty())
+      return;
+    redis_words words;
+    for (auto i : chunk) {
+      words.add(keys_(ops[i].work_id));
+      words.add(owner_of(ops[i]));
+      words.add(ops[i].ttl.count());
+    }
+    auto got = run(roaming_renew_script, {keys_.records}, words);
+    auto view = got.view();
+    for (std::size_t k = 0; k < chunk.size(); ++k) {
+      auto i = chunk[k];
+      if (got.is_lost())
+        results[i] = result_of(explain(got, true));
+      else if (view[k + 1].integer() != 0)
+        results[i] = to_outcome(ops[i], view[0].integer(), view[k + 1]);
+    }
   }
 
   static void add(redis_words& words, const operation& op) {
@@ -197,7 +243,7 @@ private:
     if (op.kind == op_kind::acquire)
       words.add(op.holder_id);
     else
-      words.add(std::to_string(op.number) + ' ' + op.holder_id);
+      words.add(owner_of(op));
     switch (op.kind) {
       case op_kind::acquire:
         words.add(op.ttl.count());
@@ -284,7 +330,8 @@ private:
   }
 
   const redis_options options_;
-  const redis_keys keys_;
+  redis_keys keys_;
+  bool knows_keys_ = false;
   redis_connection connection_;
   call_deadline deadline_;
   std::string scan_cursor_ = "0";
@@ -378,7 +425,8 @@ listing redis_store::read_rows(const list_query& query) {
 
 sweep_result redis_store::sweep(const sweep_query& query) {
   constexpr std::int64_t page = 500;
-  begin();
+  if (auto why = begin(); !why.ok())
+    return result_of<sweep_result>(why);
   sweep_result result;
   const redis_words table{keys_.names, keys_.records};
   for (auto cursor = keys_.prefix; !cursor.empty();) {

@@ -18,7 +18,11 @@
 namespace leasehold::internal {
 
 struct redis_options : table_options {
-  redis_connection_options connection;
+  redis_group_ptr group;
+
+  /// Whether keys have a hash tag even if the server does not call itself a
+  /// cluster.
+  bool hash_tag = false;
 };
 
 /// The names of the keys of a table.
@@ -27,10 +31,17 @@ struct redis_keys {
   std::string names;
   std::string records;
   std::string prefix;
+  std::string spare;
 
-  explicit redis_keys(const table_name& table)
-    : number(table.plain() + ":number"), names(table.plain() + ":names"),
-      records(table.plain() + ":records"), prefix(table.plain() + ":lease:") {
+  redis_keys(const table_name& table, bool has_tag)
+    : redis_keys(has_tag ? '{' + table.plain() + '}' : table.plain()) {
+    // nop
+  }
+
+  /// Right once a session of the group has worked.
+  explicit redis_keys(const redis_options& options)
+    : redis_keys(options.table,
+                 options.hash_tag || options.group->is_cluster() == true) {
     // nop
   }
 
@@ -41,6 +52,14 @@ struct redis_keys {
   std::string work_id(std::string_view key) const {
     return std::string{key.substr(std::min(prefix.size(), key.size()))};
   }
+
+private:
+  explicit redis_keys(const std::string& stem)
+    : number(stem + ":number"), names(stem + ":names"),
+      records(stem + ":records"), prefix(stem + ":lease:"),
+      spare(stem + ":spare") {
+    // nop
+  }
 };
 
 /// Indexes into `lease_scripts`.
@@ -49,10 +68,11 @@ enum lease_script : std::size_t {
   list_script,
   sweep_script,
   scan_script,
-  renew_script
+  renew_script,
+  roaming_renew_script
 };
 
-std::vector<std::string> lease_scripts(const table_options& options);
+std::vector<redis_script> lease_scripts(const table_options& options);
 
 backend::store_ptr make_redis_store(const redis_options& options);
 

@@ -117,6 +117,29 @@ std::string_view without_stray_end(std::string_view path) {
   return path;
 }
 
+/// An s after another name of the store asks for TLS, and stays.
+std::string usual_name(const store_driver& driver, std::string_view scheme) {
+  auto is_secure = take_suffix(scheme, "s") && find_driver(scheme) == &driver;
+  return std::string{driver.scheme} + (is_secure ? "s" : "");
+}
+
+/// Our form of the URLs that other Redis clients have, such as redis+sentinel.
+/// They disagree on what the path and the password mean, so none is guessed.
+std::string redis_form_of(std::string_view scheme) {
+  auto has = [&](auto part) { return scheme.find(part) != scheme.npos; };
+  if (!has("redis") && !has("valkey") && scheme != "sentinel")
+    return {};
+  auto is_secure = has("rediss") || has("valkeys") || has("tls") || has("ssl");
+  auto start = std::string{is_secure ? "rediss" : "redis"} + "://:PASSWORD@";
+  if (has("sentinel"))
+    return start + "SENTINEL1,SENTINEL2,SENTINEL3/0?sentinel=NAME";
+  if (has("cluster"))
+    return start + "NODE1,NODE2,NODE3; a cluster is detected";
+  if (has("unix") || has("socket"))
+    return start + "/0?socket=PATH";
+  return has("tls") || has("ssl") ? start + "HOST:PORT" : "";
+}
+
 } // namespace
 
 std::string tidy_url(std::string_view text) {
@@ -135,7 +158,7 @@ std::string tidy_url(std::string_view text) {
   if (auto* driver = find_driver(scheme.substr(0, scheme.find('+'))))
     if (scheme.find('+') == std::string::npos
         || driver->scheme.ends_with("sql"))
-      scheme = driver->scheme;
+      scheme = usual_name(*driver, scheme);
   return scheme + ":"
          + (scheme == "sqlite" ? tidy_path(text) : std::string{text});
 }
@@ -188,10 +211,8 @@ corrected_url strip_typos(std::string_view url) {
 
 std::string explain_scheme(std::string_view text) {
   auto scheme = url_scheme(text);
-  if (scheme == "rediss" || scheme == "valkeys")
-    return "store URL: " + scheme
-           + " (Redis over TLS) is not supported; use redis:// through a TLS "
-             "tunnel such as stunnel";
+  if (auto form = redis_form_of(scheme); !form.empty())
+    return "store URL: unknown scheme " + printable(scheme) + "; write " + form;
   auto is_file = scheme == "file";
   if (is_file) {
     text.remove_prefix(scheme.size() + 1);

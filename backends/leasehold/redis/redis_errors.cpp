@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/redis/redis_errors.hpp"
+
+namespace leasehold::internal {
+
+namespace {
+
+// Our own first words, which are not shown.
+constexpr std::string_view lasting = "LASTING";
+constexpr std::string_view unfit = "UNFIT";
+
+bool passes(const redis_answer& got) {
+  return is_moving(got)
+         || is_one_of(got.code, {"LOADING", "BUSY", "MASTERDOWN", "NOREPLICAS",
+                                 "MISCONF", "OOM", "READONLY", "UNKILLABLE",
+                                 "MOVED", "CLUSTERDOWN"});
+}
+
+std::string with_advice(const redis_answer& got) {
+  auto& text = got.message;
+  if (is_one_of(got.code, {lasting, unfit}))
+    return text.substr(text.find(' ') + 1);
+  if (got.code == "READONLY")
+    return text + " It may be behind: name its primary in the URL";
+  if (got.code == "OOM")
+    return "the server has no memory left for new leases and larger "
+           "checkpoints; raise its maxmemory with `config set maxmemory`, or "
+           "delete other keys ("
+           + text + ")";
+  if (is_moving(got))
+    return "the slot of the keys is being moved to another node; if that has "
+           "stalled, run `redis-cli --cluster fix` ("
+           + text + ")";
+  if (got.code == "CLUSTERDOWN")
+    return text + "; if no failover ends that, run `redis-cli --cluster check`";
+  if (got.code == "CROSSSLOT" || text.starts_with("ERR CROSSSLOT"))
+    return text
+           + "; the server is a cluster behind a proxy: add hash-tag=on to "
+             "the URL, or with layout=locks a prefix such as {locks}:";
+  if (text.starts_with("ERR SELECT is not allowed"))
+    return text + "; remove the database number from the URL";
+  if (is_refused_login(got))
+    return text
+           + "; check the user and password in the URL; a password "
+             "without a user goes after a colon, as in "
+             "redis://:PASSWORD@HOST";
+  if (got.code == "NOPERM")
+    return text
+           + "; grant the user its keys and channels, +@read, +@write, "
+             "+eval, +evalsha, +script, +info, +time, +select, "
+             "+publish and +subscribe; with replicas=N also +wait; on a "
+             "cluster, where keys begin with {TABLE}:, also +asking and "
+             "+cluster|slots";
+  return text;
+}
+
+} // namespace
+
+redis_obstacle redis_obstacle::of(const redis_answer& got) {
+  if (got.is_by_certificate)
+    return mistake(got.message + "; check ssl-cert and ssl-key in the URL");
+  if (got.is_lost())
+    return {got.message == too_late ? kind::silence : kind::outage,
+            got.message};
+  return {passes(got) ? kind::outage : kind::setup, with_advice(got)};
+}
+
+std::string redis_obstacle::to_text(bool has_worked) const {
+  if (cause < kind::setup || (cause == kind::setup && has_worked))
+    return what();
+  return std::string{also == ec::none ? lasting : unfit} + ' ' + what();
+}
+
+redis_answer redis_obstacle::from_text(std::string_view text) {
+  return text.starts_with(lasting) || text.starts_with(unfit)
+           ? redis_refusal(text)
+           : redis_loss(text);
+}
+
+failure explain(const redis_answer& got, bool is_write) {
+  if (got.is_lost())
+    return {got.sent && is_write ? ec::unknown_outcome : ec::unavailable,
+            ec::none, "Redis: " + got.message};
+  return {passes(got) ? ec::unavailable : ec::store_failed,
+          got.code == unfit         ? ec::config_invalid
+          : got.code == "WRONGTYPE" ? ec::not_a_store
+                                    : ec::none,
+          "Redis: " + with_advice(got)};
+}
+
+failure explain_error(std::string_view error) {
+  return explain(redis_refusal(error), false);
+}
+
+bool is_moving(const redis_answer& got) {
+  return is_one_of(got.code, {"ASK", "TRYAGAIN"});
+}
+
+bool is_refused_login(const redis_answer& got) {
+  return is_one_of(got.code, {"NOAUTH", "WRONGPASS"});
+}
+
+} // namespace leasehold::internal

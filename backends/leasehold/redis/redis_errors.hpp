@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the errors of Redis mean to us, and the next step for each.
+#pragma once
+
+#include "leasehold/redis/redis_wire.hpp"
+
+#include <stdexcept>
+
+namespace leasehold::internal {
+
+/// Why a server gives us no session.
+struct redis_obstacle : std::runtime_error {
+  /// In the order in which they are worth reporting.
+  enum class kind : std::uint8_t {
+    /// No answer yet.
+    silence,
+    /// It passes by itself.
+    outage,
+    /// A mistake in the URL or its files, unless they have worked before.
+    setup,
+    /// Somebody must change the server.
+    unfit,
+  };
+
+  redis_obstacle(kind its_cause, const std::string& text,
+                 ec its_also = ec::none)
+    : runtime_error(text), cause(its_cause), also(its_also) {
+    // nop
+  }
+
+  /// Of a command that failed while a session was being set up.
+  static redis_obstacle of(const redis_answer& got);
+
+  static redis_obstacle mistake(const std::string& text) {
+    return {kind::setup, text, ec::config_invalid};
+  }
+
+  /// A `session_opener` hands on nothing but a text.
+  std::string to_text(bool has_worked) const;
+
+  static redis_answer from_text(std::string_view text);
+
+  kind cause;
+  ec also;
+};
+
+failure explain(const redis_answer& got, bool is_write);
+
+/// The same for an error that a script caught.
+failure explain_error(std::string_view error);
+
+/// Whether the keys are on their way to another node of a cluster.
+bool is_moving(const redis_answer& got);
+
+bool is_refused_login(const redis_answer& got);
+
+} // namespace leasehold::internal

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/redis/redis_group.hpp"
+
+#include "leasehold/support/socket.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace leasehold::internal {
+
+std::string redis_place::text() const {
+  return port == 0 ? host : url_host(host) + ':' + std::to_string(port);
+}
+
+std::optional<redis_place> redis_place::neighbour(std::string_view its_host,
+                                                  std::int64_t its_port) const {
+  if (its_port == 0 || !std::in_range<std::uint16_t>(its_port))
+    return std::nullopt;
+  return redis_place{its_host.empty() ? host : std::string{its_host},
+                     static_cast<std::uint16_t>(its_port)};
+}
+
+std::optional<redis_place>
+redis_place::redirection(std::string_view error) const {
+  auto target = split_address(error.substr(error.rfind(' ') + 1));
+  return neighbour(target.bare_host(), target.port_number().value_or(0));
+}
+
+redis_group::redis_group(redis_settings given) : settings(std::move(given)) {
+  // nop
+}
+
+std::optional<bool> redis_group::is_cluster() const {
+  std::lock_guard guard{mtx_};
+  return is_cluster_;
+}
+
+bool redis_group::has_guides() const {
+  return !settings.sentinel.empty() || is_cluster() == true;
+}
+
+bool redis_group::note_session(bool is_cluster) {
+  std::lock_guard guard{mtx_};
+  if (!is_cluster_)
+    is_cluster_ = is_cluster;
+  return is_cluster_ == is_cluster;
+}
+
+redis_group::belief redis_group::believed() const {
+  std::lock_guard guard{mtx_};
+  return belief_;
+}
+
+redis_place redis_group::note_primary(const redis_place& primary,
+                                      std::int64_t epoch) {
+  // Sentinels that are set up anew count from 0 again.
+  constexpr std::chrono::seconds epoch_life{10};
+  std::lock_guard guard{mtx_};
+  auto now = limit_clock::now();
+  if (belief_.primary && epoch < epoch_ && now < epoch_heard_ + epoch_life)
+    return *belief_.primary;
+  epoch_ = epoch;
+  epoch_heard_ = now;
+  if (belief_.primary != primary)
+    belief_ = {primary, belief_.changes + 1};
+  return primary;
+}
+
+std::vector<redis_place> redis_group::guides() const {
+  std::lock_guard guard{mtx_};
+  auto result = settings.seeds;
+  for (auto& place : learned_)
+    if (!is_one_of(place, result))
+      result.push_back(place);
+  std::ranges::stable_partition(
+    result, [&](auto& place) { return !is_one_of(place, silent_); });
+  return result;
+}
+
+void redis_group::note_guides(std::vector<redis_place> learned) {
+  std::lock_guard guard{mtx_};
+  if (!learned.empty())
+    learned_ = std::move(learned);
+}
+
+void redis_group::note_silence(const redis_place& of, bool is_silent) {
+  constexpr std::size_t most = 32;
+  std::lock_guard guard{mtx_};
+  std::erase(silent_, of);
+  if (is_silent)
+    silent_.push_back(of);
+  if (silent_.size() > most)
+    silent_.erase(silent_.begin());
+}
+
+bool redis_group::is_silent(const redis_place& x) const {
+  std::lock_guard guard{mtx_};
+  return is_one_of(x, silent_);
+}
+
+std::shared_ptr<void>
+redis_group::share_watch(const std::function<std::shared_ptr<void>()>& start) {
+  std::lock_guard guard{mtx_};
+  auto result = watch_.lock();
+  if (!result)
+    watch_ = result = start();
+  return result;
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,231 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/redis/redis_peer.hpp"
+
+#include "leasehold/identifier.hpp"
+
+#include <netdb.h>
+
+#include <utility>
+
+namespace leasehold::internal {
+
+namespace {
+
+/// The names of which a certificate must have one. Servers announce each other
+/// by address, while their certificates often have only the name in the URL.
+std::vector<std::string> certificate_names(const redis_settings& settings,
+                                           const redis_place& place) {
+  auto name_of = [](auto& x) { return x.port == 0 ? "localhost" : x.host; };
+  std::vector<std::string> result{name_of(place)};
+  if (!is_one_of(place, settings.seeds))
+    for (auto& seed : settings.seeds)
+      if (!is_one_of(name_of(seed), result))
+        result.push_back(name_of(seed));
+  return result;
+}
+
+server_socket dial(const redis_settings& settings, const redis_address& to,
+                   duration patience) {
+  std::string problem;
+  for (auto& name : certificate_names(settings, to.named)) {
+    try {
+      std::optional<tls_session> tls;
+      if (settings.tls)
+        tls = settings.tls->start(name);
+      return {to.socket, std::move(tls), limit_clock::now() + patience};
+    } catch (const certificate_error& e) {
+      problem = e.what();
+    } catch (const std::runtime_error& e) {
+      throw redis_obstacle::of(redis_loss(e.what()));
+    }
+  }
+  if (problem.ends_with("our CA"))
+    problem += ", which ssl-ca=FILE in the URL names";
+  throw redis_obstacle::mistake(problem);
+}
+
+std::string what_it_watches(const redis_info& sentinel) {
+  auto names = sentinel.primaries();
+  for (auto& name : names)
+    name = printable(name);
+  return "watches " + (names.empty() ? "no primary" : join(names));
+}
+
+redis_obstacle unexpected_sentinel(const redis_info& info,
+                                   const std::string& url) {
+  auto names = info.primaries();
+  return redis_obstacle::mistake(
+    "the server is a Sentinel, which " + what_it_watches(info) + "; write "
+    + url + (url.find('?') == std::string::npos ? '?' : '&')
+    + "sentinel=" + (names.size() == 1 ? percent_encode(names[0]) : "NAME"));
+}
+
+} // namespace
+
+std::vector<redis_address> addresses_of(const redis_place& place) {
+  if (place.port == 0) {
+    if (auto file = socket_address::of_file(place.host))
+      return {{place, place, *file}};
+    throw redis_obstacle::of(redis_loss("the path of the socket is too long"));
+  }
+  auto found = resolve_host(place.host, place.port);
+  if (found.addresses.empty())
+    throw redis_obstacle::of(redis_loss(::gai_strerror(found.error)));
+  std::vector<redis_address> result;
+  result.reserve(found.addresses.size());
+  for (auto& each : found.addresses)
+    result.push_back({place, {each.host(), place.port}, each});
+  // As other clients do, in case another server has the same port on IPv6.
+  std::ranges::stable_partition(
+    result, [](auto& x) { return x.socket.storage.ss_family == AF_INET; });
+  return result;
+}
+
+redis_peer::redis_peer(redis_group_ptr group, redis_address to,
+                       duration its_patience, std::stop_token stop)
+  : address(std::move(to)), patience(its_patience),
+    wire(dial(group->settings, address, patience)), group_(std::move(group)) {
+  wire.is_unwanted = [stop] { return stop.stop_requested(); };
+}
+
+redis_answer redis_peer::ask(const redis_words& command) {
+  auto got = wire.exchange(command, limit_clock::now() + patience);
+  if (got.is_lost())
+    throw redis_obstacle::of(got);
+  return got;
+}
+
+redis_answer redis_peer::require(const redis_words& command) {
+  auto got = ask(command);
+  if (!got.ok())
+    throw redis_obstacle::of(got);
+  return got;
+}
+
+redis_answer redis_peer::authenticate(const credentials& login) {
+  if (!login.user.empty()) {
+    auto got = ask({"AUTH", login.user, login.password});
+    // Before version 6 all are one user.
+    if (got.message.find("wrong number of arguments") == std::string::npos)
+      return got;
+  }
+  return login.password.empty() ? ok_reply<redis_answer>()
+                                : ask({"AUTH", login.password});
+}
+
+redis_answer redis_peer::with_login(
+  const std::function<redis_answer(const credentials&)>& attempt) {
+  auto& source = *group_->settings.login;
+  try {
+    auto login = source.current();
+    auto got = attempt(login);
+    if (!got.ok() && source.has_changed(login))
+      return attempt(source.current());
+    return got;
+  } catch (const redis_obstacle&) {
+    throw;
+  } catch (const std::exception& e) {
+    throw redis_obstacle{redis_obstacle::kind::setup, e.what()};
+  }
+}
+
+void redis_peer::greet_server() {
+  auto got = with_login([this](auto& login) {
+    auto verdict = authenticate(login);
+    // A Sentinel without a password refuses any, and still answers this.
+    auto about = wire.exchange({"INFO"}, limit_clock::now() + patience);
+    if (verdict.ok() && about.is_lost())
+      throw redis_obstacle::of(about);
+    info.text = about.view().text();
+    if (about.message.starts_with("ERR unknown command"))
+      about.message
+        += "; leasehold needs INFO to tell whether the server keeps "
+           "its keys: enable it, or connect past the proxy";
+    return std::move(verdict.ok() ? about : verdict);
+  });
+  if (info.is_sentinel())
+    throw unexpected_sentinel(info, group_->settings.display);
+  if (!got.ok())
+    throw redis_obstacle::of(got);
+}
+
+void redis_peer::greet_sentinel() {
+  auto& own = group_->settings.sentinel_login;
+  auto got = own.password.empty() ? ask({"PING"}) : authenticate(own);
+  if (got.code == "NOAUTH")
+    got = with_login([this](auto& login) {
+      // Sentinels often have the password of the servers, but not their users.
+      if (!authenticate(login).ok() && !login.user.empty())
+        authenticate({"", login.password});
+      return ask({"PING"});
+    });
+  if (is_refused_login(got))
+    throw redis_obstacle{redis_obstacle::kind::setup,
+                         "the Sentinel refuses our login; give its password as "
+                         "sentinel-password in the URL, and its user, if it "
+                         "has one, as sentinel-user"};
+}
+
+redis_place redis_peer::ask_sentinel() {
+  auto& name = group_->settings.sentinel;
+  // First, so that an old address never gets a new epoch.
+  auto about = ask({"SENTINEL", "MASTER", name});
+  if (about.message.starts_with("ERR unknown command"))
+    throw redis_obstacle::mistake("the server is not a Sentinel; name the "
+                                  "Sentinels in the URL (their usual "
+                                  "port is 26379), or remove sentinel="
+                                  + percent_encode(name));
+  auto got = ask({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", name});
+  if (got.code == "NOPERM")
+    throw redis_obstacle::mistake(
+      got.message
+      + "; grant the user +sentinel|get-master-addr-by-name, "
+        "+sentinel|master and +sentinel|sentinels");
+  if (!got.ok())
+    throw redis_obstacle::of(got);
+  if (auto place
+      = address.named.neighbour(got.view()[0].text(), got.view()[1].integer()))
+    return group_->note_primary(*place,
+                                about.view().field("config-epoch").integer());
+  info.text = ask({"INFO"}).view().text();
+  throw redis_obstacle::mistake(
+    "the Sentinel knows no primary " + printable(name)
+    + (info.is_sentinel() ? ", and " + what_it_watches(info) : "")
+    + "; correct sentinel= in the URL");
+}
+
+std::optional<redis_place> redis_peer::ask_for_primary() {
+  if (!group_->settings.sentinel.empty())
+    return ask_sentinel();
+  auto got = ask({"EXISTS", group_->settings.slot_key});
+  if (got.ok() || is_moving(got))
+    return std::nullopt;
+  auto place = address.named.redirection(got.message);
+  if (got.code != "MOVED" || !place)
+    throw redis_obstacle::of(got);
+  return group_->note_primary(*place);
+}
+
+void redis_peer::learn_guides() {
+  std::vector<redis_place> found;
+  auto add = [&](redis_view host, redis_view port) {
+    auto place = address.named.neighbour(host.text(), port.integer());
+    if (place && !is_one_of(*place, found))
+      found.push_back(*place);
+  };
+  if (auto& name = group_->settings.sentinel; !name.empty()) {
+    auto got = ask({"SENTINEL", "SENTINELS", name});
+    found.push_back(address.named);
+    for (std::size_t i = 0; i < got.view().size(); ++i)
+      add(got.view()[i].field("ip"), got.view()[i].field("port"));
+  } else {
+    auto got = ask({"CLUSTER", "SLOTS"});
+    // A range is its first slot, its last slot, and its nodes.
+    for (std::size_t i = 0; i < got.view().size(); ++i)
+      for (std::size_t k = 2; k < got.view()[i].size(); ++k)
+        add(got.view()[i][k][0], got.view()[i][k][1]);
+  }
+  group_->note_guides(std::move(found));
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/redis/redis_session.hpp"
+
+#include "leasehold/redis/redis_search.hpp"
+
+#include <utility>
+
+namespace leasehold::internal {
+
+namespace {
+
+// SETRANGE of nothing changes nothing, but is refused where writes are.
+constexpr std::string_view head = R"(
+local time = redis.call('TIME')
+local now = time[1] * 1000000 + time[2]
+local function text(x) return string.format('%.0f', x) end
+local at = text(now)
+if ARGV[1] ~= '0' and now > tonumber(ARGV[1]) then return {at, 'late'} end
+local function refusal(key)
+  local got = redis.pcall('SETRANGE', key, 0, '')
+  local err = type(got) == 'table' and got.err or ''
+  local why = string.match(err, 'READONLY.*') or string.match(err, 'NOREPLICAS.*')
+  return why and redis.error_reply(why), string.match(err, 'OOM.*')
+end
+)";
+
+// A cluster runs no script on a half-moved slot if one of its keys is missing,
+// as the spare key always is.
+constexpr std::string_view take_spare = R"(
+local spare, KEYS = KEYS[#KEYS], {unpack(KEYS, 1, #KEYS - 1)}
+)";
+
+// WAIT covers only what precedes a connection's last write, and a repeated call
+// may write nothing. The first DEL lets a full server take the SET.
+constexpr std::string_view write_after_body = R"(
+local out = body()
+if not out.err then
+  redis.call('DEL', spare)
+  redis.call('SET', spare, '')
+  redis.call('DEL', spare)
+end
+return out
+)";
+
+redis_session::loaded_script load(redis_peer& peer, const redis_script& script,
+                                  const redis_settings& settings) {
+  using kind = redis_script::kind;
+  auto is_cluster = peer.info.is_cluster();
+  redis_session::loaded_script result;
+  result.needs_replicas
+    = settings.replicas > 0 && script.use != kind::unconfirmed;
+  result.text = head;
+  if (script.use != kind::roaming && (is_cluster || result.needs_replicas)) {
+    result.more_keys.add(is_cluster ? settings.slot_key : settings.spare_key);
+    result.text += take_spare;
+  }
+  if (script.use != kind::roaming && result.needs_replicas)
+    result.text += "local function body() " + script.text + " end"
+                   + std::string{write_after_body};
+  else
+    result.text += script.text;
+  result.digest = peer.require({"SCRIPT", "LOAD", result.text}).view().text();
+  return result;
+}
+
+[[noreturn]] void refuse_server(const std::string& why) {
+  throw redis_obstacle{redis_obstacle::kind::unfit, "the server " + why,
+                       ec::config_invalid};
+}
+
+void check_fitness(redis_peer& peer, const redis_settings& settings) {
+  // While it does, it tells of no file that it keeps.
+  if (peer.info["loading"] == "1")
+    throw redis_obstacle{redis_obstacle::kind::outage,
+                         "LOADING the server is loading its data"};
+  if (auto risk = peer.info.risk(settings); !risk.empty())
+    refuse_server(risk);
+  // If that is not allowed, we should know before anything is written.
+  if (settings.replicas > 0 && !peer.info.is_replica())
+    peer.require({"WAIT", "0", "1"});
+}
+
+} // namespace
+
+redis_session::redis_session(const redis_group_ptr& group,
+                             const std::vector<redis_script>& wanted,
+                             const std::optional<redis_place>& only,
+                             const std::stop_token& stop)
+  : peer(find_primary(group, only, stop)),
+    asks_first(peer.info.lets_scripts_write()) {
+  auto& settings = group->settings;
+  // A node of a cluster has just vouched for itself, and may be known to others
+  // under another address. What Sentinels say always counts.
+  auto outdated = settings.sentinel.empty() ? group->believed().changes : 0;
+  peer.patience = settings.timeout;
+  if (settings.database != 0)
+    peer.require({"SELECT", std::to_string(settings.database)});
+  check_fitness(peer, settings);
+  for (auto& script : wanted)
+    scripts.push_back(load(peer, script, settings));
+  if (!group->note_session(peer.info.is_cluster()))
+    refuse_server("has changed between a cluster and a single server, whose "
+                  "keys differ; stop all users of the table, then start them");
+  peer.wire.is_unwanted = nullptr;
+  if (!only && group->has_guides())
+    peer.wire.is_unwanted = [group, outdated, here = peer.address] {
+      auto now = group->believed();
+      return now.changes != outdated && !here.is(now.primary);
+    };
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Commands and replies on one socket.
+#pragma once
+
+#include "leasehold/session/server_io.hpp"
+#include "leasehold/tls/server_socket.hpp"
+
+#include <hiredis/hiredis.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <initializer_list>
+#include <memory>
+#include <string>
+#include <string_view>
+
+namespace leasehold::internal {
+
+/// A part of a reply.
+class redis_view {
+public:
+  redis_view() = default;
+
+  explicit redis_view(const redisReply* value) : value_(value) {
+    // nop
+  }
+
+  /// Elements of an array.
+  std::size_t size() const noexcept {
+    return value_ != nullptr && value_->type == REDIS_REPLY_ARRAY
+             ? value_->elements
+             : 0;
+  }
+
+  /// One that is not there is empty.
+  redis_view operator[](std::size_t i) const noexcept {
+    return i < size() ? redis_view{value_->element[i]} : redis_view{};
+  }
+
+  std::string_view text() const noexcept {
+    return value_ != nullptr && value_->str != nullptr
+             ? std::string_view{value_->str, value_->len}
+             : std::string_view{};
+  }
+
+  /// Of an array in which names and values alternate.
+  redis_view field(std::string_view name) const noexcept;
+
+  /// Also of a text; 0 if it is none.
+  std::int64_t integer() const noexcept;
+
+private:
+  const redisReply* value_ = nullptr;
+};
+
+struct redis_reply_deleter {
+  void operator()(redisReply* ptr) const noexcept {
+    freeReplyObject(ptr);
+  }
+};
+
+/// How a call went.
+struct redis_answer : server_reply {
+  std::unique_ptr<redisReply, redis_reply_deleter> value;
+
+  /// The first word of a refusal, for example OOM.
+  std::string code;
+
+  /// TLS 1.3 refuses our certificate only after the handshake.
+  bool is_by_certificate = false;
+
+  bool is_lost() const noexcept {
+    return state == status::lost;
+  }
+
+  redis_view view() const noexcept {
+    return redis_view{value.get()};
+  }
+};
+
+/// An error of the server, without the arguments that some of them repeat.
+redis_answer redis_refusal(std::string_view error);
+
+redis_answer redis_loss(std::string_view why, bool sent = false);
+
+/// Words of a call, as they are sent.
+class redis_words {
+public:
+  redis_words() = default;
+
+  redis_words(std::initializer_list<std::string_view> words) {
+    for (auto word : words)
+      add(word);
+  }
+
+  void add(std::string_view word);
+
+  void add(std::int64_t number);
+
+  /// Those of another one, behind these.
+  void add(const redis_words& more);
+
+  /// The first one alone; there must be one.
+  redis_words first() const;
+
+  std::size_t count() const noexcept {
+    return count_;
+  }
+
+  const std::string& bytes() const noexcept {
+    return bytes_;
+  }
+
+private:
+  std::size_t count_ = 0;
+  std::string bytes_;
+};
+
+/// How often a wait checks that its server is still the primary.
+inline constexpr std::chrono::milliseconds redis_glance{250};
+
+/// hiredis parses the replies. After an answer that is lost, a wire is of no
+/// more use.
+class redis_wire {
+public:
+  explicit redis_wire(server_socket socket);
+
+  redis_answer exchange(const redis_words& command,
+                        limit_clock::time_point end);
+
+  /// The next reply. The wait also ends when `stop` is readable.
+  redis_answer receive(limit_clock::time_point end, int stop = -1);
+
+  /// Whether the server has neither said anything nor gone away.
+  bool is_quiet();
+
+  /// If set, a wait asks this at each `redis_glance`, and ends if it is true.
+  std::function<bool()> is_unwanted;
+
+private:
+  /// Gives the parser more bytes, or throws std::runtime_error.
+  void feed(limit_clock::time_point end, int stop);
+
+  server_socket socket_;
+  std::unique_ptr<redisReader, decltype(&redisReaderFree)> reader_;
+};
+
+} // namespace leasehold::internal
