@@ -43,3 +43,20 @@ function(leasehold_add_test name)
       SKIP_RETURN_CODE 77)
   endforeach()
 endfunction()
+
+# Runs the executable of test `name` once more, on a group of `server`s (redis or
+# valkey). The other arguments are for tests/support/redis_group.
+function(leasehold_test_on_group name server)
+  string(JOIN "_" variant ${server} ${ARGN})
+  string(REPLACE "--" "" test "${name}.${variant}")
+  add_test(NAME ${test}
+    COMMAND "${PROJECT_SOURCE_DIR}/tests/support/redis_group" run --steady ${ARGN}
+            $<TARGET_FILE:${name}_test> --report_level=short --color_output=no)
+  set_tests_properties(${test} PROPERTIES
+    LABELS "sql;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
+  if(server STREQUAL "valkey")
+    set(program "${PROJECT_SOURCE_DIR}/build/servers/valkey/bin/valkey-server")
+    set_tests_properties(${test} PROPERTIES
+      ENVIRONMENT "LEASEHOLD_TEST_REDIS_PROGRAM=${program}")
+  endif()
+endfunction()

@@ -135,6 +135,14 @@ leasehold_add_test(redis
   LABELS sql realtime
   WRAPPER "${PROJECT_SOURCE_DIR}/tests/support/redis_server" run)
 
+leasehold_add_test(redis_group
+  SOURCES redis_group_test.cpp
+  LINK leasehold::sql Hiredis::hiredis Threads::Threads
+  LABELS sql realtime
+  WRAPPER "${PROJECT_SOURCE_DIR}/tests/support/redis_group" run --steady sentinel)
+leasehold_test_on_group(redis_group redis --tls cluster)
+leasehold_test_on_group(redis_group valkey cluster)
+
 leasehold_add_test(restore
   SOURCES restore_test.cpp
   LINK leasehold::sql Threads::Threads

@@ -82,11 +82,25 @@ BOOST_AUTO_TEST_CASE(shows_a_url_without_its_secrets) {
   BOOST_TEST(shown("memory:") == "memory:");
 }
 
+BOOST_AUTO_TEST_CASE(urls_of_hosted_redis_are_taken_or_put_right) {
+  BOOST_TEST(source("VALKEYS://hunter@h").display() == "rediss://***@h/");
+  BOOST_TEST(source("rediss://h").kind() == "redis");
+  BOOST_TEST(
+    source("redis://a,b:1/2?replicas=1&sentinel=x&sentinel-password=hunter")
+      .display()
+    == "redis://a,b:1/2?sentinel=x&replicas=1");
+  BOOST_TEST(has(problem("redis+sentinel://a,b/mine/0"), "/0?sentinel=NAME"));
+  BOOST_TEST(has(problem("redis-sentinel://a,b#mine"), "/0?sentinel=NAME"));
+  BOOST_TEST(has(problem("rediss+cluster://a"), "rediss://:PASSWORD@NODE1"));
+  BOOST_TEST(has(problem("redis+tls://a"), "write rediss://"));
+  BOOST_TEST(has(problem("redis+unix:///run/s"), "?socket=PATH"));
+  BOOST_TEST(has(problem("redis://a?ssl=true"), "rediss://"));
+}
+
 BOOST_AUTO_TEST_CASE(names_the_known_schemes_when_it_knows_no_other) {
   BOOST_TEST(has(problem("oracle://db"), "unknown scheme \"oracle\""));
   BOOST_TEST(has(problem("oracle://db"), "sqlite:"));
   BOOST_TEST(has(problem("oracle://db"), "mysql://"));
-  BOOST_TEST(has(problem("rediss://db/1"), "tunnel"));
   BOOST_TEST(has(problem(""), "is empty"));
   BOOST_TEST(has(problem("/var/lib/x.db"), "scheme"));
   BOOST_TEST(has(problem("leases"), "scheme"));
@@ -251,7 +265,14 @@ BOOST_AUTO_TEST_CASE(refuses_what_it_cannot_use_without_repeating_secrets) {
          "redis:1",
          "redis://:hunter@db/x",
          "redis://:hunter@db/-1",
-         "redis://:hunter@a,b/1",
+         "redis://:hunter@a,,b/1",
+         "redis://:hunter@db?replicas=all",
+         "redis://:hunter@db?sentinel=",
+         "redis://db?sentinel-password=hunter",
+         "redis://db?sentinel=x&sentinel-user=ann",
+         "redis://db?sentinel=x&sentinel-password=a&hunter=b",
+         "redis://db?layout=locks&hash-tag=on",
+         "redis+sentinel://:hunter@db/mine/0",
          "redis://:hunter@db:x/1",
          "redis://:hunter@db/1?durability=much",
          "redis://:hunter@db/1?password=hunter",

@@ -594,6 +594,59 @@ BOOST_AUTO_TEST_CASE(clock_tokens_survive_a_process_without_the_option) {
   BOOST_TEST(draw("next") > lost);
 }
 
+BOOST_AUTO_TEST_CASE(a_password_that_lags_the_server_is_an_outage) {
+  auto is_rotated = std::make_shared<std::atomic<bool>>(false);
+  store_options options;
+  options.timeout = 20s;
+  options.get_credentials = [is_rotated] {
+    return credentials{"", *is_rotated ? "second" : "lease"};
+  };
+  for (auto* layout : {"layout=leases", "layout=locks"}) {
+    *is_rotated = false;
+    auto own = test::redis_source(test::redis_url(layout), options).open();
+    auto op = operation::renew(take(*own, "job"), 60s);
+    side.run({"CONFIG", "SET", "requirepass", "second"});
+    side.run({"CLIENT", "KILL", "TYPE", "normal"});
+    BOOST_TEST(run(*own, op).code == ec::unavailable);
+    *is_rotated = true;
+    for (auto end = steady_clock::now() + 20s; !run(*own, op).ok();
+         std::this_thread::sleep_for(10ms))
+      BOOST_TEST_REQUIRE((steady_clock::now() < end));
+    side.run({"CONFIG", "SET", "requirepass", "lease"});
+  }
+}
+
+BOOST_AUTO_TEST_CASE(what_a_hosted_server_hides_is_not_held_against_it) {
+  test::tcp_proxy proxy{port()};
+  proxy.replace("maxmemory", "something");
+  BOOST_TEST(source(20s, through(proxy) + "?layout=locks").check_schema().detail
+             == "");
+  proxy.heal();
+  proxy.replace("\nINFO\r", "\nNOPE\r");
+  BOOST_TEST(
+    has(source(20s, through(proxy)).check_schema().detail, "needs INFO"));
+}
+
+BOOST_AUTO_TEST_CASE(keys_have_a_hash_tag_on_request) {
+  take(*source(20s, test::redis_url("hash-tag=on")).open(), "job");
+  BOOST_TEST(side.run({"HLEN", "{leasehold_leases}:records"}) == "1");
+}
+
+BOOST_AUTO_TEST_CASE(a_single_server_is_not_taken_for_a_group) {
+  auto url = test::redis_url();
+  url.insert(url.rfind('/'), ",localhost:" + std::to_string(port()));
+  BOOST_TEST(
+    has(source(20s, url).check_schema().detail, "name only the primary"));
+  BOOST_TEST(
+    has(source(20s, test::redis_url("sentinel=x")).check_schema().detail,
+        "is not a Sentinel"));
+}
+
+BOOST_AUTO_TEST_CASE(tls_to_a_plain_port_gets_the_other_scheme) {
+  auto why = source(500ms, test::redis_url().insert(5, "s")).check_schema();
+  BOOST_TEST(has(why.detail, "write redis://"), why.detail);
+}
+
 BOOST_AUTO_TEST_CASE(a_unix_socket_will_do) {
   auto path = test::environment("LEASEHOLD_TEST_REDIS_FOLDER") + "/socket";
   auto local = source(20s, "redis://:lease@/1?socket=" + path).open();

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What batches gain on a store: batch_gain URL [LEASES] [SECONDS]
+// What batches gain on a store: batch_gain URL [LEASES] [SECONDS] [TLS_URL]
 //
 // One session renews leases, one call for each and then 256 with a call, in
 // turns. Prints both rates and fails if batches are not ten times as fast.
+// TLS_URL is another way to the same table. Batches on both ways are compared
+// instead, and it fails if TLS costs more than a fifth.
 #include "leasehold/backend/open.hpp"
 
 #include <algorithm>
@@ -48,6 +50,38 @@ double rate(store& st, std::span<const operation> ops, std::size_t size,
   return static_cast<double>(done) / took.count();
 }
 
+bool compare_sizes(store& st, const std::string& name,
+                   std::span<const operation> ops, double seconds) {
+  constexpr int rounds = 4;
+  double single = 0;
+  double batched = 0;
+  std::chrono::duration<double> part{seconds / rounds / 2};
+  for (int i = 0; i < rounds; ++i) {
+    single += rate(st, ops, 1, part) / rounds;
+    batched += rate(st, ops, batch, part) / rounds;
+  }
+  std::printf("%s: %.0f renewals/s one by one, %.0f/s in batches of %zu: "
+              "%.1f times\n",
+              name.c_str(), single, batched, batch, batched / single);
+  return batched >= 10 * single;
+}
+
+bool compare_tls(store& plain, store& secure, std::span<const operation> ops,
+                 double seconds) {
+  constexpr int rounds = 50;
+  double without = 0;
+  double with = 0;
+  std::chrono::duration<double> part{seconds / rounds / 2};
+  for (int i = 0; i < rounds; ++i) {
+    without += rate(plain, ops, batch, part) / rounds;
+    with += rate(secure, ops, batch, part) / rounds;
+  }
+  std::printf(
+    "%.0f renewals/s in batches of %zu, %.0f/s with TLS: %.2f times\n", without,
+    batch, with, with / without);
+  return with >= 0.8 * without;
+}
+
 } // namespace
 
 int main(int argc, char** argv) {
@@ -72,20 +106,11 @@ int main(int argc, char** argv) {
                                 ops[i].work_id, "bench", granted[i].number, 0),
                               ttl);
   }
-  constexpr int rounds = 4;
-  double single = 0;
-  double batched = 0;
-  std::chrono::duration<double> part{seconds / rounds / 2};
-  for (int i = 0; i < rounds; ++i) {
-    single += rate(*st, ops, 1, part) / rounds;
-    batched += rate(*st, ops, batch, part) / rounds;
-  }
+  auto is_met
+    = argc > 4 ? compare_tls(*st, *store_source{argv[4]}.open(), ops, seconds)
+               : compare_sizes(*st, found.display(), ops, seconds);
   for (auto& op : ops)
     op.kind = op_kind::forget;
   st->execute(ops);
-  std::printf("%s: %.0f renewals/s one by one, %.0f/s in batches of %zu: "
-              "%.1f times\n",
-              found.display().c_str(), single, batched, batch,
-              batched / single);
-  return batched >= 10 * single ? 0 : 1;
+  return is_met ? 0 : 1;
 }

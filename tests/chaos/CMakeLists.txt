@@ -44,6 +44,9 @@ function(add_failover name)
     LABELS "chaos;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
 endfunction()
 
+add_failover(sentinel "${support}/redis_group" run sentinel)
+add_failover(cluster "${support}/redis_group" run --tls cluster)
+
 add_group_chaos(postgres "${support}/postgres_group" run)
 add_failover(postgres "${support}/postgres_group" run OPTIONS --skew)
 add_failover(postgres_lagging "${support}/postgres_group" run

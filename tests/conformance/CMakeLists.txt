@@ -56,3 +56,6 @@ set_tests_properties(conformance_redis.valkey9 PROPERTIES
 set_tests_properties(conformance_mysql.mysql84 conformance_postgres.postgres18
   conformance_redis.valkey9 PROPERTIES
   LABELS "conformance;sql;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
+
+leasehold_test_on_group(conformance_redis redis cluster)
+leasehold_test_on_group(conformance_redis valkey --tls sentinel)

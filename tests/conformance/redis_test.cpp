@@ -35,7 +35,8 @@ struct redis_subject {
        "    local time = redis.call('HGET', key, field)"
        "    if time then redis.call('HSET', key, field, older(time)) end end "
        "end",
-       "1", "conformance:records", std::to_string(x.count())});
+       "1", test::redis_stem("conformance") + "records",
+       std::to_string(x.count())});
   }
 
   static backend::store_source make() {
@@ -68,17 +69,18 @@ struct redis_locks_subject {
   }
 
   void pass(duration x) {
-    side.run(
-      {"EVAL",
-       "for _, key in ipairs(redis.call('KEYS', 'distributed_lock:*')) do"
-       "  redis.call('PEXPIRE', key, redis.call('PTTL', key) - ARGV[1])"
-       "end",
-       "0", std::to_string(x.count() / 1000)});
+    side.run({"EVAL",
+              "for _, key in ipairs(redis.call('KEYS', KEYS[1] .. '*')) do"
+              "  redis.call('PEXPIRE', key, redis.call('PTTL', key) - ARGV[1])"
+              "end",
+              "1", prefix, std::to_string(x.count() / 1000)});
   }
 
   test::side_connection side;
-  backend::store_source source
-    = test::redis_source(test::redis_url() + "?layout=locks");
+  const std::string prefix = test::redis_stem("distributed_lock");
+  backend::store_source source = test::redis_source(
+    test::redis_url(test::is_redis_cluster() ? "layout=locks&prefix=" + prefix
+                                             : "layout=locks"));
 };
 
 BOOST_FIXTURE_TEST_SUITE(redis_locks_suite,
@@ -89,19 +91,18 @@ BOOST_FIXTURE_TEST_SUITE(redis_locks_suite,
 // contract 313, 314
 BOOST_AUTO_TEST_CASE(a_lock_is_a_key_of_its_owner_that_expires) {
   auto tok = take("l", "ann", 60s);
-  auto owner = world.side.run({"GET", "distributed_lock:l"});
+  auto owner = world.side.run({"GET", world.prefix + "l"});
   BOOST_TEST(owner.size() == 32u);
-  BOOST_TEST(std::stoi(world.side.run({"PTTL", "distributed_lock:l"}))
-             > 30'000);
+  BOOST_TEST(std::stoi(world.side.run({"PTTL", world.prefix + "l"})) > 30'000);
   BOOST_TEST(forget(tok) == ec::none);
-  world.side.run({"SET", "distributed_lock:l", "somebody", "PX", "60000"});
+  world.side.run({"SET", world.prefix + "l", "somebody", "PX", "60000"});
   BOOST_TEST(acquire("l").holder_id == "somebody");
   BOOST_TEST(forget(tok) == ec::fenced);
   BOOST_TEST(renew(tok) == ec::fenced);
-  auto other
-    = test::redis_source(test::redis_url() + "?layout=locks&prefix=app:");
+  auto other = test::redis_source(
+    test::redis_url("layout=locks&prefix=" + test::redis_stem("app")));
   BOOST_TEST(run(*other.open(), operation::acquire("l", "ann", 1s)).ok());
-  BOOST_TEST(world.side.run({"EXISTS", "app:l"}) == "1");
+  BOOST_TEST(world.side.run({"EXISTS", test::redis_stem("app") + "l"}) == "1");
 }
 
 BOOST_AUTO_TEST_SUITE_END()

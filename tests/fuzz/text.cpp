@@ -7,6 +7,7 @@
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/pool/next_run.hpp"
 #include "leasehold/process/checkpoint/checkpoint_protocol.hpp"
+#include "leasehold/redis/redis_info.hpp"
 
 #include "fuzz/driver.hpp"
 #include "simulation/checker.hpp"
@@ -60,6 +61,15 @@ void store_url(std::string_view text) {
     else
       HOLDS(!shows_secret(std::get<0>(got).display()));
   }
+}
+
+void redis_text(std::string_view text) {
+  const internal::redis_info info{std::string{text}};
+  info.risk({});
+  for (auto& name : info.primaries())
+    HOLDS(name.find('\n') == std::string::npos);
+  if (auto place = internal::redis_place{"here", 1}.redirection(text))
+    HOLDS(!place->host.empty() && place->port != 0);
 }
 
 void durations(std::string_view text) {
@@ -122,8 +132,8 @@ void stored_runs(std::string_view text) {
 constexpr target all[] = {
   {"stored_runs", stored_runs}, {"configuration", configuration},
   {"durations", durations},     {"history", history_lines},
-  {"socket", socket_line},      {"store_url", store_url},
-  {"work_id", work_id},
+  {"redis_text", redis_text},   {"socket", socket_line},
+  {"store_url", store_url},     {"work_id", work_id},
 };
 
 } // namespace

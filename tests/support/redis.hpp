@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The Redis server that tests/support/redis_server runs them with.
+// The Redis servers that redis_server or redis_group runs tests with.
 #pragma once
 
 #include "support/server.hpp"
@@ -15,9 +15,22 @@
 
 namespace leasehold::test {
 
-/// redis://default:password@host:port/database
-inline std::string redis_url() {
-  return environment("LEASEHOLD_TEST_REDIS");
+/// redis://default:password@host:port/database, or the URL of a group.
+inline std::string redis_url(const std::string& parameters = {}) {
+  auto url = environment("LEASEHOLD_TEST_REDIS");
+  if (!parameters.empty())
+    url += (url.find('?') == std::string::npos ? '?' : '&') + parameters;
+  return url;
+}
+
+/// Only its URL has no database.
+inline bool is_redis_cluster() {
+  return redis_url().find("/?") != std::string::npos;
+}
+
+/// How keys begin that must share a slot.
+inline std::string redis_stem(const std::string& name) {
+  return is_redis_cluster() ? '{' + name + "}:" : name + ':';
 }
 
 inline backend::store_source redis_source(const std::string& url,
@@ -28,16 +41,21 @@ inline backend::store_source redis_source(const std::string& url,
 /// The tests' own way to the server, past the code under test.
 class side_connection {
 public:
-  explicit side_connection(const std::string& socket = "socket")
+  explicit side_connection(const std::string& socket = "socket",
+                           bool is_sentinel = false)
     : conn_(
       redisConnectUnix(
         (environment("LEASEHOLD_TEST_REDIS_FOLDER") + "/" + socket).c_str()),
       redisFree) {
+    if (is_sentinel)
+      return;
     run({"AUTH", "lease"});
-    run({"SELECT", "1"});
+    if (!is_redis_cluster())
+      run({"SELECT", "1"});
   }
 
-  /// Runs a command and returns its answer, if that is a text or a number.
+  /// Runs a command and returns its answer, if that is a text or a number;
+  /// of an array, the last element.
   std::string run(const std::vector<std::string>& words) {
     std::vector<const char*> texts;
     std::vector<std::size_t> sizes;
@@ -56,7 +74,9 @@ public:
       throw std::runtime_error{std::string{got->str, got->len}};
     if (got->type == REDIS_REPLY_INTEGER)
       return std::to_string(got->integer);
-    return got->str != nullptr ? std::string{got->str, got->len} : "";
+    auto* last
+      = got->elements > 0 ? got->element[got->elements - 1] : got.get();
+    return last->str != nullptr ? std::string{last->str, last->len} : "";
   }
 
 private:

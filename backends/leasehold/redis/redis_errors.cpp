@@ -37,7 +37,8 @@ std::string with_advice(const redis_answer& got) {
     return text
            + "; the server is a cluster behind a proxy: add hash-tag=on to "
              "the URL, or with layout=locks a prefix such as {locks}:";
-  if (text.starts_with("ERR SELECT is not allowed"))
+  if (text.starts_with("ERR SELECT is not allowed")
+      || text.starts_with("ERR DB index"))
     return text + "; remove the database number from the URL";
   if (is_refused_login(got))
     return text
@@ -62,6 +63,9 @@ redis_obstacle redis_obstacle::of(const redis_answer& got) {
   if (got.is_lost())
     return {got.message == too_late ? kind::silence : kind::outage,
             got.message};
+  // `login_source` has already waited for a password that may change.
+  if (is_refused_login(got))
+    return {kind::unfit, with_advice(got)};
   return {passes(got) ? kind::outage : kind::setup, with_advice(got)};
 }
 
@@ -97,7 +101,9 @@ bool is_moving(const redis_answer& got) {
 }
 
 bool is_refused_login(const redis_answer& got) {
-  return is_one_of(got.code, {"NOAUTH", "WRONGPASS"});
+  // The last is that of Redis 5.
+  return is_one_of(got.code, {"NOAUTH", "WRONGPASS"})
+         || got.message.starts_with("ERR invalid password");
 }
 
 } // namespace leasehold::internal

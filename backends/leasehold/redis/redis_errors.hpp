@@ -19,7 +19,7 @@ struct redis_obstacle : std::runtime_error {
     outage,
     /// A mistake in the URL or its files, unless they have worked before.
     setup,
-    /// Somebody must change the server.
+    /// Somebody must act.
     unfit,
   };
 

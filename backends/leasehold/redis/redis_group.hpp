@@ -40,8 +40,8 @@ struct redis_settings {
   /// If set, the seeds are Sentinels, and this is their name for the primary.
   std::string sentinel;
 
-  /// Without a password, Sentinels that ask for one get `login`.
-  credentials sentinel_login;
+  /// If it is null, Sentinels that ask for a password get `login`.
+  std::shared_ptr<login_source> sentinel_login;
 
   std::shared_ptr<login_source> login;
 

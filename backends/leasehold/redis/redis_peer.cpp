@@ -44,6 +44,20 @@ server_socket dial(const redis_settings& settings, const redis_address& to,
   throw redis_obstacle::mistake(problem);
 }
 
+redis_answer
+log_in(login_source& source,
+       const std::function<redis_answer(const credentials&)>& attempt) {
+  try {
+    return source.log_in(attempt, [](redis_answer& got) {
+      return is_refused_login(got) ? &got.message : nullptr;
+    });
+  } catch (const redis_obstacle&) {
+    throw;
+  } catch (const std::runtime_error& e) {
+    throw redis_obstacle{redis_obstacle::kind::outage, e.what()};
+  }
+}
+
 std::string what_it_watches(const redis_info& sentinel) {
   auto names = sentinel.primaries();
   for (auto& name : names)
@@ -113,24 +127,8 @@ redis_answer redis_peer::authenticate(const credentials& login) {
                                 : ask({"AUTH", login.password});
 }
 
-redis_answer redis_peer::with_login(
-  const std::function<redis_answer(const credentials&)>& attempt) {
-  auto& source = *group_->settings.login;
-  try {
-    auto login = source.current();
-    auto got = attempt(login);
-    if (!got.ok() && source.has_changed(login))
-      return attempt(source.current());
-    return got;
-  } catch (const redis_obstacle&) {
-    throw;
-  } catch (const std::exception& e) {
-    throw redis_obstacle{redis_obstacle::kind::setup, e.what()};
-  }
-}
-
 void redis_peer::greet_server() {
-  auto got = with_login([this](auto& login) {
+  auto got = log_in(*group_->settings.login, [this](auto& login) {
     auto verdict = authenticate(login);
     // A Sentinel without a password refuses any, and still answers this.
     auto about = wire.exchange({"INFO"}, limit_clock::now() + patience);
@@ -151,19 +149,21 @@ void redis_peer::greet_server() {
 
 void redis_peer::greet_sentinel() {
   auto& own = group_->settings.sentinel_login;
-  auto got = own.password.empty() ? ask({"PING"}) : authenticate(own);
-  if (got.code == "NOAUTH")
-    got = with_login([this](auto& login) {
-      // Sentinels often have the password of the servers, but not their users.
-      if (!authenticate(login).ok() && !login.user.empty())
-        authenticate({"", login.password});
-      return ask({"PING"});
-    });
+  if (!own && ask({"PING"}).code != "NOAUTH")
+    return;
+  auto got = log_in(own ? *own : *group_->settings.login, [this](auto& login) {
+    // Sentinels often have the password of the servers, but not their users.
+    if (!authenticate(login).ok() && !login.user.empty())
+      authenticate({"", login.password});
+    return ask({"PING"});
+  });
   if (is_refused_login(got))
-    throw redis_obstacle{redis_obstacle::kind::setup,
-                         "the Sentinel refuses our login; give its password as "
-                         "sentinel-password in the URL, and its user, if it "
-                         "has one, as sentinel-user"};
+    throw redis_obstacle{
+      redis_obstacle::kind::setup,
+      "the Sentinel refuses our login (" + got.message
+        + "); give its own as sentinel-password or "
+          "sentinel-password-file in the URL, with sentinel-user "
+          "if it has users"};
 }
 
 redis_place redis_peer::ask_sentinel() {

@@ -57,10 +57,6 @@ private:
 
   redis_answer authenticate(const credentials& login);
 
-  /// Calls `attempt` again if it is refused and the credentials have changed.
-  redis_answer
-  with_login(const std::function<redis_answer(const credentials&)>& attempt);
-
   redis_place ask_sentinel();
 
   redis_group_ptr group_;

@@ -3,6 +3,7 @@
 // Reads redis:// and rediss:// URLs.
 #include "leasehold/identifier.hpp"
 #include "leasehold/redis/redis_store.hpp"
+#include "leasehold/session/password.hpp"
 #include "leasehold/url/url_reader.hpp"
 
 #include <utility>
@@ -21,21 +22,36 @@ failure check_server(const redis_options& options) {
 
 /// Comes first: an & in the password turns the rest of it into parameters,
 /// which other errors would show.
-void take_sentinel(url_reader& in, redis_settings& out) {
+std::shared_ptr<login_source> take_sentinel_login(url_reader& in) {
   if (in.has("sentinel-password")
       && in.query.back().first != "sentinel-password")
     in.refuse("has parameters after sentinel-password; put it last, and write "
               "%26 for an & in it");
-  auto& login = out.sentinel_login;
-  login = {in.take("sentinel-user", ""), in.take("sentinel-password", "")};
-  if (!in.has("sentinel") && login == credentials{})
-    return;
-  out.sentinel = in.take("sentinel", "");
-  if (out.sentinel.empty())
+  credentials own{in.take("sentinel-user", ""),
+                  in.take("sentinel-password", "")};
+  auto file = in.take("sentinel-password-file", "");
+  if (own == credentials{} && file.empty())
+    return nullptr;
+  if (own.password.empty() == file.empty())
+    in.refuse("needs either sentinel-password or sentinel-password-file");
+  if (!own.user.empty())
+    in.show("sentinel-user", own.user);
+  if (file.empty())
+    return std::make_shared<login_source>(own, nullptr);
+  in.show("sentinel-password-file", file);
+  return std::make_shared<login_source>(
+    own, [get = password_reader("sentinel-password-file", file)] {
+      return credentials{.password = get()};
+    });
+}
+
+std::string take_sentinel(url_reader& in) {
+  auto name = in.take("sentinel", "");
+  if (name.empty())
     in.refuse("needs the name that the Sentinels have for the primary, as in "
               "?sentinel=mymaster");
-  if (!login.user.empty() && login.password.empty())
-    in.refuse("has sentinel-user without sentinel-password; add that");
+  in.show("sentinel", name);
+  return name;
 }
 
 unsigned take_replicas(url_reader& in) {
@@ -119,12 +135,12 @@ source_parts configure_redis(const std::string& text,
   url_reader in{text, given};
   redis_options options;
   redis_settings settings;
-  take_sentinel(in, settings);
+  settings.sentinel_login = take_sentinel_login(in);
   auto locks = in.take_lock_prefix();
   // Keys start with the table name.
   in.take_table(dialect::mysql, options);
-  if (!settings.sentinel.empty())
-    in.show("sentinel", settings.sentinel);
+  if (settings.sentinel_login || in.has("sentinel"))
+    settings.sentinel = take_sentinel(in);
   options.hash_tag = in.take_switch("hash-tag", "auto", "on");
   if (locks && options.hash_tag)
     in.refuse("has hash-tag=on with layout=locks; put the tag into the prefix, "

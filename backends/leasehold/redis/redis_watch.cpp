@@ -49,7 +49,7 @@ public:
     auto& guide = guides_[turn_++ % guides_.size()];
     if (!guide)
       opener_.connect(guide, limit_clock::now() + redis_glance,
-                      ok_reply<server_reply>);
+                      [] { return ok_reply<server_reply>(); });
     if (!guide)
       return;
     // One that fails is not put back.

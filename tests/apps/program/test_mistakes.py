@@ -180,8 +180,8 @@ class CommandLine(worlds.ProgramTest):
         self.refuses(78, ['"foo"', "sqlite:, postgresql://, mysql://, "
                           "redis://, memory:"],
                      "list", "-s", "foo:bar", store=False)
-        self.refuses(78, ["rediss", "not supported"], "list", "-s",
-                     "rediss://h/1", store=False)
+        self.refuses(78, ["?sentinel=NAME"], "list", "-s",
+                     "redis+sentinel://h/1", store=False)
         self.refuses(78, ["three"], "list", "-s",
                      "sqlite://var/leases.db", store=False)
         self.refuses(65, ["does not exist", "leasehold schema apply"],
