@@ -14,8 +14,15 @@ store:
   # memory:, or leasehold:// for a node. SQLite is for one machine and a local
   # disk; several machines need a server or a node.
   url: sqlite:///var/lib/leasehold/leases.db
-  # A file that contains the URL. Use it if the URL has a password.
+  # A file that contains the URL. Use it if the URL has a password. Its user
+  # and password are read again after a refused login and after HUP.
   # url-file: /run/secrets/store-url
+  # A file that contains only the password, not percent-encoded. It is read
+  # again after a refused login and after HUP.
+  # password-file: /run/secrets/store-password
+  # A command that prints the password, for tokens that expire. It runs at
+  # startup, after a refused login and after HUP, and is killed after 10s.
+  # password-command: [gcloud, sql, generate-login-token]
   # The table name, optionally qualified by a schema (PostgreSQL) or a database
   # (MySQL).
   table: leasehold_leases

@@ -6,6 +6,7 @@ node:
 
 store:
   url: sqlite:///tmp/leases.db   # or url-file, for URLs with a password
+  # password-file: password      # for a server; or password-command
   table: leasehold_leases
   schema: check                  # check, apply or off
   sessions: 2

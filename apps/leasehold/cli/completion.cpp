@@ -79,7 +79,8 @@ backend::listing ask_store(const reading& at,
   if (flags.store.empty() && flags.config.empty())
     return {};
   try {
-    return fleet::list_without_entities(*choose_store(flags).open(), query);
+    return fleet::list_without_entities(
+      *choose_store(flags, store_use::describe).open(), query);
   } catch (const command_failed&) {
     return {};
   }

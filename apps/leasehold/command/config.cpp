@@ -31,7 +31,10 @@ int show(const globals& flags) {
   auto loaded = require_valid(flags, read_any_config(flags));
   auto& settings = loaded.value;
   use_given_store(flags, settings);
-  auto source = open_store(settings);
+  auto source = open_store(settings, store_use::describe);
+  // Any argument may be a secret.
+  if (auto& argv = settings.store.password_command; argv.size() > 1)
+    argv = {argv.front(), "***"};
   auto holder = from_environment("LEASEHOLD_HOLDER").value_or("");
   auto override
     = [&](std::string_view path) -> std::pair<std::string, std::string> {
@@ -100,7 +103,8 @@ int check(const globals& flags, bool connect) {
   auto loaded = require_valid(flags, read_any_config(flags));
   auto* settings = &loaded.value;
   use_given_store(flags, *settings);
-  auto source = open_store(*settings);
+  auto source
+    = open_store(*settings, connect ? store_use::connect : store_use::describe);
   require_support(source, *settings);
   if (connect)
     check_store(source, *settings);

@@ -65,8 +65,8 @@ void print_statements(const globals& flags,
   print_statements(flags, source.schema_statements(), source.kind() == "mysql");
 }
 
-backend::store_source choose_database(const globals& flags) {
-  auto source = choose_store(flags);
+backend::store_source choose_database(const globals& flags, store_use use) {
+  auto source = choose_store(flags, use);
   if (source.kind() == "leasehold")
     fail(exit_code::usage,
          fmt::format("store {}: a node does not manage its table for clients; "
@@ -111,7 +111,7 @@ void print_transaction(const globals& flags,
 }
 
 int print_schema(const globals& flags, const print_options& options) {
-  auto source = choose_database(flags);
+  auto source = choose_database(flags, store_use::describe);
   if (options.transaction)
     print_transaction(flags, source);
   else
@@ -128,7 +128,7 @@ dialect guard_dialect(const globals& flags, const std::string& name) {
            "--dialect {} is unknown; use postgresql, mariadb, mysql or sqlite",
            printable(name)));
   }
-  auto source = choose_store(flags);
+  auto source = choose_store(flags, store_use::describe);
   if (!has_fencing_tokens(source))
     fail(exit_code::usage, fmt::format("store {} issues no tokens that a guard "
                                        "could compare; use layout=leases",
@@ -196,7 +196,8 @@ int check_schema(const globals& flags) {
 
 int apply_schema(const globals& flags, const apply_options& options) {
   auto [dry_run, show_sql] = options;
-  auto source = choose_database(flags);
+  auto source = choose_database(flags, dry_run ? store_use::describe
+                                               : store_use::connect);
   if (dry_run || show_sql)
     print_statements(flags, source);
   if (dry_run)

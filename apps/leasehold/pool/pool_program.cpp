@@ -219,6 +219,7 @@ private:
     streams_.reopen(log_);
     children_.reopen_output_files();
     monitor_.manager().reloading();
+    source_.reload_credentials();
     auto fresh = origin_.read();
     log_problems(fresh, origin_.name, log_);
     if (fresh.ok()) {

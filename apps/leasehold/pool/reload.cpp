@@ -2,6 +2,7 @@
 #include "leasehold/pool/reload.hpp"
 
 #include "leasehold/config/effective.hpp"
+#include "leasehold/url/url_login.hpp"
 
 #include <utility>
 
@@ -17,7 +18,8 @@ void warn_if_changed(logger& log, const config::option& decl,
                      const std::string& fresh) {
   if (!decl.restart || running == fresh)
     return;
-  auto secret = decl.kind == config::option_kind::secret;
+  auto secret = decl.kind == config::option_kind::secret
+                || decl.path == "store.password-command";
   log.write(log_level::warning, "restart_needed",
             {{"option", std::string{decl.path}},
              {"of", name.empty() ? "-" : name},
@@ -50,7 +52,9 @@ void warn_of_restart(const config::file& running, const config::file& fresh,
       warn_if_changed(log, decl, {}, config::value_of(running, decl.path),
                       config::value_of(fresh, decl.path));
   // An unchanged url_file may contain a new URL.
-  if (!fresh.store.url_file.empty() && !running.store.url_file.empty())
+  if (!fresh.store.url_file.empty() && !running.store.url_file.empty()
+      && !is_same_but_for_login(internal::parts_of(running.store.url),
+                                internal::parts_of(fresh.store.url)))
     warn_if_changed(log, *config::find_option("store.url"), {},
                     running.store.url, fresh.store.url);
 }

@@ -4,9 +4,11 @@
 #include "leasehold/config/load_part.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/store/config_file.hpp"
+#include "leasehold/store/credentials.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/quantity.hpp"
+#include "leasehold/url/url_login.hpp"
 
 #include <fmt/format.h>
 
@@ -35,6 +37,16 @@ backend::store_source parse_store(const std::string& url,
   return std::get<backend::store_source>(std::move(parsed));
 }
 
+backend::store_source parse_store(const config::store_options& store,
+                                  backend::store_options options,
+                                  store_use use) {
+  auto& read = options.get_credentials;
+  read = credentials_from(store);
+  if (read && use == store_use::connect && !store.password_command.empty())
+    read = read_ahead(std::move(read));
+  return parse_store(store.url, options);
+}
+
 /// The same for different spellings of one URL.
 std::string display_of(std::string url) {
   constexpr std::string_view file = "sqlite:";
@@ -58,7 +70,7 @@ bool has_password(std::string_view url) {
 
 } // namespace
 
-backend::store_source choose_store(const globals& flags) {
+backend::store_source choose_store(const globals& flags, store_use use) {
   auto timeout = timeout_of(flags, default_timeout);
   if (!flags.config.empty()) {
     auto loaded = config::load_store(flags.config, from_environment,
@@ -70,7 +82,7 @@ backend::store_source choose_store(const globals& flags) {
     options.timeout = flags.timeout.empty() ? settings.store.timeout : timeout;
     // The limits of the file's pools were not read.
     options.max_state_bytes = most_state_bytes;
-    auto source = parse_store(settings.store.url, options);
+    auto source = parse_store(settings.store, options, use);
     if (is_overruled && !flags.quiet)
       complain(explain_given_store(flags, source.display()));
     return source;
@@ -90,14 +102,14 @@ backend::store_source choose_store(const globals& flags) {
        "--config FILE");
 }
 
-backend::store_source open_store(const config::file& settings) {
+backend::store_source open_store(const config::file& settings, store_use use) {
   backend::store_options options;
   options.table = settings.store.table;
   options.timeout = settings.store.timeout;
   options.max_state_bytes = largest_state(
     settings, std::max<std::size_t>(options.max_state_bytes,
                                     settings.network.max_state_bytes));
-  return parse_store(settings.store.url, options);
+  return parse_store(settings.store, options, use);
 }
 
 std::size_t largest_state(const config::file& settings, std::size_t at_least) {
@@ -132,6 +144,10 @@ bool use_given_store(const globals& flags, config::file& settings) {
     return false;
   auto is_other = !settings.store.url.empty()
                   && display_of(flags.store) != display_of(settings.store.url);
+  if (is_other || names_password(internal::parts_of(flags.store))) {
+    settings.store.password_file.clear();
+    settings.store.password_command.clear();
+  }
   settings.store.url = flags.store;
   settings.store.url_file.clear();
   return is_other && giver_of_store(flags) == "LEASEHOLD_STORE";

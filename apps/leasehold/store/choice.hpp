@@ -12,12 +12,18 @@
 
 namespace leasehold::app {
 
+/// For `connect`, a `store.password-command` runs at once: it may take longer
+/// than a call to the store can.
+enum class store_use : std::uint8_t { connect, describe };
+
 /// The store for a one-off command. The file's other store options apply even
 /// if `--store` or LEASEHOLD_STORE overrides its URL. Fails if there is none.
-backend::store_source choose_store(const globals& flags);
+backend::store_source choose_store(const globals& flags,
+                                   store_use use = store_use::connect);
 
 /// Opens the store that a configuration names.
-backend::store_source open_store(const config::file& settings);
+backend::store_source open_store(const config::file& settings,
+                                 store_use use = store_use::connect);
 
 /// The highest state size limit in a file. Each pool enforces its own as well.
 std::size_t largest_state(const config::file& settings, std::size_t at_least);
@@ -31,8 +37,9 @@ std::string_view giver_of_store(const globals& flags);
 /// Whether --config names the file, and not LEASEHOLD_CONFIG.
 bool is_file_given(const globals& flags);
 
-/// Overrides the file's store with the flag or variable. Returns whether the
-/// variable replaced a different store: people forget what they exported.
+/// Overrides the file's store with the flag or variable, and drops a password
+/// that is meant for another one. Returns whether the variable replaced a
+/// different store: people forget what they exported.
 bool use_given_store(const globals& flags, config::file& settings);
 
 /// The warning for that case; `store` is the display name of the one in use.

@@ -177,11 +177,19 @@ load_result load_part(const std::string& path, const environment& env,
 load_result load_store(const std::string& path, const environment& env,
                        bool has_url) {
   return with_text(path, [&](auto& text, const std::string& folder) {
-    auto result = parse(text, folder, env, {"version", "store"});
-    if (has_url && !result.ok())
-      result = parse(text, folder, env,
-                     {"version", "store.table", "store.timeout",
-                      "store.sessions", "store.schema"});
+    auto whole = parse(text, folder, env, {"version", "store"});
+    if (!has_url || whole.ok())
+      return whole;
+    auto result = parse(text, folder, env,
+                        {"version", "store.table", "store.timeout",
+                         "store.sessions", "store.schema"});
+    // The password of a file without a URL is for that of the caller.
+    if (std::ranges::any_of(whole.problems, [](auto& x) {
+          return x.text.starts_with(no_store_url);
+        })) {
+      result.value.store.password_file = whole.value.store.password_file;
+      result.value.store.password_command = whole.value.store.password_command;
+    }
     return result;
   });
 }

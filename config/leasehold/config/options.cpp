@@ -147,8 +147,17 @@ constexpr std::array options{
     "local disk; several machines need a server or a node.",
     "sqlite:///var/lib/leasehold/leases.db"},
   option{"store.url-file", text, "", "",
-    "A file that contains the URL. Use it if the URL has a password.",
+    "A file that contains the URL. Use it if the URL has a password. Its "
+    "user and password are read again after a refused login and after HUP.",
     "/run/secrets/store-url"},
+  option{"store.password-file", text, "", "",
+    "A file that contains only the password, not percent-encoded. It is read "
+    "again after a refused login and after HUP.",
+    "/run/secrets/store-password"},
+  option{"store.password-command", words, "", "",
+    "A command that prints the password, for tokens that expire. It runs at "
+    "startup, after a refused login and after HUP, and is killed after 10s.",
+    "[gcloud, sql, generate-login-token]"},
   option{"store.table", text, "leasehold_leases", "",
     "The table name, optionally qualified by a schema (PostgreSQL) or a "
     "database (MySQL).",

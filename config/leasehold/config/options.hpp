@@ -139,6 +139,9 @@ struct store_options {
   schema_policy schema = schema_policy::check;
   std::uint32_t sessions = 2;
   duration timeout = std::chrono::seconds{3};
+  /// At most one of these two is set.
+  std::string password_file = {};
+  std::vector<std::string> password_command = {};
 };
 
 enum class log_level : std::uint8_t { error, warning, info, debug };

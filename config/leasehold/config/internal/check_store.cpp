@@ -3,8 +3,9 @@
 #include "leasehold/config/internal/check.hpp"
 #include "leasehold/config/internal/plain_text.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/session/password.hpp"
 #include "leasehold/support/text.hpp"
-#include "leasehold/url/url.hpp"
+#include "leasehold/url/url_login.hpp"
 
 #include <filesystem>
 #include <utility>
@@ -21,13 +22,18 @@ void read_url_file(const scope& root, store_options& store) {
   std::string text;
   if (auto why = read_text(store.url_file, max_file_bytes, text); !why.empty())
     return root.error(key, key, " cannot be read: ", why);
-  store.url = trimmed(to_utf8(std::move(text)));
+  store.url = leasehold::internal::url_in(std::move(text));
   if (store.url.empty())
     root.error(key, key, " is empty");
+  if (contains(store.url, '\n')) {
+    root.error(key, key,
+               " has several lines; keep one URL, and begin comments with #");
+    store.url.clear();
+  }
 }
 
-/// Relative paths of SQLite files and of a node's TLS files start at
-/// `directory`, like any other.
+/// Relative paths of SQLite files and of passwords and TLS files start at
+/// `directory`, like any other. Those of the SQL servers' TLS files do not.
 std::string resolve_url(const std::string& given,
                         const std::string& directory) {
   auto base = [&](std::string_view reserved) {
@@ -39,28 +45,34 @@ std::string resolve_url(const std::string& given,
     return result;
   };
   auto url = leasehold::internal::tidy_url(given);
-  if (url.starts_with("leasehold:")) {
-    for (std::string_view key : {"ssl-ca=", "ssl-cert=", "ssl-key="}) {
-      auto at = url.find(key);
+  constexpr std::string_view scheme = "sqlite:";
+  if (!url.starts_with(scheme)) {
+    auto resolve = [&](std::string_view key) {
+      auto at = url.find(key, url.find('?'));
       auto value = at == npos ? "" : url.substr(at + key.size(), 3);
       if (!value.empty() && !contains("/&", value[0]) && value != "%2F"
           && value != "%2f")
         url.insert(at + key.size(), base("%?#&=@+"));
-    }
-    return url;
+    };
+    resolve("password-file=");
+    if (!url.starts_with("mysql:"))
+      for (auto key : {"ssl-ca=", "ssl-cert=", "ssl-key="})
+        resolve(key);
+    return url.empty() ? given : url;
   }
-  constexpr std::string_view scheme = "sqlite:";
-  if (!url.starts_with(scheme))
-    return given;
   if (url == scheme || contains("/:?#", url[scheme.size()]))
     return url;
   return "sqlite://" + base("%?#") + url.substr(scheme.size());
 }
 
+std::string_view url_key_of(const scope& root) {
+  return root.has("store.url") ? "store.url" : "store.url-file";
+}
+
 /// Reports what opening the store would reject. Parses the URL alone first, so
 /// that an error points at the option that causes it.
 void check_url_and_table(const scope& root, const store_options& store) {
-  auto* url_key = root.has("store.url") ? "store.url" : "store.url-file";
+  auto url_key = url_key_of(root);
   if (store.url.starts_with("memory:"))
     root.warning(
       url_key,
@@ -82,6 +94,52 @@ void check_url_and_table(const scope& root, const store_options& store) {
                " conflicts with ?table=", used, " in the URL; keep one");
 }
 
+void check_password_file(const scope& root, std::string_view key,
+                         const std::string& origin, const std::string& path) {
+  // A pipe can be read only once.
+  if (std::error_code ignored; std::filesystem::is_other(path, ignored))
+    return;
+  try {
+    leasehold::internal::password_reader(origin, path)();
+  } catch (const std::runtime_error& e) {
+    root.error(key, e.what());
+  }
+}
+
+void check_password_command(const scope& root, std::string_view key,
+                            std::vector<std::string>& argv) {
+  // Without the arguments, which a message might quote.
+  std::vector program{argv.empty() ? std::string{} : argv.front()};
+  check_command(root, key, program, {});
+  if (!argv.empty())
+    argv.front() = program.front();
+}
+
+void check_password(const scope& root, store_options& store) {
+  constexpr auto* file = "store.password-file";
+  constexpr auto* command = "store.password-command";
+  auto url = leasehold::internal::parts_of(store.url);
+  if (auto path = parameter_of(url, "password-file").value_or("");
+      !path.empty())
+    check_password_file(root, url_key_of(root), "password-file", path);
+  auto* key = root.has(file) ? file : command;
+  if (!root.has(key))
+    return;
+  if (root.has(file))
+    store.password_file = root.context.resolve(store.password_file);
+  if (root.has(file) && root.has(command))
+    root.error(command, file, " and ", command, " are both set; keep one");
+  else if (!url.scheme.empty() && !takes_password(url))
+    root.error(key, key, " is set, but a ", url.scheme,
+               ": store has no password; remove it");
+  else if (names_password(url))
+    root.error(key, key, " is set, but the URL has a password too; keep one");
+  else if (root.has(file))
+    check_password_file(root, file, file, store.password_file);
+  else
+    check_password_command(root, command, store.password_command);
+}
+
 } // namespace
 
 void check_store(const scope& root, store_options& store) {
@@ -94,6 +152,7 @@ void check_store(const scope& root, store_options& store) {
   store.url = resolve_url(store.url, root.context.directory);
   if (!store.url.empty())
     check_url_and_table(root, store);
+  check_password(root, store);
 }
 
 } // namespace leasehold::config::internal

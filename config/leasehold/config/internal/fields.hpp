@@ -25,6 +25,8 @@ void for_each_file_field(File& x, Visitor visit) {
   visit("node.holder", x.node_holder);
   visit("store.url", x.store.url);
   visit("store.url-file", x.store.url_file);
+  visit("store.password-file", x.store.password_file);
+  visit("store.password-command", x.store.password_command);
   visit("store.table", x.store.table);
   visit("store.schema", x.store.schema);
   visit("store.sessions", x.store.sessions);

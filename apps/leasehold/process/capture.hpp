@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/duration.hpp"
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+namespace leasehold::process {
+
+struct captured_output {
+  std::string text;
+  /// Continues the name of the command; empty if that has exited with 0.
+  std::string problem;
+};
+
+/// Runs a command below a guard, and blocks until nothing of it is left. It has
+/// no input, and its standard error is discarded. Works on any thread, with or
+/// without a supervisor in the process.
+captured_output capture_output(const std::vector<std::string>& argv,
+                               duration limit, std::size_t max_bytes);
+
+} // namespace leasehold::process

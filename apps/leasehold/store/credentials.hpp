@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The credentials that a configuration names: `store.url-file`,
+// `store.password-file` and `store.password-command`.
+#pragma once
+
+#include "leasehold/backend/open.hpp"
+#include "leasehold/config/options.hpp"
+
+namespace leasehold::app {
+
+using credentials_reader = std::function<backend::credentials()>;
+
+/// For `store_options::get_credentials`; empty if the URL says it all.
+credentials_reader credentials_from(const config::store_options& store);
+
+/// Makes the first call of `read` now, and keeps its result or its exception.
+credentials_reader read_ahead(credentials_reader read);
+
+} // namespace leasehold::app
