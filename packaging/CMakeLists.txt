@@ -42,6 +42,9 @@ leasehold_install_with_program("${data}/leasehold/prometheus"
   prometheus/leasehold.rules.yml)
 leasehold_install_with_program("${data}/leasehold/grafana"
   grafana/leasehold.json)
+leasehold_install_with_program(lib/systemd/system
+  systemd/leasehold-credentials.path systemd/leasehold-credentials.service
+  systemd/leasehold-renew.service)
 
 # One unit for /etc/leasehold/leasehold.yaml, and one for each other file there.
 # They name the program, whose place is known only when it is installed.

@@ -4,6 +4,7 @@
 The cases share one root, and run in the order of their names.
 """
 
+import json
 import os
 import re
 import shutil
@@ -30,6 +31,13 @@ echo "$LEASEHOLD_PRIOR_EXIT ${n:=0}" >>"starts-$LEASEHOLD_WORK_ID"
 while echo $((n += 1)) | leasehold checkpoint put; do
   echo "$n" >>"steps-$LEASEHOLD_WORK_ID"; sleep 0.1
 done
+"""
+
+ROTATED = """\
+version: 1
+store: {url-file: "${CREDENTIALS_DIRECTORY}/store-url"}
+defaults: {ttl: 30s, renew: 200ms, retry: {max: 200ms}}
+pools: [{name: p, work: {list: [w]}, run: {command: [sleep, "999"]}}]
 """
 
 
@@ -137,6 +145,50 @@ class Packages(BuildTest):
         self.assertEqual(root.run(
             "find /etc /usr /var/lib -name '*lease[-h]*' ! -name '*release*' "
             "! -path '/etc/leasehold*'"), "")
+
+    def rotate(self, password, write):
+        """Returns the URL. `write` is a command that reads it."""
+        url = f"redis://pool:{password}@127.0.0.1"
+        self.root.run(f"""set -e; umask 077; cd /etc/credstore
+            redis-cli -e acl setuser pool reset on '>{password}' '~*' '&*' \\
+              +@all
+            redis-cli -e client kill user pool
+            echo {url} | {write}""")
+        return url
+
+    def renewed_token(self, url):
+        def lease():
+            return json.loads(
+                self.root.run(f"leasehold show w -o json -s {url}"))
+
+        before = lease()
+        until(lambda: lease()["expires_at"] != before["expires_at"],
+              "a renewal")
+        return lease()["token"]
+
+    def test_4_services_survive_the_rotation_of_their_credential(self):
+        root = self.root
+        root.install("systemd redis-server /srv/packages/leasehold_*.deb")
+        self.addCleanup(root.run, "dpkg --purge leasehold redis-server")
+        root.run("mkdir -p -m 700 /etc/credstore")
+        (root.path / "etc/leasehold/rotated.yaml").write_text(ROTATED)
+        in_place = "cat >leasehold.store-url"
+        renamed = "cat >new; mv new leasehold.store-url"
+        with root.booted():
+            url = self.rotate("first", in_place)
+            root.run("chmod -R a+rX /etc/leasehold && "
+                     "redis-cli config set appendonly yes && "
+                     "systemctl start leasehold@rotated")
+            until(lambda: root.run(
+                f"leasehold list -q --state held -o name -s {url}"), "a lease")
+            token = self.renewed_token(url)
+            for turn, write in enumerate([in_place, renamed, in_place]):
+                url = self.rotate(f"next{turn}", write)
+                self.assertEqual(self.renewed_token(url), token)
+            root.run("systemctl stop leasehold-credentials.path")
+            url = self.rotate("unseen", in_place)
+            root.run("systemctl reload leasehold@rotated")
+            self.assertEqual(self.renewed_token(url), token)
 
     def build_in_root(self, name, settings):
         """Returns the exit code and output of building and running."""
