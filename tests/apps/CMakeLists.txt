@@ -61,6 +61,18 @@ set_tests_properties(
   LABELS "program;realtime" COST 200 RESOURCE_LOCK program
   TIMEOUT 900 SKIP_RETURN_CODE 77)
 
+add_test(NAME program.mariadb
+  COMMAND "${PROJECT_SOURCE_DIR}/tests/support/mariadb_server" run
+          ${run_program_tests} mysql test_passwords)
+foreach(server postgres mariadb mysql)
+  add_test(NAME program.tls.${server}
+    COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/program/over_tls" ${server}
+            $<TARGET_FILE:leasehold>)
+endforeach()
+set_tests_properties(
+  program.mariadb program.tls.postgres program.tls.mariadb program.tls.mysql
+  PROPERTIES LABELS "program;realtime" TIMEOUT 900 SKIP_RETURN_CODE 77)
+
 # With Debian's Python, which has Selenium.
 add_test(NAME program.browser
   COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/program/in_browser.py"

@@ -18,6 +18,7 @@ leasehold_add_test(backends
 leasehold_add_test(sql
   SOURCES
     allocation_test.cpp
+    login_test.cpp
     open_test.cpp
     sqlite_test.cpp
     threads_test.cpp

@@ -376,6 +376,22 @@ BOOST_AUTO_TEST_CASE(a_table_is_the_same_with_its_schema_or_without) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_function_gives_the_credentials_in_each_layout) {
+  for (std::string layout : {"leases", "locks"}) {
+    auto calls = std::make_shared<int>(0);
+    store_options options{.table = "login_" + layout, .timeout = 20s};
+    options.get_credentials = [calls] {
+      return credentials{"lease", ++*calls == 1 ? "expired" : "lease"};
+    };
+    store_source src{url_as("nobody:wrong") + "?layout=" + layout, options};
+    BOOST_TEST(src.apply_schema().detail == "");
+    BOOST_TEST(*calls == 2);
+    src.reload_credentials();
+    BOOST_TEST(acquire(*src.open(), "job").ok());
+    BOOST_TEST(*calls == 3);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(ssl_may_be_written_as_for_jdbc) {
   auto src = source(20s, test::postgres_url() + "?ssl=true");
   BOOST_TEST(has(src.display(), "sslmode=require"));

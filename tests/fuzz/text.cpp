@@ -8,6 +8,8 @@
 #include "leasehold/pool/next_run.hpp"
 #include "leasehold/process/checkpoint/checkpoint_protocol.hpp"
 #include "leasehold/redis/redis_info.hpp"
+#include "leasehold/session/password.hpp"
+#include "leasehold/url/url_login.hpp"
 
 #include "fuzz/driver.hpp"
 #include "simulation/checker.hpp"
@@ -72,6 +74,17 @@ void redis_text(std::string_view text) {
     HOLDS(!place->host.empty() && place->port != 0);
 }
 
+void secret_file(std::string_view text) {
+  auto whole = std::string{text}.append(secret);
+  credentials_of(internal::parts_of(internal::url_in(whole)));
+  try {
+    auto password = internal::password_in("it", whole);
+    HOLDS(!password.empty() && password.find_first_of("\r\n") == text.npos);
+  } catch (const std::runtime_error& e) {
+    HOLDS(!shows_secret(e.what()));
+  }
+}
+
 void durations(std::string_view text) {
   if (auto x = parse_duration(text))
     HOLDS(parse_duration(format_duration(*x)) == x);
@@ -134,6 +147,7 @@ constexpr target all[] = {
   {"durations", durations},     {"history", history_lines},
   {"redis_text", redis_text},   {"socket", socket_line},
   {"store_url", store_url},     {"work_id", work_id},
+  {"secret_file", secret_file},
 };
 
 } // namespace

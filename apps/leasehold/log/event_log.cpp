@@ -69,7 +69,8 @@ void event_log::read(const event_view& x) {
                     work_field(x),
                     {"attempt", std::to_string(x.attempt)},
                     {"left", approximate(x.window_left)},
-                    code_field(x, "error")});
+                    code_field(x, "error"),
+                    detail_field(x)});
       return;
     case kind::window_low:
       return log_.write(log_level::warning, "window_low",

@@ -1,0 +1,90 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A user of one's own on the server that the tests run on."""
+
+import os
+import subprocess
+import uuid
+from urllib.parse import quote, urlsplit
+
+
+def call(*argv):
+    return subprocess.run(argv, check=True, capture_output=True,
+                          text=True).stdout
+
+
+class Account:
+    """Each kind can `create` the user, `set_password`, and `cut` all of its
+    connections. Passwords have no single quote and no backslash."""
+
+    #: Names the URL of a superuser.
+    variable = ""
+
+    def __init__(self):
+        self.admin = urlsplit(os.environ[self.variable])
+        self.name = "u_" + uuid.uuid4().hex[:12]
+
+    def url(self, password=None):
+        login = self.name + (":" + quote(password, "") if password else "")
+        return self.admin._replace(
+            netloc=login + "@" + self.admin.netloc.rpartition("@")[2],
+            query="table=" + self.name).geturl()
+
+
+class Postgres(Account):
+    variable = "LEASEHOLD_TEST_POSTGRES_ADMIN"
+
+    def ask(self, sql):
+        return call("psql", "-Atc", sql, self.admin.geturl())
+
+    def create(self):
+        self.ask(f"create user {self.name} in role lease")
+
+    def set_password(self, password):
+        self.ask(f"alter user {self.name} password '{password}'")
+
+    def cut(self):
+        self.ask("select pg_terminate_backend(pid) from pg_stat_activity "
+                 f"where usename = '{self.name}'")
+
+
+class Mysql(Account):
+    variable = "LEASEHOLD_TEST_MYSQL_ADMIN"
+
+    def ask(self, sql):
+        return call("mariadb", "--no-defaults", "-h127.0.0.1", "-uadmin",
+                    "-padmin", f"-P{self.admin.port}", "-Ne", sql)
+
+    def create(self):
+        self.ask(f"create user {self.name}; "
+                 f"grant all on lease.* to {self.name}")
+
+    def set_password(self, password):
+        self.ask(f"alter user {self.name} identified by '{password}'")
+
+    def cut(self):
+        for number in self.ask("select id from information_schema.processlist "
+                               f"where user = '{self.name}'").split():
+            try:
+                self.ask(f"kill {number}")
+            except subprocess.CalledProcessError as error:
+                if "Unknown thread" not in error.stderr:
+                    raise
+
+
+class Redis(Account):
+    variable = "LEASEHOLD_TEST_REDIS"
+
+    def ask(self, *words):
+        return call("redis-cli", "-e", "-u", self.admin.geturl(), *words)
+
+    def create(self):
+        self.ask("acl", "setuser", self.name, "on", "~*", "&*", "+@all")
+
+    def set_password(self, password):
+        self.ask("acl", "setuser", self.name, "resetpass", ">" + password)
+
+    def cut(self):
+        self.ask("client", "kill", "user", self.name)
+
+
+KINDS = {"postgres": Postgres, "mysql": Mysql, "redis": Redis}
