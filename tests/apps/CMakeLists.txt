@@ -51,6 +51,10 @@ add_test(NAME program.postgres
 add_test(NAME program.mysql84
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/mysql_server" run
           ${run_program_tests} mysql)
+add_test(NAME program.redis_addresses
+  COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/redis_addresses" $<TARGET_FILE:leasehold>)
+set_tests_properties(program.redis_addresses PROPERTIES
+  LABELS realtime TIMEOUT 600 SKIP_RETURN_CODE 77)
 add_test(NAME program.redis
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/redis_server" run
           ${run_program_tests} redis)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Redis behind Sentinels or as a cluster, with or without TLS. A case runs on
 // the groups that it applies to.
+#include "leasehold/redis/redis_group.hpp"
 #include "leasehold/support/text.hpp"
 
 #include "support/redis.hpp"
@@ -269,6 +270,13 @@ BOOST_AUTO_TEST_CASE(a_sentinel_names_its_primaries, *only_if(has_sentinels)) {
   SAYS(problem(bare + "&sentinel=other"), "watches \"leases\"");
 }
 
+BOOST_AUTO_TEST_CASE(a_sentinel_that_missed_a_failover_is_not_believed) {
+  internal::redis_group known{internal::redis_settings{}};
+  known.note_primary({"new", 1}, 2);
+  BOOST_TEST(known.note_primary({"old", 1}, 1).host == "new");
+  BOOST_TEST(known.note_primary({"old", 1}, 3).host == "old");
+}
+
 BOOST_AUTO_TEST_CASE(sentinels_may_have_a_password, *only_if(has_sentinels)) {
   auto url = replace_all(redis_url(), "default:", "app:");
   side_connection{}.run(
@@ -285,6 +293,12 @@ BOOST_AUTO_TEST_CASE(sentinels_may_have_a_password, *only_if(has_sentinels)) {
   BOOST_TEST(problem(url + "&sentinel-password=own") == "");
   std::ofstream{folder() + "/secret"} << "own\r\n";
   BOOST_TEST(problem(url + "&sentinel-password-file=" + folder() + "/secret")
+             == "");
+  for (auto& each : sentinels)
+    each.run({"ACL", "SETUSER", "asker", "on", ">other",
+              "+sentinel|get-master-addr-by-name", "+sentinel|master",
+              "+sentinel|sentinels"});
+  BOOST_TEST(problem(url + "&sentinel-user=asker&sentinel-password=other")
              == "");
   require("nopass");
 }
@@ -316,8 +330,8 @@ BOOST_AUTO_TEST_CASE(a_half_moved_slot_renews_leases_and_frees_none,
       SAYS(st->list({}).detail, "being moved");
     }
   away.finish();
-  BOOST_TEST((run(*st, rival).code == ec::lease_held));
-  BOOST_TEST(run(*st, operation::read(tok)).previous.state.value_or("")
+  BOOST_TEST((insist(*st, rival).code == ec::lease_held));
+  BOOST_TEST(insist(*st, operation::read(tok)).previous.state.value_or("")
              == "half");
   BOOST_TEST(take(*st, "next").number() > tok.number() + day_us);
   slot_move{3, primary()}.finish();
