@@ -72,8 +72,9 @@ std::vector<redis_place> redis_group::guides() const {
   for (auto& place : learned_)
     if (!is_one_of(place, result))
       result.push_back(place);
-  std::ranges::stable_partition(
-    result, [&](auto& place) { return !is_one_of(place, silent_); });
+  std::stable_partition(result.begin(), result.end(), [&](auto& place) {
+    return !is_one_of(place, silent_);
+  });
   return result;
 }
 

@@ -90,8 +90,9 @@ std::vector<redis_address> addresses_of(const redis_place& place) {
   for (auto& each : found.addresses)
     result.push_back({place, {each.host(), place.port}, each});
   // As other clients do, in case another server has the same port on IPv6.
-  std::ranges::stable_partition(
-    result, [](auto& x) { return x.socket.storage.ss_family == AF_INET; });
+  std::stable_partition(result.begin(), result.end(), [](auto& x) {
+    return x.socket.storage.ss_family == AF_INET;
+  });
   return result;
 }
 

@@ -53,8 +53,9 @@ private:
       return;
     try {
       auto all = addresses_of(place);
-      std::ranges::stable_partition(
-        all, [&](auto& x) { return !group_->is_silent(x.numeric); });
+      std::stable_partition(all.begin(), all.end(), [&](auto& x) {
+        return !group_->is_silent(x.numeric);
+      });
       auto is_alone = all.size() == 1 && !is_among_several(place);
       for (auto& each : all)
         if (!is_over() && !is_one_of(each.numeric, visited_))
