@@ -207,5 +207,8 @@ class Sources(PasswordTest):
                 ("never starts", {"url": self.url + "&password-command=x"})):
             self.expect(78, text, "config", "check", "-c",
                         self.config(**{"url": self.url, **store}))
+        self.expect(0, "good", "config", "check", "-c", self.config(
+            url="redis://127.0.0.1?sentinel=m&sentinel-password-file=password"
+                "&password-file=password"))
         self.expect(0, '[echo, "***"]', "config", "show", "-c", self.config(
             url=self.url, password_command=["echo", "hunter2"]))

@@ -32,37 +32,46 @@ void read_url_file(const scope& root, store_options& store) {
   }
 }
 
-/// Relative paths of SQLite files and of passwords and TLS files start at
-/// `directory`, like any other. Those of the SQL servers' TLS files do not.
+/// An absolute path with a final slash, for use in a URL.
+std::string url_folder(const std::string& directory,
+                       std::string_view reserved) {
+  std::string result;
+  auto path = std::filesystem::absolute(directory + "/").lexically_normal();
+  for (auto c : path.string())
+    result += contains(reserved, c) ? leasehold::internal::percent_escape(c)
+                                    : std::string{c};
+  return result;
+}
+
+/// Resolves the values of the parameters whose names end with `key`.
+void resolve_parameters(std::string& url, std::string_view key,
+                        const std::string& directory) {
+  for (auto at = url.find(key, url.find('?')); at != npos;
+       at = url.find(key, url.find('&', at))) {
+    auto value = url.substr(at + key.size(), 3);
+    if (!value.empty() && !contains("/&", value[0]) && value != "%2F"
+        && value != "%2f")
+      url.insert(at + key.size(), url_folder(directory, "%?#&=@+"));
+  }
+}
+
+/// Relative paths in a URL start at `directory`, like any other, except for the
+/// TLS files of the SQL servers.
 std::string resolve_url(const std::string& given,
                         const std::string& directory) {
-  auto base = [&](std::string_view reserved) {
-    std::string result;
-    auto path = std::filesystem::absolute(directory + "/").lexically_normal();
-    for (auto c : path.string())
-      result += contains(reserved, c) ? leasehold::internal::percent_escape(c)
-                                      : std::string{c};
-    return result;
-  };
   auto url = leasehold::internal::tidy_url(given);
   constexpr std::string_view scheme = "sqlite:";
   if (!url.starts_with(scheme)) {
-    auto resolve = [&](std::string_view key) {
-      auto at = url.find(key, url.find('?'));
-      auto value = at == npos ? "" : url.substr(at + key.size(), 3);
-      if (!value.empty() && !contains("/&", value[0]) && value != "%2F"
-          && value != "%2f")
-        url.insert(at + key.size(), base("%?#&=@+"));
-    };
-    resolve("password-file=");
+    auto resolved = url;
+    resolve_parameters(resolved, "password-file=", directory);
     if (!url.starts_with("mysql:"))
-      for (auto key : {"ssl-ca=", "ssl-cert=", "ssl-key="})
-        resolve(key);
-    return url.empty() ? given : url;
+      for (const auto* key : {"ssl-ca=", "ssl-cert=", "ssl-key="})
+        resolve_parameters(resolved, key, directory);
+    return resolved == url && !url.starts_with("leasehold:") ? given : resolved;
   }
   if (url == scheme || contains("/:?#", url[scheme.size()]))
     return url;
-  return "sqlite://" + base("%?#") + url.substr(scheme.size());
+  return "sqlite://" + url_folder(directory, "%?#") + url.substr(scheme.size());
 }
 
 std::string_view url_key_of(const scope& root) {
