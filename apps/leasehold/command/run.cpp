@@ -17,7 +17,6 @@
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
-#include <netdb.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -290,12 +289,6 @@ backend::failure prepare(const backend::store_source& source,
                                                        : found;
 }
 
-/// Waiting does not fix an unknown host name.
-bool is_wrong_address(const std::string& detail) {
-  return detail.find(gai_strerror(EAI_NONAME)) != std::string::npos
-         || detail.find("Unknown server host") != std::string::npos;
-}
-
 /// As `prepare`, but waits out an outage; that time counts against `--wait`.
 backend::failure prepare_in_time(const backend::store_source& source,
                                  std::optional<config::schema_policy> policy,
@@ -308,7 +301,7 @@ backend::failure prepare_in_time(const backend::store_source& source,
     settings.waited
       = std::chrono::duration_cast<duration>(steady_clock::now() - begin);
     auto left = limit - settings.waited;
-    if (!is_outage(ready.code) || left <= 0ms || is_wrong_address(ready.detail))
+    if (!is_outage(ready.code) || left <= 0ms)
       return ready;
     if (!is_told)
       complain("waiting: " + explain_outage(ready.detail));

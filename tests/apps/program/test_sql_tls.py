@@ -68,6 +68,10 @@ class Names(PasswordTest):
         self.await_renewals("c")
         self.finish(pool)
 
+    def test_a_wait_goes_on_while_the_name_is_unknown(self):
+        self.expect(69, "waiting: ", "run", "w", "--wait", "5s", "-s",
+                    self.url.replace("127.0.0.1", "gone.test"), "--", "true")
+
     def test_a_frozen_first_address_does_not_hide_the_second(self):
         try:
             frozen = socket.create_server(("::1", self.account.admin.port),
