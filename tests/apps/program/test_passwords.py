@@ -49,7 +49,7 @@ class PasswordTest(worlds.ProgramTest):
 
     def hold(self, name="c", **store):
         pool = self.world.pool(self.config(name, **store), args=["-v"])
-        pool.await_event("acquired")
+        pool.await_event("renewed")
         return pool
 
     def await_renewals(self, *names):
