@@ -162,9 +162,8 @@ void redis_peer::greet_sentinel() {
     throw redis_obstacle{
       redis_obstacle::kind::setup,
       "the Sentinel refuses our login (" + got.message
-        + "); give its own as sentinel-password or "
-          "sentinel-password-file in the URL, with sentinel-user "
-          "if it has users"};
+        + "); give its own as sentinel-password or sentinel-password-file in "
+          "the URL, with sentinel-user if it has users"};
 }
 
 redis_place redis_peer::ask_sentinel() {
@@ -172,10 +171,10 @@ redis_place redis_peer::ask_sentinel() {
   // First, so that an old address never gets a new epoch.
   auto about = ask({"SENTINEL", "MASTER", name});
   if (about.message.starts_with("ERR unknown command"))
-    throw redis_obstacle::mistake("the server is not a Sentinel; name the "
-                                  "Sentinels in the URL (their usual "
-                                  "port is 26379), or remove sentinel="
-                                  + percent_encode(name));
+    throw redis_obstacle::mistake(
+      "the server is not a Sentinel; name the Sentinels in the URL (their "
+      "usual port is 26379), or remove sentinel="
+      + percent_encode(name));
   auto got = ask({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", name});
   if (got.code == "NOPERM")
     throw redis_obstacle::mistake(
