@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/leasehold.hpp"
+#include "leasehold/network/dialer.hpp"
 #include "leasehold/network/peers.hpp"
 #include "leasehold/network/socket.hpp"
 
@@ -185,5 +186,32 @@ BOOST_AUTO_TEST_CASE(an_open_address_must_be_asked_for) {
 }
 
 BOOST_AUTO_TEST_SUITE_END()
+
+// These need tests/support/private_network.
+using boost::unit_test::disabled;
+using boost::unit_test::label;
+
+BOOST_FIXTURE_TEST_CASE(a_silent_address_of_a_contact_is_left_for_the_next,
+                        surroundings, *label("names") * disabled()) {
+  auto both = internal::resolve_host("pair", 0).addresses;
+  for (const auto& tls : {tls_files{}, certificate("ours")}) {
+    network::endpoint silent{both.at(0).host(), 0};
+    auto silent_server = network::listen_on(silent);
+    auto port = ':' + std::to_string(silent.port);
+    const process server{*this, "server", {both.at(1).host() + port, tls}};
+    const process client{
+      *this, "client", {"", tls, tls.empty() ? "" : "127.0.0.1"}};
+    BOOST_TEST(client.connect("pair" + port).get() == "");
+  }
+}
+
+BOOST_FIXTURE_TEST_CASE(an_address_that_is_not_up_counts_as_unavailable,
+                        surroundings, *label("names") * disabled()) {
+  peer_system sys;
+  auto got
+    = open_peers(sys, {.listen = "192.0.2.1:0", .trusted_network = true});
+  BOOST_TEST(code_of(got.error()) == ec::config_invalid);
+  BOOST_TEST(also_of(got.error()) == ec::unavailable);
+}
 
 } // namespace peers_test

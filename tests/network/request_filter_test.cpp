@@ -12,6 +12,7 @@
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/network/client.hpp"
 #include "leasehold/network/connect.hpp"
+#include "leasehold/network/dialer.hpp"
 #include "leasehold/network/node.hpp"
 #include "leasehold/network/rules.hpp"
 #include "leasehold/pool/shares.hpp"

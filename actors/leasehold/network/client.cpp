@@ -53,13 +53,18 @@ client::client(std::shared_ptr<node_list> nodes, int stop)
   // nop
 }
 
-void client::connect(std::size_t which, deadline end) {
+deadline client::connect(std::size_t which, deadline end) {
   index_ = which % nodes_->endpoints.size();
   auto& to = nodes_->endpoints[index_];
+  // Unusable files end the turn of this endpoint.
+  auto rest = std::exchange(addresses_, dialer{to});
   auto tls = nodes_->start_tls(to);
+  if (rest.has_more())
+    addresses_ = std::move(rest);
   // A node expects the greeting right after the connection.
   basp_session::prepare();
-  link_.emplace(dial(to, end, stop_), std::move(tls), side::client, INT32_MAX);
+  link_.emplace(addresses_.dial(end, stop_), std::move(tls), side::client,
+                INT32_MAX);
   try {
     while (!link_->next() && !session().is_ready())
       if (!exchange(end))
@@ -73,21 +78,31 @@ void client::connect(std::size_t which, deadline end) {
       + ", and see its log"};
   }
   is_proven_ = false;
+  return end;
 }
 
 std::size_t client::choose() {
-  if (is_proven_ && index_ != nodes_->recommended)
+  if (is_proven_
+      && (index_ != nodes_->recommended
+          || (addresses_.has_several() && addresses_.has_failed())))
     link_.reset();
+  if (link_)
+    addresses_.rewind();
+  else
+    addresses_ = dialer{};
   return link_ ? index_ : nodes_->preferred.load();
 }
 
 void client::recommend() {
-  if (!std::exchange(is_proven_, true))
-    nodes_->recommended = nodes_->preferred = index_;
+  if (std::exchange(is_proven_, true))
+    return;
+  nodes_->recommended = nodes_->preferred = index_;
+  addresses_.note_success();
 }
 
 void client::move_on() {
   link_.reset();
+  addresses_.note_failure();
   auto ours = index_;
   nodes_->preferred.compare_exchange_strong(ours, (index_ + 1)
                                                     % nodes_->endpoints.size());

@@ -4,6 +4,8 @@
 #pragma once
 
 #include "leasehold/network/connection.hpp"
+#include "leasehold/network/dialer.hpp"
+#include "leasehold/network/options.hpp"
 
 #include <atomic>
 #include <cstddef>
@@ -50,9 +52,9 @@ public:
     return link_.has_value();
   }
 
-  /// The index of the endpoint that was tried last.
-  std::size_t index() const noexcept {
-    return index_;
+  /// Of the endpoint that was tried last. Each of them is a node.
+  const dialer& addresses() const noexcept {
+    return addresses_;
   }
 
   /// The endpoint to try first. Disconnects if another session has had to move.
@@ -61,7 +63,9 @@ public:
   /// Notes that this node and its database work.
   void recommend();
 
-  void connect(std::size_t which, deadline end);
+  /// Takes the next address of the endpoint. Returns the end of its part of the
+  /// time.
+  deadline connect(std::size_t which, deadline end);
 
   /// Disconnects, and makes all sessions prefer the next node.
   void move_on();
@@ -88,6 +92,7 @@ private:
   std::shared_ptr<node_list> nodes_;
   int stop_;
   std::size_t index_ = 0;
+  dialer addresses_;
   std::optional<connection> link_;
   bool has_sent_ = false;
   bool is_proven_ = false;

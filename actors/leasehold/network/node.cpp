@@ -6,6 +6,7 @@
 #include "leasehold/compat/inbox.hpp"
 #include "leasehold/network/connection.hpp"
 #include "leasehold/network/request_filter.hpp"
+#include "leasehold/support/passing_error.hpp"
 #include "leasehold/support/threads.hpp"
 
 #include <sys/epoll.h>
@@ -327,6 +328,9 @@ private:
   /// Sends heartbeats, and closes connections that have timed out.
   void tick() {
     accepting_.change(EPOLLIN);
+    // Good files count even if they are spoiled before the next client comes.
+    if (tls_)
+      tls_->current();
     auto now = limit_clock::now();
     for (auto& entry : peers_) {
       // This process may have been suspended, and the heartbeats be unread.
@@ -390,6 +394,8 @@ node::node(caf::actor_system& sys, backend_actor store, node_options options) {
   try {
     impl_ = std::make_unique<impl>(sys, store, std::move(options));
   } catch (const std::runtime_error& error) {
+    if (internal::may_pass(error))
+      throw internal::passing_error{start + error.what()};
     throw std::runtime_error{start + error.what()};
   }
 }

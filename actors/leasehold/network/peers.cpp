@@ -4,8 +4,10 @@
 #include "leasehold/network/peers.hpp"
 
 #include "leasehold/compat/network/middleman.hpp"
+#include "leasehold/network/dialer.hpp"
 #include "leasehold/network/tunnel.hpp"
 #include "leasehold/settings/overrides.hpp"
+#include "leasehold/support/passing_error.hpp"
 #include "leasehold/support/threads.hpp"
 
 #include <netinet/in.h>
@@ -87,16 +89,8 @@ public:
     x.callers.push_back(std::move(then));
     if (!is_new)
       return;
-    x.attempt = ++last_id_;
-    loop.arm(x.limit, loop.now() + peer_limit, [this, contact, id = x.attempt] {
-      refuse(contact, id,
-             "it did not answer within " + format_duration(peer_limit));
-    });
-    try {
-      dial_aside(contact, x.attempt);
-    } catch (const std::runtime_error& error) {
-      refuse(contact, x.attempt, error.what());
-    }
+    x.end = limit_clock::now() + peer_limit;
+    try_next_address(contact, x);
   }
 
   event_loop loop;
@@ -106,7 +100,12 @@ public:
 private:
   /// A process that this one connects to.
   struct remote {
+    /// Each address has its own, and all are over by `end`.
     std::uint64_t attempt = 0;
+    deadline end;
+    dialer addresses;
+    /// Why the earlier ones failed.
+    std::string problems;
     /// Null during the attempt.
     caf::actor directory;
     std::vector<peers::on_connect> callers;
@@ -115,14 +114,36 @@ private:
     descriptor socket;
   };
 
+  void try_next_address(const std::string& contact, remote& x) {
+    x.attempt = ++last_id_;
+    limit_attempt(contact, x, x.end);
+    try {
+      auto to = std::exchange(x.addresses, dialer{});
+      if (!to.has_more())
+        to = dialer{parse_endpoint(contact, default_peer_port)};
+      dial_aside(contact, x.attempt, to, x.end);
+    } catch (const std::runtime_error& error) {
+      refuse(contact, x.attempt, error.what());
+    }
+  }
+
+  void limit_attempt(const std::string& contact, remote& x, deadline end) {
+    loop.arm(x.limit, loop.now() + (end - limit_clock::now()),
+             [this, contact, id = x.attempt] {
+               refuse(contact, id,
+                      "it did not answer within "
+                        + format_duration(peer_limit));
+             });
+  }
+
   /// On a thread of its own, which may outlive this object.
-  void dial_aside(const std::string& contact, std::uint64_t id) {
-    internal::start_thread([this, contact, id, home = loop.inbox(),
-                            to = parse_endpoint(contact, default_peer_port)] {
+  void dial_aside(const std::string& contact, std::uint64_t id, dialer to,
+                  deadline end) {
+    internal::start_thread([=, this, home = loop.inbox()]() mutable {
       try {
-        auto fd = std::make_shared<descriptor>(
-          dial(to, limit_clock::now() + peer_limit, -1));
-        home->post([=, this] { on_dialed(contact, id, to, std::move(*fd)); });
+        auto fd = std::make_shared<descriptor>(to.dial(end, -1));
+        home->post(
+          [=, this] { on_dialed(contact, id, to, end, std::move(*fd)); });
       } catch (const std::runtime_error& error) {
         home->post([=, this, why = std::string{error.what()}] {
           refuse(contact, id, why);
@@ -138,10 +159,13 @@ private:
   }
 
   void on_dialed(const std::string& contact, std::uint64_t id,
-                 const endpoint& to, descriptor fd) {
+                 const dialer& addresses, deadline end, descriptor fd) {
     auto* x = find(contact, id);
     if (x == nullptr)
       return;
+    auto& to = addresses.name();
+    x->addresses = addresses;
+    limit_attempt(contact, *x, end);
     notice_dead_hosts(fd);
     x->socket.reset(::fcntl(fd.get(), F_DUPFD_CLOEXEC, 3));
     auto join = [this, contact, id, port = to.port](descriptor plain) {
@@ -177,6 +201,7 @@ private:
     if (!got)
       return refuse(contact, id, detail_of(got.error()));
     x->directory = *got;
+    x->addresses.note_success();
     x->limit.reset();
     x->socket.reset();
     x->directory->attach_functor([this, contact, id, home = loop.inbox()] {
@@ -197,7 +222,12 @@ private:
       return;
     if (x->socket)
       ::shutdown(x->socket.get(), SHUT_RDWR);
-    auto error = fail(ec::unavailable, printable(contact) + ": " + why);
+    x->addresses.note_failure();
+    if (x->problems.find(why) == std::string::npos)
+      x->problems += (x->problems.empty() ? "" : "; ") + why;
+    if (x->addresses.has_more())
+      return try_next_address(contact, *x);
+    auto error = fail(ec::unavailable, printable(contact) + ": " + x->problems);
     auto callers = std::move(x->callers);
     peers_.erase(contact);
     for (auto& then : callers)
@@ -331,7 +361,8 @@ spawned<peers_ptr> open_peers(caf::actor_system& sys, peer_options options) {
     return peers_ptr{
       std::make_shared<network::socket_peers>(sys, std::move(options))};
   } catch (const std::runtime_error& error) {
-    return fail(ec::config_invalid, start + error.what());
+    return fail(ec::config_invalid, start + error.what(),
+                internal::may_pass(error) ? ec::unavailable : ec::none);
   }
 }
 

@@ -163,21 +163,25 @@ private:
         .append(error.what());
     };
     auto has_reply = false;
-    for (std::size_t i = 0; i < count; ++i) {
+    // The endpoint at which a certificate was refused. That stays the verdict
+    // if nothing listens on its other addresses.
+    auto distrusted = count;
+    auto& addresses = client_.addresses();
+    for (std::size_t i = 0; i < count; i += addresses.has_more() ? 0 : 1) {
       auto now = limit_clock::now();
       if (now >= end) {
         result.code = ec::unavailable;
         break;
       }
-      auto is_last = i + 1 == count;
+      auto is_last = [&] { return i + 1 == count && !addresses.has_more(); };
       auto is_unanswered = false;
       try {
         if (!client_.is_connected()) {
-          auto share = now + (end - now) / static_cast<int>(count - i);
-          connect(first + i, share);
+          auto share = connect(first + i,
+                               now + (end - now) / static_cast<int>(count - i));
           // Every command starts with a read. If this node's database hangs,
           // find out while there is time for the next node.
-          if (!writes && !is_last)
+          if (!writes && !is_last())
             round_trip(caf::make_message(list_request{probe_query()}), share);
         }
         if (!client_.session().knows_history())
@@ -193,14 +197,16 @@ private:
           throw std::runtime_error{"it sent a reply of the wrong type"};
         reply = std::move(*content_as<Reply>(got));
         has_reply = true;
-        if (is_final(answers_in(reply), is_last))
+        if (is_final(answers_in(reply), is_last()))
           return {};
         is_unanswered = false;
       } catch (const certificate_error& error) {
         note(error);
+        distrusted = i;
       } catch (const std::exception& error) {
         note(error);
-        result.code = ec::unavailable;
+        if (distrusted != i || client_.is_connected())
+          result.code = ec::unavailable;
       }
       client_.move_on();
       if (writes && is_unanswered && client_.has_sent())
@@ -225,13 +231,15 @@ private:
     }
     if (works)
       client_.recommend();
-    else if (may_have_acted && nodes_->endpoints.size() > 1)
+    else if (may_have_acted
+             && (nodes_->endpoints.size() > 1
+                 || client_.addresses().has_several()))
       client_.move_on();
     return works || may_have_acted || is_last;
   }
 
   std::string node_name() const {
-    return "node " + to_string(nodes_->endpoints[client_.index()]) + ": ";
+    return "node " + client_.addresses().describe() + ": ";
   }
 
   caf::message round_trip(const caf::message& request, deadline end) {
@@ -244,8 +252,8 @@ private:
     return std::move(got->content);
   }
 
-  void connect(std::size_t which, deadline end) {
-    client_.connect(which, end);
+  deadline connect(std::size_t which, deadline end) {
+    auto share = client_.connect(which, end);
     // Between calls, nobody else would send or miss heartbeats.
     if (!heartbeats_)
       heartbeats_ = internal::start_listener([this](internal::listener_stop) {
@@ -253,6 +261,7 @@ private:
           client_.keep_alive();
         return false;
       });
+    return share;
   }
 
   std::shared_ptr<node_list> nodes_;

@@ -2,6 +2,7 @@
 #include "leasehold/network/socket.hpp"
 
 #include "leasehold/identifier.hpp"
+#include "leasehold/support/passing_error.hpp"
 #include "leasehold/support/threads.hpp"
 
 #include <netdb.h>
@@ -28,8 +29,15 @@ address_list look_up(const endpoint& x, int flags) {
   return internal::resolve_host(x.host, x.port, flags).addresses;
 }
 
-/// A name lookup cannot be interrupted, so it runs on a thread. One that takes
-/// too long is left for the next call to pick up.
+void switch_on(const descriptor& fd, int level, int option) {
+  int on = 1;
+  ::setsockopt(fd.get(), level, option, &on, sizeof on);
+}
+
+} // namespace
+
+// A name lookup cannot be interrupted, so it runs on a thread. One that takes
+// too long is left for the next call to pick up.
 address_list resolve(const endpoint& x, deadline end) {
   if (auto result = look_up(x, AI_NUMERICHOST); !result.empty())
     return result;
@@ -47,20 +55,13 @@ address_list resolve(const endpoint& x, deadline end) {
   auto result = entry;
   lock.unlock();
   if (result.wait_until(end) != std::future_status::ready)
-    throw std::runtime_error{"the name lookup timed out"};
+    throw internal::passing_error{"the name lookup timed out"};
   lock.lock();
   running.erase(to_string(x));
   if (result.get().empty())
-    throw std::runtime_error{"the host name is unknown"};
+    throw internal::passing_error{"the host name is unknown"};
   return result.get();
 }
-
-void switch_on(const descriptor& fd, int level, int option) {
-  int on = 1;
-  ::setsockopt(fd.get(), level, option, &on, sizeof on);
-}
-
-} // namespace
 
 endpoint parse_endpoint(std::string_view text, std::uint16_t default_port) {
   auto bare = text.substr(std::min(text.find_first_not_of(' '), text.size()));
@@ -106,7 +107,11 @@ descriptor listen_on(endpoint& where, const char* refusal) {
   switch_on(fd, SOL_SOCKET, SO_REUSEADDR);
   // Accepted sockets inherit it.
   switch_on(fd, IPPROTO_TCP, TCP_NODELAY);
-  or_errno(::bind(fd.get(), address.get(), address.size));
+  auto bound = ::bind(fd.get(), address.get(), address.size);
+  if (bound != 0 && errno == EADDRNOTAVAIL)
+    throw internal::passing_error{std::generic_category().message(errno)
+                                  + internal::address_remedy};
+  or_errno(bound);
   or_errno(::listen(fd.get(), SOMAXCONN));
   or_errno(::getsockname(fd.get(), address.get(), &address.size));
   where = {address.host(), address.port()};
@@ -122,15 +127,8 @@ descriptor accept_from(int listener, endpoint& peer) {
   return fd;
 }
 
-descriptor dial(const endpoint& to, deadline end, int stop) {
-  auto all = resolve(to, end);
-  descriptor fd;
-  // Each address gets an equal part of the time that is left.
-  for (auto pos = all.begin(); !fd && pos != all.end(); ++pos) {
-    auto now = limit_clock::now();
-    fd
-      = internal::connect_to(*pos, now + (end - now) / (all.end() - pos), stop);
-  }
+descriptor open_connection(const socket_address& to, deadline end, int stop) {
+  auto fd = internal::connect_to(to, end, stop);
   or_errno(fd.get());
   switch_on(fd, IPPROTO_TCP, TCP_NODELAY);
   return fd;

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace leasehold::network {
 
@@ -38,6 +39,9 @@ std::string to_string(const endpoint& x);
 /// Returns `result`, or throws for errno if it is negative.
 int or_errno(int result);
 
+/// Never empty.
+std::vector<internal::socket_address> resolve(const endpoint& x, deadline end);
+
 /// Binds to `where`, and sets it to the actual address and port. If there is a
 /// `refusal`, it is thrown for an address other than loopback.
 descriptor listen_on(endpoint& where, const char* refusal = nullptr);
@@ -46,6 +50,7 @@ descriptor listen_on(endpoint& where, const char* refusal = nullptr);
 descriptor accept_from(int listener, endpoint& peer);
 
 /// Gives up at `end`, or when `stop` becomes readable.
-descriptor dial(const endpoint& to, deadline end, int stop);
+descriptor open_connection(const internal::socket_address& to, deadline end,
+                           int stop);
 
 } // namespace leasehold::network
