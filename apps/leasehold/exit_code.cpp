@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/exit_code.hpp"
 
+#include "leasehold/support/passing_error.hpp"
+
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
@@ -50,17 +52,23 @@ int exit_code_of(ec code, ec also) noexcept {
   }
 }
 
+int exit_code_of(const std::exception& x) noexcept {
+  return internal::may_pass(x) ? exit_code::shortage : exit_code::bad_config;
+}
+
 void end_soon(int code, std::string folder) {
   constexpr std::chrono::milliseconds moment{500};
+  auto end = [=, folder = std::move(folder)] {
+    std::this_thread::sleep_for(moment);
+    std::error_code ignored;
+    std::filesystem::remove_all(folder, ignored);
+    std::_Exit(code);
+  };
   try {
-    std::thread{[=, folder = std::move(folder)] {
-      std::this_thread::sleep_for(moment);
-      std::error_code ignored;
-      std::filesystem::remove_all(folder, ignored);
-      std::_Exit(code);
-    }}.detach();
+    std::thread{end}.detach();
   } catch (const std::system_error&) {
-    // Without a thread it takes longer.
+    // An actor system would wait forever for a thread that it did not get.
+    end();
   }
 }
 

@@ -3,6 +3,7 @@
 
 #include "leasehold/error.hpp"
 
+#include <exception>
 #include <string>
 
 namespace leasehold::app {
@@ -18,6 +19,8 @@ inline constexpr int bad_data = 65;
 /// Unreachable or silent; the outcome may be unknown.
 inline constexpr int store_unavailable = 69;
 inline constexpr int bug = 70;
+/// The machine lacks something that it may have later.
+inline constexpr int shortage = 71;
 /// Standard input or output failed, for example because a disk is full.
 inline constexpr int io_failed = 74;
 inline constexpr int not_acquired = 75;
@@ -38,6 +41,9 @@ struct command_failed {
 
 /// The exit code for a failed store call or operation.
 int exit_code_of(ec code, ec also = ec::none) noexcept;
+
+/// The exit code for something that this machine does not provide.
+int exit_code_of(const std::exception& x) noexcept;
 
 /// When all is done and said: ends the process in a moment, if it has not ended
 /// by itself, and removes `folder`. Calls to a store that does not answer keep

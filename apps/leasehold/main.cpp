@@ -176,6 +176,32 @@ int run_program(int argc, char** argv) {
   }
 }
 
+std::terminate_handler default_terminate = nullptr;
+
+/// Takes the place of a `catch` in main(), which would unwind the stack: an
+/// actor system that got only some of its threads hangs in its destructor.
+void end_for_exception() {
+  try {
+    if (auto thrown = std::current_exception())
+      std::rethrow_exception(thrown);
+  } catch (const std::bad_alloc&) {
+    fail_at_once(exit_code::shortage, process::explain_shortage(ENOMEM));
+  } catch (const std::system_error& x) {
+    // This machine lacks something: folders, threads, descriptors.
+    std::string text = x.what();
+    auto code = exit_code_of(x);
+    if (code == exit_code::shortage || ::gettid() == ::getpid())
+      fail_at_once(code, text.substr(0, text.rfind(x.code().message()))
+                           + process::explain_shortage(x.code().value()));
+  } catch (const std::exception& x) {
+    if (::gettid() == ::getpid())
+      fail_at_once(exit_code::bug, x.what());
+  } catch (...) {
+    // The default names its type.
+  }
+  default_terminate();
+}
+
 } // namespace
 
 } // namespace leasehold::app
@@ -188,19 +214,8 @@ int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_DFL);
   // What "ulimit -f" refuses is an error of write().
   std::signal(SIGXFSZ, SIG_IGN);
-  auto code = exit_code::bug;
-  try {
-    code = finish_output(run_program(argc, argv));
-  } catch (const std::system_error& x) {
-    // This machine lacks something: folders, threads, descriptors.
-    std::string text = x.what();
-    auto end = text.rfind(": " + x.code().message());
-    complain(text.substr(0, end) + ": "
-             + leasehold::process::explain_shortage(x.code().value()));
-    code = exit_code::bad_config;
-  } catch (const std::exception& x) {
-    complain(x.what());
-  }
+  default_terminate = std::set_terminate(end_for_exception);
+  auto code = finish_output(run_program(argc, argv));
   // A thread may still be connecting to a server that does not answer, with
   // libraries that exit() would clean up under it.
   std::_Exit(code);

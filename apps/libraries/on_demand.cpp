@@ -2,6 +2,7 @@
 #include "on_demand.hpp"
 
 #include "leasehold/exit_code.hpp"
+#include "leasehold/support/passing_error.hpp"
 #include "leasehold/text/output.hpp"
 
 #include <dlfcn.h>
@@ -11,6 +12,18 @@
 #include <utility>
 
 namespace leasehold::app {
+
+namespace {
+
+/// The loader gives its reason only as text.
+bool is_shortage(const std::string& why) {
+  return why.find("failed to map segment") != why.npos
+         || std::ranges::any_of(internal::passing_codes, [&](int code) {
+              return why.ends_with(std::generic_category().message(code));
+            });
+}
+
+} // namespace
 
 library_function::library_function(const char* library,
                                    const char* name) noexcept
@@ -23,7 +36,8 @@ void* library_function::address() noexcept {
     // Callers may read it after a call that does not set it.
     auto error = errno;
     if (auto why = load_library(); !why.empty())
-      fail_at_once(exit_code::bad_config,
+      fail_at_once(is_shortage(why) ? exit_code::shortage
+                                    : exit_code::bad_config,
                    "cannot load a library that this command needs: " + why);
     errno = error;
   }
@@ -40,9 +54,13 @@ bool library_function::is_usable() const {
 std::string library_function::load_library() const {
   // Global, as if it had been linked: its own plug-ins need its symbols.
   auto* handle = ::dlopen(library_, RTLD_LAZY | RTLD_GLOBAL);
-  if (handle == nullptr)
-    return std::string{::dlerror()} + "; install the package that has "
-           + library_ + ", or reinstall leasehold";
+  if (handle == nullptr) {
+    std::string why = ::dlerror();
+    if (is_shortage(why))
+      return why;
+    return why + "; install the package that has " + library_
+           + ", or reinstall leasehold";
+  }
   for (auto* x = first_; x != nullptr; x = x->next_) {
     if (std::strcmp(x->library_, library_) != 0)
       continue;

@@ -16,7 +16,7 @@ namespace {
 
 using entry = std::pair<std::string_view, std::string_view>;
 
-constexpr std::array<entry, 14> exit_codes{{
+constexpr std::array<entry, 15> exit_codes{{
   {"0", "Success, or a graceful stop."},
   {"1", "The answer is \"no\"; a pool failed or was stopped twice."},
   {"64", "Usage error."},
@@ -26,6 +26,8 @@ constexpr std::array<entry, 14> exit_codes{{
          "outcome may be unknown. "
          "Try again later."},
   {"70", "A bug in leasehold. Please report it."},
+  {"71", "The machine lacks processes, descriptors, memory or the address to "
+         "listen on. Try again later."},
   {"74", "Reading the input or writing the output failed."},
   {"75", "The lease is held by someone else. Try again later."},
   {"77", "Refused: a missing permission, or an unexpected token or holder."},

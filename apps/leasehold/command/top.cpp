@@ -58,6 +58,15 @@ int show_top(const globals& flags, const top_options& options) {
   }
 }
 
+/// Only a caught exception unwinds the stack, which restores the terminal.
+int show_top_safely(const globals& flags, const top_options& options) {
+  try {
+    return show_top(flags, options);
+  } catch (...) {
+    throw;
+  }
+}
+
 } // namespace
 
 void add_top(CLI::App& app, globals& flags, chosen& run) {
@@ -69,7 +78,7 @@ void add_top(CLI::App& app, globals& flags, chosen& run) {
 Shows who holds how much, and every unit, with those in trouble first. Enter
 shows a unit with its last runs, / filters, ? lists all keys, q quits. It only
 reads. Without a terminal it prints one picture, as with --once.)");
-  auto& options = set_action(*cmd, flags, run, show_top);
+  auto& options = set_action(*cmd, flags, run, show_top_safely);
   cmd->add_option("prefix", options.prefix, "Only work IDs with this prefix");
   cmd->add_flag("--once", options.once, "Print one picture and exit");
 }

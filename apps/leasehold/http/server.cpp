@@ -4,7 +4,9 @@
 #include "leasehold/http/host.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/descriptor.hpp"
+#include "leasehold/process/shortage.hpp"
 #include "leasehold/process/task_thread.hpp"
+#include "leasehold/support/passing_error.hpp"
 #include "leasehold/support/threads.hpp"
 
 #include <fcntl.h>
@@ -109,6 +111,17 @@ std::vector<process::descriptor> fill_stdio() {
   return result;
 }
 
+[[noreturn]] void cannot_listen(const std::string& address, int code) {
+  auto text = fmt::format("cannot listen on http.listen {}: {}", address,
+                          process::explain_shortage(code));
+  if (code == EADDRNOTAVAIL)
+    text += internal::address_remedy;
+  if (internal::may_pass(code))
+    throw internal::passing_error{text};
+  throw std::runtime_error{
+    text + "; if another pool runs here, use port 0 to pick a free port"};
+}
+
 } // namespace
 
 class server::impl {
@@ -133,10 +146,7 @@ public:
         MHD_OPTION_URI_LOG_CALLBACK, on_target, this, MHD_OPTION_END);
     }
     if (daemon_ == nullptr)
-      throw std::runtime_error(
-        fmt::format("cannot listen on http.listen {}: {}; if another pool runs "
-                    "here, use port 0 to pick a free port",
-                    listen, std::strerror(errno)));
+      cannot_listen(listen, errno);
     address_ = fmt::format(
       "{}:{}", place.host,
       MHD_get_daemon_info(daemon_, MHD_DAEMON_INFO_BIND_PORT)->port);

@@ -32,6 +32,9 @@ std::string limit_of(__rlimit_resource which) {
 
 std::string explain_shortage(int code) {
   std::string text = std::strerror(code);
+  // The stack of a thread counts as memory.
+  if ((code == EAGAIN || code == ENOMEM) && limit_of(RLIMIT_AS) != "unlimited")
+    text += "; ulimit -v allows " + limit_of(RLIMIT_AS) + " bytes";
   if (code == EAGAIN)
     return fmt::format("{}; this user or container has reached its limit on "
                        "processes and threads: ulimit -u is {}",

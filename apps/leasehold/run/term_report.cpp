@@ -90,6 +90,11 @@ void print_notice(const term_report& x, const run_settings& settings) {
     complain(x.detail);
 }
 
+bool lacked_resources(const process::child_exit& x) {
+  return x.how == process::child_exit::kind::not_started
+         && process::may_start_later(x);
+}
+
 } // namespace
 
 int exit_code_of(const term_report& x, int held_exit) {
@@ -99,7 +104,7 @@ int exit_code_of(const term_report& x, int held_exit) {
     return exit_code::timed_out;
   if (x.child && !x.obeyed_wish() && !x.is_complete)
     if (auto code = process::shell_exit_code(*x.child); code != 0)
-      return code;
+      return lacked_resources(*x.child) ? exit_code::shortage : code;
   if (x.gave_up != 0)
     return 128 + x.gave_up;
   if (x.io_failed)

@@ -5,6 +5,7 @@ Signals, terminals, open descriptors, limits, and a store that is away.
 """
 
 import contextlib
+import json
 import os
 import pty
 import shutil
@@ -157,8 +158,25 @@ class Machine(RunTest):
                     "setpriv", "--reuid", "47114", "--regid", "47114",
                     "--clear-groups", "bash", "-c",
                     f'ulimit -u {limit}; exec "$@"', "bash"])
-            self.assertEqual(got.code, 78, got.err)
+            self.assertEqual(got.code, 71, got.err)
             self.assertIn(f"ulimit -u is {limit}", got.err)
+
+    def test_no_shortage_hangs_or_looks_like_a_mistake(self):
+        pool = self.world.config(command=["false"], url="memory:",
+                                 run={"exit-codes": {"retired": [1]}})
+        with open(pool) as f:
+            settings = json.load(f) | {"http": {"listen": "127.0.0.1:0"}}
+        self.world.write(pool, json.dumps(settings))
+        run = ["run", "w", "-s", "memory:", "--", "true"]
+        cases = [(f"--nofile={n}", ["pool", "-c", pool]) for n in range(6, 15)]
+        cases += [(f"--nofile={n}", run) for n in range(6, 24)]
+        # A sanitizer needs more addresses.
+        if self.world.run("-V", prefix=["prlimit", "--as=99000000"]).code == 0:
+            cases += [(f"--as={n}000000", run) for n in range(200, 240, 5)]
+        for limit, command in cases:
+            got = self.world.run(*command, prefix=["prlimit", limit],
+                                 store=False)
+            self.assertIn(got.code, (0, 69, 71), (limit, command, got.err))
 
     def in_full_folder(self, command, options="size=16k"):
         """Runs it with a TMPDIR in which is no room."""
