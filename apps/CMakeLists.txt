@@ -39,7 +39,7 @@ target_compile_definitions(leasehold_app PUBLIC
   LEASEHOLD_VERSION="${PROJECT_VERSION}" LEASEHOLD_BUILT_ON_CAF="${CAF_VERSION}")
 target_link_libraries(leasehold_app
   PUBLIC leasehold_process leasehold::network leasehold::config fmt::fmt
-  PRIVATE CLI11::CLI11 nlohmann_json::nlohmann_json
+  PRIVATE leasehold::tls CLI11::CLI11 nlohmann_json::nlohmann_json
           prometheus-cpp::core Microhttpd::microhttpd leasehold_warnings)
 
 # The style sheets of the pages, as string literals for http/document.cpp.

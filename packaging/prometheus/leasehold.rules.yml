@@ -121,3 +121,21 @@ groups:
           description: >-
             Leases are safe as long as both clocks run at the same rate, but
             timestamps in logs will not line up.
+      - alert: LeaseholdCertificateExpiring
+        expr: >-
+          0 < leasehold_certificate_end_timestamp_seconds - time()
+          < clamp_max((leasehold_certificate_end_timestamp_seconds
+            - leasehold_certificate_start_timestamp_seconds) / 5, 30 * 86400)
+        labels: {severity: warning}
+        annotations:
+          summary: "the {{ $labels.use }} {{ $labels.file }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: "Renew the file that /readyz?verbose names. No restart is needed."
+      - alert: LeaseholdCertificateInvalid
+        expr: >-
+          leasehold_certificate_end_timestamp_seconds <= time()
+          or leasehold_certificate_start_timestamp_seconds > time()
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "the {{ $labels.use }} {{ $labels.file }} of {{ $labels.instance }} is not valid"
+          description: "New connections fail. /readyz names the file and the date."

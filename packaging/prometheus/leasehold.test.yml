@@ -290,3 +290,29 @@ tests:
             exp_annotations:
               summary: work eu-* has been paused for more than six hours
               description: leasehold list says who paused it, why, and until when.
+
+  - name: a certificate for 100 minutes
+    interval: 1m
+    input_series:
+      - series: leasehold_certificate_start_timestamp_seconds{instance="a", use="node", file="ca"}
+        values: 0x110
+      - series: leasehold_certificate_end_timestamp_seconds{instance="a", use="node", file="ca"}
+        values: 6000x110
+    alert_rule_test:
+      - {alertname: LeaseholdCertificateExpiring, eval_time: 75m, exp_alerts: []}
+      - alertname: LeaseholdCertificateExpiring
+        eval_time: 90m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, use: node, file: ca}
+            exp_annotations:
+              summary: the node ca of a expires in 10m 0s
+              description: Renew the file that /readyz?verbose names. No restart is needed.
+      - {alertname: LeaseholdCertificateExpiring, eval_time: 105m, exp_alerts: []}
+      - {alertname: LeaseholdCertificateInvalid, eval_time: 90m, exp_alerts: []}
+      - alertname: LeaseholdCertificateInvalid
+        eval_time: 105m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, use: node, file: ca}
+            exp_annotations:
+              summary: the node ca of a is not valid
+              description: New connections fail. /readyz names the file and the date.

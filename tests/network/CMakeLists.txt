@@ -8,11 +8,24 @@ leasehold_add_test(peers
   LINK leasehold::network
   LABELS network realtime)
 
+set(private_network "${PROJECT_SOURCE_DIR}/tests/support/private_network")
+add_test(NAME peers.names
+  COMMAND "${private_network}" $<TARGET_FILE:peers_test> --run_test=@names)
+set_tests_properties(peers.names PROPERTIES
+  LABELS "network;realtime" TIMEOUT 300 SKIP_RETURN_CODE 77)
+
+# Further arguments are a wrapper.
+function(add_node_test name script)
+  add_test(NAME network.${name}
+    COMMAND ${ARGN} "${Python3_EXECUTABLE}" -B
+            "${CMAKE_CURRENT_SOURCE_DIR}/${script}" $<TARGET_FILE:leasehold> -v)
+  set_tests_properties(network.${name} PROPERTIES
+    LABELS "network;realtime" COST 100 TIMEOUT 900 SKIP_RETURN_CODE 77)
+endfunction()
+
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 if(TARGET leasehold)
-  add_test(NAME network.program
-    COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/test_nodes.py"
-            $<TARGET_FILE:leasehold> -v)
-  set_tests_properties(network.program PROPERTIES
-    LABELS "network;realtime" COST 100 TIMEOUT 900)
+  add_node_test(program test_nodes.py)
+  add_node_test(certificates test_certificates.py)
+  add_node_test(names test_names.py "${private_network}")
 endif()

@@ -7,6 +7,7 @@
 #include "leasehold/globals.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/nearest.hpp"
+#include "leasehold/store/certificates.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/config_file.hpp"
 #include "leasehold/store/fleet.hpp"
@@ -106,6 +107,7 @@ int check(const globals& flags, bool connect) {
   auto source
     = open_store(*settings, connect ? store_use::connect : store_use::describe);
   require_support(source, *settings);
+  require_certificates(source, settings->network);
   if (connect)
     check_store(source, *settings);
   if (flags.quiet)

@@ -240,6 +240,19 @@ void add_store(families& to, const process_status& now) {
                to_seconds(now.store.clock_offset));
 }
 
+void add_certificates(families& to, const process_status& now) {
+  auto& start = family(to, "leasehold_certificate_start_timestamp_seconds",
+                       "When a TLS certificate becomes valid.");
+  auto& end = family(to, "leasehold_certificate_end_timestamp_seconds",
+                     "When a TLS certificate expires.");
+  for (auto& [use, term] : now.certificates) {
+    std::vector<pm::ClientMetric::Label> labels{
+      {"file", term.is_ca ? "ca" : "certificate"}, {"use", use}};
+    add(start, static_cast<double>(term.from), labels);
+    add(end, static_cast<double>(term.until), labels);
+  }
+}
+
 void add_program(families& to, const process_status& now) {
   auto& build
     = family(to, "leasehold_build_info", "Build information; always 1.");
@@ -585,6 +598,7 @@ std::string metrics::render(const process_status& now,
     add_fleet(all, *fleet);
   add_elections(all, now);
   add_store(all, now);
+  add_certificates(all, now);
   add_program(all, now);
   add_process(all, now);
   std::ranges::move(all, std::back_inserter(counted));

@@ -98,6 +98,11 @@ void monitor::note_store(store_status x) {
   own_.store = std::move(x);
 }
 
+void monitor::note_certificates(std::vector<certificate_status> all) {
+  std::lock_guard guard{mtx_};
+  own_.certificates = std::move(all);
+}
+
 void monitor::note_view(fleet::view x) {
   std::lock_guard guard{mtx_};
   own_.view = std::move(x);

@@ -63,6 +63,8 @@ public:
 
   void note_store(store_status x);
 
+  void note_certificates(std::vector<certificate_status> all);
+
   void note_view(fleet::view x);
 
   /// Counts a session of the store as long as it lives.

@@ -44,7 +44,7 @@ health_check check_schema(const store_status& x) {
 } // namespace
 
 std::vector<health_check> check_health(const process_status& x) {
-  return {
+  std::vector<health_check> result{
     {"configuration", true,
      x.last_reload_good ? "is in use"
                         : "the last reload failed; still using the old one"},
@@ -53,6 +53,9 @@ std::vector<health_check> check_health(const process_status& x) {
     {"draining", !x.draining,
      x.draining ? "the process is stopping and accepts no new work" : "no"},
   };
+  for (auto& [use, term] : x.certificates)
+    result.push_back({"certificate", term.is_usable(), term.text});
+  return result;
 }
 
 bool is_ready(const std::vector<health_check>& checks) {

@@ -9,6 +9,7 @@
 #include "leasehold/exit_mode.hpp"
 #include "leasehold/fleet/view.hpp"
 #include "leasehold/metrics/session_board.hpp"
+#include "leasehold/tls/certificate_dates.hpp"
 
 #include <array>
 #include <chrono>
@@ -155,6 +156,12 @@ struct store_status {
   steady_time at;
 };
 
+struct certificate_status {
+  /// "node" or "store".
+  std::string use;
+  internal::certificate_term term;
+};
+
 struct process_status {
   std::string version;
   std::string holder_id;
@@ -170,6 +177,7 @@ struct process_status {
   /// Leases are being refused or not answered right now.
   bool outage = false;
   store_status store;
+  std::vector<certificate_status> certificates;
   session_board::counts sessions{};
   std::vector<pool_status> pools;
   std::vector<election_status> elections;

@@ -4,6 +4,7 @@
 #include "leasehold/exit_code.hpp"
 #include "leasehold/log/log_files.hpp"
 #include "leasehold/log/supervisor_log.hpp"
+#include "leasehold/pool/certificate_watch.hpp"
 #include "leasehold/pool/reload.hpp"
 #include "leasehold/pool/running_pools.hpp"
 #include "leasehold/pool/service.hpp"
@@ -123,8 +124,8 @@ public:
                                             : settings.node_holder,
                source.display(), log, outages_),
       pools_(settings, {source, children_, options_.max_state_bytes, outages_,
-                        monitor_, log, in_loop(&pool_program::on_ended),
-                        in_loop(&pool_program::on_listed)}) {
+                        monitor_, log, in_loop<&pool_program::on_ended>(),
+                        in_loop<&pool_program::on_listed>()}) {
     // nop
   }
 
@@ -134,13 +135,15 @@ public:
                        settings_, log_);
     } catch (const std::runtime_error& x) {
       log_.write(log_level::error, "http_failed", {{"detail", x.what()}});
-      return exit_code::bad_config;
+      return exit_code_of(x);
     }
-    if (!settings_.network.listen.empty()) {
-      node_ = start_serving(pools_.system(), pools_.store(), settings_.network,
-                            log_, outages_);
-      if (!node_)
-        return exit_code::bad_config;
+    try {
+      if (!settings_.network.listen.empty())
+        node_ = start_serving(pools_.system(), pools_.store(),
+                              settings_.network, log_, outages_);
+    } catch (const std::runtime_error& x) {
+      log_.write(log_level::error, "node_failed", {{"detail", x.what()}});
+      return exit_code_of(x);
     }
     pools_.start();
     monitor_.manager().ready();
@@ -157,9 +160,10 @@ public:
   }
 
 private:
-  /// A callback for any thread that runs `handler` on the main thread.
-  std::function<void()> in_loop(void (pool_program::*handler)()) {
-    return [this, handler] { loop_.post(std::bind_front(handler, this)); };
+  /// A callback for any thread that runs `Handler` on the main thread.
+  template <void (pool_program::*Handler)()>
+  std::function<void()> in_loop() {
+    return [this] { loop_.post(std::bind_front(Handler, this)); };
   }
 
   /// Whether the process serves leases to clients, or only pages.
@@ -231,6 +235,7 @@ private:
                   {"units_removed", std::to_string(done.removed)},
                   {"units_tried_again", std::to_string(done.revived)}});
     }
+    certificates_.remind();
     monitor_.reloaded(fresh.ok());
   }
 
@@ -253,6 +258,7 @@ private:
   // Declared after all members that its last callbacks use.
   process::supervisor children_{folder_, options_};
   running_pools pools_;
+  certificate_watch certificates_{source_, settings_.network, monitor_, log_};
   std::optional<service> service_;
   std::unique_ptr<node> node_;
 };

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/pool/serving.hpp"
 
-#include <stdexcept>
 #include <string>
 #include <utility>
 
@@ -24,17 +23,12 @@ std::unique_ptr<node> start_serving(caf::actor_system& sys, backend_actor store,
     outages.read({.kind = event_kind::acquire,
                   .result = {.code = code, .detail = detail}});
   };
-  try {
-    auto result = std::make_unique<node>(sys, std::move(store), options);
-    log.write(log_level::info, "node_listening",
-              {{"address", result->address()},
-               {"access", options.tls.empty() ? "any user of this machine"
-                                              : "mutual TLS"}});
-    return result;
-  } catch (const std::runtime_error& x) {
-    log.write(log_level::error, "node_failed", {{"detail", x.what()}});
-    return nullptr;
-  }
+  auto result = std::make_unique<node>(sys, std::move(store), options);
+  log.write(log_level::info, "node_listening",
+            {{"address", result->address()},
+             {"access", options.tls.empty() ? "any user of this machine"
+                                            : "mutual TLS"}});
+  return result;
 }
 
 } // namespace leasehold::app

@@ -9,8 +9,8 @@
 
 namespace leasehold::app {
 
-/// Serves `store` as the `network` section says. Logs why if it cannot, and
-/// then returns null.
+/// Serves `store` as the `network` section says.
+/// @throws std::runtime_error if it cannot.
 std::unique_ptr<node> start_serving(caf::actor_system& sys, backend_actor store,
                                     const config::network_options& settings,
                                     logger& log, outage_log& outages);

@@ -7,6 +7,7 @@
 #include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet/unit_list.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/store/certificates.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/records.hpp"
@@ -151,6 +152,7 @@ int report(const backend::store_source& source, ec code, ec also,
                        : ", with the URL in LEASEHOLD_STORE");
   }
   complain(source, text);
+  explain_certificates(source, text);
   return exit_code_of(code, also);
 }
 

@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/tls/tls.hpp"
 
+#include "leasehold/support/descriptor.hpp"
+#include "leasehold/support/passing_error.hpp"
+
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <new>
@@ -30,8 +34,7 @@ constexpr int record_bytes = 16384;
     + (is_pem ? " must be the name of a file" : " " + path + " " + why)};
 }
 
-/// Differs after the file was changed or replaced.
-std::string stamp_of(const std::string& role, const std::string& path) {
+void check_readable(const std::string& role, const std::string& path) {
   if (path.empty())
     throw certificate_error{"the TLS " + role
                             + " is missing; mutual TLS needs a CA, a "
@@ -44,9 +47,20 @@ std::string stamp_of(const std::string& role, const std::string& path) {
              "cannot be read: " + std::generic_category().message(errno));
   if (!S_ISREG(info.st_mode))
     bad_file(role, path, "is not a regular file");
-  return std::to_string(info.st_ino) + ' ' + std::to_string(info.st_size) + ' '
-         + std::to_string(info.st_ctim.tv_sec) + ' '
-         + std::to_string(info.st_ctim.tv_nsec) + ';';
+  // OpenSSL would report this like a file without a certificate.
+  if (!descriptor{::open(path.c_str(), O_RDONLY | O_CLOEXEC)}
+      && may_pass(errno))
+    throw std::system_error{errno, std::generic_category(), path};
+}
+
+/// What is not valid yet serves only where there is nothing to replace.
+void check_dates(const certificate_dates& fresh, const certificate_dates& old) {
+  auto before = old.terms();
+  auto can_wait = !before.empty()
+                  && std::ranges::all_of(before, &certificate_term::is_usable);
+  for (auto& x : fresh.terms())
+    if (x.state == validity::expired || (!x.is_usable() && can_wait))
+      throw certificate_error{x.text};
 }
 
 void load_identity(SSL_CTX* ctx, const tls_files& files, bool is_server) {
@@ -60,9 +74,6 @@ void load_identity(SSL_CTX* ctx, const tls_files& files, bool is_server) {
   if (SSL_CTX_check_private_key(ctx) != 1)
     bad_file("key", files.key,
              "does not belong to the certificate " + files.certificate);
-  if (X509_cmp_current_time(X509_get0_notAfter(SSL_CTX_get0_certificate(ctx)))
-      < 0)
-    bad_file("certificate", files.certificate, "has expired; renew it");
   auto purpose = is_server ? X509_PURPOSE_SSL_SERVER : X509_PURPOSE_SSL_CLIENT;
   if (X509_check_purpose(SSL_CTX_get0_certificate(ctx), purpose, 0) != 1)
     bad_file("certificate", files.certificate,
@@ -105,24 +116,27 @@ tls_context::tls_context(tls_files files, tls_role role)
 }
 
 void tls_context::refresh() {
-  auto needs_all = role_ != tls_role::store_client;
-  std::string stamps;
-  if (needs_all || !files_.ca.empty())
-    stamps += stamp_of("CA", files_.ca);
-  if (needs_all || !files_.certificate.empty()) {
-    stamps += stamp_of("certificate", files_.certificate);
-    stamps += stamp_of("key", files_.key);
-  }
+  auto stamps = stamp_of(files_);
   if (native_ && stamps == stamps_)
     return;
+  auto needs_all = role_ != tls_role::store_client;
+  if (needs_all || !files_.ca.empty())
+    check_readable("CA", files_.ca);
+  if (needs_all || !files_.certificate.empty()) {
+    check_readable("certificate", files_.certificate);
+    check_readable("key", files_.key);
+  }
+  certificate_dates dates{files_};
+  check_dates(dates, dates_);
   native_ = load_files(files_, role_);
+  dates_ = std::move(dates);
   stamps_ = std::move(stamps);
 }
 
 const tls_context& tls_context::current() {
   try {
     refresh();
-  } catch (const certificate_error&) {
+  } catch (const std::runtime_error&) {
     // The next connection tries again.
   }
   return *this;

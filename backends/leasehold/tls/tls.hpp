@@ -3,6 +3,7 @@
 // TLS on buffers in memory.
 #pragma once
 
+#include "leasehold/tls/certificate_dates.hpp"
 #include "leasehold/tls_files.hpp"
 
 #include <cstdint>
@@ -37,12 +38,18 @@ public:
   tls_context(tls_files files, tls_role role);
 
   /// Loads the files again if they have changed.
-  /// @throws certificate_error, and then keeps the old ones.
+  /// @throws certificate_error, or std::system_error in a shortage, and then
+  /// keeps the old ones.
   void refresh();
 
   /// As `refresh`, but the old files silently stay in use: the new ones may be
   /// half written.
   const tls_context& current();
+
+  /// Of the files in use.
+  const certificate_dates& dates() const noexcept {
+    return dates_;
+  }
 
 private:
   friend class tls_session;
@@ -50,6 +57,7 @@ private:
   tls_files files_;
   tls_role role_;
   std::string stamps_;
+  certificate_dates dates_;
   std::shared_ptr<ssl_ctx_st> native_;
 };
 

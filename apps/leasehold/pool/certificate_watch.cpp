@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/pool/certificate_watch.hpp"
+
+#include "leasehold/log/log.hpp"
+#include "leasehold/metrics/monitor.hpp"
+#include "leasehold/store/certificates.hpp"
+
+#include <chrono>
+#include <condition_variable>
+#include <mutex>
+#include <utility>
+
+namespace leasehold::app {
+
+certificate_watch::certificate_watch(const backend::store_source& source,
+                                     const config::network_options& network,
+                                     monitor& status, logger& log)
+  : store_files_(certificates_of(source)), monitor_(status), log_(log) {
+  if (!network.listen.empty())
+    node_files_ = {network.ca, network.certificate, network.key};
+  if (store_files_.empty() && node_files_.empty())
+    return;
+  look();
+  thread_
+    = std::jthread{[this](const std::stop_token& stop) { look_until(stop); }};
+}
+
+void certificate_watch::look_until(const std::stop_token& stop) {
+  std::mutex mtx;
+  std::condition_variable_any never;
+  std::unique_lock guard{mtx};
+  while (!never.wait_for(guard, stop, std::chrono::seconds{1},
+                         [&] { return stop.stop_requested(); }))
+    look();
+}
+
+void certificate_watch::look() {
+  auto now = std::chrono::steady_clock::now();
+  auto reminds = now >= next_reminder_.load();
+  if (reminds)
+    next_reminder_ = now + std::chrono::days{1};
+  auto refusal = read_changes();
+  if (!refusal.empty() && (reminds || !known_.contains(refusal)))
+    log_.write(log_level::warning, "certificate_rejected",
+               {{"detail", refusal}});
+  std::vector<certificate_status> result;
+  for (auto& x : store_.terms())
+    result.push_back({"store", x});
+  if (node_)
+    for (auto& x : node_->dates().terms())
+      result.push_back({"node", x});
+  monitor_.note_certificates(result);
+  std::set<std::string> texts{refusal};
+  for (auto& [use, x] : result)
+    if (auto is_new = !known_.contains(x.text);
+        texts.insert(x.text).second && (is_new || reminds))
+      report(x, is_new);
+  known_ = std::move(texts);
+}
+
+std::string certificate_watch::read_changes() {
+  // What could not be read may have been hit by a shortage.
+  if (auto stamp = internal::stamp_of(store_files_);
+      stamp != store_stamp_ || store_.terms().empty()) {
+    store_ = internal::certificate_dates{store_files_};
+    store_stamp_ = std::move(stamp);
+  }
+  try {
+    if (node_)
+      node_->refresh();
+    else if (!node_files_.empty())
+      node_.emplace(node_files_, internal::tls_role::server);
+  } catch (const std::runtime_error& x) {
+    // At the start, the node itself says why.
+    if (node_)
+      return x.what() + std::string{"; the old files stay in use"};
+  }
+  return {};
+}
+
+void certificate_watch::report(const internal::certificate_term& x,
+                               bool is_new) {
+  if (!x.is_usable())
+    log_.write(log_level::error, "certificate_invalid", {{"detail", x.text}});
+  else if (x.state == internal::validity::expiring)
+    log_.write(log_level::warning, "certificate_expiring",
+               {{"detail", x.text}});
+  else if (is_new)
+    log_.write(log_level::info, "certificate_valid", {{"detail", x.text}});
+}
+
+} // namespace leasehold::app

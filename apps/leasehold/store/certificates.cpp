@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/store/certificates.hpp"
+
+#include "leasehold/exit_code.hpp"
+#include "leasehold/support/text.hpp"
+#include "leasehold/text/output.hpp"
+#include "leasehold/tls/tls.hpp"
+
+#include <string>
+
+namespace leasehold::app {
+
+namespace {
+
+void require_usable(const internal::certificate_dates& dates) {
+  for (auto& x : dates.terms()) {
+    if (!x.is_usable())
+      fail(exit_code::bad_config, x.text);
+    if (x.state == internal::validity::expiring)
+      complain("warning: " + x.text);
+  }
+}
+
+} // namespace
+
+tls_files certificates_of(const backend::store_source& source) {
+  const auto& url = source.display();
+  tls_files result;
+  for (auto& item : internal::split_list(url.substr(url.find('?') + 1), '&')) {
+    if (item == "sslmode=disable")
+      return {};
+    auto key = item.substr(0, item.find('='));
+    auto value = internal::percent_decode(item.substr(item.find('=') + 1));
+    if (key == "ssl-ca" || key == "sslrootcert")
+      result.ca = value;
+    else if (key == "ssl-cert" || key == "sslcert")
+      result.certificate = value;
+  }
+  return result;
+}
+
+void explain_certificates(const backend::store_source& source,
+                          std::string_view error) {
+  for (auto& x : internal::certificate_dates{certificates_of(source)}.terms())
+    if (!x.is_usable() && error.find(x.text) == error.npos)
+      complain(x.text);
+}
+
+void require_certificates(const backend::store_source& source,
+                          const config::network_options& network) {
+  require_usable(internal::certificate_dates{certificates_of(source)});
+  if (network.listen.empty() || network.certificate.empty())
+    return;
+  try {
+    internal::tls_context node{{network.ca, network.certificate, network.key},
+                               internal::tls_role::server};
+    require_usable(node.dates());
+  } catch (const internal::certificate_error& x) {
+    fail(exit_code::bad_config, x.what());
+  }
+}
+
+} // namespace leasehold::app
