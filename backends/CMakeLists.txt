@@ -85,6 +85,7 @@ leasehold_add_store(sqlite sqlite)
 leasehold_add_store(postgresql postgres SOCI::core)
 leasehold_add_store(mysql mysql)
 leasehold_add_store(redis redis leasehold::tls)
+leasehold_add_store(etcd etcd leasehold::tls)
 
 leasehold_add_component(sql
   ABOUT "All stores"

@@ -58,6 +58,14 @@ function(leasehold_install_sql_script)
     string(APPEND text "EXTERN(${symbol}) INPUT(lib${library}.a)\n")
   endforeach()
   string(REPLACE "EXTERN(leasehold_link_stores) " "" text "${text}")
+  # What the stores need beyond the libraries that such makefiles name.
+  if(text MATCHES "_redis|_etcd")
+    string(APPEND text
+      "INPUT(libleasehold_tls.a libleasehold_stores.a -lssl -lcrypto)\n")
+  endif()
+  if(text MATCHES "_etcd")
+    string(APPEND text "INPUT(-lnghttp2)\n")
+  endif()
   file(CONFIGURE OUTPUT scripts/libleasehold_sql.a CONTENT "${text}")
   install(FILES "${PROJECT_BINARY_DIR}/scripts/libleasehold_sql.a" TYPE LIB
     COMPONENT development)
@@ -126,7 +134,7 @@ install(FILES
   "${PROJECT_BINARY_DIR}/leaseholdConfig.cmake"
   "${PROJECT_BINARY_DIR}/leaseholdConfigVersion.cmake"
   cmake/FindCAF.cmake cmake/FindCctz.cmake cmake/FindHiredis.cmake
-  cmake/FindSOCI.cmake
+  cmake/FindNghttp2.cmake cmake/FindProtozero.cmake cmake/FindSOCI.cmake
   cmake/LeaseholdDebian.cmake cmake/LeaseholdDependencies.cmake
   packaging/debian-packages.txt
   DESTINATION "${package_dir}" COMPONENT development)

@@ -31,6 +31,7 @@ endfunction()
 leasehold_load_on_demand(http Microhttpd::microhttpd "${MICROHTTPD_LIBRARY}")
 # Shared libraries of ours would name the others themselves.
 if(NOT BUILD_SHARED_LIBS)
+  leasehold_load_on_demand(etcd Nghttp2::nghttp2 "${NGHTTP2_LIBRARY}")
   leasehold_load_on_demand(mysql SOCI::mysql "${SOCI_mysql_LIBRARY}")
   leasehold_load_on_demand(postgresql PostgreSQL::PostgreSQL
     "${PostgreSQL_LIBRARY_RELEASE}")

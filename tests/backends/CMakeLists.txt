@@ -112,7 +112,13 @@ add_test(NAME outage.outage_suite.mysql84
   COMMAND ${mysql} $<TARGET_FILE:outage_test>)
 add_test(NAME order.order_suite.mysql84
   COMMAND ${mysql} $<TARGET_FILE:order_test> --run_test=order_suite)
+set(etcd "${PROJECT_SOURCE_DIR}/tests/support/etcd_server" run)
+add_test(NAME outage.outage_suite.etcd
+  COMMAND ${etcd} $<TARGET_FILE:outage_test>)
+add_test(NAME order.order_suite.etcd
+  COMMAND ${etcd} $<TARGET_FILE:order_test> --run_test=order_suite/any*,sessions*)
 set_tests_properties(
+  outage.outage_suite.etcd order.order_suite.etcd
   outage.outage_suite.mysql full_disk.full_disk_suite.mysql
   order.order_suite.mysql order.order_suite.sqlite
   outage.outage_suite.mysql84 order.order_suite.mysql84

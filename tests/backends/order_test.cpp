@@ -4,6 +4,7 @@
 // this, or else on SQLite.
 #include "leasehold/backend/memory.hpp"
 
+#include "support/etcd.hpp"
 #include "support/postgres.hpp"
 #include "support/printing.hpp"
 #include "support/temporary_folder.hpp"
@@ -50,17 +51,24 @@ public:
   virtual void pass(const std::vector<std::string>& work_ids, duration x) = 0;
 
   /// The next number is the one after this.
-  virtual void count_from(std::int64_t last) = 0;
+  virtual void count_from(std::int64_t) {
+    BOOST_FAIL("this store has no counter");
+  }
 
   /// Nobody writes to this row before `let_go`.
-  virtual void hold_up(const std::string& work_id, bool exists) = 0;
+  virtual void hold_up(const std::string& /*work_id*/, bool /*exists*/) {
+    // nop
+  }
 
-  virtual void let_go() = 0;
+  virtual void let_go() {
+    // nop
+  }
 
   /// Returns when so many sessions wait for what is held up, or `done`.
-  virtual void await_waiting(std::size_t count,
-                             const std::function<bool()>& done)
-    = 0;
+  virtual void await_waiting(std::size_t,
+                             const std::function<bool()>& /*done*/) {
+    // nop
+  }
 
 protected:
   /// SQL that lets time pass for these rows.
@@ -238,6 +246,20 @@ public:
   soci::session side;
 };
 
+/// etcd locks nothing, so sessions simply race. Its revisions cannot be set.
+class etcd_world : public world {
+public:
+  store_ptr open() override {
+    return table.source().open();
+  }
+
+  void pass(const std::vector<std::string>& work_ids, duration x) override {
+    table.pass(work_ids, x);
+  }
+
+  test::etcd_table table;
+};
+
 /// With the isolation level that sessions have by default, where there is one.
 std::unique_ptr<world> make_world(const std::string& isolation
                                   = "read committed") {
@@ -245,6 +267,8 @@ std::unique_ptr<world> make_world(const std::string& isolation
     return std::make_unique<postgres_world>(isolation);
   if (std::getenv("LEASEHOLD_TEST_MYSQL") != nullptr)
     return std::make_unique<mysql_world>(isolation);
+  if (std::getenv("LEASEHOLD_TEST_ETCD") != nullptr)
+    return std::make_unique<etcd_world>();
   return std::make_unique<sqlite_world>();
 }
 

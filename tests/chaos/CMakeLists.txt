@@ -51,6 +51,9 @@ add_group_chaos(postgres "${support}/postgres_group" run)
 add_failover(postgres "${support}/postgres_group" run OPTIONS --skew)
 add_failover(postgres_lagging "${support}/postgres_group" run
   OPTIONS --faults lag --count 1 --must-lose-checkpoints)
+add_group_chaos(etcd "${support}/etcd_server" run --three --cuts)
+add_failover(etcd "${support}/etcd_server" run --three --cuts
+  OPTIONS --skew --count 3)
 
 add_executable(entity_process entity_process.cpp)
 target_link_libraries(entity_process PRIVATE
@@ -69,4 +72,5 @@ add_entity_chaos(faults postgres)
 add_entity_chaos(moves postgres "${support}/postgres_server" run)
 add_entity_chaos(moves mysql "${support}/mariadb_server" run)
 add_entity_chaos(moves redis "${support}/redis_server" run)
+add_entity_chaos(moves etcd "${support}/etcd_server" run)
 add_entity_chaos(moves node)

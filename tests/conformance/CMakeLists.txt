@@ -26,6 +26,14 @@ set_tests_properties(conformance_postgres.${suite}.shared PROPERTIES
   ENVIRONMENT LEASEHOLD_TEST_TABLE=worklease_leases
   LABELS "conformance;sql;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
 
+# With room for the largest checkpoint.
+leasehold_add_test(conformance_etcd
+  SOURCES etcd_test.cpp
+  LINK leasehold::etcd
+  LABELS conformance sql realtime
+  WRAPPER "${PROJECT_SOURCE_DIR}/tests/support/etcd_server" run --three --tls
+          --max-request-bytes=17000000 --election-timeout=3000)
+
 leasehold_add_test(conformance_mysql
   SOURCES mysql_test.cpp
   LINK leasehold::actors leasehold::sql SOCI::mysql

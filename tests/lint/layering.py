@@ -19,6 +19,8 @@ THIRD_PARTY = {
     "mysql": (["backends"], False),
     "sqlite3.h": (["backends"], False),
     "hiredis/": (["backends"], False),
+    "nghttp2/": (["backends"], False),
+    "protozero/": (["backends"], False),
     "yaml-cpp/": (["config"], False),
     "CLI/": (["apps"], True),
     "microhttpd.h": (["apps"], False),

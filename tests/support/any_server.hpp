@@ -11,7 +11,8 @@ namespace leasehold::test {
 
 struct any_server {
   any_server() {
-    for (auto name : {"LEASEHOLD_TEST_POSTGRES", "LEASEHOLD_TEST_MYSQL"})
+    for (auto name : {"LEASEHOLD_TEST_POSTGRES", "LEASEHOLD_TEST_MYSQL",
+                      "LEASEHOLD_TEST_ETCD"})
       if (auto found = std::getenv(name)) {
         url = found;
         script = std::getenv((std::string{name} + "_SERVER").c_str());

@@ -37,6 +37,8 @@ row plain_row(const record& rec) {
   result.previous_holder_id = rec.previous_holder_id;
   if (rec.state)
     result.state_bytes = rec.state->size();
+  else if (rec.external_state_bytes != 0)
+    result.state_bytes = rec.external_state_bytes;
   return result;
 }
 
@@ -51,10 +53,12 @@ std::optional<internal::run_line> newest_run(const record& rec) {
   return result;
 }
 
-void keep_run(record& rec, const internal::run_line& run) {
+void keep_run(record& rec, const internal::run_line& run,
+              std::uint32_t history_runs) {
+  if (history_runs == 0)
+    return;
   auto text = to_text(run);
-  rec.past_runs
-    = internal::first_lines(text + rec.past_runs, default_history_runs - 1);
+  rec.past_runs = internal::first_lines(text + rec.past_runs, history_runs - 1);
   if (!rec.released()
       || (rec.exit == exit_mode::abandoned && run.reason.empty()))
     rec.last_failed_run = std::move(text);
@@ -69,7 +73,7 @@ void annotate(record& rec, const operation& op) {
 }
 
 outcome acquire(record& rec, std::int64_t& last_number, const operation& op,
-                std::int64_t now) {
+                std::int64_t now, std::uint32_t history_runs) {
   auto fresh = !rec.exists();
   auto free_since = rec.expires_us;
   if (!fresh && rec.is_held(now)) {
@@ -91,7 +95,7 @@ outcome acquire(record& rec, std::int64_t& last_number, const operation& op,
   if (auto refusal = internal::refuse_unless_due(op.due, past, now))
     return std::move(*refusal);
   if (auto run = newest_run(rec); run && !fresh)
-    keep_run(rec, *run);
+    keep_run(rec, *run, history_runs);
   rec.note.clear();
   rec.is_recorded = false;
   // An unused grant hands on the predecessor that it found.
@@ -123,6 +127,7 @@ outcome checkpoint(record& rec, const operation& op, std::int64_t now) {
     return answer(ec::lease_expired, now, rec);
   if (op.sequence == 0 || op.sequence > rec.sequence) {
     rec.state = op.state && !op.state->empty() ? op.state : std::nullopt;
+    rec.external_state_bytes = 0;
     rec.sequence = std::max(rec.sequence, op.sequence);
   }
   rec.expires_us = std::max(rec.expires_us, now + op.ttl.count());
@@ -156,7 +161,7 @@ outcome release(record& rec, const operation& op, std::int64_t now) {
 }
 
 outcome fence(record& rec, std::int64_t& last_number, const operation& op,
-              std::int64_t now) {
+              std::int64_t now, std::uint32_t history_runs) {
   if (rec.released())
     return answer(ec::lease_expired, now, rec);
   if (auto run = newest_run(rec)) {
@@ -164,9 +169,9 @@ outcome fence(record& rec, std::int64_t& last_number, const operation& op,
       run->exit = internal::broken_exit;
     run->note = op.note + '&' + run->note;
     run->expires_us = std::min(rec.expires_us, now);
-    keep_run(rec, *run);
+    keep_run(rec, *run, history_runs);
   }
-  rec.is_recorded = true;
+  rec.is_recorded = history_runs != 0;
   rec.number = ++last_number;
   rec.details.contact.clear();
   rec.request = 0;
@@ -202,9 +207,10 @@ row to_row(const std::string& work_id, const record& rec,
 } // namespace
 
 outcome apply_operation(record& rec, std::int64_t& last_number,
-                        const operation& op, std::int64_t now) {
+                        const operation& op, std::int64_t now,
+                        std::uint32_t history_runs) {
   if (op.kind == op_kind::acquire)
-    return acquire(rec, last_number, op, now);
+    return acquire(rec, last_number, op, now, history_runs);
   if (op.is_annotation()) {
     if (rec.exists())
       annotate(rec, op);
@@ -230,7 +236,7 @@ outcome apply_operation(record& rec, std::int64_t& last_number,
     case op_kind::release:
       return release(rec, op, now);
     case op_kind::fence:
-      return fence(rec, last_number, op, now);
+      return fence(rec, last_number, op, now, history_runs);
     default: {
       auto result = answer(ec::none, now, rec);
       rec = {};

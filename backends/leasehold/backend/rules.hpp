@@ -36,6 +36,9 @@ struct record {
   std::string last_failed_run;
   /// A fence has written the line of this run.
   bool is_recorded = false;
+  /// The size of a state that the store keeps elsewhere and has not loaded. A
+  /// checkpoint that replaces the state resets it. Not a part of `to_bytes`.
+  std::uint64_t external_state_bytes = 0;
 
   /// False for `record{}`, which stands for a work ID that the store lacks.
   bool exists() const noexcept {
@@ -61,7 +64,8 @@ struct record {
 /// it unless it `exists`) and `last_number` before you answer, atomically with
 /// having read them.
 outcome apply_operation(record& rec, std::int64_t& last_number,
-                        const operation& op, std::int64_t now);
+                        const operation& op, std::int64_t now,
+                        std::uint32_t history_runs = default_history_runs);
 
 /// Where a listing starts: scan from here on, in byte order.
 std::string first_work_id(const list_query& query);

@@ -36,7 +36,7 @@ std::string how_to_link(const std::string& component,
 } // namespace
 
 std::span<const store_driver> store_drivers() {
-  static const std::array<store_driver, 6> all{{
+  static const std::array<store_driver, 7> all{{
     {"sqlite", {"sqlite3"}, "", how_to_link("sqlite", "libsqlite3-dev")},
     {"postgresql",
      {"postgres", "pgsql"},
@@ -47,6 +47,10 @@ std::span<const store_driver> store_drivers() {
      {"valkey", "rediss", "valkeys"},
      "6379",
      how_to_link("redis", "libhiredis-dev")},
+    {"etcd",
+     {"etcds"},
+     "2379",
+     how_to_link("etcd", "libnghttp2-dev and libprotozero-dev")},
     {"memory", {}, "", "", &memory_client},
     {"leasehold",
      {},

@@ -1,0 +1,303 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reads records, lets the rules decide, and writes each one unless it has
+// changed meanwhile. Those that have take another round.
+#include "leasehold/etcd/batch.hpp"
+
+#include <set>
+#include <thread>
+
+namespace leasehold::internal::etcd {
+
+namespace {
+
+constexpr int most_rounds = 8;
+
+/// Beside the records, a transaction has room for so many timers.
+constexpr std::size_t most_timers = 16;
+
+/// A third of what etcd takes by default.
+constexpr std::size_t full_request_bytes = std::size_t{512} * 1024;
+
+/// How long a writer stands back for one that has asked for its turn.
+constexpr std::chrono::milliseconds turn_length{200};
+
+bool extends(const operation& op) noexcept {
+  return op.kind == op_kind::acquire || op.kind == op_kind::checkpoint
+         || op.kind == op_kind::renew;
+}
+
+bool changes_runs(const operation& op) noexcept {
+  return op.kind == op_kind::acquire || op.kind == op_kind::fence
+         || op.is_annotation();
+}
+
+bool only_reads(const operation& op) noexcept {
+  return op.kind == op_kind::read && !op.is_annotation();
+}
+
+/// One operation on its way.
+struct task {
+  const operation* op = nullptr;
+  outcome* result = nullptr;
+  bool is_done = false;
+  int lost_races = 0;
+
+  /// The record as last seen. Only a write can rest on a remembered one, since
+  /// it checks the revision.
+  enum class basis : std::uint8_t { none, remembered, read };
+  basis rests_on = basis::none;
+  sighting seen = {};
+
+  /// The state for a read, and else the past runs.
+  bool wants_extra = false;
+  std::string extra = {};
+
+  entry next = {};
+
+  bool draws_token() const noexcept {
+    return next.rec.number > seen.stored.rec.number;
+  }
+};
+
+class batch {
+public:
+  explicit batch(table_session& session)
+    : session_(session), table_(session.shared) {
+    // nop
+  }
+
+  task begin(const operation& op, outcome& result, bool is_alone) const {
+    task x{&op, &result};
+    // Many acquires at once are mostly polls, which are refused.
+    x.wants_extra = op.kind == op_kind::acquire
+                      ? is_alone
+                      : changes_runs(op) || only_reads(op);
+    if (!changes_runs(op) && !only_reads(op))
+      if (auto known = table_.seen.find(op.work_id)) {
+        x.seen = std::move(*known);
+        x.rests_on = task::basis::remembered;
+      }
+    return x;
+  }
+
+  failure run(std::vector<task> tasks) {
+    while (!tasks.empty()) {
+      try {
+        ask_for_turns(tasks);
+        read(tasks);
+        write(tasks);
+      } catch (const call_failed& error) {
+        if (error.cure != remedy::new_timer)
+          return give_up(tasks, error);
+        table_.timers.clear();
+      }
+      std::erase_if(tasks, [](auto& x) { return x.is_done; });
+    }
+    return {};
+  }
+
+private:
+  failure give_up(std::vector<task>& tasks, const call_failed& error) {
+    auto is_by_one = error.cure == remedy::smaller_request;
+    auto why = is_by_one ? failure{} : failure_of(error);
+    for (auto& x : tasks) {
+      if (x.is_done)
+        continue;
+      if (why.ok() && tasks.size() > 1)
+        why = run({std::move(x)});
+      else
+        *x.result = result_of(why.ok() ? failure_of(error) : why);
+    }
+    return why;
+  }
+
+  /// A holder that writes without a pause would win every race against a fence.
+  /// A new revision makes it lose one, and stand back.
+  void ask_for_turns(const std::vector<task>& tasks) {
+    transaction steps;
+    for (auto& x : tasks)
+      if (x.lost_races > 1 && !extends(*x.op)) {
+        auto key = table_.keys.lease(x.op->work_id);
+        steps.nest(
+          transaction{}.if_value_is_above(key, settled_mark).touch(key));
+      }
+    if (!steps.bytes().empty())
+      session_.read(steps);
+  }
+
+  void read(std::vector<task>& tasks) {
+    std::vector<task*> unread;
+    std::vector<std::string> keys;
+    for (auto& x : tasks) {
+      if (x.rests_on != task::basis::none)
+        continue;
+      auto& id = x.op->work_id;
+      unread.push_back(&x);
+      keys.push_back(table_.keys.lease(id));
+      if (x.wants_extra)
+        keys.push_back(only_reads(*x.op) ? table_.keys.state(id)
+                                         : table_.keys.runs(id));
+    }
+    auto found = session_.get(keys);
+    auto next = found.begin();
+    std::vector<sighting*> fresh;
+    auto stands_back = false;
+    for (auto* x : unread) {
+      auto before
+        = std::exchange(x->seen, session_.see(x->op->work_id, *next++));
+      stands_back
+        |= extends(*x->op) && is_touched(before.stored, x->seen.stored);
+      if (x->wants_extra)
+        x->extra = std::move(next++->value);
+      fresh.push_back(&x->seen);
+    }
+    session_.settle(fresh);
+    for (auto* x : unread)
+      x->rests_on = task::basis::read;
+    if (stands_back && limit_clock::now() + 2 * turn_length < session_.end())
+      std::this_thread::sleep_for(turn_length);
+  }
+
+  static bool is_touched(entry before, const entry& after) {
+    return std::exchange(before.revision, after.revision) != after.revision
+           && before == after;
+  }
+
+  /// Sets the result and the next record. Returns whether that is to be
+  /// written.
+  bool decide(task& x, moment at) const {
+    auto& op = *x.op;
+    auto& rec = x.next.rec;
+    x.next = x.seen.stored;
+    rec = x.seen.record_at(at);
+    auto lacks_runs = changes_runs(op) && !x.wants_extra && rec.exists();
+    if (changes_runs(op))
+      read_runs(x.extra, rec);
+    auto last_number = rec.number;
+    *x.result = apply_operation(rec, last_number, op, at.now_us,
+                                table_.options.history_runs);
+    auto is_ok = x.result->ok();
+    if (is_ok ? lacks_runs : x.rests_on == task::basis::remembered) {
+      x.wants_extra = lacks_runs;
+      x.rests_on = task::basis::none;
+      return false;
+    }
+    if (is_ok && only_reads(op) && !x.extra.empty())
+      x.result->previous.state = std::move(x.extra);
+    x.is_done
+      = !is_ok || only_reads(op) || (op.is_annotation() && !rec.exists());
+    return !x.is_done;
+  }
+
+  /// Sets how long the next record lasts. Returns whether it needs a new timer.
+  static bool set_end(task& x, moment at) {
+    auto& rec = x.next.rec;
+    auto wanted_us = rec.expires_us - at.now_us;
+    auto left_us = x.seen.over_us - at.running_us;
+    auto has_moved = rec.expires_us != x.seen.record_at(at).expires_us;
+    // Only a release or a fence takes back what a holder was promised.
+    x.next.lasts_us
+      = std::max<std::int64_t>(-1, extends(*x.op) ? std::max(wanted_us, left_us)
+                                   : has_moved    ? wanted_us
+                                                  : left_us);
+    return x.next.lasts_us >= 0 && (has_moved || extends(*x.op));
+  }
+
+  transaction steps_of(task& x, std::size_t place) const {
+    auto& keys = table_.keys;
+    auto& id = x.op->work_id;
+    auto& rec = x.next.rec;
+    if (!rec.exists())
+      return deletion_of(keys, id, x.seen.stored.revision);
+    transaction steps;
+    steps.if_revision_is(keys.lease(id), x.seen.stored.revision);
+    if (auto state = std::exchange(rec.state, std::nullopt)) {
+      steps.put(keys.state(id), *state);
+      rec.external_state_bytes = state->size();
+    } else if (rec.external_state_bytes
+               != x.seen.stored.rec.external_state_bytes) {
+      steps.erase(keys.state(id));
+    } else if (x.op->kind == op_kind::acquire
+               && rec.external_state_bytes != 0) {
+      steps.get({keys.state(id)});
+    }
+    if (auto runs = take_runs(rec); runs != x.extra)
+      steps.put(keys.runs(id), runs);
+    auto open_place = x.draws_token() ? std::optional{place} : std::nullopt;
+    steps.put(keys.lease(id), entry_bytes(x.next, open_place));
+    return steps;
+  }
+
+  void write(std::vector<task>& tasks) {
+    auto at = table_.clock.read();
+    transaction steps;
+    std::vector<task*> written;
+    std::set<std::int64_t> timers;
+    std::string freed;
+    for (auto& x : tasks) {
+      if (steps.bytes().size() > full_request_bytes
+          || timers.size() == most_timers || !decide(x, at))
+        continue;
+      if (set_end(x, at)) {
+        x.next.timer = session_.timer_for(x.next.lasts_us, at);
+        timers.insert(x.next.timer);
+      }
+      if (x.next.lasts_us < 0)
+        freed += x.op->work_id + '\0';
+      steps.nest(steps_of(x, written.size()));
+      written.push_back(&x);
+    }
+    if (written.empty())
+      return;
+    // If one of them has ended, nothing is written.
+    for (auto id : timers)
+      steps.put(table_.keys.timer(id), "", id);
+    if (!freed.empty())
+      steps.put(table_.keys.freed(), freed);
+    auto got = session_.write(steps);
+    for (std::size_t place = 0; place < written.size(); ++place)
+      if (got.steps.at(place).succeeded)
+        confirm(*written[place], got, place, at);
+      else
+        lose_race(*written[place]);
+  }
+
+  void confirm(task& x, transaction_result& got, std::size_t place, moment at) {
+    auto& rec = x.next.rec;
+    if (x.draws_token())
+      rec.number = token_at(got.revision, place, rec.number);
+    if (x.op->kind == op_kind::acquire)
+      x.result->number = rec.number;
+    for (auto& state : got.steps[place].found)
+      x.result->previous.state = std::move(state.value);
+    x.next.revision = got.revision;
+    x.is_done = true;
+    // The holder's window began before `at`.
+    table_.seen.note({x.op->work_id, x.next, at.running_us + x.next.lasts_us},
+                     at);
+  }
+
+  static void lose_race(task& x) {
+    x.rests_on = task::basis::none;
+    x.is_done = ++x.lost_races == most_rounds;
+    *x.result = result_of({ec::unavailable, ec::none,
+                           "etcd: others keep changing the record; try again"});
+  }
+
+  table_session& session_;
+  table& table_;
+};
+
+} // namespace
+
+failure run_batch(table_session& session, std::span<const operation> ops,
+                  const indexes& chosen, std::vector<outcome>& results) {
+  batch all{session};
+  std::vector<task> tasks;
+  for (auto i : chosen)
+    tasks.push_back(all.begin(ops[i], results[i], chosen.size() == 1));
+  return all.run(std::move(tasks));
+}
+
+} // namespace leasehold::internal::etcd

@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/backend/chunks.hpp"
+#include "leasehold/etcd/table.hpp"
+
+namespace leasehold::internal::etcd {
+
+/// Runs the `chosen` operations, which have different work IDs and fit into one
+/// transaction, and sets their results. Returns why no more should be tried in
+/// this call, if so.
+failure run_batch(table_session& session, std::span<const operation> ops,
+                  const indexes& chosen, std::vector<outcome>& results);
+
+} // namespace leasehold::internal::etcd

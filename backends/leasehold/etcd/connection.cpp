@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/etcd/connection.hpp"
+
+#include "leasehold/session/server_io.hpp"
+
+namespace leasehold::internal::etcd {
+
+namespace {
+
+/// How long a silent member is the only one that is tried.
+constexpr std::chrono::milliseconds next_member_after{400};
+
+} // namespace
+
+connection::connection(const std::shared_ptr<cluster>& to)
+  : cluster_(to),
+    opener_(
+      [to](const opening& how) {
+        return std::make_unique<found_member>(
+          find_member(to, to->turn + static_cast<std::size_t>(how.others)));
+      },
+      to->timeout, std::min<duration>(next_member_after, to->timeout / 2)) {
+  // nop
+}
+
+void connection::begin_call() {
+  end_ = limit_clock::now() + cluster_->timeout;
+  if (member_
+      && (has_moved() || cluster_->clock.is_unset()
+          || !member_->link->channel().is_open()))
+    member_.reset();
+  connect();
+}
+
+void connection::connect() {
+  if (member_)
+    return;
+  auto problem = opener_.connect(member_, end_, [this] {
+    refusal_ = member_->refusal;
+    if (!refusal_ && member_->link->channel().is_open())
+      return ok_reply<server_reply>();
+    return make_reply<server_reply>(server_reply::status::refused,
+                                    refusal_ ? refusal_->what() : "");
+  });
+  if (refusal_ && problem == refusal_->what())
+    throw call_failed{*refusal_};
+  if (!problem.empty())
+    throw call_failed{ec::unavailable, problem};
+  cluster_->turn = member_->turn;
+}
+
+limit_clock::time_point connection::end_of_request() const {
+  auto now = limit_clock::now();
+  if (now >= end_)
+    throw call_failed{ec::unavailable, "no time left for this operation"};
+  // etcd does not answer a request that an election has swallowed, so half of
+  // the time is kept for another member. If that fails too, it is just slow.
+  return cluster_->has_others && !is_patient_ ? now + (end_ - now) / 2 : end_;
+}
+
+std::string connection::call(std::string_view method,
+                             const std::string& request, bool is_write) {
+  for (int attempt = 1;; ++attempt) {
+    connect();
+    try {
+      auto reply
+        = member_->link->call(method, request, is_write, end_of_request());
+      is_patient_ = false;
+      return reply;
+    } catch (const call_failed& error) {
+      auto moves_on = error.cure == remedy::other_member;
+      if (!moves_on && error.cure != remedy::new_login)
+        throw;
+      if (auto turn = member_->turn; moves_on && cluster_->has_others)
+        cluster_->turn.compare_exchange_strong(turn, turn + 1);
+      member_.reset();
+      is_patient_ = moves_on;
+      if (error.code == ec::unknown_outcome || attempt == max_attempts
+          || (moves_on && !cluster_->has_others) || limit_clock::now() >= end_)
+        throw;
+    }
+  }
+}
+
+transaction_result connection::read(const transaction& steps) {
+  return read_transaction(call(transaction_method, steps.bytes(), false));
+}
+
+transaction_result connection::write(const transaction& steps) {
+  return read_transaction(call(transaction_method, steps.bytes(), true));
+}
+
+std::int64_t connection::start_timer(std::chrono::seconds length) {
+  return read_timer(call("Lease/LeaseGrant", timer_request(length), false));
+}
+
+grpc_channel& connection::watch(const std::string& key) {
+  member_.reset();
+  begin_call();
+  member_->link->begin("Watch/Watch", watch_request(key));
+  return member_->link->channel();
+}
+
+} // namespace leasehold::internal::etcd

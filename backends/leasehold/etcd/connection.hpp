@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/etcd/member.hpp"
+#include "leasehold/session/session_opener.hpp"
+
+#include <memory>
+
+namespace leasehold::internal::etcd {
+
+/// A session with a cluster, through one member at a time. Heals by itself.
+/// Errors are `call_failed`. Not thread-safe.
+class connection {
+public:
+  explicit connection(const std::shared_ptr<cluster>& to);
+
+  /// Starts the time limit that the next requests share, and connects.
+  void begin_call();
+
+  limit_clock::time_point end() const noexcept {
+    return end_;
+  }
+
+  /// For steps that may be repeated. Reads are linearizable.
+  transaction_result read(const transaction& steps);
+
+  transaction_result write(const transaction& steps);
+
+  std::int64_t start_timer(std::chrono::seconds length);
+
+  /// Begins a watch on a new connection, which then serves nothing else.
+  grpc_channel& watch(const std::string& key);
+
+  /// Whether another session has left our member. There must be a connection.
+  bool has_moved() const noexcept {
+    return member_->turn != cluster_->turn;
+  }
+
+private:
+  void connect();
+
+  limit_clock::time_point end_of_request() const;
+
+  std::string call(std::string_view method, const std::string& request,
+                   bool is_write);
+
+  const std::shared_ptr<cluster> cluster_;
+  session_opener<found_member> opener_;
+  std::unique_ptr<found_member> member_;
+  limit_clock::time_point end_;
+  bool is_patient_ = false;
+
+  /// Why the last member that answered could not be used.
+  std::optional<call_failed> refusal_;
+};
+
+} // namespace leasehold::internal::etcd

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/etcd/entry.hpp"
+
+#include "leasehold/backend/run_lines.hpp"
+#include "leasehold/etcd/errors.hpp"
+#include "leasehold/support/text.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace leasehold::internal::etcd {
+
+namespace {
+
+std::string_view take_word(std::string_view& text) {
+  auto word = text.substr(0, text.find(' '));
+  text.remove_prefix(std::min(word.size() + 1, text.size()));
+  return word;
+}
+
+} // namespace
+
+std::int64_t token_at(std::int64_t revision, std::size_t place,
+                      std::int64_t least) noexcept {
+  auto first = static_cast<std::uint64_t>(revision) * records_per_transaction;
+  return std::max(least, static_cast<std::int64_t>(first + place));
+}
+
+std::string entry_bytes(const entry& x, std::optional<std::size_t> place) {
+  return join({place ? std::to_string(*place) : settled_mark,
+               std::to_string(x.lasts_us), std::to_string(x.timer),
+               std::to_string(x.rec.external_state_bytes), to_bytes(x.rec)},
+              " ");
+}
+
+entry read_entry(const key_value& found) {
+  std::string_view text = found.value;
+  auto mark = take_word(text);
+  auto place = parse_number<std::uint8_t>(mark);
+  auto lasts_us = parse_number<std::int64_t>(take_word(text));
+  auto timer = parse_number<std::int64_t>(take_word(text));
+  auto state_bytes = parse_number<std::uint32_t>(take_word(text));
+  auto rec = backend::record_from(text);
+  if ((!place && mark != settled_mark) || !lasts_us || !timer || !state_bytes
+      || !rec)
+    throw call_failed{ec::store_failed,
+                      "the key " + printable(found.key)
+                        + " holds no lease; delete it, or choose other keys "
+                          "with ?table=NAME",
+                      remedy::smaller_request, ec::not_a_store};
+  rec->external_state_bytes = *state_bytes;
+  if (place)
+    rec->number = token_at(found.revision, *place, rec->number);
+  return {std::move(*rec), *lasts_us, *timer, found.revision};
+}
+
+transaction deletion_of(const key_names& keys, const std::string& work_id,
+                        std::int64_t revision) {
+  return transaction{}
+    .if_revision_is(keys.lease(work_id), revision)
+    .erase(keys.lease(work_id))
+    .erase(keys.runs(work_id))
+    .erase(keys.state(work_id));
+}
+
+std::string take_runs(backend::record& from) {
+  auto result = std::exchange(from.past_runs, {});
+  if (!from.last_failed_run.empty())
+    result.append(failure_mark).append(std::exchange(from.last_failed_run, {}));
+  return result;
+}
+
+void read_runs(std::string_view bytes, backend::record& to) {
+  auto at = bytes.find(failure_mark);
+  to.past_runs = bytes.substr(0, at);
+  if (at != bytes.npos)
+    to.last_failed_run = bytes.substr(at + failure_mark.size());
+}
+
+} // namespace leasehold::internal::etcd

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/etcd/expiry.hpp"
+
+#include <algorithm>
+
+namespace leasehold::internal::etcd {
+
+namespace {
+
+/// The time left that is reported for a lease in doubt. Waiters ask again then.
+constexpr std::int64_t next_look_us = 250'000;
+
+/// How long a lapsed lease that nobody asks for is remembered.
+constexpr std::int64_t memory_us = 60'000'000;
+
+} // namespace
+
+bool sighting::is_in_doubt(moment at) const noexcept {
+  auto& rec = stored.rec;
+  return over_us >= at.running_us
+         && (rec.expires_us <= at.now_us || rec.updated_us > at.now_us);
+}
+
+backend::record sighting::record_at(moment at) const {
+  auto rec = stored.rec;
+  if (!rec.exists())
+    return rec;
+  if (rec.expires_us <= at.now_us && over_us >= at.running_us)
+    rec.expires_us = at.now_us + next_look_us;
+  auto left_us = std::max<std::int64_t>(over_us - at.running_us, -1);
+  rec.expires_us = std::min(rec.expires_us, at.now_us + left_us);
+  return rec;
+}
+
+sighting sightings::note(sighting x, moment at) {
+  std::lock_guard guard{mtx_};
+  if (at.running_us > next_cleaning_us_) {
+    std::erase_if(all_, [at](auto& each) {
+      return each.second.kept_until_us < at.running_us;
+    });
+    next_cleaning_us_ = at.running_us + memory_us;
+  }
+  if (x.stored.lasts_us < 0) {
+    all_.erase(x.work_id);
+    return x;
+  }
+  auto& known = all_[x.work_id];
+  if (known.seen.stored == x.stored)
+    x.over_us = std::min(x.over_us, known.seen.over_us);
+  known = {x, std::max(x.over_us, at.running_us) + memory_us};
+  return x;
+}
+
+std::optional<sighting> sightings::find(const std::string& work_id) const {
+  std::lock_guard guard{mtx_};
+  auto pos = all_.find(work_id);
+  if (pos == all_.end())
+    return std::nullopt;
+  return pos->second.seen;
+}
+
+std::int64_t timer_pool::find(std::int64_t lasts_us, moment at) const {
+  auto latest_us = at.running_us + duration{length_for(lasts_us)}.count();
+  std::lock_guard guard{mtx_};
+  auto pos = by_end_.lower_bound(at.running_us + lasts_us);
+  return pos != by_end_.end() && pos->first <= latest_us ? pos->second : 0;
+}
+
+std::chrono::seconds timer_pool::length_for(std::int64_t lasts_us) noexcept {
+  using namespace std::chrono_literals;
+  // So a process has at most about 32 timers for each ttl.
+  const duration lasts{lasts_us};
+  return std::chrono::ceil<std::chrono::seconds>(
+    lasts + std::max<duration>(lasts / 32, 500ms));
+}
+
+void timer_pool::add(std::int64_t id, std::chrono::seconds length, moment at) {
+  std::lock_guard guard{mtx_};
+  by_end_.erase(by_end_.begin(), by_end_.lower_bound(at.running_us));
+  by_end_[at.running_us + duration{length}.count()] = id;
+}
+
+void timer_pool::clear() {
+  std::lock_guard guard{mtx_};
+  by_end_.clear();
+}
+
+} // namespace leasehold::internal::etcd

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/tls/server_socket.hpp"
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+struct nghttp2_session;
+
+namespace leasehold::internal::etcd {
+
+/// The server has ended a call with an error.
+struct grpc_refusal : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+using grpc_headers = std::vector<std::pair<std::string, std::string>>;
+
+/// One HTTP/2 connection that carries one gRPC call at a time. After any
+/// exception but `grpc_refusal` it is of no more use. Not thread-safe.
+class grpc_channel {
+public:
+  explicit grpc_channel(server_socket socket);
+
+  grpc_channel(const grpc_channel&) = delete;
+  grpc_channel& operator=(const grpc_channel&) = delete;
+
+  /// Whether the server still takes calls, as far as it has told.
+  bool is_open() noexcept;
+
+  /// Begins a call. Nothing is sent before `next` or `finish`.
+  void begin(const grpc_headers& headers, std::string_view request);
+
+  /// The next message of a stream. Nothing at `end`, or if `stop` is readable.
+  std::optional<std::string> next(socket_deadline end, int stop = -1);
+
+  /// Waits until the call has ended, and returns its only message.
+  std::optional<std::string> finish(socket_deadline end);
+
+  /// Whether the server may have the whole request.
+  bool is_sent() const noexcept {
+    return call_.written == call_.request.size();
+  }
+
+  /// Whether the server has shown that it speaks HTTP/2.
+  bool has_answered() const noexcept {
+    return call_.stream > 1 || !call_.status.empty();
+  }
+
+private:
+  struct callbacks;
+
+  struct call {
+    std::int32_t stream = 0;
+    std::string request;
+    std::size_t written = 0;
+    std::string received;
+    std::string status;
+    std::string message;
+    bool has_ended = false;
+  };
+
+  /// Sends what is due, then reads once. Returns false if nothing came.
+  bool exchange(socket_deadline end, int stop = -1);
+
+  bool receive(socket_deadline end, int stop = -1);
+
+  std::optional<std::string> take_message();
+
+  server_socket socket_;
+  call call_;
+  std::shared_ptr<nghttp2_session> session_;
+};
+
+} // namespace leasehold::internal::etcd

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reads etcd:// URLs.
+#include "leasehold/etcd/store.hpp"
+#include "leasehold/url/drivers.hpp"
+#include "leasehold/url/url_reader.hpp"
+
+#include <nghttp2/nghttp2ver.h>
+
+namespace leasehold::internal::etcd {
+
+namespace {
+
+constexpr std::uint16_t default_port = 2379;
+
+std::vector<host> hosts_in(const url_reader& in) {
+  std::vector<host> result;
+  for (auto& each : split(in.hosts, ',')) {
+    auto place = split_address(each);
+    if (place.host.empty())
+      in.refuse("lacks a host; write etcd://host1,host2,host3");
+    result.push_back(
+      {place.bare_host(), place.port_number().value_or(default_port)});
+  }
+  return result;
+}
+
+void take_parameters(url_reader& in, table& to) {
+  if (in.take_lock_prefix())
+    in.refuse("has layout=locks, which is for the tables of other programs; "
+              "remove it, since locks work without it");
+  in.take_table(dialect::mysql, to.options);
+  if (to.options.clock_tokens)
+    in.refuse("has tokens=clock, but etcd has no clock; remove it, and restore "
+              "snapshots with --bump-revision");
+  to.login = in.take_login();
+  to.tls = store_tls::take(in, in.scheme == "etcds");
+  if (!in.query.empty())
+    in.refuse("has an unknown parameter " + printable(in.query.front().first)
+              + "; use table, history, password-file, ssl-ca, ssl-cert, "
+                "ssl-key or ssl-name");
+}
+
+/// There is nothing to create. Connecting checks the login and its permission.
+failure check_cluster(const std::shared_ptr<table>& on) {
+  auto found = make_store(on)->list({.limit = 1});
+  return {found.code, found.also, std::move(found.detail)};
+}
+
+source_parts configure(const std::string& url,
+                       const backend::store_options& options) {
+  auto on = table_of(url, options);
+  auto check = [on] { return check_cluster(on); };
+  return {.display = on->options.display,
+          .table = on->options.table.plain(),
+          .open = [on] { return make_store(on); },
+          .check_schema = check,
+          .apply_schema = check,
+          .login = on->login};
+}
+
+} // namespace
+
+std::shared_ptr<table> table_of(const std::string& url,
+                                const backend::store_options& options) {
+  url_reader in{url, options};
+  if ((in.hosts + in.path).find("://") != std::string::npos)
+    in.refuse("has a scheme before a host; write etcd://host1,host2,host3, or "
+              "etcds:// for TLS");
+  auto result = std::make_shared<table>();
+  take_parameters(in, *result);
+  auto folder = in.database("etcd://host1,host2,host3");
+  if (folder.find(',') != folder.npos)
+    in.refuse("has a slash between its hosts; write etcd://host1,host2,host3");
+  auto path = folder.empty() ? "" : '/' + folder + '/';
+  result->hosts = hosts_in(in);
+  result->keys.prefix = path + result->options.table.plain() + '/';
+  result->timeout = options.timeout;
+  result->options.display = in.display(in.scheme + "://" + in.shown_user()
+                                       + in.hosts + percent_encode(path, "/"));
+  return result;
+}
+
+LEASEHOLD_STORE_LINK(etcd) {
+  static constexpr store_client client{
+    configure, "nghttp2", [] { return std::string{NGHTTP2_VERSION}; }};
+  link_client("etcd", client);
+}
+
+} // namespace leasehold::internal::etcd

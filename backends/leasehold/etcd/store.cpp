@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/etcd/store.hpp"
+
+#include "leasehold/etcd/batch.hpp"
+
+#include <algorithm>
+
+namespace leasehold::internal::etcd {
+
+namespace {
+
+constexpr chunk_limits batch_limits{records_per_transaction,
+                                    std::size_t{512} * 1024, max_inline_state};
+
+/// Records at one revision, in byte order.
+struct page {
+  std::vector<sighting> records;
+  std::int64_t revision = 0;
+  bool is_full = false;
+};
+
+class etcd_store : public backend::store {
+public:
+  explicit etcd_store(const std::shared_ptr<table>& on)
+    : table_(on), session_(on) {
+    // nop
+  }
+
+  std::vector<outcome> execute(std::span<const operation> ops) override {
+    std::vector<outcome> results;
+    for (auto& op : ops)
+      results.push_back(check(op, table_->options.max_state_bytes));
+    if (std::ranges::none_of(results, &outcome::ok))
+      return results;
+    auto why = attempt([&] { session_.begin_call(); });
+    for (auto& part : split_by_work_id(ops)) {
+      std::erase_if(part, [&](auto i) { return !results[i].ok(); });
+      for_each_chunk(ops, part, batch_limits, [&](const indexes& chunk) {
+        auto not_run
+          = why.ok()
+              ? attempt([&] { why = run_batch(session_, ops, chunk, results); })
+              : why;
+        if (!not_run.ok())
+          for (auto i : chunk)
+            results[i] = result_of(not_run);
+        // The rest is not sent.
+        if (why.code == ec::unknown_outcome)
+          why.code = ec::unavailable;
+      });
+    }
+    return results;
+  }
+
+  listing list(const list_query& query) override {
+    listing result;
+    auto why = attempt([&] {
+      session_.begin_call();
+      add_rows(query, result);
+    });
+    return why.ok() ? result : result_of<listing>(why);
+  }
+
+  sweep_result sweep(const sweep_query& query) override {
+    std::uint64_t deleted = 0;
+    auto result = result_of<sweep_result>(attempt([&] {
+      session_.begin_call();
+      for_each_page({}, [&](page& x) { sweep_page(x, query, deleted); });
+    }));
+    result.deleted = deleted;
+    return result;
+  }
+
+  std::unique_ptr<backend::listener> listen(backend::on_freed tell) override {
+    return make_listener(table_, std::move(tell));
+  }
+
+private:
+  template <class Action>
+  static failure attempt(Action action) try {
+    action();
+    return {};
+
+  } catch (const std::exception& error) {
+
+    return failure_of(error);
+  }
+
+  /// The keys that a query selects.
+  key_range range_of(const list_query& query) const {
+    key_range result{table_->keys.lease(first_work_id(query)),
+                     table_->keys.lease(start_of(query))};
+    // No work ID has either byte.
+    result.end += query.work_id.empty() ? '\xFF' : '\0';
+    return result;
+  }
+
+  page read_page(const key_range& range) {
+    auto got = session_.read(transaction{}.get(range));
+    auto& found = got.steps.at(0).found;
+    page result{{}, got.revision, std::ssize(found) == range.limit};
+    auto skipped = table_->keys.lease("").size();
+    for (auto& x : found)
+      result.records.push_back(session_.see(x.key.substr(skipped), x));
+    std::vector<sighting*> all;
+    for (auto& x : result.records)
+      all.push_back(&x);
+    session_.settle(all);
+    return result;
+  }
+
+  template <class Visit>
+  void for_each_page(const list_query& query, Visit visit) {
+    auto range = range_of(query);
+    std::int64_t wanted = query.limit != 0 ? query.limit : INT64_MAX;
+    for (; wanted > 0 && range.key < range.end; wanted -= range.limit) {
+      range.limit = std::min<std::int64_t>(wanted, backend::history_page_rows);
+      auto next = read_page(range);
+      range.key = next.is_full
+                    ? table_->keys.lease(next.records.back().work_id) + '\0'
+                    : range.end;
+      visit(next);
+    }
+  }
+
+  /// Adds the past runs and the states that the query asks for.
+  void complete(page& to, const list_query& query) {
+    auto wants_state = [&](const sighting& x) {
+      auto size = x.stored.rec.external_state_bytes;
+      return query.with_state && size != 0
+             && (!query.only_small_states
+                 || size <= backend::small_state_bytes);
+    };
+    std::vector<std::string> keys;
+    for (auto& x : to.records) {
+      if (query.with_history)
+        keys.push_back(table_->keys.runs(x.work_id));
+      if (wants_state(x))
+        keys.push_back(table_->keys.state(x.work_id));
+    }
+    auto found = session_.get(keys, to.revision);
+    auto next = found.begin();
+    for (auto& x : to.records) {
+      if (query.with_history)
+        read_runs(next++->value, x.stored.rec);
+      if (wants_state(x))
+        x.stored.rec.state = std::move(next++->value);
+    }
+  }
+
+  void add_rows(const list_query& query, listing& to) {
+    // Before the first read, or a slow list would show held leases as lapsed.
+    auto at = table_->clock.read();
+    to.now_us = at.now_us;
+    for_each_page(query, [&](page& found) {
+      complete(found, query);
+      for (auto& x : found.records)
+        add_row(to, query, x.work_id, x.record_at(at));
+    });
+  }
+
+  void sweep_page(page& found, const sweep_query& query,
+                  std::uint64_t& deleted) {
+    auto at = table_->clock.read();
+    auto& due = found.records;
+    std::erase_if(due, [&](auto& x) {
+      return !is_swept(x.work_id, x.record_at(at), query, at.now_us);
+    });
+    for (auto next = due.begin(); next != due.end();) {
+      transaction steps;
+      for (auto n = records_per_transaction; n > 0 && next != due.end();
+           --n, ++next)
+        steps.nest(
+          deletion_of(table_->keys, next->work_id, next->stored.revision));
+      for (auto& step : session_.write(steps).steps)
+        deleted += step.succeeded ? 1 : 0;
+    }
+  }
+
+  const std::shared_ptr<table> table_;
+  table_session session_;
+};
+
+} // namespace
+
+backend::store_ptr make_store(const std::shared_ptr<table>& on) {
+  return std::make_unique<etcd_store>(on);
+}
+
+} // namespace leasehold::internal::etcd

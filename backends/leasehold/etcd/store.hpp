@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/etcd/table.hpp"
+
+namespace leasehold::internal::etcd {
+
+/// Reads a URL that has been through `tidy_url`. Throws `invalid_url`.
+std::shared_ptr<table> table_of(const std::string& url,
+                                const backend::store_options& options);
+
+backend::store_ptr make_store(const std::shared_ptr<table>& on);
+
+std::unique_ptr<backend::listener>
+make_listener(const std::shared_ptr<cluster>& on, backend::on_freed tell);
+
+} // namespace leasehold::internal::etcd

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/etcd/table.hpp"
+
+#include <algorithm>
+
+namespace leasehold::internal::etcd {
+
+std::vector<key_value> table_session::get(std::span<const std::string> keys,
+                                          std::int64_t revision) {
+  std::vector<key_value> result;
+  while (!keys.empty()) {
+    auto count = std::min(keys.size(), records_per_transaction);
+    transaction steps;
+    for (auto& key : keys.first(count))
+      steps.get({.key = key, .revision = revision});
+    auto got = read(steps);
+    for (std::size_t i = 0; i < count; ++i) {
+      auto& found = got.steps.at(i).found;
+      result.push_back(found.empty() ? key_value{} : std::move(found.front()));
+    }
+    revision = revision != 0 ? revision : got.revision;
+    keys = keys.subspan(count);
+  }
+  return result;
+}
+
+sighting table_session::see(std::string work_id, const key_value& found) {
+  auto at = shared.clock.read();
+  auto stored = found.revision != 0 ? read_entry(found) : entry{};
+  auto over_us = stored.lasts_us < 0 ? -1 : at.running_us + stored.lasts_us;
+  return shared.seen.note({std::move(work_id), std::move(stored), over_us}, at);
+}
+
+void table_session::settle(const std::vector<sighting*>& all) {
+  auto at = shared.clock.read();
+  std::map<std::string, std::vector<sighting*>> by_timer;
+  for (auto* x : all)
+    if (x->is_in_doubt(at))
+      by_timer[shared.keys.timer(x->stored.timer)].push_back(x);
+  std::vector<std::string> keys;
+  keys.reserve(by_timer.size());
+  for (auto& each : by_timer)
+    keys.push_back(each.first);
+  for (auto& running : get(keys))
+    by_timer.erase(running.key);
+  for (auto& ended : by_timer)
+    for (auto* x : ended.second) {
+      x->over_us = -1;
+      shared.seen.note(*x, at);
+    }
+}
+
+std::int64_t table_session::timer_for(std::int64_t lasts_us, moment at) {
+  if (auto id = shared.timers.find(lasts_us, at))
+    return id;
+  auto length = timer_pool::length_for(lasts_us);
+  auto id = start_timer(length);
+  shared.timers.add(id, length, at);
+  return id;
+}
+
+} // namespace leasehold::internal::etcd
