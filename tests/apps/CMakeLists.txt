@@ -58,11 +58,14 @@ set_tests_properties(program.redis_addresses PROPERTIES
 add_test(NAME program.redis
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/redis_server" run
           ${run_program_tests} redis)
+add_test(NAME program.etcd
+  COMMAND "${PROJECT_SOURCE_DIR}/tests/support/etcd_server" run
+          ${run_program_tests} etcd)
 # These take longest, so they start first. They run one after another, because
 # `break` would take the commands of the same test on another store for its own.
 set_tests_properties(
-  program.sqlite program.postgres program.mysql84 program.redis PROPERTIES
-  LABELS "program;realtime" COST 200 RESOURCE_LOCK program
+  program.sqlite program.postgres program.mysql84 program.redis program.etcd
+  PROPERTIES LABELS "program;realtime" COST 200 RESOURCE_LOCK program
   TIMEOUT 900 SKIP_RETURN_CODE 77)
 
 add_test(NAME program.mariadb

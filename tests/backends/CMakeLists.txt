@@ -124,6 +124,12 @@ set_tests_properties(
   outage.outage_suite.mysql84 order.order_suite.mysql84
   PROPERTIES LABELS "sql;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
 
+leasehold_add_test(etcd
+  SOURCES etcd_test.cpp ../support/tcp_proxy.cpp
+  LINK leasehold::etcd Threads::Threads
+  LABELS sql realtime
+  WRAPPER ${etcd} --quota-backend-bytes=30000000)
+
 leasehold_add_test(sql_mysql
   SOURCES mysql_test.cpp ../support/tcp_proxy.cpp
   LINK leasehold::sql SOCI::mysql Threads::Threads

@@ -235,7 +235,7 @@ def main():
     parser.add_argument("scene", choices=["moves", "faults"])
     parser.add_argument(
         "store", nargs="?", default="postgres", help="for moves",
-        choices=["postgres", "mysql", "redis", "sqlite", "node"])
+        choices=["postgres", "mysql", "redis", "etcd", "sqlite", "node"])
     parser.add_argument("--full", action="store_true", help="as a benchmark")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--isolated", action="store_true",

@@ -253,7 +253,8 @@ private:
     // If one of them has ended, nothing is written.
     for (auto id : timers)
       steps.put(table_.keys.timer(id), "", id);
-    if (!freed.empty())
+    // etcd checks permissions only for steps that are not nested.
+    if (!freed.empty() || timers.empty())
       steps.put(table_.keys.freed(), freed);
     auto got = session_.write(steps);
     for (std::size_t place = 0; place < written.size(); ++place)

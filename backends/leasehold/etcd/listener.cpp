@@ -24,7 +24,8 @@ bool follow(connection& session, const std::string& key,
     if (got.written.empty())
       tell({});
     for (auto& x : got.written)
-      tell(split_list(x.value, '\0'));
+      if (!x.value.empty())
+        tell(split_list(x.value, '\0'));
     end = limit_clock::now() + max_listener_silence;
   }
   return true;

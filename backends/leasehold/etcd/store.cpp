@@ -171,6 +171,8 @@ private:
            --n, ++next)
         steps.nest(
           deletion_of(table_->keys, next->work_id, next->stored.revision));
+      // etcd checks permissions only for steps that are not nested.
+      steps.put(table_->keys.freed(), "");
       for (auto& step : session_.write(steps).steps)
         deleted += step.succeeded ? 1 : 0;
     }

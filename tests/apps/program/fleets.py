@@ -8,7 +8,7 @@ import os
 import worlds
 from worlds import wait_for
 
-ALL_STORES = ("sqlite", "postgres", "mysql", "redis")
+ALL_STORES = ("sqlite", "postgres", "mysql", "redis", "etcd")
 
 #: Runs until it is stopped, and then adds one to its checkpoint.
 RELAY = """

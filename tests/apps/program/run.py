@@ -4,7 +4,7 @@
 
 A NAME selects the tests whose names contain it. Tests mostly wait, so several
 run at once; those that stop the server, which all share, come last and alone.
-STORE is sqlite, postgres, mysql or redis; the last three have a wrapper in
+STORE is sqlite, postgres, mysql, redis or etcd; servers have a wrapper in
 tests/support that runs this with a server of its own.
 """
 
@@ -68,7 +68,7 @@ class Report:
 
 
 def main():
-    stores = ("sqlite", "postgres", "mysql", "redis")
+    stores = ("sqlite", "postgres", "mysql", "redis", "etcd")
     if len(sys.argv) < 3 or sys.argv[2] not in stores:
         sys.exit(__doc__)
     # What is ignored here, all children would ignore, and shells cannot even

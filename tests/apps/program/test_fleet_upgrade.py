@@ -12,7 +12,7 @@ RELEASED = os.environ.get("LEASEHOLD_TEST_RELEASED")
 
 
 class RollingUpgrade(fleets.FleetTest):
-    stores = fleets.ALL_STORES if RELEASED else ()
+    stores = set(fleets.ALL_STORES) - {"etcd"} if RELEASED else ()
 
     def create_table(self):
         self.assert_ends(self.start("owner", "schema", "apply", "-s",

@@ -12,7 +12,8 @@ import worlds
 from test_overview import fetch
 
 #: The libraries that only some commands need.
-OPTIONAL = {"libpq", "libmariadb", "libhiredis", "libssl", "libmicrohttpd"}
+OPTIONAL = {"libpq", "libmariadb", "libhiredis", "libssl", "libmicrohttpd",
+            "libnghttp2"}
 
 #: Runs a command without close_range, and kills it for an F_SETFD on 999.
 NO_CLOSE_RANGE = """
@@ -188,7 +189,7 @@ class LargePage(worlds.ProgramTest):
 
 
 class Start(worlds.ProgramTest):
-    stores = ("sqlite", "postgres", "mysql", "redis")
+    stores = ("sqlite", "postgres", "mysql", "redis", "etcd")
 
     def setUp(self):
         super().setUp()
@@ -207,6 +208,7 @@ class Start(worlds.ProgramTest):
         self.assertEqual(loaded & OPTIONAL, {
             "sqlite": set(), "postgres": {"libpq", "libssl"},
             "mysql": {"libmariadb", "libssl"},
+            "etcd": {"libnghttp2"},
             "redis": {"libhiredis"}}[worlds.STORE])
 
     def test_a_broken_client_is_named_and_stops_no_other_store(self):

@@ -296,9 +296,9 @@ class World:
             self.table = "t_" + uuid.uuid4().hex[:12]
             self.url = (os.environ["LEASEHOLD_TEST_MYSQL_POOL"]
                         + "?table=" + self.table)
-        elif STORE == "redis":
+        elif STORE in ("redis", "etcd"):
             self.table = "t_" + uuid.uuid4().hex[:12]
-            self.url = (os.environ["LEASEHOLD_TEST_REDIS"]
+            self.url = (os.environ["LEASEHOLD_TEST_" + STORE.upper()]
                         + "?table=" + self.table)
         else:
             self.url = f"sqlite://{self.folder}/leases.db"
