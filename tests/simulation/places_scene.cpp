@@ -41,7 +41,8 @@ public:
         std::array{fault_kind::crash, fault_kind::pause, fault_kind::cut}.at(
           luck.below(3)),
         0, luck.between(second, 10 * second),
-        luck.chance(0.5) ? last_ : luck.below(contenders)};
+        luck.chance(0.5) && !served_.empty() ? served_.back()
+                                             : luck.below(contenders)};
       world.begin(x);
       if (x.kind == fault_kind::cut)
         world.outside().after(x.lasts, [&world, x] { world.outside().end(x); });
@@ -111,7 +112,7 @@ private:
       if (count > places)
         at.outside.complain("places", "db",
                             std::to_string(count) + " are at work");
-      served_.push_back(last_ = std::stoul(job.tok.holder_id().substr(5)));
+      served_.push_back(std::stoul(job.tok.holder_id().substr(5)));
     }
     post(self, 1).delay(at.pause(0.1, 0.3)).send(caf::actor{self});
     return {[self, job](int) { finish(self, job, succeeded()); }};
@@ -121,7 +122,6 @@ private:
   std::set<lease_window_ptr> windows_;
   std::ptrdiff_t most_ = 0;
   std::vector<std::size_t> served_;
-  std::size_t last_ = 0;
 };
 
 } // namespace

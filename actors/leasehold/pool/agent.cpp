@@ -208,33 +208,35 @@ void agent::on_grant(const internal::slot_asks& what) {
     warn("rerun applies to each process, not to each unit", what.due_ignored,
          std::string{explain(what.due_ignored)});
   // The caller of a handover withdraws it as soon as it sees the grant.
-  auto is_named = [this](const unit& x) {
-    return is_invited(view_poller_.seen(), *x.id, how_.holder_id)
-           && !is_evacuated(view_poller_.seen(), *x.id);
-  };
-  granted.pinned = is_named(granted);
-  auto answer
-    = [this, what, is_named](veto why, const internal::slot_start& start) {
-        auto& x = permits_.units[what.index];
-        if (x.state.phase != unit_phase::checking || x.number != what.number)
-          return;
-        x.pinned = x.pinned || is_named(x);
-        if (why.code == ec::none)
-          why = plan_.drained && !x.state.urgent
-                  ? veto{ec::handover}
-                  : view_poller_.verdict(*x.id, how_.holder_id);
-        if (why.code == ec::none)
-          planner_.on_start(x);
-        pool_.answer(x, std::move(why), start);
-      };
-  planner_.check(granted, what,
-                 [this, answer](veto why, internal::slot_start start) {
-                   if (why.code != ec::none)
-                     answer(why, start);
-                   else
-                     view_poller_.check(std::bind_front(answer, std::move(why),
-                                                        std::move(start)));
-                 });
+  granted.pinned = is_named_successor(granted);
+  planner_.check(
+    granted, what, [this, what](veto why, internal::slot_start start) {
+      if (why.code != ec::none)
+        answer_grant(what, why, start);
+      else
+        view_poller_.check(std::bind_front(&agent::answer_grant, this, what,
+                                           std::move(why), std::move(start)));
+    });
+}
+
+bool agent::is_named_successor(const unit& x) const {
+  return is_invited(view_poller_.seen(), *x.id, how_.holder_id)
+         && !is_evacuated(view_poller_.seen(), *x.id);
+}
+
+void agent::answer_grant(const internal::slot_asks& what, veto why,
+                         const internal::slot_start& start) {
+  auto& x = permits_.units[what.index];
+  if (x.state.phase != unit_phase::checking || x.number != what.number)
+    return;
+  x.pinned = x.pinned || is_named_successor(x);
+  if (why.code == ec::none)
+    why = plan_.drained && !x.state.urgent
+            ? veto{ec::handover}
+            : view_poller_.verdict(*x.id, how_.holder_id);
+  if (why.code == ec::none)
+    planner_.on_start(x);
+  pool_.answer(x, std::move(why), start);
 }
 
 bool agent::on_sleep(const internal::slot_sleeps& what) {

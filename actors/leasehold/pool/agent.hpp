@@ -83,6 +83,12 @@ public:
   bool on_sleep(const internal::slot_sleeps& what);
 
 private:
+  bool is_named_successor(const unit& x) const;
+
+  /// Lets the work start, unless `why` or a wish forbids it.
+  void answer_grant(const internal::slot_asks& what, veto why,
+                    const internal::slot_start& start);
+
   void on_read(const view_poller::news& what);
 
   void on_failure(const backend::listing& got);
