@@ -154,22 +154,22 @@ BOOST_AUTO_TEST_SUITE_END()
 BOOST_FIXTURE_TEST_SUITE(etcd_fault_suite, fixture)
 
 BOOST_AUTO_TEST_CASE(a_lost_reply_is_unknown_and_the_repeat_tells_the_truth) {
-  auto far = through_proxy();
   for (auto& x : test::write_samples(*st, "job/")) {
     BOOST_TEST_CONTEXT(x.name) {
-      // Cuts later and later, until it hits the reply to the write.
+      // Cuts later and later: in the read, at the timer, and in the write.
       auto got = ec::unavailable;
-      for (std::size_t bytes = 1; !x.applied(); bytes += 16) {
-        await([&] { return far->list({.limit = 1}).code == ec::none; });
+      for (std::size_t bytes = 1; got == ec::unavailable; bytes += 12) {
+        BOOST_TEST_REQUIRE(!x.applied());
+        auto far = through_proxy();
+        BOOST_TEST_REQUIRE(!test::find_row(*far, "nothing"));
         proxy.cut_after(flow::to_client, bytes);
         got = run(*far, x.op).code;
         proxy.heal();
       }
-      // A request that an earlier attempt has saved may let it through.
-      if (got == ec::none)
-        continue;
       BOOST_TEST(got == ec::unknown_outcome);
-      BOOST_TEST(code(test::repeat_of(x.op)) == x.repeated);
+      auto again = code(test::repeat_of(x.op));
+      BOOST_TEST((again == x.repeated || again == ec::none));
+      BOOST_TEST(x.applied());
     }
   }
 }

@@ -4,6 +4,8 @@
 #include "leasehold/backend/open.hpp"
 #include "leasehold/backend/rules.hpp"
 #include "leasehold/config/load.hpp"
+#include "leasehold/etcd/cluster_clock.hpp"
+#include "leasehold/etcd/entry.hpp"
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/pool/next_run.hpp"
 #include "leasehold/process/checkpoint/checkpoint_protocol.hpp"
@@ -72,6 +74,21 @@ void redis_text(std::string_view text) {
     HOLDS(name.find('\n') == std::string::npos);
   if (auto place = internal::redis_place{"here", 1}.redirection(text))
     HOLDS(!place->host.empty() && place->port != 0);
+}
+
+void etcd_reply(std::string_view text) try {
+  using namespace internal::etcd;
+  date_in(text);
+  for (auto& step : read_transaction(text).steps)
+    for (auto& found : step.found) {
+      auto x = read_entry(found);
+      HOLDS(read_entry({"", entry_bytes(x), found.revision}) == x);
+    }
+  read_watch(text);
+
+} catch (const std::exception&) {
+
+  // That is how damaged bytes are refused.
 }
 
 void secret_file(std::string_view text) {
@@ -147,7 +164,7 @@ constexpr target all[] = {
   {"durations", durations},     {"history", history_lines},
   {"redis_text", redis_text},   {"socket", socket_line},
   {"store_url", store_url},     {"work_id", work_id},
-  {"secret_file", secret_file},
+  {"secret_file", secret_file}, {"etcd_reply", etcd_reply},
 };
 
 } // namespace

@@ -13,9 +13,10 @@ void set_action(CLI::App& cmd, chosen& run, chosen action) {
 
 void add_options(CLI::App& app, globals& flags) {
   app
-    .add_option("-s,--store", flags.store,
-                "The store: postgresql://..., mysql://..., redis://..., "
-                "sqlite:///..., leasehold://... or memory:")
+    .add_option(
+      "-s,--store", flags.store,
+      "The store: postgresql://..., mysql://..., redis://..., etcd://..., "
+      "sqlite:///..., leasehold://... or memory:")
     ->envname("LEASEHOLD_STORE");
   app.add_option("-c,--config", flags.config, "Configuration file (YAML)")
     ->envname("LEASEHOLD_CONFIG");

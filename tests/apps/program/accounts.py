@@ -6,10 +6,12 @@ import subprocess
 import uuid
 from urllib.parse import quote, urlsplit
 
+from proxies import Proxy
 
-def call(*argv):
+
+def call(*argv, **how):
     return subprocess.run(argv, check=True, capture_output=True,
-                          text=True).stdout
+                          text=True, **how).stdout
 
 
 class Account:
@@ -18,6 +20,7 @@ class Account:
 
     #: Names the URL of a superuser.
     variable = ""
+    space = " "
 
     def __init__(self):
         self.admin = urlsplit(os.environ[self.variable])
@@ -87,4 +90,26 @@ class Redis(Account):
         self.ask("client", "kill", "user", self.name)
 
 
-KINDS = {"postgres": Postgres, "mysql": Mysql, "redis": Redis}
+class Etcd(Account):
+    space = ""  # etcdctl ends a password there.
+    variable = "LEASEHOLD_TEST_ETCD"
+
+    def ask(self, *words, **how):
+        call(os.environ[self.variable + "_SERVER"], "ctl", *words, **how)
+
+    def create(self):
+        # etcd has no command that closes connections.
+        self.proxy = Proxy(self.admin.geturl())
+        self.admin = urlsplit(self.proxy.url)
+        self.ask("user", "add", self.name + ":none")
+        self.ask("user", "grant-role", self.name, "lease")
+
+    def set_password(self, password):
+        self.ask("user", "passwd", self.name, "--interactive=false",
+                 input=password + "\n")
+
+    def cut(self):
+        self.proxy.cut()
+
+
+KINDS = {"postgres": Postgres, "mysql": Mysql, "redis": Redis, "etcd": Etcd}

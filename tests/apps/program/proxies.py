@@ -20,6 +20,7 @@ class Proxy:
             f"{host}:{port}", "127.0.0.1:%d" % self.listener.getsockname()[1])
         self.look = look
         self.requests = []
+        self.sockets = []
         threading.Thread(target=self.accept, daemon=True).start()
 
     def accept(self):
@@ -27,6 +28,7 @@ class Proxy:
             while True:
                 client = self.listener.accept()[0]
                 server = socket.create_connection(self.server)
+                self.sockets += client, server
                 for args in (client, server, True), (server, client, False):
                     threading.Thread(target=self.copy, args=args,
                                      daemon=True).start()
@@ -38,6 +40,11 @@ class Proxy:
                     self.requests.append(now())
                     self.look(data)
                 sink.sendall(data)
+
+    def cut(self):
+        for _ in range(len(self.sockets)):
+            with contextlib.suppress(OSError):
+                self.sockets.pop(0).shutdown(socket.SHUT_RDWR)
 
     def close(self):
         self.listener.shutdown(socket.SHUT_RDWR)

@@ -178,7 +178,7 @@ class CommandLine(worlds.ProgramTest):
 
     def test_stores(self):
         self.refuses(78, ['"foo"', "sqlite:, postgresql://, mysql://, "
-                          "redis://, memory:"],
+                          "redis://, etcd://, memory:"],
                      "list", "-s", "foo:bar", store=False)
         self.refuses(78, ["?sentinel=NAME"], "list", "-s",
                      "redis+sentinel://h/1", store=False)

@@ -90,7 +90,8 @@ class Rotation(PasswordTest):
         self.addCleanup(waiter.stderr.close)
         next(line for line in waiter.stderr if b"held" in line)
         for turn in range(20):
-            password = f'hunter2-{turn}:5432/?A=b&c=%2F+ "@#$' + "x" * 150
+            password = (f'hunter2-{turn}:5432/?A=b&c=%2F+{self.account.space}'
+                        + '"@#$' + "x" * 150)
             if turn % 10 == 5:
                 self.change_before_the_files(password, pools)
             else:
@@ -108,6 +109,10 @@ class Rotation(PasswordTest):
         for pool in pools:
             self.await_refusal(pool, "waiting for a new password")
         self.publish(password)
+
+
+class PlainLocks(PasswordTest):
+    stores = ("postgres", "mysql", "redis")
 
     def test_plain_locks_take_a_password_file(self):
         self.expect(0, "", "lock", "w", "-c", self.config(
