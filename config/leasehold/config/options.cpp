@@ -142,8 +142,8 @@ constexpr std::array options{
     "name, the process ID and a random suffix.",
     "node-a"},
   option{"store.url", secret, "", "",
-    "Where leases are kept: postgresql://, mysql://, redis://, etcd://, sqlite:///, "
-    "memory:, or leasehold:// for a node. SQLite is for one machine and a "
+    "Where leases are kept: postgresql://, mysql://, redis://, etcd://, "
+    "sqlite:///, memory:, or leasehold:// for a node. SQLite is for one machine and a "
     "local disk; several machines need a server or a node.",
     "sqlite:///var/lib/leasehold/leases.db"},
   option{"store.url-file", text, "", "",
