@@ -11,8 +11,8 @@ version: 1
 
 store:
   # Where leases are kept: postgresql://, mysql://, redis://, etcd://,
-  # sqlite:///, memory:, or leasehold:// for a node. SQLite is for one machine and a local
-  # disk; several machines need a server or a node.
+  # sqlite:///, memory:, or leasehold:// for a node. SQLite is for one machine
+  # and a local disk; several machines need a server or a node.
   url: sqlite:///var/lib/leasehold/leases.db
   # A file that contains the URL. Use it if the URL has a password. Its user
   # and password are read again after a refused login and after HUP.

@@ -390,8 +390,7 @@ class Chaos:
 
     def judge(self):
         files = self.histories()
-        traits = (["--client-clocks", "--tokens-per-unit"]
-                  if self.url.startswith("etcd") else [])
+        traits = ["--client-clocks"] if self.url.startswith("etcd") else []
         got = subprocess.run(
             [self.options.check, "--slack", self.options.slack, *traits,
              *files],

@@ -23,7 +23,6 @@ constexpr const char* usage
     "\n"
     "  --slack TIME       how long a process may take to stop (100ms)\n"
     "  --client-clocks    the times in answers are those of each client\n"
-    "  --tokens-per-unit  tokens need to grow only within each unit\n"
     "\n"
     "Exit codes: 0 no violation, 1 violations, 64 usage error, 65 bad "
     "history\n";
@@ -55,10 +54,6 @@ int main(int argc, char** argv) {
     }
     if (arg == "--client-clocks") {
       options.client_clocks = true;
-      continue;
-    }
-    if (arg == "--tokens-per-unit") {
-      options.tokens_per_unit = true;
       continue;
     }
     if (arg.size() > 1 && arg.front() == '-')
