@@ -12,6 +12,7 @@
 
 using namespace leasehold;
 using namespace leasehold::conformance;
+using backend::credentials;
 using std::chrono::steady_clock;
 using test::etcd_server;
 using test::flow;
@@ -277,6 +278,8 @@ BOOST_AUTO_TEST_CASE(refused_logins_and_permissions_name_the_next_step) {
   etcd_server("ctl user add guest:hunter2");
   for (auto [login, advice] : {std::pair{"", "etcd://USER:PASSWORD@HOST"},
                                {"lease:hunter2@", "check the user"},
+                               {"lease@", "both a user and"},
+                               {":hunter2@", "both a user and"},
                                {"guest:hunter2@", "role grant-permission"}}) {
     auto why = world.source(url_as(login)).check_schema();
     BOOST_TEST(why.code == ec::store_failed);
@@ -294,6 +297,34 @@ BOOST_AUTO_TEST_CASE(refused_logins_and_permissions_name_the_next_step) {
   etcd_server("ctl role grant-permission guest --prefix readwrite "
               + keys.prefix);
   BOOST_TEST(release(take("job")) == ec::none);
+}
+
+BOOST_AUTO_TEST_CASE(sessions_share_a_login_and_do_not_repeat_a_refused_one) {
+  credentials given{"ann", "old"};
+  internal::login_source source{{}, [&] { return given; }};
+  etcd::login_token shared;
+  std::atomic<int> logins = 0;
+  auto log_in = [&](const credentials& as, duration) {
+    ++logins;
+    if (as.password == "old")
+      throw etcd::classify("authentication failed", "", as.user, false);
+    return std::to_string(logins);
+  };
+  auto began = steady_clock::now();
+  for (int i = 0; i < 100; ++i)
+    BOOST_CHECK_THROW(shared.get(source, log_in, 1min), etcd::call_failed);
+  BOOST_TEST(logins.exchange(0) <= 1 + (steady_clock::now() - began) / 500ms);
+  given.password = "new";
+  source.forget();
+  BOOST_TEST(shared.get(source, log_in, 1min) == "1");
+  std::vector<std::future<std::string>> sessions(8);
+  for (auto& x : sessions)
+    x = std::async(std::launch::async, [&] {
+      shared.forget("1");
+      return shared.get(source, log_in, 1min);
+    });
+  for (auto& x : sessions)
+    BOOST_TEST(x.get() == "2");
 }
 
 BOOST_AUTO_TEST_CASE(a_user_is_no_error_before_logins_are_enabled) {

@@ -44,6 +44,8 @@ void connection::connect() {
   });
   if (refusal_ && problem == refusal_->what())
     throw call_failed{*refusal_};
+  if (problem.ends_with("time limit"))
+    problem += "; `etcdctl endpoint health` shows which members work";
   if (!problem.empty())
     throw call_failed{ec::unavailable, problem};
   cluster_->turn = member_->turn;

@@ -35,7 +35,7 @@ constexpr auto known_errors = std::to_array<known_error>({
    "start etcd with --max-txn-ops=128 or more"},
   {"permission denied", ec::store_failed, remedy::none,
    "run `etcdctl role grant-permission ROLE --prefix readwrite PREFIX` for a "
-   "role of the user"},
+   "role of WHO"},
   {"user name is empty", ec::store_failed, remedy::new_login,
    "log in, as in etcd://USER:PASSWORD@HOST, or with ssl-cert and ssl-key"},
   {"authentication failed", ec::store_failed, remedy::new_credentials,
@@ -53,7 +53,7 @@ constexpr auto known_errors = std::to_array<known_error>({
 } // namespace
 
 call_failed classify(const std::string& message, const std::string& prefix,
-                     bool is_write) {
+                     const std::string& user, bool is_write) {
   known_error found{"", ec::unknown_outcome, remedy::other_member};
   for (auto& x : known_errors)
     if (message.find(x.words) != message.npos)
@@ -61,8 +61,12 @@ call_failed classify(const std::string& message, const std::string& prefix,
   if (found.code == ec::unknown_outcome && !is_write)
     found.code = ec::unavailable;
   auto text = replace_all(safe_message(message, {}), "etcdserver: ", "");
+  auto who = user.empty() ? "the user in the client certificate"
+                          : "the user " + printable(user);
   if (!found.advice.empty())
-    text += "; " + replace_all(found.advice, "PREFIX", prefix);
+    text
+      += "; "
+         + replace_all(replace_all(found.advice, "WHO", who), "PREFIX", prefix);
   return {found.code, text, found.cure};
 }
 

@@ -35,7 +35,7 @@ struct call_failed : std::runtime_error {
 /// What a refusal by the server means. The one place that knows etcd's errors.
 /// `prefix` is that of the store's keys.
 call_failed classify(const std::string& message, const std::string& prefix,
-                     bool is_write);
+                     const std::string& user, bool is_write);
 
 /// Also for other exceptions than `call_failed`.
 failure failure_of(const std::exception& error);

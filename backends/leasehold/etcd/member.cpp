@@ -6,6 +6,7 @@
 #include <netdb.h>
 
 #include <algorithm>
+#include <map>
 
 namespace leasehold::internal::etcd {
 
@@ -31,7 +32,14 @@ std::unique_ptr<member> open_member(const std::shared_ptr<cluster>& all,
   result->log_in(end);
   if (all->clock.is_unset())
     all->clock.set(open_socket(*all, to, address, "", end), end);
+  all->has_worked = true;
   return result;
+}
+
+found_member mistake(const std::string& text) {
+  return {
+    nullptr, 0,
+    call_failed{ec::store_failed, text, remedy::none, ec::config_invalid}};
 }
 
 } // namespace
@@ -44,60 +52,46 @@ member::member(std::shared_ptr<cluster> all, const host& to,
 }
 
 void member::log_in(socket_deadline end) {
-  if (tries_shared_token(end))
-    return;
-  auto refusal = cluster_->login->log_in(
-    [&](const credentials& as) { return authenticate(as, end); },
-    [](std::string& why) { return why.empty() ? nullptr : &why; });
-  if (!refusal.empty())
-    throw call_failed{ec::store_failed, refusal};
-  probe(end);
-  share_token(token_);
-}
-
-bool member::tries_shared_token(socket_deadline end) try {
-  {
-    std::lock_guard guard{cluster_->token_mtx};
-    token_ = cluster_->token;
-  }
-  if (!token_.empty())
+  user_ = cluster_->login->current().user;
+  // First as nobody, so that no login waits for a member that is out of order.
+  try {
     probe(end);
-  return !token_.empty();
-
-} catch (const call_failed& error) {
-
-  // Also after silence: a restored cluster does not answer to older tokens.
-  share_token("");
-  if (error.cure != remedy::new_login)
-    throw;
-  return false;
+  } catch (const call_failed& error) {
+    if (user_.empty() || error.code != ec::store_failed)
+      throw;
+  }
+  if (user_.empty() || probe_with_token())
+    return;
+  if (!probe_with_token())
+    throw call_failed{ec::unavailable, "it refuses the token of a new login"};
 }
 
-std::string member::authenticate(const credentials& as,
-                                 socket_deadline end) try {
+bool member::probe_with_token() {
   token_.clear();
-  if (!as.user.empty())
-    token_ = read_login(call("Auth/Authenticate",
-                             login_request(as.user, as.password), false, end));
-  return {};
-
-} catch (const call_failed& error) {
-
-  if (error.cure == remedy::no_login)
-    return {};
-  if (error.cure != remedy::new_credentials)
-    throw;
-  return error.what();
+  token_ = cluster_->token.get(
+    *cluster_->login,
+    [this](const credentials& as, duration limit) {
+      return read_login(call("Auth/Authenticate",
+                             login_request(as.user, as.password), false,
+                             limit_clock::now() + limit));
+    },
+    cluster_->timeout);
+  try {
+    probe(limit_clock::now() + cluster_->timeout);
+    return true;
+  } catch (const call_failed& error) {
+    // Also after silence: a restored cluster does not answer to older tokens.
+    if (error.cure != remedy::none)
+      cluster_->token.forget(token_);
+    if (error.cure != remedy::new_login)
+      throw;
+    return false;
+  }
 }
 
 void member::probe(socket_deadline end) {
   call(transaction_method,
        transaction{}.get({cluster_->keys.lease("")}).bytes(), false, end);
-}
-
-void member::share_token(const std::string& token) {
-  std::lock_guard guard{cluster_->token_mtx};
-  cluster_->token = token;
 }
 
 void member::begin(std::string_view method, const std::string& request) {
@@ -122,7 +116,7 @@ std::string member::call(std::string_view method, const std::string& request,
     if (auto reply = channel_.finish(end))
       return std::move(*reply);
   } catch (const grpc_refusal& error) {
-    throw classify(error.what(), cluster_->keys.prefix, is_write);
+    throw classify(error.what(), cluster_->keys.prefix, user_, is_write);
   } catch (const certificate_error&) {
     throw;
   } catch (const std::exception& error) {
@@ -137,9 +131,14 @@ std::string member::call(std::string_view method, const std::string& request,
 
 found_member find_member(const std::shared_ptr<cluster>& all,
                          std::size_t turn) {
+  if (auto who = all->login->current();
+      who.user.empty() != who.password.empty())
+    return mistake("a login needs both a user and a password, as in "
+                   "etcd://USER@HOST?password-file=FILE; give neither to log "
+                   "in by a client certificate");
   auto end = limit_clock::now() + all->timeout;
   auto hosts = all->hosts.size();
-  std::vector<std::string> problems;
+  std::map<std::string, std::vector<std::string>> hosts_by_problem;
   auto may_pass = false;
   for (auto first = turn, count = hosts; turn < first + count; ++turn) {
     auto& to = all->hosts[turn % hosts];
@@ -159,18 +158,21 @@ found_member find_member(const std::shared_ptr<cluster>& all,
       if (refusal != nullptr && refusal->code == ec::store_failed)
         return {nullptr, turn, *refusal};
       may_pass |= dynamic_cast<const certificate_error*>(&error) == nullptr;
-      if (auto text = authority_of(to) + ": " + error.what();
-          !is_one_of(text, problems))
-        problems.push_back(text);
+      if (auto& names = hosts_by_problem[error.what()];
+          !is_one_of(authority_of(to), names))
+        names.push_back(authority_of(to));
     }
     if (limit_clock::now() >= end)
       break;
   }
-  if (may_pass)
+  std::vector<std::string> problems;
+  problems.reserve(hosts_by_problem.size());
+  for (auto& [text, names] : hosts_by_problem)
+    problems.push_back(join(names) + ": " + text);
+  // Certificates that have worked may be in the middle of their renewal.
+  if (may_pass || all->has_worked)
     throw std::runtime_error{join(problems, "; ")};
-  return {nullptr, turn,
-          call_failed{ec::store_failed, problems.front(), remedy::none,
-                      ec::config_invalid}};
+  return mistake(all->tls->explain(problems.front()));
 }
 
 } // namespace leasehold::internal::etcd

@@ -7,12 +7,11 @@
 #include "leasehold/etcd/entry.hpp"
 #include "leasehold/etcd/errors.hpp"
 #include "leasehold/etcd/grpc_channel.hpp"
-#include "leasehold/session/login.hpp"
+#include "leasehold/etcd/login_token.hpp"
 #include "leasehold/tls/store_tls.hpp"
 
 #include <atomic>
 #include <memory>
-#include <mutex>
 
 namespace leasehold::internal::etcd {
 
@@ -28,6 +27,7 @@ struct cluster {
   std::vector<host> hosts;
   std::shared_ptr<store_tls> tls;
   std::shared_ptr<login_source> login;
+  login_token token;
   key_names keys;
   duration timeout{0};
   cluster_clock clock;
@@ -39,9 +39,7 @@ struct cluster {
   /// There is more than one address.
   std::atomic<bool> has_others{false};
 
-  /// Of the last login, which costs the server a password hash.
-  std::string token;
-  std::mutex token_mtx;
+  std::atomic<bool> has_worked{false};
 };
 
 /// A connection to one member.
@@ -65,19 +63,15 @@ public:
   }
 
 private:
-  /// Returns why the credentials were refused, or nothing.
-  std::string authenticate(const credentials& as, socket_deadline end);
-
-  /// Whether the server knows who we are.
-  bool tries_shared_token(socket_deadline end);
+  /// Returns false if the token has expired.
+  bool probe_with_token();
 
   void probe(socket_deadline end);
-
-  void share_token(const std::string& token);
 
   const std::shared_ptr<cluster> cluster_;
   const std::string authority_;
   grpc_channel channel_;
+  std::string user_;
   std::string token_;
 };
 

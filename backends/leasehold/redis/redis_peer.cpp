@@ -39,9 +39,7 @@ server_socket dial(const redis_settings& settings, const redis_address& to,
       throw redis_obstacle::of(redis_loss(e.what()));
     }
   }
-  if (problem.ends_with("our CA"))
-    problem += ", which ssl-ca=FILE in the URL names";
-  throw redis_obstacle::mistake(problem);
+  throw redis_obstacle::mistake(settings.tls->explain(problem));
 }
 
 redis_answer

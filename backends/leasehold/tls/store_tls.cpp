@@ -44,4 +44,12 @@ tls_session store_tls::start(const std::string& host,
           protocol};
 }
 
+std::string store_tls::explain(std::string problem) const {
+  if (problem.ends_with("our CA"))
+    problem += ", which ssl-ca=FILE in the URL names";
+  else if (problem.ends_with("its CA") && files_.certificate.empty())
+    problem += "; the URL names none: add ssl-cert=FILE and ssl-key=FILE";
+  return problem;
+}
+
 } // namespace leasehold::internal

@@ -25,6 +25,9 @@ public:
   /// @throws certificate_error
   tls_session start(const std::string& host, std::string_view protocol = {});
 
+  /// Adds the URL parameter that may mend a `certificate_error`.
+  std::string explain(std::string problem) const;
+
 private:
   const tls_files files_;
   const std::string server_name_;

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/etcd/login_token.hpp"
+
+#include "leasehold/etcd/errors.hpp"
+
+namespace leasehold::internal::etcd {
+
+std::string login_token::get(login_source& source, const authenticate& ask,
+                             duration timeout) {
+  auto user = source.current().user;
+  std::unique_lock guard{mtx_};
+  if (!login_ended_.wait_for(guard, timeout, [this] { return !is_busy_; }))
+    throw call_failed{ec::unavailable, "the login takes too long"};
+  if (!token_.empty() && used_.user == user)
+    return token_;
+  token_.clear();
+  is_busy_ = true;
+  guard.unlock();
+  std::exception_ptr error;
+  try {
+    auto refusal = source.log_in(
+      [&](const credentials& as) { return try_login(as, ask, timeout); },
+      [](std::string& why) { return why.empty() ? nullptr : &why; });
+    if (!refusal.empty())
+      throw call_failed{ec::store_failed, refusal};
+  } catch (const std::exception&) {
+    error = std::current_exception();
+  }
+  guard.lock();
+  is_busy_ = false;
+  login_ended_.notify_all();
+  if (error)
+    std::rethrow_exception(error);
+  return token_;
+}
+
+std::string login_token::try_login(const credentials& as,
+                                   const authenticate& ask, duration timeout) {
+  constexpr int most_doublings = 3;
+  constexpr std::chrono::milliseconds first_pause{500};
+  if (as == used_ && limit_clock::now() < refused_until_)
+    return refusal_;
+  used_ = as;
+  refused_until_ = {};
+  // etcd goes on with a login that we have given up, so the next one gets more
+  // time.
+  auto factor = 1 << failures_;
+  try {
+    auto token = ask(as, timeout * factor);
+    std::lock_guard guard{mtx_};
+    token_ = std::move(token);
+    failures_ = 0;
+    return {};
+  } catch (const call_failed& error) {
+    if (error.cure == remedy::no_login)
+      return {};
+    failures_ = std::min(failures_ + 1, most_doublings);
+    if (error.cure != remedy::new_credentials)
+      throw;
+    refused_until_ = limit_clock::now() + first_pause * factor;
+    return refusal_ = error.what();
+  }
+}
+
+void login_token::forget(const std::string& token) {
+  std::lock_guard guard{mtx_};
+  if (token_ == token)
+    token_.clear();
+}
+
+} // namespace leasehold::internal::etcd
