@@ -7,7 +7,9 @@
 #include "support/tcp_proxy.hpp"
 #include "support/write_samples.hpp"
 
+#include <array>
 #include <atomic>
+#include <cstdio>
 #include <future>
 
 using namespace leasehold;
@@ -154,6 +156,23 @@ BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_FIXTURE_TEST_SUITE(etcd_fault_suite, fixture)
 
+BOOST_AUTO_TEST_CASE(a_host_of_another_cluster_is_named_and_not_used) {
+  // It lives until its output is closed.
+  auto line = "'" + db.script + "' run sh -c 'yes ${LEASEHOLD_TEST_ETCD#*@}'";
+  const std::shared_ptr<FILE> other{::popen(line.c_str(), "r"), ::pclose};
+  std::array<char, 64> address{};
+  BOOST_TEST_REQUIRE(std::fscanf(other.get(), "%63s", address.data()) == 1);
+  auto url = db.url_on(proxy.port());
+  url.back() = ',';
+  auto both = world.source(url + address.data());
+  check_says(both.inspect().detail, "not in one cluster");
+  st = both.open();
+  take("job", "ann", 1h);
+  proxy.refuse();
+  proxy.cut();
+  BOOST_TEST(!acquire("job", "bob").ok());
+}
+
 BOOST_AUTO_TEST_CASE(a_lost_reply_is_unknown_and_the_repeat_tells_the_truth) {
   for (auto& x : test::write_samples(*st, "job/")) {
     BOOST_TEST_CONTEXT(x.name) {
@@ -272,6 +291,8 @@ BOOST_AUTO_TEST_CASE(a_silent_or_closed_first_host_is_passed_over) {
   proxy.heal();
   proxy.refuse();
   BOOST_TEST(world.source(url).check_schema().detail == "");
+  check_says(world.source(url).inspect().detail,
+             std::to_string(proxy.port()) + " does not work");
 }
 
 BOOST_AUTO_TEST_CASE(refused_logins_and_permissions_name_the_next_step) {
@@ -334,6 +355,22 @@ BOOST_AUTO_TEST_CASE(a_user_is_no_error_before_logins_are_enabled) {
   BOOST_TEST(renew(tok) == ec::none);
 }
 
+BOOST_AUTO_TEST_CASE(an_offset_keeps_tokens_growing_after_a_restore) {
+  etcd_server("ctl put " + keys.token_offset() + " 1e15");
+  check_says(world.source().check_schema().detail, "in digits");
+  etcd_server("ctl put " + keys.token_offset() + " 1800000000000000");
+  auto tok = take("job");
+  BOOST_TEST(tok.number() > 1'800'000'000'000'000);
+  BOOST_TEST(row_of("job")->number == tok.number());
+}
+
+BOOST_AUTO_TEST_CASE(a_cluster_that_is_behind_what_we_have_seen_is_refused) {
+  auto known = etcd::table_of(db.url, world.options);
+  test::take_lease(*make_store(known), "job");
+  known->seen_revision = known->seen_revision * 1000;
+  check_says(make_store(known)->list({}).detail, "restored");
+}
+
 BOOST_AUTO_TEST_CASE(mistakes_in_a_url_name_the_right_form) {
   for (auto [url, advice] : {std::pair{"etcd://", "etcd://host1,"},
                              {"etcd://a,,b", "etcd://host1,"},
@@ -342,7 +379,7 @@ BOOST_AUTO_TEST_CASE(mistakes_in_a_url_name_the_right_form) {
                              {"etcd://a?ssl-cert=c.pem", "ssl-key"},
                              {"etcd://a?cacert=c.pem", "ssl-ca"},
                              {"etcd://a?layout=locks", "locks work without"},
-                             {"etcd://a?tokens=clock", "--bump-revision"}})
+                             {"etcd://a?tokens=clock", "token-offset"}})
     check_says(
       std::get<backend::failure>(backend::store_source::parse(url)).detail,
       advice);
@@ -353,6 +390,7 @@ BOOST_AUTO_TEST_CASE(a_full_quota_names_the_commands_that_mend_it) {
   outcome got;
   await([&] { return !(got = run(op)).ok(); });
   check_says(got.detail, "etcdctl alarm disarm");
+  check_says(world.source().inspect().detail, "etcdctl alarm disarm");
   check_says(acquire("other").detail, "etcdctl alarm disarm");
   BOOST_TEST(ids({}).size() == 1u);
   compact();

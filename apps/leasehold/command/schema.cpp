@@ -182,8 +182,9 @@ bool is_complete(const globals& flags, const backend::store_source& source,
 
 int check_schema(const globals& flags) {
   auto source = choose_store(flags);
+  auto has_all = is_complete(flags, source, source.check_schema());
   tell_good(flags, source,
-            is_complete(flags, source, source.check_schema())
+            is_complete(flags, source, source.inspect()) && has_all
               ? "the schema is correct"
               : "otherwise the schema is correct");
   if (list_one(*source.open(), "-").is_replica)

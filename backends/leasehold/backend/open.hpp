@@ -215,6 +215,11 @@ public:
   /// `store_failed` and `schema_missing`, or as an operation would.
   failure check_schema() const;
 
+  /// What `leasehold schema check` adds to that, and is too slow for each
+  /// start: asks each member of etcd, and the replicas of Redis. If the result
+  /// is ok, each line of its `detail` is a warning.
+  failure inspect() const;
+
   /// Creates what is missing and leaves alone what is there; safe to run by
   /// many processes at once. Takes up to 30 s, or the timeout if that is more.
   failure apply_schema() const;

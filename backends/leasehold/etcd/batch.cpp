@@ -224,7 +224,8 @@ private:
     }
     if (auto runs = take_runs(rec); runs != x.extra)
       steps.put(keys.runs(id), runs);
-    auto open_place = x.draws_token() ? std::optional{place} : std::nullopt;
+    auto open_place
+      = x.draws_token() ? std::optional{first_place_ + place} : std::nullopt;
     steps.put(keys.lease(id), entry_bytes(x.next, open_place));
     return steps;
   }
@@ -267,7 +268,7 @@ private:
   void confirm(task& x, transaction_result& got, std::size_t place, moment at) {
     auto& rec = x.next.rec;
     if (x.draws_token())
-      rec.number = token_at(got.revision, place, rec.number);
+      rec.number = token_at(got.revision, first_place_ + place, rec.number);
     if (x.op->kind == op_kind::acquire)
       x.result->number = rec.number;
     for (auto& state : got.steps[place].found)
@@ -288,6 +289,7 @@ private:
 
   table_session& session_;
   table& table_;
+  const std::uint64_t first_place_ = table_.token_offset;
 };
 
 } // namespace

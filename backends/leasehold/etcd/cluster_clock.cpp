@@ -19,7 +19,7 @@ constexpr std::int64_t second_us = 1'000'000;
 std::optional<std::string> ask_version(server_socket& member,
                                        socket_deadline end) try {
   constexpr std::size_t enough = 4096;
-  member.send("GET /version HTTP/1.0\r\nHost: etcd\r\n\r\n", end);
+  member.send("GET /version HTTP/1.1\r\nHost: etcd\r\n\r\n", end);
   std::string reply;
   while (reply.find("\r\n\r\n") == reply.npos && reply.size() < enough)
     if (!member.receive(reply, end))
@@ -73,6 +73,7 @@ void cluster_clock::set(server_socket member, socket_deadline end) {
                && started_us + before.running_us <= *date_us + 2 * second_us);
   };
   std::lock_guard guard{mtx_};
+  has_date_ = date_us.has_value();
   wall_started_us_ = after.started_us();
   if (agrees(wall_started_us_))
     started_us_ = wall_started_us_;

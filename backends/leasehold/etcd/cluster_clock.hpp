@@ -3,6 +3,7 @@
 
 #include "leasehold/tls/server_socket.hpp"
 
+#include <atomic>
 #include <cstdint>
 #include <mutex>
 #include <optional>
@@ -31,11 +32,17 @@ public:
   /// It has not been set since our wall clock last was.
   bool is_unset() const;
 
+  /// Whether the member that was asked last has told the time.
+  bool has_date() const noexcept {
+    return has_date_;
+  }
+
   /// Asks a member over a new connection. Throws if that is silent.
   void set(server_socket member, socket_deadline end);
 
 private:
   mutable std::mutex mtx_;
+  std::atomic<bool> has_date_{false};
 
   // When this machine started, by this clock and by its wall clock.
   std::int64_t started_us_ = 0;

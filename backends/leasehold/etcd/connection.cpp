@@ -84,12 +84,19 @@ std::string connection::call(std::string_view method,
   }
 }
 
+transaction_result connection::run(const transaction& steps, bool is_write) {
+  auto got
+    = read_transaction(call(transaction_method, steps.bytes(), is_write));
+  cluster_->seen_revision = got.revision;
+  return got;
+}
+
 transaction_result connection::read(const transaction& steps) {
-  return read_transaction(call(transaction_method, steps.bytes(), false));
+  return run(steps, false);
 }
 
 transaction_result connection::write(const transaction& steps) {
-  return read_transaction(call(transaction_method, steps.bytes(), true));
+  return run(steps, true);
 }
 
 std::int64_t connection::start_timer(std::chrono::seconds length) {

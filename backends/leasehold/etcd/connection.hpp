@@ -41,6 +41,8 @@ private:
 
   limit_clock::time_point end_of_request() const;
 
+  transaction_result run(const transaction& steps, bool is_write);
+
   std::string call(std::string_view method, const std::string& request,
                    bool is_write);
 

@@ -3,6 +3,7 @@
 
 #include "leasehold/backend/run_lines.hpp"
 #include "leasehold/etcd/errors.hpp"
+#include "leasehold/session/text_file.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <algorithm>
@@ -20,13 +21,26 @@ std::string_view take_word(std::string_view& text) {
 
 } // namespace
 
-std::int64_t token_at(std::int64_t revision, std::size_t place,
+std::int64_t token_at(std::int64_t revision, std::uint64_t place,
                       std::int64_t least) noexcept {
   auto first = static_cast<std::uint64_t>(revision) * records_per_transaction;
   return std::max(least, static_cast<std::int64_t>(first + place));
 }
 
-std::string entry_bytes(const entry& x, std::optional<std::size_t> place) {
+std::uint64_t read_token_offset(const key_value& found) {
+  // JSON carries tokens exactly up to 2^53.
+  constexpr std::uint64_t most = 8'000'000'000'000'000;
+  auto result = parse_number<std::uint64_t>(trimmed(found.value));
+  if (!result || *result > most)
+    throw call_failed{ec::store_failed,
+                      "the key " + printable(found.key) + " is "
+                        + printable(found.value) + "; put a number up to "
+                        + std::to_string(most) + " there, in digits",
+                      remedy::none, ec::not_a_store};
+  return *result;
+}
+
+std::string entry_bytes(const entry& x, std::optional<std::uint64_t> place) {
   return join({place ? std::to_string(*place) : settled_mark,
                std::to_string(x.lasts_us), std::to_string(x.timer),
                std::to_string(x.rec.external_state_bytes), to_bytes(x.rec)},
@@ -36,7 +50,7 @@ std::string entry_bytes(const entry& x, std::optional<std::size_t> place) {
 entry read_entry(const key_value& found) {
   std::string_view text = found.value;
   auto mark = take_word(text);
-  auto place = parse_number<std::uint8_t>(mark);
+  auto place = parse_number<std::uint64_t>(mark);
   auto lasts_us = parse_number<std::int64_t>(take_word(text));
   auto timer = parse_number<std::int64_t>(take_word(text));
   auto state_bytes = parse_number<std::uint32_t>(take_word(text));

@@ -31,6 +31,10 @@ struct key_names {
     return prefix + "timer/" + std::to_string(id);
   }
 
+  std::string token_offset() const {
+    return prefix + "token-offset";
+  }
+
   std::string freed() const {
     return prefix + "freed";
   }
@@ -60,11 +64,16 @@ struct entry {
 };
 
 /// The token of the record at `place` in the transaction that made `revision`.
-std::int64_t token_at(std::int64_t revision, std::size_t place,
+/// Places count from the offset of tokens.
+std::int64_t token_at(std::int64_t revision, std::uint64_t place,
                       std::int64_t least) noexcept;
 
+/// @throws call_failed
+std::uint64_t read_token_offset(const key_value& found);
+
 /// With a `place`, the token is still open: readers compute it.
-std::string entry_bytes(const entry& x, std::optional<std::size_t> place = {});
+std::string entry_bytes(const entry& x,
+                        std::optional<std::uint64_t> place = {});
 
 /// Entries whose token is not open have values above this.
 inline constexpr const char* settled_mark = "S";

@@ -12,10 +12,6 @@ namespace leasehold::internal::etcd {
 
 namespace {
 
-std::string authority_of(const host& x) {
-  return url_host(x.name) + ':' + std::to_string(x.port);
-}
-
 server_socket open_socket(const cluster& all, const host& to,
                           const socket_address& address,
                           std::string_view protocol, socket_deadline end) {
@@ -30,9 +26,9 @@ std::unique_ptr<member> open_member(const std::shared_ptr<cluster>& all,
                                     socket_deadline end) {
   auto result = std::make_unique<member>(all, to, address, end);
   result->log_in(end);
-  if (all->clock.is_unset())
-    all->clock.set(open_socket(*all, to, address, "", end), end);
-  all->has_worked = true;
+  if (all->clock.is_unset() || !all->clock.has_date())
+    all->clock.set(open_socket(*all, to, address, "", end),
+                   limit_clock::now() + all->timeout);
   return result;
 }
 
@@ -46,7 +42,7 @@ found_member mistake(const std::string& text) {
 
 member::member(std::shared_ptr<cluster> all, const host& to,
                const socket_address& address, socket_deadline end)
-  : cluster_(std::move(all)), authority_(authority_of(to)),
+  : cluster_(std::move(all)), authority_(to.authority()),
     channel_(open_socket(*cluster_, to, address, "h2", end)) {
   // nop
 }
@@ -90,8 +86,20 @@ bool member::probe_with_token() {
 }
 
 void member::probe(socket_deadline end) {
-  call(transaction_method,
-       transaction{}.get({cluster_->keys.lease("")}).bytes(), false, end);
+  auto key = cluster_->keys.token_offset();
+  auto known_revision = cluster_->seen_revision.load();
+  auto got = read_transaction(
+    call(transaction_method, transaction{}.get({key}).bytes(), false, end));
+  std::int64_t unset = 0;
+  cluster_->id.compare_exchange_strong(unset, got.cluster_id);
+  if (got.cluster_id != cluster_->id || got.revision < known_revision)
+    throw call_failed{ec::unavailable,
+                      "it has other data than before: it is of another "
+                      "cluster, or was restored or emptied; check the URL with "
+                      "`leasehold schema check`, or after a restore raise "
+                        + key + " and restart all processes"};
+  for (auto& found : got.steps.at(0).found)
+    cluster_->token_offset = read_token_offset(found);
 }
 
 void member::begin(std::string_view method, const std::string& request) {
@@ -159,8 +167,8 @@ found_member find_member(const std::shared_ptr<cluster>& all,
         return {nullptr, turn, *refusal};
       may_pass |= dynamic_cast<const certificate_error*>(&error) == nullptr;
       if (auto& names = hosts_by_problem[error.what()];
-          !is_one_of(authority_of(to), names))
-        names.push_back(authority_of(to));
+          !is_one_of(to.authority(), names))
+        names.push_back(to.authority());
     }
     if (limit_clock::now() >= end)
       break;
@@ -169,8 +177,11 @@ found_member find_member(const std::shared_ptr<cluster>& all,
   problems.reserve(hosts_by_problem.size());
   for (auto& [text, names] : hosts_by_problem)
     problems.push_back(join(names) + ": " + text);
+  if (all->tls && all->id == 0 && problems.back().ends_with("connection"))
+    problems.emplace_back(
+      "if it has no TLS, write etcd:// without ssl- parameters");
   // Certificates that have worked may be in the middle of their renewal.
-  if (may_pass || all->has_worked)
+  if (may_pass || all->id != 0)
     throw std::runtime_error{join(problems, "; ")};
   return mistake(all->tls->explain(problems.front()));
 }

@@ -20,16 +20,23 @@ inline constexpr std::string_view transaction_method = "KV/Txn";
 struct host {
   std::string name;
   std::uint16_t port = 0;
+
+  std::string authority() const {
+    return url_host(name) + ':' + std::to_string(port);
+  }
 };
 
-/// How the sessions of a source reach etcd.
-struct cluster {
+struct cluster_settings {
   std::vector<host> hosts;
   std::shared_ptr<store_tls> tls;
   std::shared_ptr<login_source> login;
-  login_token token;
   key_names keys;
   duration timeout{0};
+};
+
+/// What the sessions of a source have learned of their cluster.
+struct cluster : cluster_settings {
+  login_token token;
   cluster_clock clock;
 
   /// Counts through the hosts, and then through the addresses of each. All
@@ -39,7 +46,11 @@ struct cluster {
   /// There is more than one address.
   std::atomic<bool> has_others{false};
 
-  std::atomic<bool> has_worked{false};
+  /// Both are 0 until a member has answered.
+  std::atomic<std::int64_t> id{0};
+  std::atomic<std::int64_t> seen_revision{0};
+
+  std::atomic<std::uint64_t> token_offset{0};
 };
 
 /// A connection to one member.
@@ -66,6 +77,7 @@ private:
   /// Returns false if the token has expired.
   bool probe_with_token();
 
+  /// Reads the offset of tokens, and refuses other data than we have seen.
   void probe(socket_deadline end);
 
   const std::shared_ptr<cluster> cluster_;

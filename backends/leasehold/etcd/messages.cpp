@@ -12,7 +12,7 @@ namespace {
 
 // The numbers of fields in etcd's rpc.proto and kv.proto.
 // clang-format off
-namespace of_header { enum { revision = 3 }; }
+namespace of_header { enum { cluster_id = 1, revision = 3 }; }
 namespace of_pair { enum { key = 1, mod_revision = 3, value = 5 }; }
 namespace of_range { enum { key = 1, end = 2, limit = 3, revision = 4 }; }
 namespace of_range_reply { enum { pairs = 2 }; }
@@ -140,8 +140,9 @@ transaction& transaction::add_step(std::uint32_t kind,
 
 transaction_result read_transaction(std::string_view reply) {
   transaction_result result;
-  result.revision
-    = number_in(bytes_in(reply, of_txn_reply::header), of_header::revision);
+  auto header = bytes_in(reply, of_txn_reply::header);
+  result.cluster_id = number_in(header, of_header::cluster_id);
+  result.revision = number_in(header, of_header::revision);
   for (auto step : each_in(reply, of_txn_reply::steps)) {
     auto& to = result.steps.emplace_back();
     add_found(step, to);

@@ -68,6 +68,7 @@ struct step_result {
 };
 
 struct transaction_result {
+  std::int64_t cluster_id = 0;
   std::int64_t revision = 0;
   std::vector<step_result> steps;
 };

@@ -31,8 +31,8 @@ void take_parameters(url_reader& in, table& to) {
               "remove it, since locks work without it");
   in.take_table(dialect::mysql, to.options);
   if (to.options.clock_tokens)
-    in.refuse("has tokens=clock, but etcd has no clock; remove it, and restore "
-              "snapshots with --bump-revision");
+    in.refuse("has tokens=clock, but etcd has no clock; remove it, and after a "
+              "restore set the key TABLE/token-offset");
   to.login = in.take_login();
   to.tls = store_tls::take(in, in.scheme == "etcds");
   if (!in.query.empty())
@@ -56,7 +56,8 @@ source_parts configure(const std::string& url,
           .open = [on] { return make_store(on); },
           .check_schema = check,
           .apply_schema = check,
-          .login = on->login};
+          .login = on->login,
+          .inspect = [on] { return inspect(on); }};
 }
 
 } // namespace

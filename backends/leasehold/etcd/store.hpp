@@ -9,6 +9,9 @@ namespace leasehold::internal::etcd {
 std::shared_ptr<table> table_of(const std::string& url,
                                 const backend::store_options& options);
 
+/// See `store_source::inspect`.
+failure inspect(const std::shared_ptr<table>& on);
+
 backend::store_ptr make_store(const std::shared_ptr<table>& on);
 
 std::unique_ptr<backend::listener>

@@ -42,7 +42,7 @@ std::string with_advice(const redis_answer& got) {
     return text + "; remove the database number from the URL";
   if (is_refused_login(got))
     return text
-           + "; check the user and password in the URL; a password "
+           + "; check the user and password; in a URL, a password "
              "without a user goes after a colon, as in "
              "redis://:PASSWORD@HOST";
   if (got.code == "NOPERM")

@@ -86,7 +86,10 @@ private:
 
   void note(const redis_place& place, const redis_obstacle& met) {
     auto is_primary = group_->believed().primary == place;
-    std::pair rank{is_primary, met.cause};
+    // A dead primary says less than what keeps us from its successor.
+    auto blocks
+      = group_->has_worked() && met.cause == redis_obstacle::kind::setup;
+    std::pair rank{is_primary || blocks, met.cause};
     if (rank < rank_)
       return;
     rank_ = rank;

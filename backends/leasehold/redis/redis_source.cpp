@@ -20,6 +20,14 @@ failure check_server(const redis_options& options) {
   return {found.code, found.also, std::move(found.detail)};
 }
 
+/// Gives back a lease that nobody has: even that answer waits for the replicas.
+failure check_replicas(const std::function<backend::store_ptr()>& open) {
+  auto op = operation::forget(token_access::make("-", "-", 1, 0));
+  auto got = open()->execute({&op, 1}).front();
+  return got.code == ec::fenced ? failure{}
+                                : failure{got.code, got.also, got.detail};
+}
+
 /// Comes first: an & in the password turns the rest of it into parameters,
 /// which other errors would show.
 std::shared_ptr<login_source> take_sentinel_login(url_reader& in) {
@@ -163,6 +171,8 @@ source_parts configure_redis(const std::string& text,
   options.group = std::make_shared<redis_group>(std::move(settings));
   auto result = locks ? redis_locks(options, *locks) : redis_leases(options);
   result.login = options.group->settings.login;
+  if (options.group->settings.replicas > 0)
+    result.inspect = std::bind_front(check_replicas, result.open);
   return result;
 }
 

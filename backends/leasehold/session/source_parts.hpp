@@ -20,6 +20,7 @@ struct source_parts {
   std::function<failure()> apply_schema;
   std::vector<std::string> statements = {};
   std::shared_ptr<login_source> login = {};
+  std::function<failure()> inspect = {};
 };
 
 } // namespace leasehold::internal

@@ -91,10 +91,16 @@ bool server_socket::read_some() {
   if (size < 0)
     return false;
   std::string_view bytes{buffer.data(), static_cast<std::size_t>(size)};
-  if (tls_)
-    tls_->decrypt(bytes, unread_);
-  else
-    unread_ += bytes;
+  try {
+    if (tls_)
+      tls_->decrypt(bytes, unread_);
+    else
+      unread_ += bytes;
+  } catch (const std::runtime_error&) {
+    // The last words of a server come together with the end of the session.
+    if (unread_.empty())
+      throw;
+  }
   return true;
 }
 

@@ -184,6 +184,10 @@ failure store_source::check_schema() const {
   return impl_->check_schema();
 }
 
+failure store_source::inspect() const {
+  return impl_->inspect ? impl_->inspect() : failure{};
+}
+
 failure store_source::apply_schema() const {
   return impl_->apply_schema();
 }
