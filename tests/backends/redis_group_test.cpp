@@ -219,6 +219,8 @@ BOOST_AUTO_TEST_CASE(nothing_is_confirmed_that_too_few_replicas_have) {
       };
   {
     frozen replica{(primary() + 1) % 3};
+    BOOST_TEST(!source(url, 300ms).inspect().ok());
+    BOOST_TEST(source(redis_url()).inspect().detail == "");
     BOOST_TEST(is_unconfirmed(url, {grant}));
     BOOST_TEST(is_unconfirmed(url, {grant}));
     BOOST_TEST(is_unconfirmed(url + "&layout=locks&prefix={l}", {grant}));
