@@ -144,7 +144,7 @@ BOOST_AUTO_TEST_CASE(a_timer_that_was_revoked_is_replaced) {
 
 BOOST_AUTO_TEST_CASE(a_client_with_a_wrong_clock_takes_the_time_of_etcd) {
   take("job");
-  test::wall_clock_ahead = 3 * 86400;
+  test::wall_clock_ahead = 72h / 1s;
   auto running = compare_clocks(*st, system_store_clock());
   auto fresh = compare_clocks(*world.open(), system_store_clock());
   test::wall_clock_ahead = 0;
@@ -243,7 +243,7 @@ BOOST_AUTO_TEST_CASE(a_foreign_key_or_a_large_state_fails_alone) {
   auto got = st->execute(std::vector{
     operation::acquire("foreign", "ann", 1h),
     operation::checkpoint(take("large"), 1h, std::string(1'600'000, 'x')),
-    operation::checkpoint(take("larger"), 1h, std::string(9'000'000, 'x')),
+    operation::checkpoint(take("larger"), 1h, std::string(5'000'000, 'x')),
     operation::acquire("first", "ann", 1h),
     operation::checkpoint(take("small"), 1h, std::string(1'500'000, 'x'))});
   BOOST_TEST(got[0].also == ec::not_a_store);

@@ -25,6 +25,7 @@ connection::connection(const std::shared_ptr<cluster>& to)
 
 void connection::begin_call() {
   end_ = limit_clock::now() + cluster_->timeout;
+  patient_calls_ = std::max(patient_calls_ - 1, 0);
   if (member_
       && (has_moved() || cluster_->clock.is_unset()
           || !member_->link->channel().is_open()))
@@ -57,7 +58,8 @@ limit_clock::time_point connection::end_of_request() const {
     throw call_failed{ec::unavailable, "no time left for this operation"};
   // etcd does not answer a request that an election has swallowed, so half of
   // the time is kept for another member. If that fails too, it is just slow.
-  return cluster_->has_others && !is_patient_ ? now + (end_ - now) / 2 : end_;
+  return cluster_->has_others && patient_calls_ == 0 ? now + (end_ - now) / 2
+                                                     : end_;
 }
 
 std::string connection::call(std::string_view method,
@@ -65,10 +67,7 @@ std::string connection::call(std::string_view method,
   for (int attempt = 1;; ++attempt) {
     connect();
     try {
-      auto reply
-        = member_->link->call(method, request, is_write, end_of_request());
-      is_patient_ = false;
-      return reply;
+      return member_->link->call(method, request, is_write, end_of_request());
     } catch (const call_failed& error) {
       auto moves_on = error.cure == remedy::other_member;
       if (!moves_on && error.cure != remedy::new_login)
@@ -76,7 +75,8 @@ std::string connection::call(std::string_view method,
       if (auto turn = member_->turn; moves_on && cluster_->has_others)
         cluster_->turn.compare_exchange_strong(turn, turn + 1);
       member_.reset();
-      is_patient_ = moves_on;
+      if (moves_on)
+        patient_calls_ = 2; // this one and the next
       if (error.code == ec::unknown_outcome || attempt == max_attempts
           || (moves_on && !cluster_->has_others) || limit_clock::now() >= end_)
         throw;

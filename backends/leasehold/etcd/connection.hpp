@@ -50,7 +50,7 @@ private:
   session_opener<found_member> opener_;
   std::unique_ptr<found_member> member_;
   limit_clock::time_point end_;
-  bool is_patient_ = false;
+  int patient_calls_ = 0;
 
   /// Why the last member that answered could not be used.
   std::optional<call_failed> refusal_;

@@ -49,7 +49,7 @@ public:
     return call_.written == call_.request.size();
   }
 
-  /// Whether the server has shown that it speaks HTTP/2.
+  /// Whether the server has answered a call on this connection.
   bool has_answered() const noexcept {
     return call_.stream > 1 || !call_.status.empty();
   }

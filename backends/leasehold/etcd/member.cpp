@@ -26,9 +26,10 @@ std::unique_ptr<member> open_member(const std::shared_ptr<cluster>& all,
                                     socket_deadline end) {
   auto result = std::make_unique<member>(all, to, address, end);
   result->log_in(end);
+  // A login has a time limit of its own.
+  end = limit_clock::now() + all->timeout;
   if (all->clock.is_unset() || !all->clock.has_date())
-    all->clock.set(open_socket(*all, to, address, "", end),
-                   limit_clock::now() + all->timeout);
+    all->clock.set(open_socket(*all, to, address, "", end), end);
   return result;
 }
 
@@ -37,6 +38,37 @@ found_member mistake(const std::string& text) {
     nullptr, 0,
     call_failed{ec::store_failed, text, remedy::none, ec::config_invalid}};
 }
+
+/// Why the members that were tried cannot be used.
+class obstacles {
+public:
+  void add(const host& at, const std::exception& error) {
+    may_pass_ |= dynamic_cast<const certificate_error*>(&error) == nullptr;
+    if (auto& names = hosts_[error.what()]; !is_one_of(at.authority(), names))
+      names.push_back(at.authority());
+  }
+
+  /// Throws if that is an outage.
+  found_member verdict(const cluster& all) const {
+    std::vector<std::string> parts;
+    parts.reserve(hosts_.size());
+    for (auto& [problem, names] : hosts_)
+      parts.push_back(join(names) + ": " + problem);
+    // Certificates that have worked may be in the middle of their renewal.
+    auto has_worked = all.id != 0;
+    if (!may_pass_ && !has_worked)
+      return mistake(all.tls->explain(parts.front()));
+    if (all.tls && !has_worked && parts.back().ends_with("connection"))
+      parts.emplace_back(
+        "if it has no TLS, write etcd:// without ssl- parameters");
+    throw std::runtime_error{join(parts, "; ")};
+  }
+
+private:
+  /// By their problem.
+  std::map<std::string, std::vector<std::string>> hosts_;
+  bool may_pass_ = false;
+};
 
 } // namespace
 
@@ -146,8 +178,7 @@ found_member find_member(const std::shared_ptr<cluster>& all,
                    "in by a client certificate");
   auto end = limit_clock::now() + all->timeout;
   auto hosts = all->hosts.size();
-  std::map<std::string, std::vector<std::string>> hosts_by_problem;
-  auto may_pass = false;
+  obstacles met;
   for (auto first = turn, count = hosts; turn < first + count; ++turn) {
     auto& to = all->hosts[turn % hosts];
     try {
@@ -165,25 +196,12 @@ found_member find_member(const std::shared_ptr<cluster>& all,
       auto* refusal = dynamic_cast<const call_failed*>(&error);
       if (refusal != nullptr && refusal->code == ec::store_failed)
         return {nullptr, turn, *refusal};
-      may_pass |= dynamic_cast<const certificate_error*>(&error) == nullptr;
-      if (auto& names = hosts_by_problem[error.what()];
-          !is_one_of(to.authority(), names))
-        names.push_back(to.authority());
+      met.add(to, error);
     }
     if (limit_clock::now() >= end)
       break;
   }
-  std::vector<std::string> problems;
-  problems.reserve(hosts_by_problem.size());
-  for (auto& [text, names] : hosts_by_problem)
-    problems.push_back(join(names) + ": " + text);
-  if (all->tls && all->id == 0 && problems.back().ends_with("connection"))
-    problems.emplace_back(
-      "if it has no TLS, write etcd:// without ssl- parameters");
-  // Certificates that have worked may be in the middle of their renewal.
-  if (may_pass || all->id != 0)
-    throw std::runtime_error{join(problems, "; ")};
-  return mistake(all->tls->explain(problems.front()));
+  return met.verdict(*all);
 }
 
 } // namespace leasehold::internal::etcd

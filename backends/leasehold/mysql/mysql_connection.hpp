@@ -98,10 +98,10 @@ struct mysql_connection_options {
 
   std::shared_ptr<login_source> login;
 
+  tls_files tls;
+
   /// Whether an empty password is meant, rather than that of MYSQL_PWD.
   bool has_password = false;
-
-  tls_files tls;
 
   /// Whether the server's certificate must name `host`.
   bool checks_name = false;
