@@ -136,7 +136,7 @@ install(FILES
   cmake/FindCAF.cmake cmake/FindCctz.cmake cmake/FindHiredis.cmake
   cmake/FindNghttp2.cmake cmake/FindProtozero.cmake cmake/FindSOCI.cmake
   cmake/LeaseholdDebian.cmake cmake/LeaseholdDependencies.cmake
-  packaging/debian-packages.txt
+  cmake/LeaseholdFindLibrary.cmake packaging/debian-packages.txt
   DESTINATION "${package_dir}" COMPONENT development)
 foreach(package CAF SOCI)
   install(FILES cmake/fallback.cmake RENAME ${package}Config.cmake
