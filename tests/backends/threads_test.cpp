@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/session/server_io.hpp"
 #include "leasehold/session/session_opener.hpp"
 #include "leasehold/session/store_threads.hpp"
 
 #include <boost/test/unit_test.hpp>
 
 #include <future>
+#include <latch>
 
 using namespace leasehold::internal;
 using namespace std::chrono_literals;
@@ -27,21 +29,33 @@ int open_signals() {
 BOOST_AUTO_TEST_SUITE(store_threads_suite)
 
 BOOST_AUTO_TEST_CASE(a_thread_that_connects_blocks_all_signals) {
-  struct started {
-    std::string message;
-
-    bool ok() const {
-      return true;
-    }
-  };
-
   auto before = open_signals();
   session_opener<int> opener{
     [] { return std::make_unique<int>(open_signals()); }, 60s};
   std::unique_ptr<int> seen;
-  opener.connect(seen, limit_clock::now() + 60s, [] { return started{}; });
-  BOOST_TEST((seen && *seen == 0));
+  auto why
+    = opener.connect(seen, limit_clock::now() + 60s, ok_reply<server_reply>);
+  BOOST_TEST((why.ok() && *seen == 0));
   BOOST_TEST(open_signals() == before);
+}
+
+BOOST_AUTO_TEST_CASE(a_refusal_arrives_whole_while_newer_attempts_wait) {
+  using leasehold::ec;
+  auto open = [both = std::make_shared<std::latch>(2)](const opening& how) {
+    if (how.others < 2)
+      both->arrive_and_wait();
+    if (how.others == 0)
+      throw session_error{ec::store_failed, ec::config_invalid, "no"};
+    while (!how.stop.stop_requested())
+      std::this_thread::sleep_for(1ms);
+    return std::make_unique<int>();
+  };
+  session_opener<int> opener{open, 60s, 10ms};
+  std::unique_ptr<int> none;
+  auto why
+    = opener.connect(none, limit_clock::now() + 60s, ok_reply<server_reply>);
+  BOOST_TEST((why.code == ec::store_failed && why.also == ec::config_invalid));
+  BOOST_TEST(why.detail == "no");
 }
 
 BOOST_AUTO_TEST_CASE(a_thread_that_listens_blocks_all_signals) {

@@ -37,18 +37,13 @@ void connection::connect() {
   if (member_)
     return;
   auto problem = opener_.connect(member_, end_, [this] {
-    refusal_ = member_->refusal;
-    if (!refusal_ && member_->link->channel().is_open())
-      return ok_reply<server_reply>();
-    return make_reply<server_reply>(server_reply::status::refused,
-                                    refusal_ ? refusal_->what() : "");
+    return member_->link->channel().is_open() ? ok_reply<server_reply>()
+                                              : server_reply{};
   });
-  if (refusal_ && problem == refusal_->what())
-    throw call_failed{*refusal_};
-  if (problem.ends_with("time limit"))
-    problem += "; `etcdctl endpoint health` shows which members work";
-  if (!problem.empty())
-    throw call_failed{ec::unavailable, problem};
+  if (problem.detail.ends_with("time limit"))
+    problem.detail += "; `etcdctl endpoint health` shows which members work";
+  if (!problem.ok())
+    throw call_failed{problem.code, problem.detail, remedy::none, problem.also};
   cluster_->turn = member_->turn;
 }
 

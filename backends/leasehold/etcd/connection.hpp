@@ -51,9 +51,6 @@ private:
   std::unique_ptr<found_member> member_;
   limit_clock::time_point end_;
   int patient_calls_ = 0;
-
-  /// Why the last member that answered could not be used.
-  std::optional<call_failed> refusal_;
 };
 
 } // namespace leasehold::internal::etcd

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/session/store_call.hpp"
+#include "leasehold/session/session_error.hpp"
 
 #include <cstdint>
-#include <stdexcept>
 #include <string>
 
 namespace leasehold::internal::etcd {
@@ -20,15 +19,13 @@ enum class remedy : std::uint8_t {
   smaller_request,
 };
 
-struct call_failed : std::runtime_error {
+struct call_failed : session_error {
   call_failed(ec what, const std::string& text, remedy how = remedy::none,
               ec more = ec::none)
-    : std::runtime_error(text), code(what), also(more), cure(how) {
+    : session_error(what, more, text), cure(how) {
     // nop
   }
 
-  ec code;
-  ec also;
   remedy cure;
 };
 

@@ -33,10 +33,8 @@ std::unique_ptr<member> open_member(const std::shared_ptr<cluster>& all,
   return result;
 }
 
-found_member mistake(const std::string& text) {
-  return {
-    nullptr, 0,
-    call_failed{ec::store_failed, text, remedy::none, ec::config_invalid}};
+call_failed mistake(const std::string& text) {
+  return {ec::store_failed, text, remedy::none, ec::config_invalid};
 }
 
 /// Why the members that were tried cannot be used.
@@ -48,8 +46,7 @@ public:
       names.push_back(at.authority());
   }
 
-  /// Throws if that is an outage.
-  found_member verdict(const cluster& all) const {
+  call_failed verdict(const cluster& all) const {
     std::vector<std::string> parts;
     parts.reserve(hosts_.size());
     for (auto& [problem, names] : hosts_)
@@ -61,7 +58,7 @@ public:
     if (all.tls && !has_worked && parts.back().ends_with("connection"))
       parts.emplace_back(
         "if it has no TLS, write etcd:// without ssl- parameters");
-    throw std::runtime_error{join(parts, "; ")};
+    return {ec::unavailable, join(parts, "; ")};
   }
 
 private:
@@ -173,9 +170,9 @@ found_member find_member(const std::shared_ptr<cluster>& all,
                          std::size_t turn) {
   if (auto who = all->login->current();
       who.user.empty() != who.password.empty())
-    return mistake("a login needs both a user and a password, as in "
-                   "etcd://USER@HOST?password-file=FILE; give neither to log "
-                   "in by a client certificate");
+    throw mistake("a login needs both a user and a password, as in "
+                  "etcd://USER@HOST?password-file=FILE; give neither to log "
+                  "in by a client certificate");
   auto end = limit_clock::now() + all->timeout;
   auto hosts = all->hosts.size();
   obstacles met;
@@ -195,13 +192,13 @@ found_member find_member(const std::shared_ptr<cluster>& all,
     } catch (const std::exception& error) {
       auto* refusal = dynamic_cast<const call_failed*>(&error);
       if (refusal != nullptr && refusal->code == ec::store_failed)
-        return {nullptr, turn, *refusal};
+        throw;
       met.add(to, error);
     }
     if (limit_clock::now() >= end)
       break;
   }
-  return met.verdict(*all);
+  throw met.verdict(*all);
 }
 
 } // namespace leasehold::internal::etcd

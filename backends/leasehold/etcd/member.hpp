@@ -87,14 +87,14 @@ private:
   std::string token_;
 };
 
-/// A member that works, or why the cluster will not serve us.
+/// A member that works.
 struct found_member {
   std::unique_ptr<member> link;
   std::size_t turn = 0;
-  std::optional<call_failed> refusal = {};
 };
 
-/// Tries each address once, from `turn` on. Blocks. Throws in an outage.
+/// Tries each address once, from `turn` on. Blocks.
+/// @throws call_failed
 found_member find_member(const std::shared_ptr<cluster>& all, std::size_t turn);
 
 } // namespace leasehold::internal::etcd

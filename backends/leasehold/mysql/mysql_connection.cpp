@@ -220,7 +220,7 @@ mysql_reply mysql_connection::connect(limit_clock::time_point end) {
   drop();
   start_library(options_.encrypted);
   auto problem
-    = opener_.connect(session_, end, [&] { return start_session(end); });
+    = opener_.connect(session_, end, [&] { return start_session(end); }).detail;
   if (!problem.empty() && problem == refusal_)
     return refused_reply(refusal_number_, refusal_);
   if (!problem.empty())

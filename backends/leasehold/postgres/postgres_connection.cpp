@@ -138,7 +138,7 @@ reply postgres_connection::connect(limit_clock::time_point end) {
     return ok_reply<reply>();
   drop();
   auto problem
-    = opener_.connect(session_, end, [&] { return start_session(end); });
+    = opener_.connect(session_, end, [&] { return start_session(end); }).detail;
   if (!problem.empty() && problem == refusal_.message) {
     auto result = make_reply<reply>(reply::status::refused, problem);
     result.sqlstate = refusal_.sqlstate;

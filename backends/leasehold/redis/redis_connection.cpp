@@ -44,7 +44,9 @@ redis_connection::redis_connection(redis_group_ptr group,
         try {
           return std::make_unique<redis_session>(of, wanted, only, how.stop);
         } catch (const redis_obstacle& e) {
-          throw std::runtime_error{e.to_text(of->has_worked())};
+          if (e.lasts(of->has_worked()))
+            throw session_error{ec::store_failed, e.also, e.what()};
+          throw;
         }
       },
       group_->settings.timeout) {
@@ -67,10 +69,13 @@ redis_answer redis_connection::connect(limit_clock::time_point end) {
   if (session_ && check().ok())
     return ok_reply<redis_answer>();
   drop();
-  if (auto problem = opener_.connect(session_, end, check); !problem.empty()) {
-    auto result = redis_obstacle::from_text(problem);
-    if (result.is_lost())
-      result.message += guess_cause(*group_, problem);
+  auto problem = opener_.connect(session_, end, check);
+  if (problem.code == ec::unavailable)
+    return redis_loss(problem.detail + guess_cause(*group_, problem.detail));
+  if (!problem.ok()) {
+    auto result = redis_refusal(problem.detail);
+    result.code.clear(); // no command is to be repeated for it
+    result.no_session = problem.also;
     return result;
   }
   if (!watch_ && group_->has_guides())

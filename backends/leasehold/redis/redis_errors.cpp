@@ -5,10 +5,6 @@ namespace leasehold::internal {
 
 namespace {
 
-// Our own first words, which are not shown.
-constexpr std::string_view lasting = "LASTING";
-constexpr std::string_view unfit = "UNFIT";
-
 bool passes(const redis_answer& got) {
   return is_moving(got)
          || is_one_of(got.code, {"LOADING", "BUSY", "MASTERDOWN", "NOREPLICAS",
@@ -18,8 +14,6 @@ bool passes(const redis_answer& got) {
 
 std::string with_advice(const redis_answer& got) {
   auto& text = got.message;
-  if (is_one_of(got.code, {lasting, unfit}))
-    return text.substr(text.find(' ') + 1);
   if (got.code == "READONLY")
     return text + " It may be behind: name its primary in the URL";
   if (got.code == "OOM")
@@ -69,26 +63,14 @@ redis_obstacle redis_obstacle::of(const redis_answer& got) {
   return {passes(got) ? kind::outage : kind::setup, with_advice(got)};
 }
 
-std::string redis_obstacle::to_text(bool has_worked) const {
-  if (cause < kind::setup || (cause == kind::setup && has_worked))
-    return what();
-  return std::string{also == ec::none ? lasting : unfit} + ' ' + what();
-}
-
-redis_answer redis_obstacle::from_text(std::string_view text) {
-  return text.starts_with(lasting) || text.starts_with(unfit)
-           ? redis_refusal(text)
-           : redis_loss(text);
-}
-
 failure explain(const redis_answer& got, bool is_write) {
   if (got.is_lost())
     return {got.sent && is_write ? ec::unknown_outcome : ec::unavailable,
             ec::none, "Redis: " + got.message};
+  if (got.no_session)
+    return {ec::store_failed, *got.no_session, "Redis: " + got.message};
   return {passes(got) ? ec::unavailable : ec::store_failed,
-          got.code == unfit         ? ec::config_invalid
-          : got.code == "WRONGTYPE" ? ec::not_a_store
-                                    : ec::none,
+          got.code == "WRONGTYPE" ? ec::not_a_store : ec::none,
           "Redis: " + with_advice(got)};
 }
 

@@ -36,10 +36,9 @@ struct redis_obstacle : std::runtime_error {
     return {kind::setup, text, ec::config_invalid};
   }
 
-  /// A `session_opener` hands on nothing but a text.
-  std::string to_text(bool has_worked) const;
-
-  static redis_answer from_text(std::string_view text);
+  bool lasts(bool has_worked) const noexcept {
+    return cause == kind::unfit || (cause == kind::setup && !has_worked);
+  }
 
   kind cause;
   ec also;

@@ -47,10 +47,8 @@ public:
     if (!std::exchange(has_begun_, true))
       return;
     auto& guide = guides_[turn_++ % guides_.size()];
-    if (!guide)
-      opener_.connect(guide, limit_clock::now() + redis_glance,
-                      [] { return ok_reply<server_reply>(); });
-    if (!guide)
+    auto end = limit_clock::now() + redis_glance;
+    if (!guide && !opener_.connect(guide, end, ok_reply<server_reply>).ok())
       return;
     // One that fails is not put back.
     auto asked = std::move(guide);

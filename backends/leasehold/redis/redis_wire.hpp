@@ -68,6 +68,10 @@ struct redis_answer : server_reply {
   /// The first word of a refusal, for example OOM.
   std::string code;
 
+  /// Set if a lasting obstacle allows no session, to its `also`. The message
+  /// then has its advice already.
+  std::optional<ec> no_session;
+
   /// TLS 1.3 refuses our certificate only after the handshake.
   bool is_by_certificate = false;
 

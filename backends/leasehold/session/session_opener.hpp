@@ -2,7 +2,7 @@
 #pragma once
 
 #include "leasehold/duration.hpp"
-#include "leasehold/session/store_call.hpp"
+#include "leasehold/session/session_error.hpp"
 #include "leasehold/session/store_threads.hpp"
 
 #include <algorithm>
@@ -73,14 +73,15 @@ public:
   }
 
   /// Puts a session into `to` that `start`, which returns a reply, made ready
-  /// for use. Returns why there is none, or nothing. Ends at once in a pause.
+  /// for use. Returns why there is none: the `session_error` of `open`, or
+  /// else `unavailable`. Ends at once in a pause.
   template <class Start>
-  std::string connect(std::unique_ptr<Session>& to, limit_clock::time_point end,
-                      Start start) {
+  failure connect(std::unique_ptr<Session>& to, limit_clock::time_point end,
+                  Start start) {
     auto is_old = is_under_way();
     auto problem = connect_once(to, end, start);
     // A session that an earlier call asked for may have ended since.
-    if (!problem.empty() && is_old && limit_clock::now() < end) {
+    if (!problem.ok() && is_old && limit_clock::now() < end) {
       next_ = {};
       problem = connect_once(to, end, start);
     }
@@ -104,10 +105,14 @@ private:
     /// Else a session that comes late is closed.
     bool is_wanted = false;
     std::unique_ptr<Session> session;
-    /// The newest attempt has failed, of this.
+    /// The newest attempt has failed, or an older one for a lasting reason.
     bool is_refused = false;
-    std::string problem;
+    failure problem;
   };
+
+  static failure outage(std::string why) {
+    return {ec::unavailable, ec::none, std::move(why)};
+  }
 
   /// Whether an earlier call left an attempt, or what came of it.
   bool is_under_way() const {
@@ -116,9 +121,9 @@ private:
   }
 
   template <class Start>
-  std::string connect_once(std::unique_ptr<Session>& to,
-                           limit_clock::time_point end, Start& start) {
-    std::string problem;
+  failure connect_once(std::unique_ptr<Session>& to,
+                       limit_clock::time_point end, Start& start) {
+    failure problem;
     to = open(end, problem);
     if (!to)
       return problem;
@@ -128,14 +133,13 @@ private:
       return {};
     }
     to.reset();
-    problem = started.message.empty() ? "no answer" : started.message;
+    problem = outage(started.message.empty() ? "no answer" : started.message);
     rest(problem);
     return problem;
   }
 
   /// Returns a session, or nothing and why.
-  std::unique_ptr<Session> open(limit_clock::time_point end,
-                                std::string& problem) {
+  std::unique_ptr<Session> open(limit_clock::time_point end, failure& problem) {
     std::unique_lock guard{state_->mtx};
     state_->is_wanted = true;
     // Of an attempt that an earlier call began: the server may be back.
@@ -149,16 +153,16 @@ private:
       if (std::exchange(state_->is_refused, false))
         rest(state_->problem);
       auto now = limit_clock::now();
-      if (!last_problem_.empty() && now < next_) {
+      if (!last_problem_.ok() && now < next_) {
         problem = last_problem_;
         return nullptr;
       }
       if (now >= end) {
-        problem = "no connection within the time limit";
+        problem = outage("no connection within the time limit");
         return nullptr;
       }
       if (now >= next_ && state_->running < most_attempts) {
-        if (!start()) {
+        if (!start_attempt()) {
           problem = last_problem_;
           return nullptr;
         }
@@ -170,14 +174,14 @@ private:
     }
   }
 
-  void rest(std::string problem) {
+  void rest(failure problem) {
     pause_ = std::clamp(pause_ * 2, first_pause, longest_pause);
     next_ = limit_clock::now() + pause_;
     last_problem_ = std::move(problem);
   }
 
-  bool start() {
-    last_problem_.clear();
+  bool start_attempt() {
+    last_problem_ = {};
     try {
       start_thread(attempt, state_, open_, ++state_->newest,
                    opening{state_->running, state_->stop.get_token()})
@@ -185,7 +189,7 @@ private:
       ++state_->running;
       return true;
     } catch (const std::system_error&) {
-      rest("cannot start a thread to connect");
+      rest(outage("cannot start a thread to connect"));
       return false;
     }
   }
@@ -193,17 +197,21 @@ private:
   static void attempt(std::shared_ptr<shared> state, open_function open,
                       int number, const opening& how) {
     std::unique_ptr<Session> made;
-    std::string problem;
+    failure problem;
     try {
       made = open(how);
+    } catch (const session_error& e) {
+      problem = {e.code, e.also, e.what()};
     } catch (const std::exception& e) {
-      problem = e.what();
+      problem = outage(e.what());
     }
     {
       std::lock_guard guard{state->mtx};
       if (made && state->is_wanted && !state->session) {
         state->session = std::move(made);
-      } else if (!made && number == state->newest) {
+      } else if (!made
+                 && (number == state->newest
+                     || problem.code != ec::unavailable)) {
         state->is_refused = true;
         state->problem = std::move(problem);
       }
@@ -230,7 +238,7 @@ private:
   duration pause_{0};
 
   /// Empty unless the last attempt was refused.
-  std::string last_problem_;
+  failure last_problem_;
 };
 
 /// Stands at the begin of each call of a connection. An exception, of missing
