@@ -16,8 +16,8 @@ connection::connection(const std::shared_ptr<cluster>& to)
   : cluster_(to),
     opener_(
       [to](const opening& how) {
-        return std::make_unique<found_member>(
-          find_member(to, to->turn + static_cast<std::size_t>(how.others)));
+        return std::make_unique<found_member>(find_member(
+          to, to->turn + static_cast<std::size_t>(how.others), how.stop));
       },
       to->timeout, std::min<duration>(next_member_after, to->timeout / 2)) {
   // nop

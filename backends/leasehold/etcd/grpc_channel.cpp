@@ -140,9 +140,9 @@ std::optional<std::string> grpc_channel::next(socket_deadline end, int stop) {
   return std::nullopt;
 }
 
-std::optional<std::string> grpc_channel::finish(socket_deadline end) {
+std::optional<std::string> grpc_channel::finish(socket_deadline end, int stop) {
   while (!call_.has_ended)
-    if (!exchange(end))
+    if (!exchange(end, stop))
       return std::nullopt;
   if (call_.status != "0")
     call_.received.clear();

@@ -42,7 +42,7 @@ public:
   std::optional<std::string> next(socket_deadline end, int stop = -1);
 
   /// Waits until the call has ended, and returns its only message.
-  std::optional<std::string> finish(socket_deadline end);
+  std::optional<std::string> finish(socket_deadline end, int stop);
 
   /// Whether the server may have the whole request.
   bool is_sent() const noexcept {
@@ -68,7 +68,7 @@ private:
   };
 
   /// Sends what is due, then reads once. Returns false if nothing came.
-  bool exchange(socket_deadline end, int stop = -1);
+  bool exchange(socket_deadline end, int stop);
 
   bool receive(socket_deadline end, int stop = -1);
 

@@ -2,6 +2,7 @@
 #include "leasehold/etcd/member.hpp"
 
 #include "leasehold/session/server_io.hpp"
+#include "leasehold/session/stop_descriptor.hpp"
 
 #include <netdb.h>
 
@@ -14,22 +15,23 @@ namespace {
 
 server_socket open_socket(const cluster& all, const host& to,
                           const socket_address& address,
-                          std::string_view protocol, socket_deadline end) {
+                          std::string_view protocol, socket_deadline end,
+                          int stop) {
   if (!all.tls)
-    return {address, std::nullopt, end};
-  return {address, all.tls->start(to.name, protocol), end};
+    return {address, std::nullopt, end, stop};
+  return {address, all.tls->start(to.name, protocol), end, stop};
 }
 
 std::unique_ptr<member> open_member(const std::shared_ptr<cluster>& all,
                                     const host& to,
                                     const socket_address& address,
-                                    socket_deadline end) {
-  auto result = std::make_unique<member>(all, to, address, end);
-  result->log_in(end);
+                                    socket_deadline end, int stop) {
+  auto result = std::make_unique<member>(all, to, address, end, stop);
+  result->log_in(end, stop);
   // A login has a time limit of its own.
   end = limit_clock::now() + all->timeout;
   if (all->clock.is_unset() || !all->clock.has_date())
-    all->clock.set(open_socket(*all, to, address, "", end), end);
+    all->clock.set(open_socket(*all, to, address, "", end, stop), end);
   return result;
 }
 
@@ -70,17 +72,17 @@ private:
 } // namespace
 
 member::member(std::shared_ptr<cluster> all, const host& to,
-               const socket_address& address, socket_deadline end)
+               const socket_address& address, socket_deadline end, int stop)
   : cluster_(std::move(all)), authority_(to.authority()),
-    channel_(open_socket(*cluster_, to, address, "h2", end)) {
+    channel_(open_socket(*cluster_, to, address, "h2", end, stop)) {
   // nop
 }
 
-void member::log_in(socket_deadline end) {
+void member::log_in(socket_deadline end, int stop) {
   user_ = cluster_->login->current().user;
   // First as nobody, so that no login waits for a member that is out of order.
   try {
-    probe(end);
+    probe(end, stop);
   } catch (const call_failed& error) {
     if (user_.empty() || error.code != ec::store_failed)
       throw;
@@ -114,11 +116,11 @@ bool member::probe_with_token() {
   }
 }
 
-void member::probe(socket_deadline end) {
+void member::probe(socket_deadline end, int stop) {
   auto key = cluster_->keys.token_offset();
   auto known_revision = cluster_->seen_revision.load();
-  auto got = read_transaction(
-    call(transaction_method, transaction{}.get({key}).bytes(), false, end));
+  auto got = read_transaction(call(
+    transaction_method, transaction{}.get({key}).bytes(), false, end, stop));
   std::int64_t unset = 0;
   cluster_->id.compare_exchange_strong(unset, got.cluster_id);
   if (got.cluster_id != cluster_->id || got.revision < known_revision)
@@ -146,11 +148,11 @@ void member::begin(std::string_view method, const std::string& request) {
 }
 
 std::string member::call(std::string_view method, const std::string& request,
-                         bool is_write, socket_deadline end) {
+                         bool is_write, socket_deadline end, int stop) {
   std::string problem{too_late};
   try {
     begin(method, request);
-    if (auto reply = channel_.finish(end))
+    if (auto reply = channel_.finish(end, stop))
       return std::move(*reply);
   } catch (const grpc_refusal& error) {
     throw classify(error.what(), cluster_->keys.prefix, user_, is_write);
@@ -166,8 +168,8 @@ std::string member::call(std::string_view method, const std::string& request,
                     problem, remedy::other_member};
 }
 
-found_member find_member(const std::shared_ptr<cluster>& all,
-                         std::size_t turn) {
+found_member find_member(const std::shared_ptr<cluster>& all, std::size_t turn,
+                         const std::stop_token& stop) {
   if (auto who = all->login->current();
       who.user.empty() != who.password.empty())
     throw mistake("a login needs both a user and a password, as in "
@@ -175,6 +177,7 @@ found_member find_member(const std::shared_ptr<cluster>& all,
                   "in by a client certificate");
   auto end = limit_clock::now() + all->timeout;
   auto hosts = all->hosts.size();
+  const stop_descriptor stopped{stop};
   obstacles met;
   for (auto first = turn, count = hosts; turn < first + count; ++turn) {
     auto& to = all->hosts[turn % hosts];
@@ -188,14 +191,15 @@ found_member find_member(const std::shared_ptr<cluster>& all,
       count = std::max(count, hosts * addresses.size());
       all->has_others = count > 1;
       auto& address = addresses[turn / hosts % addresses.size()];
-      return {open_member(all, to, address, end), count > 1 ? turn : 0};
+      return {open_member(all, to, address, end, stopped.get()),
+              count > 1 ? turn : 0};
     } catch (const std::exception& error) {
       auto* refusal = dynamic_cast<const call_failed*>(&error);
       if (refusal != nullptr && refusal->code == ec::store_failed)
         throw;
       met.add(to, error);
     }
-    if (limit_clock::now() >= end)
+    if (limit_clock::now() >= end || stop.stop_requested())
       break;
   }
   throw met.verdict(*all);

@@ -12,6 +12,7 @@
 
 #include <atomic>
 #include <memory>
+#include <stop_token>
 
 namespace leasehold::internal::etcd {
 
@@ -57,17 +58,18 @@ struct cluster : cluster_settings {
 class member {
 public:
   member(std::shared_ptr<cluster> all, const host& to,
-         const socket_address& address, socket_deadline end);
+         const socket_address& address, socket_deadline end, int stop);
 
-  /// Makes sure that the member has a leader and lets us read.
+  /// Makes sure that the member has a leader and lets us read. `stop` ends the
+  /// wait for its first answer, but not the login, which other sessions share.
   /// @throws call_failed
-  void log_in(socket_deadline end);
+  void log_in(socket_deadline end, int stop);
 
   void begin(std::string_view method, const std::string& request);
 
   /// @throws call_failed
   std::string call(std::string_view method, const std::string& request,
-                   bool is_write, socket_deadline end);
+                   bool is_write, socket_deadline end, int stop = -1);
 
   grpc_channel& channel() noexcept {
     return channel_;
@@ -78,7 +80,7 @@ private:
   bool probe_with_token();
 
   /// Reads the offset of tokens, and refuses other data than we have seen.
-  void probe(socket_deadline end);
+  void probe(socket_deadline end, int stop = -1);
 
   const std::shared_ptr<cluster> cluster_;
   const std::string authority_;
@@ -95,6 +97,7 @@ struct found_member {
 
 /// Tries each address once, from `turn` on. Blocks.
 /// @throws call_failed
-found_member find_member(const std::shared_ptr<cluster>& all, std::size_t turn);
+found_member find_member(const std::shared_ptr<cluster>& all, std::size_t turn,
+                         const std::stop_token& stop);
 
 } // namespace leasehold::internal::etcd

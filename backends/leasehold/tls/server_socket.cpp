@@ -26,9 +26,9 @@ namespace {
 
 server_socket::server_socket(const socket_address& to,
                              std::optional<tls_session> tls,
-                             socket_deadline end)
+                             socket_deadline end, int stop)
   : tls_(std::move(tls)) {
-  fd_ = connect_to(to, end);
+  fd_ = connect_to(to, end, stop);
   if (!fd_)
     throw_errno();
   int on = 1;
@@ -39,7 +39,7 @@ server_socket::server_socket(const socket_address& to,
     write(handshake, end);
     if (tls_->is_established())
       break;
-    if (wait_for_socket(fd_.get(), POLLIN, end) != readiness::ready)
+    if (wait_for_socket(fd_.get(), POLLIN, end, stop) != readiness::ready)
       throw_errno();
     read_some();
   }

@@ -14,9 +14,9 @@ namespace leasehold::internal {
 /// at a deadline. Errors are std::runtime_error, and end its use.
 class server_socket {
 public:
-  /// Connects, and completes the handshake of `tls`.
+  /// Connects, and completes the handshake of `tls`, unless `stop` is readable.
   server_socket(const socket_address& to, std::optional<tls_session> tls,
-                socket_deadline end);
+                socket_deadline end, int stop = -1);
 
   void send(std::string_view bytes, socket_deadline end);
 
