@@ -377,8 +377,11 @@ BOOST_AUTO_TEST_CASE(an_offset_keeps_tokens_growing_after_a_restore) {
 
 BOOST_AUTO_TEST_CASE(a_cluster_that_is_behind_what_we_have_seen_is_refused) {
   auto known = etcd::table_of(db.url, world.options);
-  test::take_lease(*make_store(known), "job");
-  known->seen_revision = known->seen_revision * 1000;
+  st = make_store(known);
+  auto tok = take("job", "ann", 1h);
+  known->seen_revision.note(known->seen_revision.get() * 1000);
+  // Like a reply that another session's has overtaken.
+  BOOST_TEST(renew(tok) == ec::none);
   check_says(make_store(known)->list({}).detail, "restored");
 }
 

@@ -16,9 +16,6 @@ constexpr int most_rounds = 8;
 /// Beside the records, a transaction has room for so many timers.
 constexpr std::size_t most_timers = 16;
 
-/// A third of what etcd takes by default.
-constexpr std::size_t full_request_bytes = std::size_t{512} * 1024;
-
 /// How long a writer stands back for one that has asked for its turn.
 constexpr std::chrono::milliseconds turn_length{200};
 
@@ -91,6 +88,11 @@ public:
         if (error.cure != remedy::new_timer)
           return give_up(tasks, error);
         table_.timers.clear();
+      } catch (const std::exception& error) {
+        // A reply that cannot be read says nothing about other batches.
+        for (auto& x : tasks)
+          if (!std::exchange(x.is_done, true))
+            *x.result = result_of(failure_of(error));
       }
       std::erase_if(tasks, [](auto& x) { return x.is_done; });
     }
@@ -237,7 +239,7 @@ private:
     std::set<std::int64_t> timers;
     std::string freed;
     for (auto& x : tasks) {
-      if (steps.bytes().size() > full_request_bytes
+      if (steps.bytes().size() > batch_limits.bytes
           || timers.size() == most_timers || !decide(x, at))
         continue;
       if (set_end(x, at)) {

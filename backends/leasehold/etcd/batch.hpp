@@ -6,6 +6,10 @@
 
 namespace leasehold::internal::etcd {
 
+/// The bytes are a third of what etcd takes by default.
+inline constexpr chunk_limits batch_limits{
+  records_per_transaction, std::size_t{512} * 1024, max_inline_state};
+
 /// Runs the `chosen` operations, which have different work IDs and fit into one
 /// transaction, and sets their results. Returns why no more should be tried in
 /// this call, if so.

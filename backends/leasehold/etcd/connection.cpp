@@ -82,7 +82,7 @@ std::string connection::call(std::string_view method,
 transaction_result connection::run(const transaction& steps, bool is_write) {
   auto got
     = read_transaction(call(transaction_method, steps.bytes(), is_write));
-  cluster_->seen_revision = got.revision;
+  cluster_->seen_revision.note(got.revision);
   return got;
 }
 

@@ -118,7 +118,7 @@ bool member::probe_with_token() {
 
 void member::probe(socket_deadline end, int stop) {
   auto key = cluster_->keys.token_offset();
-  auto known_revision = cluster_->seen_revision.load();
+  auto known_revision = cluster_->seen_revision.get();
   auto got = read_transaction(call(
     transaction_method, transaction{}.get({key}).bytes(), false, end, stop));
   std::int64_t unset = 0;

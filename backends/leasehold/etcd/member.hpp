@@ -8,6 +8,7 @@
 #include "leasehold/etcd/errors.hpp"
 #include "leasehold/etcd/grpc_channel.hpp"
 #include "leasehold/etcd/login_token.hpp"
+#include "leasehold/session/highest_number.hpp"
 #include "leasehold/tls/store_tls.hpp"
 
 #include <atomic>
@@ -49,7 +50,7 @@ struct cluster : cluster_settings {
 
   /// Both are 0 until a member has answered.
   std::atomic<std::int64_t> id{0};
-  std::atomic<std::int64_t> seen_revision{0};
+  highest_number seen_revision;
 
   std::atomic<std::uint64_t> token_offset{0};
 };

@@ -9,9 +9,6 @@ namespace leasehold::internal::etcd {
 
 namespace {
 
-constexpr chunk_limits batch_limits{records_per_transaction,
-                                    std::size_t{512} * 1024, max_inline_state};
-
 /// Records at one revision, in byte order.
 struct page {
   std::vector<sighting> records;
@@ -36,13 +33,11 @@ public:
     for (auto& part : split_by_work_id(ops)) {
       std::erase_if(part, [&](auto i) { return !results[i].ok(); });
       for_each_chunk(ops, part, batch_limits, [&](const indexes& chunk) {
-        auto not_run
-          = why.ok()
-              ? attempt([&] { why = run_batch(session_, ops, chunk, results); })
-              : why;
-        if (!not_run.ok())
+        if (why.ok())
+          why = run_batch(session_, ops, chunk, results);
+        else
           for (auto i : chunk)
-            results[i] = result_of(not_run);
+            results[i] = result_of(why);
         // The rest is not sent.
         if (why.code == ec::unknown_outcome)
           why.code = ec::unavailable;

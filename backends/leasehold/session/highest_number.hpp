@@ -7,8 +7,8 @@
 
 namespace leasehold::internal {
 
-/// The highest token that one store has issued to this process, in any session.
-/// Copies share it.
+/// The highest token or revision that one store has given this process, in any
+/// session. Copies share it.
 class highest_number {
 public:
   std::int64_t get() const noexcept {
