@@ -581,6 +581,7 @@ public:
 
 private:
   friend class held_lease;
+  friend class open_run;
 
   class impl;
 

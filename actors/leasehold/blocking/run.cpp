@@ -2,14 +2,13 @@
 //
 // The calls that run a work function: run, elect and run_pool.
 #include "leasehold/blocking.hpp"
-#include "leasehold/blocking/host.hpp"
+#include "leasehold/blocking/rendezvous.hpp"
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/runner/runner.hpp"
 #include "leasehold/work.hpp"
 
 #include <atomic>
-#include <condition_variable>
 #include <exception>
 #include <mutex>
 #include <shared_mutex>
@@ -20,96 +19,6 @@ namespace leasehold::blocking {
 namespace {
 
 namespace actors = leasehold::internal;
-
-/// Describes only the loss; the work may have reported another error.
-failure why_lost(const run_report& got) {
-  return {got.lost, got.lost == got.code ? got.also : ec::none,
-          got.detail.empty() ? std::string{explain(got.lost)} : got.detail};
-}
-
-/// The result that preserves the previous exit mode of an unused lease.
-work_result unused_result(const prior& found) {
-  work_result result{ec::cancelled, "stopped before it began", std::nullopt};
-  if (found.exit == exit_mode::finished || found.exit == exit_mode::retired)
-    result = found.exit == exit_mode::finished ? succeeded() : retired();
-  result.reason = release_reason::unused;
-  return result;
-}
-
-/// Hands a job from its worker to the calling thread, and the result back.
-/// Shared with actors that may outlive the call.
-class rendezvous {
-public:
-  // -- on the worker's thread -------------------------------------------------
-
-  /// Hands `job` to the thread that waits; returns when it has used it.
-  work_result offer(leasehold::work_context& job) {
-    std::unique_lock lock{mtx_};
-    if (!left_) {
-      job_ = &job;
-      changed_.notify_all();
-      changed_.wait(lock, [this] { return left_ || done_; });
-    }
-    return done_ ? std::move(*done_) : unused_result(job.found());
-  }
-
-  // -- on an actor's thread ---------------------------------------------------
-
-  /// The first answer counts.
-  void answer(run_report got) {
-    std::lock_guard guard{mtx_};
-    if (!answer_)
-      answer_ = std::move(got);
-    changed_.notify_all();
-  }
-
-  // -- on the caller's thread -------------------------------------------------
-
-  /// Waits for a job. Returns null if the run ends or is stopped first; later
-  /// jobs are then declined.
-  leasehold::work_context* wait_for_job(const std::stop_token& stop) {
-    std::unique_lock lock{mtx_};
-    changed_.wait(lock, stop, [this] { return job_ != nullptr || answer_; });
-    if (job_ == nullptr || stop.stop_requested()) {
-      left_ = true;
-      changed_.notify_all();
-      return nullptr;
-    }
-    return job_;
-  }
-
-  /// Declines the current job and any later one.
-  void leave() {
-    std::lock_guard guard{mtx_};
-    left_ = true;
-    changed_.notify_all();
-  }
-
-  void finish(work_result got) {
-    std::lock_guard guard{mtx_};
-    done_ = std::move(got);
-    changed_.notify_all();
-  }
-
-  run_report wait_for_answer() {
-    std::unique_lock lock{mtx_};
-    changed_.wait(lock, [this] { return answer_.has_value(); });
-    return std::move(*answer_);
-  }
-
-  std::optional<run_report> answer_if_any() {
-    std::lock_guard guard{mtx_};
-    return std::move(answer_);
-  }
-
-private:
-  std::mutex mtx_;
-  std::condition_variable_any changed_;
-  leasehold::work_context* job_ = nullptr;
-  bool left_ = false;
-  std::optional<work_result> done_;
-  std::optional<run_report> answer_;
-};
 
 /// The function of a pool. Actors briefly outlive run_pool, and must neither
 /// call it then nor be the ones to destroy it, since it may own the client.
@@ -141,41 +50,22 @@ run_report run_here(host& owner, std::string_view work_id,
                     const work_function& work, const run_options& options,
                     const on_grant& granted) {
   auto& stop = options.stop;
-  auto cancelled_report
-    = actors::failed_run(ec::cancelled, "stopped before the work began");
-  if (stop.stop_requested())
-    return cancelled_report;
-  caf_scope scope;
   auto handoff = std::make_shared<rendezvous>();
-  runner_options setup{
-    owner.lease(), run_function(std::bind_front(&rendezvous::offer, handoff)),
-    options.cleanup, options.grace, owner.random};
-  setup.time_limit = options.time_limit;
-  setup.policy.repeat = [handoff](auto&, const run_report& got, bool) {
-    handoff->answer(got);
-    return std::nullopt;
-  };
-  auto runner = *spawn_runner(owner.system(), std::move(setup));
-  runner->attach_functor([handoff](const caf::error& why) {
-    handoff->answer(actors::failed_run(code_of(why), leasehold::render(why)));
-  });
+  if (stop.stop_requested())
+    return handoff->refusal();
+  caf_scope scope;
+  auto runner = handoff->start(owner, work_id, options);
   // Ends the run, too, if it is still going on.
   scope_exit end_runner{
     [runner] { caf::anon_send_exit(runner, caf::exit_reason::user_shutdown); }};
-  post_anon(runner, run_work{std::string{work_id}, options.wait, options.poll,
-                             options.timeout, 0, options.at_most_every,
-                             options.places});
   auto* job = handoff->wait_for_job(stop);
   if (job == nullptr)
-    return handoff->answer_if_any().value_or(cancelled_report);
+    return handoff->refusal();
   scope_exit leave{[handoff] { handoff->leave(); }};
   auto tok = job->token();
   std::exception_ptr thrown;
   {
-    std::stop_callback on_stop{stop, [runner] {
-                                 caf_scope callback_scope;
-                                 post_anon(runner, stop_runs{});
-                               }};
+    std::stop_callback on_stop{stop, run_stopper{runner}};
     work_result got;
     try {
       if (granted)
@@ -197,14 +87,6 @@ run_report run_here(host& owner, std::string_view work_id,
     std::rethrow_exception(thrown);
   }
   return report;
-}
-
-result<run_outcome> to_result(run_report got) {
-  if (got.code == ec::none)
-    return run_outcome{got.recorded, got.tok.number()};
-  if (got.detail.empty())
-    got.detail = explain(got.code);
-  return failure{got.code, got.also, std::move(got.detail)};
 }
 
 } // namespace
@@ -272,7 +154,7 @@ result<run_outcome> client::elect(std::string_view name,
                       options.on_elected);
   if (got.lost != ec::none) {
     if (options.on_lost)
-      options.on_lost(got.tok, why_lost(got));
+      options.on_lost(got.tok, loss_of(got));
   } else if (actors::is_relinquished(got) && options.on_relinquished) {
     options.on_relinquished(got.tok, got.recorded);
   }

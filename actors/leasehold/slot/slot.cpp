@@ -466,7 +466,9 @@ void slot::start_worker() {
 void slot::ask_worker(const caf::error& reason, duration grace) {
   run_->control->request_stop();
   send_exit(run_->worker, reason);
-  escalate_in(grace + kill_slack);
+  // The timer of an endless grace would keep this object for ever.
+  if (grace < max_duration)
+    escalate_in(grace + kill_slack);
 }
 
 void slot::escalate_in(duration pause) {

@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/blocking/open_run.hpp"
+
+#include "leasehold/blocking/rendezvous.hpp"
+
+#include <atomic>
+#include <functional>
+#include <mutex>
+#include <utility>
+
+namespace leasehold::blocking {
+
+namespace {
+
+/// What the actors tell of a run. They share it, so it owns no actor.
+struct run_signals : std::enable_shared_from_this<run_signals> {
+  void follow(const assignment& job) {
+    window = job.window;
+    control = job.control;
+    on_stop.emplace(control->stop_token(), [this] { stopping.request_stop(); });
+    job.hold->attach_functor(
+      [self = shared_from_this()](const caf::error&) { self->end(); });
+  }
+
+  void end() {
+    ended.request_stop();
+    stopping.request_stop();
+  }
+
+  lease_window_ptr window;
+  std::shared_ptr<work_control> control;
+  std::stop_source stopping;
+  std::stop_source ended;
+  std::optional<std::stop_callback<std::function<void()>>> on_stop;
+};
+
+} // namespace
+
+struct open_run::impl {
+  /// A loss explains more than the error of a request that it has overtaken.
+  template <class Answer, class Request>
+  result<Answer> ask(const open_run& run, Request request) {
+    auto got = owner->ask<Answer>(std::move(request));
+    if (!got.ok())
+      if (auto why = run.why_not_held(); why.code != ec::none)
+        return why;
+    return got;
+  }
+
+  std::shared_ptr<host> owner;
+  std::shared_ptr<rendezvous> handoff = std::make_shared<rendezvous>();
+  std::shared_ptr<run_signals> signals = std::make_shared<run_signals>();
+  runner_actor runner;
+  std::optional<std::stop_callback<run_stopper>> on_stop;
+  std::stop_source finishing;
+  std::once_flag beginning;
+  /// Publishes `tok`, `found` and the pointers in `signals`.
+  std::atomic<bool> has_begun{false};
+  leasehold::token tok;
+  prior found;
+};
+
+open_run::open_run(client& leases, std::string_view work_id,
+                   const run_options& options)
+  : impl_(std::make_unique<impl>()) {
+  caf_scope scope;
+  auto& x = *impl_;
+  x.owner = leases.impl_;
+  run_policy policy{.reads_wishes_first = true,
+                    .waits_out_outages = true,
+                    .explains_losses = true};
+  x.runner = x.handoff->start(*x.owner, work_id, options, std::move(policy),
+                              std::bind_front(&run_signals::follow, x.signals));
+  x.on_stop.emplace(options.stop, run_stopper{x.runner});
+}
+
+open_run::~open_run() {
+  caf_scope scope;
+  impl_->handoff->leave();
+  caf::anon_send_exit(impl_->runner, caf::exit_reason::user_shutdown);
+}
+
+std::stop_token open_run::decided() const noexcept {
+  return impl_->handoff->decided();
+}
+
+std::stop_token open_run::stopping() const noexcept {
+  return impl_->signals->stopping.get_token();
+}
+
+std::stop_token open_run::ended() const noexcept {
+  return impl_->signals->ended.get_token();
+}
+
+failure open_run::begin() {
+  auto& x = *impl_;
+  std::call_once(x.beginning, [&x] {
+    if (auto* job = x.handoff->wait_for_job(x.finishing.get_token())) {
+      x.tok = job->token();
+      x.found = job->found();
+      x.has_begun = true;
+    }
+  });
+  if (x.has_begun)
+    return {};
+  return x.owner->closed() ? client_is_gone()
+                           : to_result(x.handoff->refusal()).why();
+}
+
+const token& open_run::token() const noexcept {
+  return impl_->tok;
+}
+
+const prior& open_run::found() const noexcept {
+  return impl_->found;
+}
+
+duration open_run::window_left() const noexcept {
+  return impl_->signals->control->window_left();
+}
+
+release_reason open_run::stop_reason() const noexcept {
+  return impl_->signals->control->stop_reason();
+}
+
+failure open_run::why_not_held() const {
+  auto& x = *impl_;
+  if (!x.has_begun)
+    return {ec::invalid_argument, ec::none,
+            "the job has no lease; wait for its grant first"};
+  auto lost = [&x](ec code, std::string_view why) {
+    return failure{code, ec::none,
+                   printable(x.tok.work_id()) + " with token "
+                     + std::to_string(x.tok.number()) + ": "
+                     + std::string{why}};
+  };
+  if (x.owner->closed())
+    return lost(ec::lease_expired,
+                "its client was closed, so nothing renews it; stop working");
+  auto code = x.signals->window->why_lost();
+  if (code == ec::none && x.signals->ended.stop_requested())
+    code = ec::lease_expired;
+  return code == ec::none ? failure{} : lost(code, explain(code));
+}
+
+result<prior> open_run::read() {
+  if (auto why = why_not_held(); why.code != ec::none)
+    return why;
+  return impl_->ask<prior>(*this, read_request{impl_->tok});
+}
+
+failure open_run::checkpoint(std::string state) {
+  if (auto why = why_not_held(); why.code != ec::none)
+    return why;
+  checkpoint_request request{impl_->tok, std::move(state)};
+  return impl_->ask<confirmation>(*this, std::move(request)).why();
+}
+
+failure open_run::finish(work_result outcome) {
+  auto& x = *impl_;
+  x.finishing.request_stop();
+  scope_exit end{[&x] { x.signals->end(); }};
+  if (begin().code != ec::none) {
+    x.handoff->answer(x.handoff->refusal());
+    return {};
+  }
+  // Work that has stopped by its own choice has not failed.
+  if (outcome.code == ec::cancelled)
+    x.signals->control->request_stop(release_reason::stop);
+  x.handoff->finish(std::move(outcome));
+  auto got = x.handoff->wait_for_answer();
+  if (got.lost == ec::none && got.recorded != exit_mode::none)
+    return {};
+  if (x.owner->closed())
+    return why_not_held();
+  auto is_lost = got.lost != ec::none;
+  auto why = is_lost ? loss_of(got) : to_result(got).why();
+  // The report has the work's own failure in place of the release's.
+  if (why.code == ec::work_failed || why.code == ec::cancelled)
+    why.code = ec::unknown_outcome;
+  why.detail = printable(x.tok.work_id())
+               + (is_lost ? " was lost: " : " was not released, so it lapses: ")
+               + why.detail;
+  return why;
+}
+
+} // namespace leasehold::blocking

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// client::run in steps, for the C interface. Not installed; includes no CAF.
+#pragma once
+
+#include "leasehold/blocking.hpp"
+
+#include <memory>
+#include <stop_token>
+
+namespace leasehold::blocking {
+
+/// A run whose work is whatever the caller does between `begin` and `finish`.
+/// With `wait` it also waits out outages. Thread-safe.
+class open_run {
+public:
+  /// Asks for the lease, and returns at once.
+  open_run(client& leases, std::string_view work_id,
+           const run_options& options);
+
+  /// Withdraws the request. A grant without `finish` goes back as unused.
+  ~open_run();
+
+  /// Triggered once `begin` would not block. The callbacks of these three
+  /// tokens have the rules of acquire_options::on_lost.
+  std::stop_token decided() const noexcept;
+
+  /// Triggered by a stop, and with `ended`.
+  std::stop_token stopping() const noexcept;
+
+  /// Triggered by a loss, also after a stop; and by `finish`.
+  std::stop_token ended() const noexcept;
+
+  /// Waits for the grant. Every call has the same result.
+  failure begin();
+
+  /// @pre `begin` has succeeded.
+  const leasehold::token& token() const noexcept;
+  const prior& found() const noexcept;
+  duration window_left() const noexcept;
+  release_reason stop_reason() const noexcept;
+
+  /// Why the work may not go on at this very moment; else code `none`.
+  failure why_not_held() const;
+
+  /// As in held_lease, and they fail with `why_not_held`.
+  result<prior> read();
+  failure checkpoint(std::string state);
+
+  /// Ends the wait, or releases as `outcome` says. Fails if the lease was lost,
+  /// or its release is not recorded. Call it once.
+  failure finish(work_result outcome);
+
+private:
+  struct impl;
+
+  std::unique_ptr<impl> impl_;
+};
+
+} // namespace leasehold::blocking

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/blocking/rendezvous.hpp"
+
+#include "leasehold/runner/runner.hpp"
+
+#include <utility>
+
+namespace leasehold::blocking {
+
+runner_actor
+rendezvous::start(host& owner, std::string_view work_id,
+                  const run_options& options, run_policy policy,
+                  std::function<void(const assignment&)> on_start) {
+  auto self = shared_from_this();
+  auto work = [self, tell = std::move(on_start)](caf::actor_system& sys,
+                                                 assignment job) {
+    if (tell)
+      tell(job);
+    auto spawn = run_function(std::bind_front(&rendezvous::offer, self));
+    return spawn(sys, std::move(job));
+  };
+  runner_options setup{owner.lease(), std::move(work), options.cleanup,
+                       options.grace, owner.random};
+  setup.time_limit = options.time_limit;
+  setup.policy = std::move(policy);
+  setup.policy.repeat = [self](auto&, const run_report& got, bool) {
+    self->answer(got);
+    return std::nullopt;
+  };
+  auto runner = *spawn_runner(owner.system(), std::move(setup));
+  runner->attach_functor([self](const caf::error& why) {
+    self->answer(
+      leasehold::internal::failed_run(code_of(why), leasehold::render(why)));
+  });
+  post_anon(runner, run_work{std::string{work_id}, options.wait, options.poll,
+                             options.timeout, 0, options.at_most_every,
+                             options.places});
+  return runner;
+}
+
+work_result rendezvous::offer(leasehold::work_context& job) {
+  std::unique_lock lock{mtx_};
+  if (!left_) {
+    job_ = &job;
+    decided_.request_stop();
+    changed_.notify_all();
+    changed_.wait(lock, [this] { return left_ || done_; });
+  }
+  return done_ ? std::move(*done_) : unused_result(job.found());
+}
+
+void rendezvous::answer(run_report got) {
+  std::lock_guard guard{mtx_};
+  if (!answer_)
+    answer_ = std::move(got);
+  decided_.request_stop();
+  changed_.notify_all();
+}
+
+leasehold::work_context* rendezvous::wait_for_job(const std::stop_token& stop) {
+  std::unique_lock lock{mtx_};
+  changed_.wait(lock, stop, [this] { return job_ != nullptr || answer_; });
+  if (job_ == nullptr || stop.stop_requested()) {
+    left_ = true;
+    changed_.notify_all();
+    return nullptr;
+  }
+  return job_;
+}
+
+run_report rendezvous::refusal() {
+  std::lock_guard guard{mtx_};
+  // A job that was declined may have been released as finished.
+  if (answer_ && answer_->code != ec::none)
+    return *answer_;
+  return leasehold::internal::failed_run(ec::cancelled,
+                                         "stopped before the work began");
+}
+
+void rendezvous::leave() {
+  std::lock_guard guard{mtx_};
+  left_ = true;
+  changed_.notify_all();
+}
+
+void rendezvous::finish(work_result got) {
+  std::lock_guard guard{mtx_};
+  done_ = std::move(got);
+  changed_.notify_all();
+}
+
+run_report rendezvous::wait_for_answer() {
+  std::unique_lock lock{mtx_};
+  changed_.wait(lock, [this] { return answer_.has_value(); });
+  return *answer_;
+}
+
+work_result unused_result(const prior& found) {
+  work_result result{ec::cancelled, "stopped before it began", std::nullopt};
+  if (found.exit == exit_mode::finished || found.exit == exit_mode::retired)
+    result = found.exit == exit_mode::finished ? succeeded() : retired();
+  result.reason = release_reason::unused;
+  return result;
+}
+
+failure loss_of(const run_report& got) {
+  return {got.lost, got.lost == got.code ? got.also : ec::none,
+          got.detail.empty() ? std::string{explain(got.lost)} : got.detail};
+}
+
+result<run_outcome> to_result(run_report got) {
+  if (got.code == ec::none)
+    return run_outcome{got.recorded, got.tok.number()};
+  if (got.detail.empty())
+    got.detail = explain(got.code);
+  return failure{got.code, got.also, std::move(got.detail)};
+}
+
+} // namespace leasehold::blocking

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One run whose work is done by a thread of the user.
+#pragma once
+
+#include "leasehold/blocking/host.hpp"
+#include "leasehold/runner.hpp"
+#include "leasehold/work.hpp"
+
+#include <condition_variable>
+#include <mutex>
+#include <stop_token>
+
+namespace leasehold::blocking {
+
+/// Hands a job from its worker to the calling thread, and the result back.
+/// Shared with actors that may outlive the call.
+class rendezvous : public std::enable_shared_from_this<rendezvous> {
+public:
+  /// Spawns the RUNNER, which the caller must end. `on_start` runs in the SLOT,
+  /// before the job is offered. `options.stop` is left to the caller.
+  runner_actor start(host& owner, std::string_view work_id,
+                     const run_options& options, run_policy policy = {},
+                     std::function<void(const assignment&)> on_start = {});
+
+  /// Triggered once wait_for_job would not block.
+  std::stop_token decided() const noexcept {
+    return decided_.get_token();
+  }
+
+  /// Waits for a job. Returns null if the run ends or is stopped first; later
+  /// jobs are then declined.
+  leasehold::work_context* wait_for_job(const std::stop_token& stop);
+
+  /// Why wait_for_job has returned null.
+  run_report refusal();
+
+  /// Declines the current job and any later one.
+  void leave();
+
+  void finish(work_result got);
+
+  /// The first answer counts.
+  void answer(run_report got);
+
+  run_report wait_for_answer();
+
+private:
+  /// Hands `job` to the thread that waits; returns when it has used it.
+  work_result offer(leasehold::work_context& job);
+
+  std::mutex mtx_;
+  std::condition_variable_any changed_;
+  std::stop_source decided_;
+  leasehold::work_context* job_ = nullptr;
+  bool left_ = false;
+  std::optional<work_result> done_;
+  std::optional<run_report> answer_;
+};
+
+/// A callback for a stop token, which stops the runs of a RUNNER.
+struct run_stopper {
+  runner_actor runner;
+
+  void operator()() const {
+    caf_scope scope;
+    post_anon(runner, stop_runs{});
+  }
+};
+
+/// The result that preserves the previous exit mode of an unused lease.
+work_result unused_result(const prior& found);
+
+/// Describes only the loss; the work may have reported another error.
+failure loss_of(const run_report& got);
+
+result<run_outcome> to_result(run_report got);
+
+} // namespace leasehold::blocking
