@@ -44,8 +44,10 @@ address_list resolve(const endpoint& x, deadline end) {
   static std::mutex mtx;
   static auto& running
     = *new std::map<std::string, std::shared_future<address_list>>;
+  // A forked child inherits the entries, but not their threads.
+  auto key = std::to_string(::getpid()) + ' ' + to_string(x);
   std::unique_lock lock{mtx};
-  auto& entry = running[to_string(x)];
+  auto& entry = running[key];
   if (!entry.valid()) {
     std::packaged_task<address_list()> task{[x] { return look_up(x, 0); }};
     auto started = task.get_future();
@@ -57,7 +59,7 @@ address_list resolve(const endpoint& x, deadline end) {
   if (result.wait_until(end) != std::future_status::ready)
     throw internal::passing_error{"the name lookup timed out"};
   lock.lock();
-  running.erase(to_string(x));
+  running.erase(key);
   if (result.get().empty())
     throw internal::passing_error{"the host name is unknown"};
   return result.get();

@@ -2,6 +2,7 @@
 #include "leasehold/mysql/mysql_connection.hpp"
 
 #include "leasehold/mysql/mysql_login.hpp"
+#include "leasehold/support/threads.hpp"
 
 #include <errmsg.h>
 #include <fcntl.h>
@@ -46,14 +47,15 @@ bool is_client_error(unsigned number) {
 }
 
 /// libmariadb ignores SIGPIPE for the whole process, which a library must not
-/// do. Only its writes through OpenSSL can raise the signal.
-void start_library(bool keep_ignoring) {
+/// do. Only its writes through OpenSSL can raise the signal, so that stays only
+/// where they would end the process.
+void start_library(bool is_encrypted) {
   static std::once_flag once;
-  std::call_once(once, [keep_ignoring] {
+  std::call_once(once, [is_encrypted] {
     struct sigaction before {};
     ::sigaction(SIGPIPE, nullptr, &before);
     mysql_server_init(0, nullptr, nullptr);
-    if (!keep_ignoring)
+    if (!is_encrypted || before.sa_handler != SIG_DFL || stores_block_signals)
       ::sigaction(SIGPIPE, &before, nullptr);
   });
 }

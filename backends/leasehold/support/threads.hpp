@@ -4,11 +4,15 @@
 // does.
 #pragma once
 
+#include <atomic>
 #include <csignal>
 #include <thread>
 #include <utility>
 
 namespace leasehold::internal {
+
+/// Set by a library that uses stores only on such threads.
+inline std::atomic<bool> stores_block_signals{false};
 
 /// Blocks all signals while it lives. A thread that is created meanwhile
 /// inherits that mask.

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What all functions of the C interface share: errors, and checks of arguments.
+#pragma once
+
+#include "leasehold/blocking/result.hpp"
+#include "leasehold/duration.hpp"
+
+#include <cstdio>
+#include <cstring>
+#include <string>
+
+namespace leasehold::c {
+
+// An array, so that a report needs no memory, and works during `exit`.
+inline thread_local char last_message[2048];
+
+inline int report(ec code, const char* why) noexcept {
+  std::snprintf(last_message, sizeof last_message, "%s", why);
+  return static_cast<int>(matches(code, ec::config_invalid) ? ec::config_invalid
+                                                            : code);
+}
+
+/// The body of a C function.
+template <class F>
+int guarded(F body) noexcept {
+  try {
+    body();
+    return 0;
+  } catch (const blocking::error& x) {
+    return report(x.why().code, x.why().detail.c_str());
+  } catch (const std::exception& x) {
+    // The machine is short of memory, threads or descriptors.
+    return report(ec::unavailable, x.what());
+  } catch (...) {
+    return report(ec::unavailable, "an exception of unknown type");
+  }
+}
+
+[[noreturn]] inline void refuse(std::string why,
+                                ec code = ec::invalid_argument) {
+  throw blocking::error{{code, ec::none, std::move(why)}};
+}
+
+inline void require(const blocking::failure& why) {
+  if (why.code != ec::none)
+    throw blocking::error{why};
+}
+
+/// Checks an output argument, and clears it in case the call fails.
+template <class T>
+T& output(const char* name, T* place) {
+  if (place == nullptr)
+    refuse(std::string{name} + " is NULL; pass the address for the result");
+  return *place = T{};
+}
+
+/// A struct of options, which may be null.
+template <class T>
+T sized(const char* name, const T* given) {
+  if (given != nullptr && given->size != sizeof(T))
+    refuse(std::string{name} + ".size is " + std::to_string(given->size)
+           + ", but this library knows only " + std::to_string(sizeof(T))
+           + "; set it to the size of the struct, or upgrade the library");
+  return given != nullptr ? *given : T{};
+}
+
+inline std::string text(const char* name, const char* given) {
+  constexpr std::size_t limit = 65536;
+  if (given != nullptr && ::strnlen(given, limit + 1) > limit)
+    refuse(std::string{name} + " is longer than 64 KiB; shorten it");
+  return given != nullptr ? given : "";
+}
+
+using real_seconds = std::chrono::duration<double>;
+
+inline duration seconds(const char* name, double given, duration if_zero = {}) {
+  if (!(given >= 0 && real_seconds{given} <= max_duration))
+    refuse(std::string{name} + " = " + std::to_string(given)
+           + " is out of range; give seconds, from 0 to 100 years");
+  return given > 0 ? std::chrono::ceil<duration>(real_seconds{given}) : if_zero;
+}
+
+/// The name of a value, which stays valid until the process ends.
+template <auto Last>
+const char* name_of(decltype(Last) value) {
+  static const auto* const names = [] {
+    auto* all = new std::string[static_cast<int>(Last) + 1];
+    for (int i = 0; i <= static_cast<int>(Last); ++i)
+      all[i] = to_string(static_cast<decltype(Last)>(i));
+    return all;
+  }();
+  return names[static_cast<int>(value)].c_str();
+}
+
+} // namespace leasehold::c

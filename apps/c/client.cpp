@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "client.hpp"
+
+#include "leasehold/network/options.hpp"
+#include "leasehold/support/default_holder.hpp"
+#include "leasehold/support/threads.hpp"
+
+#include "fork_safe_store.hpp"
+
+#include <future>
+
+using namespace leasehold;
+using namespace leasehold::c;
+
+namespace {
+
+std::optional<backend::schema_policy> schema_named(const std::string& name) {
+  using backend::schema_policy;
+  if (name.empty())
+    return std::nullopt;
+  if (name != "apply" && name != "check" && name != "off")
+    refuse("schema " + printable(name)
+           + " is unknown; use apply, check or off");
+  return name == "apply"   ? schema_policy::apply
+         : name == "check" ? schema_policy::check
+                           : schema_policy::off;
+}
+
+blocking::client_options options_of(const leasehold_options& given) {
+  blocking::client_options x;
+  x.holder_id = given.holder != nullptr ? text("holder", given.holder)
+                                        : internal::default_holder();
+  x.contact = text("contact", given.contact);
+  x.ttl = seconds("ttl", given.ttl, x.ttl);
+  x.store_timeout
+    = seconds("store_timeout", given.store_timeout, x.store_timeout);
+  if (given.max_state_bytes != 0)
+    x.max_state_bytes = given.max_state_bytes;
+  return x;
+}
+
+client_state open_client(const char* url, const leasehold_options& given) {
+  internal::stores_block_signals = true;
+  enable_node_urls();
+  auto name = url != nullptr ? text("url", url)
+                             : internal::environment_value("LEASEHOLD_STORE");
+  if (name.empty())
+    refuse("no store is given; pass a URL or set LEASEHOLD_STORE, for example "
+           "to sqlite:leases.db",
+           ec::config_invalid);
+  auto options = options_of(given);
+  auto source = blocking::internal::open_url(name, options);
+  auto schema = schema_named(text("schema", given.schema));
+  auto open = blocking::internal::factory_of(
+    source.kind() == "sqlite" ? fork_safe_store{source}.prepare(schema)
+                              : prepare_store(source, schema));
+  return {blocking::client{open, blocking::internal::complete(source, options)},
+          source.table(), options.max_state_bytes};
+}
+
+} // namespace
+
+const char* leasehold_code_name(int code) {
+  const char* name = "unknown";
+  if (code >= 0 && code <= static_cast<int>(last_ec))
+    guarded([&] { name = name_of<last_ec>(static_cast<ec>(code)); });
+  return name;
+}
+
+const char* leasehold_message() {
+  return last_message;
+}
+
+int leasehold_open(const char* url, const leasehold_options* options,
+                   leasehold_client** client) {
+  return guarded([&] {
+    auto& handle = output("client", client);
+    // All threads of the client descend from this one, and so take no signal.
+    std::packaged_task open{open_client};
+    auto got = open.get_future();
+    internal::start_thread(std::move(open), url, sized("options", options))
+      .join();
+    handle = clients::add(std::make_shared<client_state>(got.get()));
+  });
+}
+
+int leasehold_stop(leasehold_client* client) {
+  return guarded([&] { clients::get(client)->stop.request_stop(); });
+}
+
+int leasehold_close(leasehold_client* client) {
+  return guarded([&] { clients::take(client)->stop.request_stop(); });
+}
+
+int leasehold_find_holder(leasehold_client* client, const char* work_id,
+                          leasehold_holder* holder) {
+  return guarded([&] {
+    auto& out = output("holder", holder);
+    auto owner = clients::get(client);
+    auto got = owner->leases.find_holder(text("work_id", work_id)).value();
+    out.token = got.number;
+    out.left = real_seconds{got.left}.count();
+    got.holder_id.copy(out.id, sizeof out.id - 1);
+    got.contact.copy(out.contact, sizeof out.contact - 1);
+  });
+}

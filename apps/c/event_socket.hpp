@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/support/descriptor.hpp"
+
+#include <sys/socket.h>
+
+#include <functional>
+#include <mutex>
+#include <stop_token>
+#include <system_error>
+
+namespace leasehold::c {
+
+/// Shows a stop token to event loops. It shuts a socket down, which no reader
+/// can undo, and which works although a forked child has copies of both ends.
+class event_socket {
+public:
+  explicit event_socket(std::stop_token event)
+    : event_(std::move(event)), on_event_(event_, [this] { update(); }) {
+    // nop
+  }
+
+  /// A descriptor that the caller owns.
+  int open() {
+    std::unique_lock guard{mtx_};
+    int ends[2];
+    if (!reader_
+        && ::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) == 0) {
+      reader_ = internal::above_stdio(internal::descriptor{ends[0]});
+      writer_ = internal::above_stdio(internal::descriptor{ends[1]});
+      if (!writer_)
+        reader_.reset();
+    }
+    auto fd = reader_ ? ::fcntl(reader_.get(), F_DUPFD_CLOEXEC, 3) : -1;
+    if (fd < 0)
+      throw std::system_error{errno, std::generic_category(),
+                              "cannot watch the job (see ulimit -n)"};
+    guard.unlock();
+    update();
+    return fd;
+  }
+
+private:
+  void update() {
+    std::lock_guard guard{mtx_};
+    if (writer_ && event_.stop_requested()) {
+      ::shutdown(writer_.get(), SHUT_WR);
+      writer_.reset();
+      reader_.reset();
+    }
+  }
+
+  std::mutex mtx_;
+  internal::descriptor reader_;
+  internal::descriptor writer_;
+  std::stop_token event_;
+  std::stop_callback<std::function<void()>> on_event_;
+};
+
+} // namespace leasehold::c

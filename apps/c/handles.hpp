@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "calls.hpp"
+
+#include <pthread.h>
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+
+namespace leasehold::c {
+
+/// The objects behind one type of handle. A handle is a number that is never
+/// reused nor dereferenced, so any value is safe to pass. It is odd, and so the
+/// address of no object; its low bits are `T::tag`.
+template <class Handle, class T>
+class handles {
+public:
+  static Handle* add(std::shared_ptr<T> object) {
+    std::lock_guard guard{all_->mtx};
+    all_->objects.emplace(all_->last += step, std::move(object));
+    // NOLINTNEXTLINE(performance-no-int-to-ptr)
+    return reinterpret_cast<Handle*>(all_->last);
+  }
+
+  static std::shared_ptr<T> get(Handle* handle) {
+    std::lock_guard guard{all_->mtx};
+    return find(handle)->second;
+  }
+
+  static std::shared_ptr<T> take(Handle* handle) {
+    std::lock_guard guard{all_->mtx};
+    return all_->objects.extract(find(handle)).mapped();
+  }
+
+private:
+  static constexpr std::uintptr_t step = 4;
+  static constexpr std::uintptr_t origin = 0x1EA5'E000 + T::tag;
+
+  struct table {
+    std::mutex mtx;
+    std::map<std::uintptr_t, std::shared_ptr<T>> objects;
+    std::uintptr_t last = origin;
+    /// A child never touches the objects up to here: it lacks their threads.
+    std::uintptr_t inherited = origin;
+  };
+
+  static auto find(Handle* handle) {
+    auto id = reinterpret_cast<std::uintptr_t>(handle);
+    auto the = [](const char* why) { return std::string{T::name} + why; };
+    if (id <= origin || id > all_->last || id % step != T::tag)
+      refuse(the(" is NULL or no such handle; pass the one that you got"));
+    if (id <= all_->inherited)
+      refuse(the(" belongs to the parent of this forked process; open a new "
+                 "client after the fork"),
+             ec::closed);
+    auto pos = all_->objects.find(id);
+    if (pos == all_->objects.end())
+      refuse(the(T::if_gone), ec::closed);
+    return pos;
+  }
+
+  static table* make_table() {
+    auto lock = [] { all_->mtx.lock(); };
+    auto unlock = [] { all_->mtx.unlock(); };
+    ::pthread_atfork(lock, unlock, unlock);
+    ::pthread_atfork(nullptr, nullptr, [] { all_->inherited = all_->last; });
+    return new table;
+  }
+
+  /// Never destroyed: other threads may still work while the process exits.
+  static inline table* const all_ = make_table();
+};
+
+} // namespace leasehold::c

@@ -1,0 +1,172 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Leases for C, and for every language that can call it. Link -lleasehold_c.
+ *
+ * Any thread may make any call, but a signal handler may make none. Text is
+ * UTF-8, and times are seconds. After a fork, the child's calls on inherited
+ * handles fail, and it may open its own. */
+#ifndef LEASEHOLD_H
+#define LEASEHOLD_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/** One holder on one store. */
+typedef struct leasehold_client leasehold_client;
+
+/** One run of a unit of work, from the request for its lease to the release. */
+typedef struct leasehold_job leasehold_job;
+
+/** What the calls return. Treat a code that is not listed as a failure. */
+enum {
+  LEASEHOLD_OK = 0,
+  /* The lease is lost: stop working, then release the job. */
+  LEASEHOLD_FENCED = 1,
+  LEASEHOLD_LEASE_EXPIRED = 3,
+  LEASEHOLD_LEASE_WINDOW_EXHAUSTED = 4,
+  /* The lease was not granted. */
+  LEASEHOLD_LEASE_HELD = 2,
+  LEASEHOLD_CANCELLED = 16,
+  LEASEHOLD_NOT_DUE = 44,
+  LEASEHOLD_PAUSED = 45,
+  /* No answer in time, or a shortage on this machine. Try again. */
+  LEASEHOLD_UNAVAILABLE = 7,
+  LEASEHOLD_UNKNOWN_OUTCOME = 8,
+  LEASEHOLD_DEADLINE_EXCEEDED = 15,
+  /* A person has to look. */
+  LEASEHOLD_INVALID_EXIT_MODE = 5,
+  LEASEHOLD_STORE_FAILED = 9,
+  LEASEHOLD_INVALID_ARGUMENT = 12,
+  LEASEHOLD_STATE_TOO_LARGE = 13,
+  LEASEHOLD_CONFIG_INVALID = 17,
+  /* The handle was closed, released or inherited through a fork. */
+  LEASEHOLD_CLOSED = 42
+};
+
+/** The name of a code, such as "lease_held"; or "unknown". */
+const char* leasehold_code_name(int code);
+
+/** Explains this thread's last failure. Valid until its next call. */
+const char* leasehold_message(void);
+
+/* -- clients --------------------------------------------------------------- */
+
+/** Set `size` to the size of the struct. Zero and NULL mean the default. */
+typedef struct leasehold_options {
+  size_t size;
+  const char* holder;     /* HOST:PID:RANDOM */
+  const char* contact;    /* for leasehold_find_holder; at most 512 bytes */
+  const char* schema;     /* "check", "off", or "apply" as on SQLite */
+  double ttl;             /* 30: how long a crash may go unnoticed */
+  double store_timeout;   /* 5 */
+  size_t max_state_bytes; /* 16 MiB */
+} leasehold_options;
+
+/** A NULL `url` means the variable LEASEHOLD_STORE. `options` may be NULL. */
+int leasehold_open(const char* url, const leasehold_options* options,
+                   leasehold_client** client);
+
+/** Asks its jobs to stop, and cancels present and future requests. */
+int leasehold_stop(leasehold_client* client);
+
+/** Its jobs lose their leases, which lapse. They must still be released. */
+int leasehold_close(leasehold_client* client);
+
+/** All empty or zero while nobody holds the lease. */
+typedef struct leasehold_holder {
+  int64_t token;
+  double left; /* unless it is renewed or released */
+  char id[513];
+  char contact[513];
+} leasehold_holder;
+
+/** Who holds a lease, or leads an election. */
+int leasehold_find_holder(leasehold_client* client, const char* work_id,
+                          leasehold_holder* holder);
+
+/* -- getting a lease ------------------------------------------------------- */
+
+/** As leasehold_options. */
+typedef struct leasehold_terms {
+  size_t size;
+  int wait;             /* outlast other holders, pauses and outages */
+  uint32_t places;      /* take one of so many places of a semaphore */
+  double timeout;       /* none */
+  double poll;          /* 1: between looks at the store while waiting */
+  double at_most_every; /* fail with NOT_DUE after a more recent success */
+} leasehold_terms;
+
+/** Belongs to its job. Later versions may add fields at the end. */
+typedef struct leasehold_grant {
+  const char* work_id; /* of a place: NAME#1, NAME#2 and so on */
+  const char* holder;
+  int64_t token;
+  const char* state; /* the last checkpoint, followed by a NUL; or NULL */
+  size_t state_size;
+  const char* prior_exit;   /* none, finished, abandoned, retired or expired */
+  const char* prior_reason; /* none, handover, pause or stop */
+  const char* prior_holder;
+  const char* table; /* the store's, which names its SQL routines */
+} leasehold_grant;
+
+/** Asks for a lease, and returns at once. `terms` may be NULL. A lease is
+ * renewed from its grant to its release. Release every job, granted or not. */
+int leasehold_request(leasehold_client* client, const char* work_id,
+                      const leasehold_terms* terms, leasehold_job** job);
+
+/** Waits until the request is granted or has failed. */
+int leasehold_await(leasehold_job* job, const leasehold_grant** grant);
+
+/** Both of the above. After a failure there is no job to release. */
+int leasehold_acquire(leasehold_client* client, const char* work_id,
+                      const leasehold_terms* terms, leasehold_job** job,
+                      const leasehold_grant** grant);
+
+/** Waits for a term as the leader of an election, which is a lease too. */
+int leasehold_lead(leasehold_client* client, const char* name,
+                   leasehold_job** job, const leasehold_grant** grant);
+
+/* -- holding it ------------------------------------------------------------ */
+
+enum {
+  LEASEHOLD_ON_ANSWER = 0, /* leasehold_await would not block */
+  LEASEHOLD_ON_STOP = 1,   /* a stop request, or a loss */
+  LEASEHOLD_ON_LOSS = 2
+};
+
+/** Opens a socket that turns readable at `event` or the release, and stays so.
+ * A read finds the end of the file. The caller closes it. */
+int leasehold_watch(leasehold_job* job, int event, int* descriptor);
+
+/** Fails if the lease is lost. Reads the clock, and never blocks. `left` is how
+ * long the work may rely on the lease. `stop_reason` is "handover", "pause" or
+ * "stop" once the work should end, and else NULL. */
+int leasehold_window(leasehold_job* job, double* left,
+                     const char** stop_reason);
+
+/** Stores progress and extends the lease, both or neither. Size 0 clears it. */
+int leasehold_checkpoint(leasehold_job* job, const void* state, size_t size);
+
+/** The checkpoint that is stored now. Valid until this thread's next call. */
+int leasehold_read(leasehold_job* job, const char** state, size_t* size);
+
+enum {
+  LEASEHOLD_FINISHED = 1,  /* the run is complete */
+  LEASEHOLD_ABANDONED = 2, /* it has failed, or without a `failure`, stopped */
+  LEASEHOLD_RETIRED = 3    /* the unit is done for good */
+};
+
+/** Releases the lease, or ends the wait for it. `failure` is for the history,
+ * and may be NULL. Unless an argument is invalid, the job is gone afterwards,
+ * also if its lease was lost or the store did not answer. */
+int leasehold_release(leasehold_job* job, int exit_mode, const char* failure);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif
