@@ -1,0 +1,136 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A job under asyncio. Imported late, since asyncio takes long to load."""
+
+import asyncio
+import os
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import asynccontextmanager, contextmanager, suppress
+from typing import Any, AsyncIterator, Callable, Iterator
+
+from ._errors import LeaseLost
+from ._job import BaseJob, encode
+from ._run import ON_ANSWER, ON_LOSS, ON_STOP, Request, Run
+from ._transaction import execute, is_asynchronous
+
+
+@contextmanager
+def watching(run: Run, event: int, then: Callable[[], None]) -> Iterator[None]:
+    """Lets the loop call `then` at the event, once."""
+    loop = asyncio.get_running_loop()
+    descriptor = run.watch(event)
+
+    def on_readable() -> None:
+        loop.remove_reader(descriptor)
+        then()
+
+    try:
+        loop.add_reader(descriptor, on_readable)
+        yield
+    finally:
+        loop.remove_reader(descriptor)
+        os.close(descriptor)
+
+
+async def await_event(run: Run, event: int,
+                      seconds: float = float("inf")) -> None:
+    has_come = asyncio.Event()
+    with watching(run, event, has_come.set), suppress(TimeoutError):
+        async with asyncio.timeout(seconds):
+            await has_come.wait()
+
+
+class AsyncJob(BaseJob):
+    """The lease of an `async with` block. A loss cancels the task, and the
+    block then raises LeaseLost. The calls are those of Job."""
+
+    def __init__(self, run: Run) -> None:
+        super().__init__(run)
+        self._loop = asyncio.get_running_loop()
+        self._task = asyncio.current_task()  # Until it is cancelled.
+        self._timer: asyncio.TimerHandle | None = None
+        # One thread, so that no call overtakes one whose caller was cancelled.
+        self._thread = ThreadPoolExecutor(1, "leasehold")
+
+    async def checkpoint(self, state: object) -> None:
+        async with self._cancelling_first():
+            await self._loop.run_in_executor(self._thread, self._store,
+                                             encode(state))
+
+    async def checkpoint_in(self, connection: Any, state: object, *,
+                            table: str | None = None) -> None:
+        async with self._cancelling_first():
+            with self._call_in(connection, state, table) as call:
+                if is_asynchronous(connection):
+                    await connection.execute(*call)
+                else:
+                    execute(connection, call)
+
+    async def sleep(self, seconds: float = float("inf")) -> bool:
+        async with self._cancelling_first():
+            self.check()
+            await await_event(self._run, ON_STOP, seconds)
+            self.check()
+        return not self.stop_requested
+
+    @asynccontextmanager
+    async def _cancelling_first(self) -> AsyncIterator[None]:
+        """A loss ends the work in the same way, whoever notices it first."""
+        try:
+            yield
+        except LeaseLost:
+            self._cancel_if_lost()
+            await asyncio.sleep(0)
+            raise
+
+    def _cancel_if_lost(self) -> None:
+        if self._timer:
+            self._timer.cancel()
+        if not self._task:
+            return
+        left = self.window_left
+        if self._loss:
+            self._task.cancel(self._loss[1])
+            self._task = None
+        else:
+            # After a frozen process thaws, this runs before its task can.
+            self._timer = self._loop.call_later(left, self._cancel_if_lost)
+
+    @contextmanager
+    def _cancelled_by_loss(self) -> Iterator[None]:
+        task = self._task
+        assert task
+        cancels_before = task.cancelling()
+        self._timer = self._loop.call_later(0, self._cancel_if_lost)
+        try:
+            with watching(self._run, ON_LOSS, self._cancel_if_lost):
+                yield
+        except asyncio.CancelledError:
+            if not self._task and task.cancelling() <= cancels_before + 1:
+                self.check()  # Nobody else has cancelled it.
+            raise
+        finally:
+            if not self._task:
+                task.uncancel()
+            self._task = None
+            self._timer.cancel()
+
+    async def _end_on_thread(self, cause: BaseException | None) -> None:
+        ended = self._loop.run_in_executor(self._thread, self._end, cause)
+        self._thread.shutdown(wait=False)
+        await asyncio.shield(ended)
+
+
+@asynccontextmanager
+async def async_block(request: Request) -> AsyncIterator[AsyncJob]:
+    with request() as run:
+        await await_event(run, ON_ANSWER)
+        job = AsyncJob(run)
+        try:
+            job.check()
+            with job._cancelled_by_loss():
+                yield job
+            job.check()
+        except BaseException as cause:
+            await job._end_on_thread(cause)
+            raise
+        await job._end_on_thread(None)

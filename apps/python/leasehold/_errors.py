@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The exceptions, and the error codes that they stand for."""
+
+
+class Error(Exception):
+    """Any failure of leasehold. `code` is its error code, such as "fenced"."""
+
+    code = "none"
+
+
+class LeaseLost(Error):
+    """Stop working: no further checkpoint will be stored."""
+
+
+class Unavailable(Error):
+    """The store did not answer. A write may or may not have been stored."""
+
+
+class NotGranted(Error):
+    """The block did not begin."""
+
+
+class LeaseHeld(NotGranted):
+    """Somebody else holds the lease, or the time to wait for it is up."""
+
+
+class Paused(NotGranted):
+    """An operator has paused the work."""
+
+
+class NotDue(NotGranted):
+    """The last success is more recent than `at_most_every`."""
+
+
+class Stopped(NotGranted):
+    """`Leases.stop` or `Leases.close` was called."""
+
+
+CLASSES = {
+    "fenced": LeaseLost, "lease_expired": LeaseLost,
+    "lease_window_exhausted": LeaseLost, "unavailable": Unavailable,
+    "unknown_outcome": Unavailable, "deadline_exceeded": Unavailable,
+    "lease_held": LeaseHeld, "paused": Paused, "not_due": NotDue,
+    "cancelled": Stopped}
+
+# Tracebacks show the names that callers can catch.
+for kind in Error, *CLASSES.values():
+    kind.__module__ = "leasehold"
+
+
+def error(code: str, message: str) -> Error:
+    result = CLASSES.get(code, Error)(message)
+    result.code = code
+    return result

@@ -1,0 +1,173 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the work sees of its lease."""
+
+import json
+import os
+from contextlib import contextmanager, suppress
+from typing import Any, Iterator
+
+from ._errors import Error, LeaseLost, error
+from ._run import (ABANDONED, FINISHED, ON_ANSWER, ON_STOP, RETIRED, Request,
+                   Run, wait_for, with_retries)
+from ._transaction import Call, checkpoint_call, execute, explain
+
+to_json = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
+
+
+def encode(state: object) -> bytes:
+    if isinstance(state, (bytes, bytearray, memoryview)):
+        return bytes(state)
+    return b"" if state is None else to_json(state).encode()
+
+
+class BaseJob:
+    """What Job and AsyncJob share."""
+
+    def __init__(self, run: Run) -> None:
+        grant = run.grant()
+        self.work_id = grant.work_id
+        self.holder = grant.holder
+        self.token = grant.token  #: the fencing token
+        self.prior = grant.prior
+        self._run = run
+        self._table = grant.table
+        self._stored: bytes | None = grant.state  # None: only the store knows.
+        self._decoded: tuple[bytes, Any] = b"", None
+        self._loss: tuple[str, str] | None = None
+        self._exit = FINISHED
+
+    def __repr__(self) -> str:
+        return f"<job {self.work_id!r} with token {self.token}>"
+
+    @property
+    def raw_state(self) -> bytes:
+        """The last checkpoint as it is stored; empty if there is none."""
+        if self._stored is None:
+            return with_retries(self._run, self._run.read)
+        return self._stored
+
+    @property
+    def state(self) -> Any:
+        """The last checkpoint, of this or an earlier holder; or None."""
+        if (raw := self.raw_state) != self._decoded[0]:
+            try:
+                self._decoded = raw, json.loads(raw or b"null")
+            except ValueError:
+                raise error("state_unreadable",
+                            f"the checkpoint of {self.work_id!r} is not JSON; "
+                            "read its bytes from job.raw_state") from None
+        return self._decoded[1]
+
+    @property
+    def window_left(self) -> float:
+        """For how many seconds the work may rely on the lease."""
+        return self._status()[0]
+
+    @property
+    def stop_reason(self) -> str | None:
+        """Why the work should end, such as "handover" or "lost". A block that
+        has seen a reason ends as cut short, not as finished."""
+        reason = self._status()[1]
+        if reason and self._exit == FINISHED:
+            self._exit = ABANDONED
+        return reason
+
+    @property
+    def stop_requested(self) -> bool:
+        """Whether there is a `stop_reason`."""
+        return self.stop_reason is not None
+
+    def check(self) -> None:
+        """Raises LeaseLost if the lease is lost."""
+        self._status()
+        if self._loss:
+            raise error(*self._loss)
+
+    def retire(self) -> None:
+        """Records, when the block ends, that the unit is done for good."""
+        self.check()
+        self._exit = RETIRED
+
+    def _status(self) -> tuple[float, str | None]:
+        try:
+            if not self._loss:
+                return self._run.window()
+        except LeaseLost as why:
+            self._loss = why.code, str(why)
+        return 0, "lost"
+
+    def _store(self, state: bytes) -> None:
+        if self._loss:
+            raise error(*self._loss)
+        with_retries(self._run, lambda: self._run.checkpoint(state))
+        self._stored = state
+
+    @contextmanager
+    def _call_in(self, connection: Any, state: object,
+                 table: str | None) -> Iterator[Call]:
+        self._status()
+        # After a loss, a token that no lease has undoes the transaction.
+        call = checkpoint_call(connection, table or self._table, self.work_id,
+                               -1 if self._loss else self.token, encode(state))
+        self._stored = None
+        try:
+            yield call
+        except Exception as problem:
+            if not (ours := explain(problem, self.work_id)):
+                raise
+            if isinstance(ours, LeaseLost):
+                self._loss = ours.code, str(ours)
+            raise ours from None
+
+    def _end(self, cause: BaseException | None) -> None:
+        """Releases the lease after its block."""
+        self._loss = "lease_expired", (
+            f"the block that held {self.work_id!r} has ended; stop working")
+        if cause is None:
+            return self._run.release(self._exit, None)
+        # Only the type: every reader of the history would see the message.
+        failure = f"its block raised {type(cause).__name__}"
+        has_failed = isinstance(cause, Exception) or (
+            isinstance(cause, SystemExit) and cause.code)
+        with suppress(Error):
+            self._run.release(ABANDONED, failure if has_failed else None)
+
+
+class Job(BaseJob):
+    """The lease of a `with` block. After a loss, its calls raise LeaseLost."""
+
+    def checkpoint(self, state: object) -> None:
+        """Stores progress as JSON, or bytes as they are, and extends the
+        lease. None clears it. Retries for 30 s while the store is down."""
+        self._store(encode(state))
+
+    def checkpoint_in(self, connection: Any, state: object, *,
+                      table: str | None = None) -> None:
+        """The same in the open transaction of a connection of sqlite3, psycopg
+        or PyMySQL. Call it last, and then commit."""
+        with self._call_in(connection, state, table) as call:
+            execute(connection, call)
+
+    def sleep(self, seconds: float = float("inf")) -> bool:
+        """Returns True after that time, or False once the work should stop."""
+        self.check()
+        wait_for(self._run, ON_STOP, seconds)
+        self.check()
+        return not self.stop_requested
+
+
+@contextmanager
+def block(request: Request) -> Iterator[Job]:
+    with request() as run:
+        wait_for(run, ON_ANSWER)
+        job, process = Job(run), os.getpid()
+        try:
+            job.check()
+            yield job
+            if os.getpid() != process:
+                return
+            job.check()
+        except BaseException as cause:
+            job._end(cause)
+            raise
+        job._end(None)

@@ -1,0 +1,148 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Leases that this process holds itself, through the C library."""
+
+from __future__ import annotations
+
+from ctypes import (POINTER, byref, c_char_p, c_double, c_int, c_size_t,
+                    c_void_p, sizeof, string_at)
+from functools import partial
+from typing import TYPE_CHECKING, NamedTuple
+
+from . import _library as c
+from ._hold import Hold
+from ._run import ABANDONED, Grant, Prior
+
+if TYPE_CHECKING:
+    from datetime import timedelta
+
+
+class Holder(NamedTuple):
+    id: str
+    contact: str
+    token: int
+    left: float  #: seconds, unless the lease is renewed or released
+
+
+class Leases:
+    """One holder on one store, for all threads and tasks of a process.
+
+    `url` defaults to the variable LEASEHOLD_STORE. Times are seconds; `ttl` is
+    how long a crash may go unnoticed. After a fork, open a new one.
+    """
+
+    def __init__(self, url: str | None = None, *, holder: str | None = None,
+                 ttl: float | timedelta = 30, contact: str | None = None,
+                 store_timeout: float | timedelta = 5,
+                 max_state_bytes: int | None = None,
+                 schema: str | None = None) -> None:
+        options = c.Options(
+            sizeof(c.Options), c.text("holder", holder),
+            c.text("contact", contact), c.text("schema", schema),
+            c.positive("ttl", ttl), c.positive("store_timeout", store_timeout),
+            c.positive("max_state_bytes", max_state_bytes, "bytes"))
+        self._handle = c_void_p()
+        # Bound now, since modules are gone when the interpreter ends.
+        self._close = partial(c.library().leasehold_close, self._handle)
+        c.call("leasehold_open", c.text("url", url), byref(options),
+               byref(self._handle))
+
+    def hold(self, work_id: str, *, wait: bool = False,
+             timeout: float | timedelta | None = None,
+             places: int | None = None,
+             at_most_every: float | timedelta | None = None,
+             poll: float | timedelta = 1) -> Hold:
+        """Holds a lease for a `with` or `async with` block.
+
+        Raises NotGranted unless it is free, or becomes so: `wait` waits for
+        ever, and `timeout` for that long. `places` makes it a semaphore.
+        """
+        terms = c.Terms(
+            sizeof(c.Terms), bool(wait if timeout is None else timeout),
+            c.positive("places", places, "places"),
+            c.positive("timeout", timeout or None), c.positive("poll", poll),
+            c.positive("at_most_every", at_most_every))
+        return Hold(partial(OwnRun, self, c.text("work_id", work_id), terms))
+
+    def lead(self, name: str) -> Hold:
+        """Waits for a term as the leader of an election."""
+        return self.hold(name, wait=True)
+
+    def holder(self, work_id: str) -> Holder | None:
+        """Who holds a lease, or leads an election."""
+        x = c.Holder()
+        c.call("leasehold_find_holder", self._handle,
+               c.text("work_id", work_id), byref(x))
+        if not x.id:
+            return None
+        return Holder(x.id.decode(), x.contact.decode(), x.token, x.left)
+
+    def stop(self) -> None:
+        """Asks all jobs to stop. Holds that wait, and later ones, raise
+        Stopped. A signal handler may call this."""
+        c.call("leasehold_stop", self._handle)
+
+    def close(self) -> None:
+        """Ends the connections. Blocks that still run lose their leases."""
+        self._close()
+
+    def __enter__(self) -> Leases:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def __del__(self) -> None:
+        if hasattr(self, "_close"):
+            self.close()
+
+
+class OwnRun:
+    """A Run in the C library."""
+
+    def __init__(self, leases: Leases, work_id: bytes | None,
+                 terms: c.Terms) -> None:
+        self._leases = leases  # Keeps it open.
+        self._is_granted = False
+        self._handle = c_void_p()
+        c.call("leasehold_request", leases._handle, work_id, byref(terms),
+               byref(self._handle))
+
+    def __enter__(self) -> OwnRun:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        if not self._is_granted:
+            self.release(ABANDONED, None)
+
+    def watch(self, event: int) -> int:
+        descriptor = c_int()
+        c.call("leasehold_watch", self._handle, event, byref(descriptor))
+        return descriptor.value
+
+    def grant(self) -> Grant:
+        found = POINTER(c.Grant)()
+        c.call("leasehold_await", self._handle, byref(found))
+        x = found.contents
+        self._is_granted = True
+        prior = Prior(x.prior_exit.decode(), x.prior_reason.decode(),
+                      x.prior_holder.decode())
+        return Grant(x.work_id.decode(), x.holder.decode(), x.token,
+                     string_at(x.state, x.state_size), prior, x.table.decode())
+
+    def window(self) -> tuple[float, str | None]:
+        left, reason = c_double(), c_char_p()
+        c.call("leasehold_window", self._handle, byref(left), byref(reason))
+        return left.value, reason.value.decode() if reason.value else None
+
+    def read(self) -> bytes:
+        state, size = c_void_p(), c_size_t()
+        c.call("leasehold_read", self._handle, byref(state), byref(size))
+        return string_at(state, size.value)
+
+    def checkpoint(self, state: bytes) -> None:
+        c.call("leasehold_checkpoint", self._handle, state,
+               c_size_t(len(state)))
+
+    def release(self, mode: int, failure: str | None) -> None:
+        c.call("leasehold_release", self._handle, mode,
+               c.text("failure", failure))

@@ -1,0 +1,99 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Finds the C library, and mirrors the types of leasehold.h."""
+
+import functools
+import os
+from ctypes import (CDLL, Structure, c_char, c_char_p, c_double, c_int,
+                    c_int64, c_size_t, c_uint32, c_void_p)
+from typing import Any, Iterator
+
+from ._errors import error
+
+FILE = "libleasehold_c.so.0"
+
+
+class Options(Structure):
+    _fields_ = [("size", c_size_t), ("holder", c_char_p),
+                ("contact", c_char_p), ("schema", c_char_p), ("ttl", c_double),
+                ("store_timeout", c_double), ("max_state_bytes", c_size_t)]
+
+
+class Holder(Structure):
+    _fields_ = [("token", c_int64), ("left", c_double), ("id", c_char * 513),
+                ("contact", c_char * 513)]
+
+
+class Terms(Structure):
+    _fields_ = [("size", c_size_t), ("wait", c_int), ("places", c_uint32),
+                ("timeout", c_double), ("poll", c_double),
+                ("at_most_every", c_double)]
+
+
+class Grant(Structure):
+    _fields_ = [("work_id", c_char_p), ("holder", c_char_p),
+                ("token", c_int64), ("state", c_void_p),
+                ("state_size", c_size_t), ("prior_exit", c_char_p),
+                ("prior_reason", c_char_p), ("prior_holder", c_char_p),
+                ("table", c_char_p)]
+
+
+def candidates() -> Iterator[str]:
+    if chosen := os.environ.get("LEASEHOLD_LIBRARY"):
+        yield chosen
+        return
+    yield FILE
+    # An install that the loader does not know of, such as the tarball.
+    for folder in filter(os.path.isabs, os.get_exec_path()):
+        program = os.path.realpath(f"{folder}/leasehold")
+        for lib in "lib", "lib64":
+            path = f"{os.path.dirname(program)}/../{lib}/{FILE}"
+            if os.path.isfile(program) and os.path.exists(path):
+                yield path
+
+
+@functools.cache
+def library() -> CDLL:
+    for path in candidates():
+        try:
+            found = CDLL(path)
+            found.leasehold_code_name.restype = c_char_p
+            found.leasehold_message.restype = c_char_p
+            return found
+        except (OSError, AttributeError) as problem:
+            why = problem
+    raise error("config_invalid",
+                f"cannot load leasehold's C library: {why}; install the "
+                "Debian package libleasehold-c0, or set LEASEHOLD_LIBRARY to "
+                f"the path of {FILE}")
+
+
+def call(name: str, *arguments: object) -> None:
+    if code := getattr(library(), name)(*arguments):
+        message = library().leasehold_message().decode(errors="replace")
+        word = library().leasehold_code_name(code).decode()
+        is_wait_over = (name, word) == ("leasehold_await", "deadline_exceeded")
+        raise error("lease_held" if is_wait_over else word, message)
+
+
+def text(name: str, value: str | None) -> bytes | None:
+    if value is None:
+        return None
+    if not isinstance(value, str):
+        raise TypeError(f"{name} must be a str, not {type(value).__name__}")
+    if "\0" in value:
+        raise ValueError(f"{name} contains a NUL character; remove it")
+    return value.encode(errors="surrogateescape")
+
+
+def positive(name: str, value: Any, unit: str = "seconds") -> Any:
+    """For C, which takes 0 for the default and cuts large numbers off."""
+    if value is None:
+        return 0
+    if hasattr(value, "total_seconds"):
+        value = value.total_seconds()
+    if not hasattr(value, "__float__" if unit == "seconds" else "__index__"):
+        raise TypeError(f"{name}={value!r} is not a number of {unit}")
+    if not 0 < value < 2 ** 31:
+        raise ValueError(f"{name}={value!r} is out of range; give a number "
+                         f"of {unit} above 0 and below 2**31, or leave it out")
+    return value

@@ -1,0 +1,169 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The lease that `leasehold pool`, `run` or `lead` holds for this process."""
+
+import binascii
+import json
+import os
+import signal
+import socket
+import struct
+import time
+from contextlib import ExitStack, contextmanager
+from typing import Any, Iterable, Iterator
+
+from ._errors import LeaseLost, error
+from ._hold import Hold
+from ._run import (ON_ANSWER, ON_LOSS, ON_STOP, RETIRED, Grant, Prior,
+                   with_retries)
+
+SOCKET_RETURN_SECONDS = 3  # A pool recreates one that a cleaner has removed.
+OUTAGE_EXIT_CODE = 69
+
+
+def current_job(*, retired_exit: int | None = None,
+                signals: Iterable[int] = (signal.SIGTERM, signal.SIGINT)
+                ) -> Hold:
+    """The job of a script that leasehold has started. Needs no C library.
+
+    During the block, `signals` ask it to stop; outside the main thread, pass
+    none. After `job.retire()` the script exits with `retired_exit`.
+    """
+    @contextmanager
+    def request() -> Iterator[PoolRun]:
+        with ExitStack() as undo:
+            run = PoolRun(undo)
+            for number in signals:
+                run.handlers[number] = signal.signal(number, run.on_signal)
+                undo.callback(signal.signal, number, run.handlers[number])
+            yield run
+        if run.is_retired and retired_exit is None:
+            raise error("config_invalid",
+                        "job.retire() needs current_job(retired_exit=N), with "
+                        "a code from the pool's exit-codes.retired")
+        if run.is_retired:
+            raise SystemExit(retired_exit)
+
+    return Hold(request)
+
+
+def variable(name: str) -> str:
+    return os.environ.get(f"LEASEHOLD_{name}", "")
+
+
+def is_foreign(link: socket.socket) -> bool:
+    """Whether another user listens who is no ancestor of this process."""
+    peer, user, _ = struct.unpack(
+        "iII", link.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
+    if user in (0, os.geteuid()) or peer == 0:
+        return False
+    process = os.getppid()
+    while process not in (0, peer):
+        with open(f"/proc/{process}/stat", "rb") as facts:
+            process = int(facts.read().rpartition(b")")[2].split()[1])
+    return process == 0
+
+
+def exchange(path: str, request: bytes) -> bytes:
+    """On a new connection, so that threads and signal handlers share none."""
+    end = time.monotonic() + SOCKET_RETURN_SECONDS
+    while not os.path.exists(path) and time.monotonic() < end:
+        time.sleep(0.05)
+    with socket.socket(socket.AF_UNIX) as link, link.makefile("rb") as replies:
+        link.settimeout(None)
+        link.connect(path)
+        if is_foreign(link):
+            raise ConnectionRefusedError("it now belongs to another user")
+        try:
+            link.sendall(request, socket.MSG_NOSIGNAL)
+        except ConnectionError:
+            pass  # A pool may refuse a request before it has read all of it.
+        return replies.readline()
+
+
+class PoolRun:
+    """A Run behind the checkpoint socket."""
+
+    def __init__(self, undo: ExitStack) -> None:
+        self._path = variable("SOCKET")
+        if not self._path:
+            raise error("config_invalid",
+                        "LEASEHOLD_SOCKET is not set; start this with "
+                        "`leasehold pool` or `run`, or use leasehold.open()")
+        self.handlers: dict[int, Any] = {}  # Those that ours have replaced.
+        self.is_retired = False
+        self._process = os.getpid()
+        self._events = {
+            event: [undo.enter_context(x) for x in socket.socketpair()]
+            for event in (ON_ANSWER, ON_STOP, ON_LOSS)}
+        self._passed: set[int] = set()
+        self._announce(ON_ANSWER)
+
+    def _announce(self, *events: int) -> None:
+        for event in set(events) - self._passed:
+            self._passed.add(event)
+            self._events[event][1].shutdown(socket.SHUT_WR)
+
+    def on_signal(self, number: int, frame: object) -> None:
+        former = self.handlers.get(number)
+        if os.getpid() != self._process:
+            # A child of multiprocessing, say, must end as it would without us.
+            signal.signal(number, former)
+            return signal.raise_signal(number)
+        self._announce(ON_STOP)
+        try:
+            self.window()
+        except LeaseLost:
+            self._announce(ON_LOSS)
+        if callable(former) and former is not signal.default_int_handler:
+            former(number, frame)
+
+    def _ask(self, **request: str) -> Any:
+        where = f"LEASEHOLD_SOCKET {self._path!r}"
+        try:
+            reply = json.loads(
+                exchange(self._path, json.dumps(request).encode() + b"\n"))
+        except (FileNotFoundError, ConnectionRefusedError) as why:
+            raise error("lease_expired", f"this run is over: {where}: {why}; "
+                        "stop working") from None
+        except (ConnectionError, ValueError):
+            raise error("unknown_outcome", f"{where} gave no reply") from None
+        if reply["ok"]:
+            return reply
+        is_outage = reply["exit_code"] == OUTAGE_EXIT_CODE
+        raise error("unknown_outcome" if is_outage else reply["error"],
+                    reply["message"])
+
+    def watch(self, event: int) -> int:
+        return os.dup(self._events[event][0].fileno())
+
+    def grant(self) -> Grant:
+        prior = Prior(variable("PRIOR_EXIT"),
+                      variable("PRIOR_REASON") or "none",
+                      variable("PRIOR_HOLDER"))
+        return Grant(variable("WORK_ID"), variable("HOLDER_ID"),
+                     int(variable("TOKEN") or 0),
+                     with_retries(self, self.read), prior, "leasehold_leases")
+
+    def window(self) -> tuple[float, str | None]:
+        reply = self._ask(op="window")
+        left, reason = reply["window_left_seconds"], reply.get("stop_reason")
+        if left <= 0 or reason == "lost":
+            raise error("lease_window_exhausted", "the lease of "
+                        f"{variable('WORK_ID')!r} is lost; stop working")
+        if reply["stop_requested"]:
+            self._announce(ON_STOP)
+        return left, reason or ("stop" if ON_STOP in self._passed else None)
+
+    def read(self) -> bytes:
+        return binascii.a2b_base64(self._ask(op="get")["state_base64"] or "")
+
+    def checkpoint(self, state: bytes) -> None:
+        if ON_STOP in self._passed:
+            self.window()  # Raises if it was stopped as lost.
+        text = binascii.b2a_base64(state, newline=False).decode()
+        self._ask(op="put", state_base64=text)
+
+    def release(self, mode: int, failure: str | None) -> None:
+        """The pool does that, by the exit code of the script."""
+        self.is_retired = mode == RETIRED
+        self._announce(ON_STOP, ON_LOSS)
