@@ -6,6 +6,7 @@
 #include "leasehold/exit_code.hpp"
 #include "leasehold/network/options.hpp"
 #include "leasehold/process/shortage.hpp"
+#include "leasehold/process/signals.hpp"
 #include "leasehold/text/output.hpp"
 
 #include <CLI/CLI.hpp>
@@ -208,6 +209,7 @@ void end_for_exception() {
 
 int main(int argc, char** argv) {
   using namespace leasehold::app;
+  obey_signals_as_init();
   open_standard_streams();
   leasehold::enable_node_urls();
   // A reader that went away (| head) ends the output, not with a message.

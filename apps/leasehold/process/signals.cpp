@@ -66,6 +66,14 @@ bool is_signal_ignored(int number) {
   return action.sa_handler == SIG_IGN;
 }
 
+void obey_signals_as_init() {
+  if (getpid() != 1)
+    return;
+  for (auto number : {SIGTERM, SIGINT, SIGQUIT, SIGHUP})
+    if (!is_signal_ignored(number))
+      std::signal(number, [](int caught) { _exit(128 + caught); });
+}
+
 signal_loop::signal_loop(const std::vector<int>& signals,
                          std::function<void(int)> on_signal) {
   auto set = signal_set(signals);

@@ -33,6 +33,10 @@ void ignore_failed_writes();
 /// Whether our parent left the signal ignored, as nohup does.
 bool is_signal_ignored(int number);
 
+/// The kernel drops signals for process 1 of a container unless it handles or
+/// blocks them. There, this makes stop signals exit with 128 + their number.
+void obey_signals_as_init();
+
 /// The main thread's event loop: handles signals, and tasks posted by other
 /// threads, one at a time.
 class signal_loop {
