@@ -27,6 +27,7 @@ endif()
 # A sanitizer would have to reach the builds of users, too.
 if(TARGET leasehold AND LEASEHOLD_INSTALL AND NOT LEASEHOLD_SANITIZE)
   add_subdirectory(consumer)
+  add_subdirectory(container)
 endif()
 
 # What earlier versions stored, and programs that were written against them.

@@ -63,6 +63,9 @@ class Packages(BuildTest):
         self.assertNotIn("Warning", self.packing)
         run("lintian", "--fail-on", "error,warning", *found)
 
+    def test_2_the_image_builds_and_runs_the_manifests(self):
+        run(ROOT / "tests/container/run", self.root.path, self.packages)
+
     def test_2_the_tarball_needs_neither_root_nor_packages(self):
         got = self.root.run("""setpriv --reuid 65534 --regid 65534 \\
             --clear-groups sh -ec 'cd "$(mktemp -d)"

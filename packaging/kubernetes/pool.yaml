@@ -1,0 +1,146 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# A pool whose pods share six units of work. It needs the Secret
+# leasehold-pool-store; see docs/guides/containers.md.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: leasehold-pool
+data:
+  leasehold.yaml: |
+    version: 1
+    node: {holder: "${POD_NAME}"}
+    store: {url-file: /run/secrets/store/url, schema: apply}
+    http: {listen: "0.0.0.0:9470"}
+    pools:
+      - name: shards
+        work: {range: "shard-{0..5}"}
+        share: move
+        # Raise terminationGracePeriodSeconds along with these three times.
+        stop: {finish: 0s, grace: 20s}
+        cleanup: 5s
+        run: {command: [sh, /etc/leasehold/count]}
+  count: |
+    # Stands for your work. TERM goes to all of its processes; the shell then
+    # stores a last checkpoint.
+    stopping=
+    trap 'stopping=yes' TERM
+    n=0
+    [ -z "$LEASEHOLD_STATE" ] || read -r n <"$LEASEHOLD_STATE"
+    until [ "$stopping" ]; do
+      echo "step $((n += 1))"
+      sleep 1
+      echo "$n" >"/tmp/$LEASEHOLD_WORK_ID"
+      # Again if TERM has hit it (143) or the store is away (69).
+      until leasehold checkpoint put <"/tmp/$LEASEHOLD_WORK_ID"; do
+        case $? in 143 | 69) sleep 1 ;; *) exit 1 ;; esac
+      done
+    done
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: leasehold-pool
+spec:
+  replicas: 2
+  # An old pod stops only once a new one is ready to take its work.
+  strategy:
+    rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
+  minReadySeconds: 5
+  selector:
+    matchLabels: &labels
+      app.kubernetes.io/name: leasehold-pool
+  template:
+    metadata:
+      labels: *labels
+    spec:
+      # stop.finish + stop.grace + cleanup + 10 s
+      terminationGracePeriodSeconds: 35
+      automountServiceAccountToken: false
+      # Keeps variables such as LEASEHOLD_NODE_PORT=tcp://... out.
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        # Secrets belong to root, and are read through this group.
+        fsGroup: 65532
+        seccompProfile: {type: RuntimeDefault}
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: {matchLabels: *labels}
+      initContainers:
+        # leasehold exits if the store is away at its start, and Kubernetes
+        # would then wait up to five minutes between attempts.
+        - name: wait-for-store
+          image: &image leasehold:0.2
+          command:
+            - sh
+            - -c
+            - |
+              trap exit TERM
+              while leasehold schema check; [ $? = 69 ]; do sleep 2; done
+          env: &env
+            # Also for `kubectl exec POD -- leasehold list`.
+            - {name: LEASEHOLD_CONFIG, value: /etc/leasehold/leasehold.yaml}
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+          # No subPath: such files never change.
+          volumeMounts: &mounts
+            - {name: config, mountPath: /etc/leasehold, readOnly: true}
+            - {name: store, mountPath: /run/secrets/store, readOnly: true}
+            - {name: tls, mountPath: /run/secrets/tls, readOnly: true}
+            - {name: tmp, mountPath: /tmp}
+          securityContext: &restricted
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+            readOnlyRootFilesystem: true
+          # No limit on CPU: throttling would delay renewals too.
+          resources: &resources
+            requests: {cpu: 100m, memory: 64Mi}
+            limits: {memory: 256Mi}
+      containers:
+        - name: leasehold
+          image: *image
+          args: [pool]
+          env: *env
+          volumeMounts: *mounts
+          securityContext: *restricted
+          resources: *resources
+          terminationMessagePolicy: FallbackToLogsOnError
+          ports:
+            - {name: http, containerPort: 9470}
+          # /livez ignores the store, so an outage restarts nothing.
+          startupProbe:
+            httpGet: {path: /livez, port: http}
+            periodSeconds: 2
+            timeoutSeconds: 3
+            failureThreshold: 60
+          livenessProbe:
+            httpGet: {path: /livez, port: http}
+            timeoutSeconds: 3
+          readinessProbe:
+            httpGet: {path: /readyz, port: http}
+            periodSeconds: 5
+            timeoutSeconds: 3
+      volumes:
+        - name: config
+          configMap: {name: leasehold-pool}
+        - name: store
+          secret: {secretName: leasehold-pool-store, defaultMode: 0440}
+        - name: tls
+          secret: {secretName: leasehold-pool-tls, defaultMode: 0440, optional: true}
+        - name: tmp
+          emptyDir: {}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: leasehold-pool
+spec:
+  maxUnavailable: 1
+  # An outage of the store makes all pods unready, and must not block a drain.
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: leasehold-pool

@@ -1,0 +1,128 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A real API server takes the guide's commands and checks the manifests.
+
+Runs under `private_network etcd_server run --open`.
+"""
+
+import json
+import os
+import re
+import secrets
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from bare_root import until
+from building import ROOT, attempt, run
+from manifests import FOLDER, GUIDE, manifest
+
+SERVERS = Path(os.environ["LEASEHOLD_TEST_SERVERS"])
+API_SERVER = SERVERS / "kubernetes/bin/kube-apiserver"
+KUBECTL = SERVERS / "kubectl/bin/kubectl"
+
+
+def start_server(token):
+    run(ROOT / "tests/support/certificates", ".")
+    Path("tokens").write_text(f"{token},admin,1,system:masters\n")
+    etcd = os.environ["LEASEHOLD_TEST_ETCD"].replace("etcd:", "http:")
+    return subprocess.Popen([
+        API_SERVER, f"--etcd-servers={etcd.rstrip('/')}",
+        "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1",
+        "--endpoint-reconciler-type=none", "--token-auth-file=tokens",
+        "--service-cluster-ip-range=192.0.2.0/24",
+        "--tls-cert-file=server.pem", "--tls-private-key-file=server.key",
+        "--service-account-issuer=https://localhost",
+        "--service-account-key-file=server.pem",
+        "--service-account-signing-key-file=server.key"])
+
+
+def log_in(token):
+    os.environ.update(HOME=os.getcwd(), KUBECONFIG="kubeconfig",
+                      PATH=f"{KUBECTL.parent}:{os.environ['PATH']}")
+    run("sh", "-ec", f"""
+        kubectl config set-cluster test --server=https://127.0.0.1:6443 \\
+          --certificate-authority=ca.pem
+        kubectl config set-credentials test --token={token}
+        kubectl config set-context test --cluster=test --user=test
+        kubectl config use-context test""")
+
+
+def is_ready(server):
+    assert server.poll() is None, "the API server has ended, see above"
+    return attempt(KUBECTL, "get", "--raw=/readyz")[0] == 0
+
+
+def follow_guide():
+    Path("packaging").symlink_to(FOLDER.parent)
+    for name in "store-url", "node.pem", "node.key":
+        Path(name).write_text("unread")
+    for block in re.findall(r"```sh\n(kubectl.*?)```", GUIDE, re.S):
+        run("sh", "-ec", block)
+    # A controller would make it.
+    run(KUBECTL, "create", "serviceaccount", "default")
+
+
+def check(path):
+    return attempt(KUBECTL, "apply", "--dry-run=server", "--validate=strict",
+                   "--warnings-as-errors", "-f", path)
+
+
+def pod_of(name):
+    """Pod Security refuses only pods, not the Deployments that make them."""
+    spec = manifest(name)["Deployment"]["spec"]["template"]["spec"]
+    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name},
+            "spec": spec}
+
+
+def check_pod(pod):
+    Path("pod.json").write_text(json.dumps(pod))
+    return check("pod.json")
+
+
+def stored(kind, name):
+    return json.loads(run(KUBECTL, "get", kind, name, "-o", "json"))
+
+
+class ApiServer(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        if not (API_SERVER.exists() and KUBECTL.exists()):
+            raise unittest.SkipTest("needs tests/support/fetch_servers")
+        os.chdir(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        token = secrets.token_hex()
+        server = cls.enterClassContext(start_server(token))
+        cls.addClassCleanup(server.kill)
+        log_in(token)
+        until(lambda: is_ready(server), "the API server", patience=300)
+        follow_guide()
+
+    def test_the_manifests_and_their_pods_pass_without_a_warning(self):
+        for code, output in (check(FOLDER), check_pod(pod_of("pool")),
+                             check_pod(pod_of("node"))):
+            self.assertEqual(code, 0, output)
+
+    def test_a_misspelt_field_would_be_refused(self):
+        pod = pod_of("pool")
+        pod["spec"]["enableServiceLink"] = False
+        self.assertRegex(check_pod(pod)[1], "Error.*unknown field")
+
+    def test_a_pod_that_keeps_its_capabilities_would_be_refused(self):
+        pod = pod_of("pool")
+        del pod["spec"]["containers"][0]["securityContext"]["capabilities"]
+        self.assertRegex(check_pod(pod)[1], 'Forbidden.*Security "restricted')
+
+    def test_each_budget_covers_the_pods_of_its_deployment(self):
+        for name in "leasehold-pool", "leasehold-node":
+            self.assertEqual(stored("pdb", name)["spec"]["selector"],
+                             stored("deployment", name)["spec"]["selector"])
+
+    def test_the_guide_makes_the_secrets_that_the_pods_mount(self):
+        keys = {"store": {"url"}, "tls": {"ca.crt", "tls.crt", "tls.key"}}
+        for name in "leasehold-pool", "leasehold-node":
+            spec = stored("deployment", name)["spec"]["template"]["spec"]
+            for volume in spec["volumes"]:
+                if source := volume.get("secret"):
+                    self.assertEqual(source["defaultMode"], 0o440)
+                    data = stored("secret", source["secretName"])["data"]
+                    self.assertEqual(set(data), keys[volume["name"]])
