@@ -2,10 +2,9 @@
 #include "client.hpp"
 
 #include "leasehold/network/options.hpp"
+#include "leasehold/sqlite/fork_safe_store.hpp"
 #include "leasehold/support/default_holder.hpp"
 #include "leasehold/support/threads.hpp"
-
-#include "fork_safe_store.hpp"
 
 #include <future>
 
@@ -52,8 +51,9 @@ client_state open_client(const char* url, const leasehold_options& given) {
   auto source = blocking::internal::open_url(name, options);
   auto schema = schema_named(text("schema", given.schema));
   auto open = blocking::internal::factory_of(
-    source.kind() == "sqlite" ? fork_safe_store{source}.prepare(schema)
-                              : prepare_store(source, schema));
+    source.kind() == "sqlite"
+      ? internal::fork_safe_store{source}.prepare(schema)
+      : prepare_store(source, schema));
   return {blocking::client{open, blocking::internal::complete(source, options)},
           source.table(), options.max_state_bytes};
 }

@@ -20,7 +20,7 @@ void report_overrun(const keep& lost, const lease_options& options) {
            + "), so another holder may work beside it; "
            + (options.abort_on_overrun
                 ? "aborting, as abort_on_overrun asks"
-                : "make it return when its stop token fires"));
+                : "make it end as soon as it is asked to stop"));
   options.observer->on_overrun(lost.tok, cause);
   if (options.abort_on_overrun)
     std::abort();

@@ -12,6 +12,9 @@ from ._job import BaseJob, encode
 from ._run import ON_ANSWER, ON_LOSS, ON_STOP, Request, Run
 from ._transaction import execute, is_asynchronous
 
+#: A task is cancelled this long before its window ends, since timers are late.
+LEAD_SECONDS = 0.01
+
 
 @contextmanager
 def watching(run: Run, event: int, then: Callable[[], None]) -> Iterator[None]:
@@ -87,8 +90,10 @@ class AsyncJob(BaseJob):
             self._timer.cancel()
         if not self._task:
             return
-        left = self.window_left
-        if self._loss:
+        left = self.window_left - LEAD_SECONDS
+        if left <= 0:
+            self._loss = self._loss or ("lease_window_exhausted", (
+                f"{self.work_id!r} was not renewed in time; stop working"))
             self._task.cancel(self._loss[1])
             self._task = None
         else:

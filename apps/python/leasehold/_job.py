@@ -7,8 +7,8 @@ from contextlib import contextmanager, suppress
 from typing import Any, Iterator
 
 from ._errors import Error, LeaseLost, error
-from ._run import (ABANDONED, FINISHED, ON_ANSWER, ON_STOP, RETIRED, Request,
-                   Run, wait_for, with_retries)
+from ._run import (ABANDONED, FINISHED, ON_ANSWER, ON_LOSS, ON_STOP, RETIRED,
+                   Request, Run, wait_for, with_retries)
 from ._transaction import Call, checkpoint_call, execute, explain
 
 to_json = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
@@ -129,6 +129,9 @@ class BaseJob:
         failure = f"its block raised {type(cause).__name__}"
         has_failed = isinstance(cause, Exception) or (
             isinstance(cause, SystemExit) and cause.code)
+        with suppress(Error):
+            if isinstance(cause, LeaseLost):  # We may be the first to know.
+                wait_for(self._run, ON_LOSS, 0.05)
         with suppress(Error):
             self._run.release(ABANDONED, failure if has_failed else None)
 

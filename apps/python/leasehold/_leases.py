@@ -9,6 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from . import _library as c
+from ._errors import Error, error
 from ._hold import Hold
 from ._run import ABANDONED, Grant, Prior
 
@@ -102,7 +103,7 @@ class OwnRun:
     def __init__(self, leases: Leases, work_id: bytes | None,
                  terms: c.Terms) -> None:
         self._leases = leases  # Keeps it open.
-        self._is_granted = False
+        self._is_granted = self._is_released = False
         self._handle = c_void_p()
         c.call("leasehold_request", leases._handle, work_id, byref(terms),
                byref(self._handle))
@@ -114,14 +115,22 @@ class OwnRun:
         if not self._is_granted:
             self.release(ABANDONED, None)
 
+    def _call(self, name: str, *arguments: object) -> None:
+        try:
+            c.call(name, self._handle, *arguments)
+        except Error as why:
+            if self._is_released:  # By another thread, meanwhile.
+                raise error("lease_expired", str(why)) from None
+            raise
+
     def watch(self, event: int) -> int:
         descriptor = c_int()
-        c.call("leasehold_watch", self._handle, event, byref(descriptor))
+        self._call("leasehold_watch", event, byref(descriptor))
         return descriptor.value
 
     def grant(self) -> Grant:
         found = POINTER(c.Grant)()
-        c.call("leasehold_await", self._handle, byref(found))
+        self._call("leasehold_await", byref(found))
         x = found.contents
         self._is_granted = True
         prior = Prior(x.prior_exit.decode(), x.prior_reason.decode(),
@@ -131,18 +140,18 @@ class OwnRun:
 
     def window(self) -> tuple[float, str | None]:
         left, reason = c_double(), c_char_p()
-        c.call("leasehold_window", self._handle, byref(left), byref(reason))
+        self._call("leasehold_window", byref(left), byref(reason))
         return left.value, reason.value.decode() if reason.value else None
 
     def read(self) -> bytes:
         state, size = c_void_p(), c_size_t()
-        c.call("leasehold_read", self._handle, byref(state), byref(size))
+        self._call("leasehold_read", byref(state), byref(size))
         return string_at(state, size.value)
 
     def checkpoint(self, state: bytes) -> None:
-        c.call("leasehold_checkpoint", self._handle, state,
-               c_size_t(len(state)))
+        self._call("leasehold_checkpoint", state, c_size_t(len(state)))
 
     def release(self, mode: int, failure: str | None) -> None:
+        self._is_released = True
         c.call("leasehold_release", self._handle, mode,
                c.text("failure", failure))

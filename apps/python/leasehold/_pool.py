@@ -28,10 +28,15 @@ def current_job(*, retired_exit: int | None = None,
     During the block, `signals` ask it to stop; outside the main thread, pass
     none. After `job.retire()` the script exits with `retired_exit`.
     """
+    if not variable("SOCKET"):
+        raise error("config_invalid",
+                    "LEASEHOLD_SOCKET is not set; start this script with "
+                    "`leasehold pool` or `run`, or use leasehold.open()")
+
     @contextmanager
     def request() -> Iterator[PoolRun]:
+        run = PoolRun(variable("SOCKET"))
         with ExitStack() as undo:
-            run = PoolRun(undo)
             for number in signals:
                 run.handlers[number] = signal.signal(number, run.on_signal)
                 undo.callback(signal.signal, number, run.handlers[number])
@@ -83,25 +88,24 @@ def exchange(path: str, request: bytes) -> bytes:
 class PoolRun:
     """A Run behind the checkpoint socket."""
 
-    def __init__(self, undo: ExitStack) -> None:
-        self._path = variable("SOCKET")
-        if not self._path:
-            raise error("config_invalid",
-                        "LEASEHOLD_SOCKET is not set; start this with "
-                        "`leasehold pool` or `run`, or use leasehold.open()")
+    def __init__(self, path: str) -> None:
         self.handlers: dict[int, Any] = {}  # Those that ours have replaced.
         self.is_retired = False
-        self._process = os.getpid()
-        self._events = {
-            event: [undo.enter_context(x) for x in socket.socketpair()]
-            for event in (ON_ANSWER, ON_STOP, ON_LOSS)}
+        self._path, self._process = path, os.getpid()
+        self._pipes = {x: os.pipe() for x in (ON_ANSWER, ON_STOP, ON_LOSS)}
         self._passed: set[int] = set()
         self._announce(ON_ANSWER)
+
+    def __del__(self) -> None:
+        for reader, writer in self._pipes.values():
+            os.close(reader)
+            os.close(writer)
 
     def _announce(self, *events: int) -> None:
         for event in set(events) - self._passed:
             self._passed.add(event)
-            self._events[event][1].shutdown(socket.SHUT_WR)
+            if os.getpid() == self._process:
+                os.write(self._pipes[event][1], b"!")
 
     def on_signal(self, number: int, frame: object) -> None:
         former = self.handlers.get(number)
@@ -134,7 +138,7 @@ class PoolRun:
                     reply["message"])
 
     def watch(self, event: int) -> int:
-        return os.dup(self._events[event][0].fileno())
+        return os.dup(self._pipes[event][0])
 
     def grant(self) -> Grant:
         prior = Prior(variable("PRIOR_EXIT"),

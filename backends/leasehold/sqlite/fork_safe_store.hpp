@@ -8,11 +8,12 @@
 #include <mutex>
 #include <set>
 
-namespace leasehold::c {
+namespace leasehold::internal {
 
 /// A session that is closed before each fork, and opened by its next call.
 /// SQLite would take the parent's locks for the child's own, and the parent
-/// could then delete the log that the child writes to.
+/// could then delete the log that the child writes to. Including this header
+/// installs the fork handlers.
 class fork_safe_store : public backend::store {
 public:
   explicit fork_safe_store(backend::store_source source)
@@ -84,4 +85,4 @@ private:
   backend::store_ptr session_;
 };
 
-} // namespace leasehold::c
+} // namespace leasehold::internal
