@@ -14,13 +14,15 @@ foreach(folder backends conformance actors config apps network lint simulation
   add_subdirectory(${folder})
 endforeach()
 
+add_subdirectory(bindings/python)
+
 # The limits that benchmarks compare with.
 add_subdirectory(bench/limit)
 
 # Only so that clang-tidy knows their flags.
 if(NOT LEASEHOLD_BUILD_BENCH)
   add_library(gate_cost OBJECT EXCLUDE_FROM_ALL
-    bench/entity_bars.cpp bench/gate_cost.cpp)
+    bench/checkpoint_time.cpp bench/entity_bars.cpp bench/gate_cost.cpp)
   target_link_libraries(gate_cost PRIVATE leasehold::actors)
 endif()
 

@@ -1,0 +1,91 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the tests of the Python package share."""
+
+import contextlib
+import os
+import sqlite3
+import subprocess
+import sys
+import textwrap
+import threading
+from concurrent.futures import Future
+
+import leasehold
+import worlds
+
+worlds.PROGRAM = os.environ["LEASEHOLD_TEST_PROGRAM"]
+worlds.STORE = os.environ["LEASEHOLD_TEST_STORE"].replace("mariadb", "mysql")
+
+#: Seconds that no working call takes, even on a busy machine.
+LONG = 120
+
+
+def meanwhile(function, *arguments):
+    """Calls it on a thread that does not keep a failed test from ending."""
+    result = Future()
+
+    def call():
+        try:
+            result.set_result(function(*arguments))
+        except BaseException as problem:
+            result.set_exception(problem)
+
+    threading.Thread(target=call, daemon=True).start()
+    return result
+
+
+class HolderTest(worlds.ProgramTest):
+    def setUp(self):
+        super().setUp()
+        self.world.url = self.world.url.replace("pool:pool@", "lease:lease@")
+        self.leases = self.open(holder="a", schema="apply")
+
+    def open(self, **options):
+        return self.enterContext(leasehold.open(self.world.url, **options))
+
+    def command(self, *words):
+        got = self.world.run(*words)
+        self.assertEqual(got.code, 0, got.out + got.err)
+        return got
+
+    def last_run(self, work="w"):
+        return self.command("history", work, "-o", "json").json()["runs"][0]
+
+    def successor(self, work="w"):
+        """The job of the next holder, after its block."""
+        with leasehold.open(self.world.url, holder="b") as leases:
+            with leases.hold(work, timeout=LONG, poll=0.05) as job:
+                return job
+
+    def environment(self, **more):
+        return self.world.environment({
+            "LEASEHOLD_LIBRARY": os.environ["LEASEHOLD_LIBRARY"],
+            "LEASEHOLD_STORE": self.world.url, **more})
+
+    def python(self, code):
+        return [sys.executable, "-u", self.world.write(
+            "script.py", "import asyncio, leasehold, os, signal, sys, time\n"
+            + textwrap.dedent(code))]
+
+    def start(self, code, **variables):
+        process = self.world.spawn(
+            self.python(code), env=self.environment(**variables), text=True,
+            cwd=self.world.folder, stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        self.addCleanup(process.stdin.close)
+        self.addCleanup(process.stdout.close)
+        return process
+
+    def output_of(self, code, **variables):
+        process = self.start(code, **variables)
+        text = process.communicate(timeout=LONG)[0]
+        self.assertEqual(process.returncode, 0, text)
+        return text
+
+    @contextlib.contextmanager
+    def outage(self):
+        """Nobody can write to the SQLite file."""
+        with contextlib.closing(sqlite3.connect(
+                self.world.path("leases.db"), timeout=LONG)) as db:
+            db.execute("begin immediate")
+            yield

@@ -1,0 +1,93 @@
+# SPDX-License-Identifier: Apache-2.0
+"""leasehold.current_job(), in scripts that the program starts."""
+
+import time
+
+from holders import HolderTest
+
+
+class Scripts(HolderTest):
+    def pool(self, code, **settings):
+        return self.world.pool(self.world.config(
+            command=self.python(code), ttl="30s", rerun="1h",
+            **{"stop": {"grace": "20s"}, **settings}))
+
+    def test_a_stopped_script_stores_its_last_step_and_resumes(self):
+        code = """
+            signal.signal(signal.SIGTERM, lambda *_: print("own handler"))
+            with leasehold.current_job(retired_exit=10) as job:
+                print(job.work_id, job.state, job.prior.completed)
+                if job.state:
+                    job.retire()
+                else:
+                    job.checkpoint([job.sleep(), job.stop_reason])
+            """
+        codes = {"exit-codes": {"retired": [10]}}
+        first = self.pool(code, run=codes)
+        first.await_line("p/w | w None False")
+        self.assertEqual(first.stop(), 0)
+        first.await_line("p/w | own handler")
+        second = self.pool(code, run=codes)
+        second.await_line("p/w | w [False, 'stop'] False")
+        self.assertEqual(second.await_end(), 0)
+        self.assertEqual(self.world.show()["state"], "retired")
+
+    def test_a_loss_cancels_the_task_of_a_script(self):
+        pool = self.pool("""
+            async def main():
+                async with leasehold.current_job() as job:
+                    await job.checkpoint(1)
+                    print("holding")
+                    await asyncio.sleep(1000)
+            try:
+                asyncio.run(main())
+            except leasehold.LeaseLost:
+                print("lost")
+            """)
+        pool.await_line("p/w | holding")
+        self.world.steal()
+        pool.await_line("p/w | lost")
+
+    def test_a_checkpoint_outlasts_an_outage_and_a_removed_socket(self):
+        pool = self.pool("""
+            with leasehold.current_job() as job:
+                print("holding")
+                while not os.path.exists(os.environ["OUT"] + "/down"):
+                    time.sleep(0.01)
+                job.checkpoint(1)
+                os.remove(os.environ["LEASEHOLD_SOCKET"])
+                job.checkpoint(2)
+                print("stored after", job.prior.exit)
+            """, timeout="500ms")
+        pool.await_line("p/w | holding")
+        with self.outage():
+            self.world.write("down", "")
+            time.sleep(2)
+        pool.await_line("p/w | stored after none")
+
+    def test_the_job_has_the_calls_of_any_other(self):
+        self.command("run", "w", "--", "sh", "-c",
+                     "echo 40 | leasehold checkpoint put")
+        got = self.command("run", "w", "--", *self.python("""
+            import sqlite3
+            db = sqlite3.connect(os.environ["OUT"] + "/leases.db")
+            with leasehold.current_job() as job:
+                with db:
+                    job.checkpoint_in(db, job.state + 1)
+                try:
+                    job.checkpoint(bytes(40_000_000))
+                except leasehold.Error as why:
+                    print(why.code, job.state, 0 < job.window_left < 30)
+            print(signal.getsignal(signal.SIGTERM).name)
+            """))
+        self.assertEqual(got.out, "state_too_large 41 True\nSIG_DFL\n")
+
+    def test_a_forked_child_can_still_be_terminated(self):
+        got = self.command("run", "w", "--", *self.python("""
+            with leasehold.current_job() as job:
+                if os.fork() == 0:
+                    signal.raise_signal(signal.SIGTERM)
+                    os._exit(0)
+                print(os.wait()[1], job.sleep(0))
+            """))
+        self.assertEqual(got.out, "15 True\n")

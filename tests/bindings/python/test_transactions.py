@@ -1,0 +1,135 @@
+# SPDX-License-Identifier: Apache-2.0
+"""job.checkpoint_in, with each driver of the store's database."""
+
+import asyncio
+import contextlib
+import shutil
+import sqlite3
+import unittest
+from unittest import mock
+from urllib.parse import urlsplit
+
+import leasehold
+import psycopg
+import psycopg2
+import pymysql
+import worlds
+from holders import LONG, HolderTest
+
+WORK = "ü'%s\\😀"
+
+
+class AnyDriver:
+    def setUp(self):
+        super().setUp()
+        self.url = self.world.url.partition("?")[0]
+        self.rows = f"{self.world.table}_rows"
+        self.db, self.auto = (
+            self.enterContext(contextlib.closing(self.connect(x)))
+            for x in (False, True))
+        self.auto.cursor().execute(f"create table {self.rows} (n int)")
+
+    def step(self, db, job, state, **more):
+        db.cursor().execute(f"insert into {self.rows} values (1)")
+        job.checkpoint_in(db, state, **more)
+
+    def count(self):
+        cursor = self.auto.cursor()
+        cursor.execute(f"select count(*) from {self.rows}")
+        return cursor.fetchall()[0][0]
+
+    def test_rows_and_checkpoint_are_committed_or_undone_together(self):
+        with self.leases.hold(WORK) as job:
+            for state in bytes(range(256)), b"", b"7":
+                self.step(self.db, job, state)
+                self.db.commit()
+                self.assertEqual(job.raw_state, state)
+            self.step(self.db, job, 8)
+            self.db.rollback()
+            self.assertEqual(job.state, 7)
+        self.assertEqual((self.count(), self.successor(WORK).state), (3, 7))
+
+    def test_autocommit_is_refused_outside_of_a_transaction(self):
+        with self.leases.hold("w") as job:
+            self.auto.cursor().execute("begin")
+            job.checkpoint_in(self.auto, 1)
+            self.auto.cursor().execute("commit")
+            with self.assertRaisesRegex(leasehold.Error, "autocommit off"):
+                job.checkpoint_in(self.auto, 2)
+        self.assertEqual(self.successor().state, 1)
+
+    def test_after_a_loss_not_even_a_commit_keeps_the_rows(self):
+        # The store knows of the first loss, and only the job of the second.
+        for lose in self.world.break_lease, self.leases.close:
+            with self.assertRaises(leasehold.LeaseLost):
+                with self.leases.hold("w") as job:
+                    lose()
+                    self.assertRaises(leasehold.LeaseLost,
+                                      self.step, self.db, job, 1)
+                    self.assertEqual(job.stop_reason, "lost")
+                    self.db.commit()
+        self.assertEqual(self.count(), 0)
+
+    def test_mistakes_are_explained(self):
+        with self.leases.hold("w") as job:
+            with self.assertRaisesRegex(TypeError, "own connection"):
+                job.checkpoint_in(self.db.cursor(), 1)
+            with self.assertRaisesRegex(ValueError, "table="):
+                job.checkpoint_in(self.db, 1, table='x"; drop table y')
+            with self.assertRaisesRegex(leasehold.Error, "schema apply"):
+                job.checkpoint_in(self.db, 1, table="absent")
+            self.db.rollback()
+
+
+@unittest.skipUnless(worlds.STORE == "sqlite", "another store")
+class Sqlite(AnyDriver, HolderTest):
+    def connect(self, autocommit):
+        return sqlite3.connect(self.world.path("leases.db"), LONG,
+                               isolation_level=None if autocommit else "")
+
+    def test_a_second_copy_of_sqlite_is_refused(self):
+        with open("/proc/self/maps") as maps:
+            file = next(x.split()[-1] for x in maps if "libsqlite3" in x)
+        copy = shutil.copy(file, self.world.folder)
+        forget = leasehold._transaction.has_two_sqlites.cache_clear
+        forget()
+        self.addCleanup(forget)
+        with self.leases.hold("w") as job:
+            with mock.patch("_sqlite3.__file__", copy):
+                self.assertRaisesRegex(leasehold.Error, "own copy",
+                                       job.checkpoint_in, self.db, 1)
+
+
+@unittest.skipUnless(worlds.STORE == "postgres", "another store")
+class Psycopg(AnyDriver, HolderTest):
+    def connect(self, autocommit):
+        return psycopg.connect(self.url, autocommit=autocommit)
+
+    def test_an_asynchronous_connection_is_awaited(self):
+        async def work():
+            db = await psycopg.AsyncConnection.connect(self.url)
+            async with db, self.leases.hold("w") as job:
+                for n in 1, 2:
+                    async with db.transaction():
+                        await job.checkpoint_in(db, n)
+                    self.world.break_lease()
+
+        self.assertRaises(leasehold.LeaseLost, asyncio.run, work())
+        self.assertEqual(self.successor().state, 1)
+
+
+@unittest.skipUnless(worlds.STORE == "postgres", "another store")
+class Psycopg2(AnyDriver, HolderTest):
+    def connect(self, autocommit):
+        db = psycopg2.connect(self.url)
+        db.autocommit = autocommit
+        return db
+
+
+@unittest.skipUnless(worlds.STORE == "mysql", "another store")
+class PyMySql(AnyDriver, HolderTest):
+    def connect(self, autocommit):
+        at = urlsplit(self.url)
+        return pymysql.connect(
+            host=at.hostname, port=at.port, user=at.username, charset="latin1",
+            password=at.password, database="lease", autocommit=autocommit)
