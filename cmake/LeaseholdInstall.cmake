@@ -1,7 +1,8 @@
 # Installs the libraries, with files for find_package and pkg-config. Each part
 # is installed only if it was built.
 #
-# Install components: program, library (shared libraries) and development.
+# Install components: program, library (shared libraries), development,
+# c_library, c_development and python.
 
 include(CMakePackageConfigHelpers)
 include("${CMAKE_CURRENT_LIST_DIR}/LeaseholdPkgConfig.cmake")
@@ -121,6 +122,11 @@ foreach(name IN LISTS components)
   endif()
 endforeach()
 
+list(APPEND components c)
+if(TARGET leasehold_c)
+  include("${CMAKE_CURRENT_LIST_DIR}/LeaseholdInstallBindings.cmake")
+endif()
+
 string(REGEX MATCH "^[0-9]+" caf_major "${CAF_VERSION}")
 configure_package_config_file(cmake/leaseholdConfig.cmake.in
   leaseholdConfig.cmake INSTALL_DESTINATION "${package_dir}")
@@ -149,5 +155,5 @@ leasehold_end_install_if()
 leasehold_install_if_built(leasehold_actors)
 install(DIRECTORY examples DESTINATION "${CMAKE_INSTALL_DATADIR}/leasehold"
   USE_SOURCE_PERMISSIONS COMPONENT development
-  REGEX "/examples/(CMakeLists.txt|word-count)$|/(build|__pycache__)$" EXCLUDE)
+  REGEX "/examples/(CMakeLists.txt|c|word-count)$|/(build|__pycache__)$" EXCLUDE)
 leasehold_end_install_if()

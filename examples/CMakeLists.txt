@@ -8,6 +8,8 @@ add_compile_options(${test_flags})
 
 file(GLOB projects CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}"
   */CMakeLists.txt)
+# This build has chosen no compiler for C.
+list(REMOVE_ITEM projects c/CMakeLists.txt)
 foreach(project IN LISTS projects)
   cmake_path(GET project PARENT_PATH name)
   add_subdirectory(${name} projects/${name})

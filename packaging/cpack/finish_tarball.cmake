@@ -2,6 +2,9 @@
 set(root "${CPACK_TEMPORARY_DIRECTORY}")
 # The systemd units need the program's absolute path, which a tarball lacks.
 file(REMOVE_RECURSE "${root}/lib/systemd")
+# find_package searches beside PATH, where a package for C alone would hide an
+# installed C++ library.
+file(REMOVE_RECURSE "${root}/${CPACK_LEASEHOLD_LIBDIR}/cmake")
 file(COPY "${CPACK_LEASEHOLD_SOURCE}/LICENSE"
   "${CPACK_LEASEHOLD_SOURCE}/README.md" "${CPACK_LEASEHOLD_SOURCE}/docs"
   DESTINATION "${root}")

@@ -1,5 +1,5 @@
-# `cpack` in a build folder makes three Debian packages, and a tarball with the
-# program and the libraries that it needs.
+# `cpack` in a build folder makes the Debian packages, and a tarball with the
+# program, the C interface, the Python package and the libraries that they need.
 
 get_property(CPACK_LEASEHOLD_ON_DEMAND TARGET leasehold
   PROPERTY leasehold_on_demand)
@@ -26,5 +26,6 @@ set(CPACK_LEASEHOLD_LIBDIR "${CMAKE_INSTALL_LIBDIR}")
 set(CPACK_LEASEHOLD_ARCHITECTURE "${CMAKE_LIBRARY_ARCHITECTURE}")
 set(CPACK_LEASEHOLD_SHARED "${BUILD_SHARED_LIBS}")
 set(CPACK_LEASEHOLD_SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
+get_target_property(CPACK_LEASEHOLD_C_SOVERSION leasehold_c SOVERSION)
 set(CPACK_LEASEHOLD_SYSTEM "linux-${CMAKE_SYSTEM_PROCESSOR}")
 include(CPack)

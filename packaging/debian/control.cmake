@@ -1,5 +1,6 @@
 # The Debian packages: one for each install component.
-set(CPACK_COMPONENTS_ALL program library development)
+set(CPACK_COMPONENTS_ALL program library development c_library c_development
+  python)
 set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_PRE_BUILD_SCRIPTS "${CMAKE_CURRENT_LIST_DIR}/finish.cmake")
 set(CPACK_POST_BUILD_SCRIPTS "${CMAKE_CURRENT_LIST_DIR}/use_trigger.cmake")
@@ -28,13 +29,14 @@ Leases are kept in PostgreSQL, MySQL, MariaDB, Redis, etcd or SQLite.
 .")
 set(library libleasehold${CPACK_LEASEHOLD_SOVERSION})
 set(same_library "${library} (= ${CPACK_PACKAGE_VERSION})")
+set(needs "${runtime_packages}")
+if(CPACK_LEASEHOLD_SHARED)
+  string(APPEND needs ", ${same_library}")
+endif()
 
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_NAME leasehold)
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_SECTION admin)
-set(CPACK_DEBIAN_PROGRAM_PACKAGE_DEPENDS "${runtime_packages}")
-if(CPACK_LEASEHOLD_SHARED)
-  string(APPEND CPACK_DEBIAN_PROGRAM_PACKAGE_DEPENDS ", ${same_library}")
-endif()
+set(CPACK_DEBIAN_PROGRAM_PACKAGE_DEPENDS "${needs}")
 # dpkg-shlibdeps does not see libraries that are loaded on demand.
 foreach(file IN LISTS CPACK_LEASEHOLD_ON_DEMAND)
   cmake_path(GET file FILENAME name)
@@ -71,3 +73,30 @@ set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SUGGESTS "${suggested_packages}")
 set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION
   "leases that hand progress over - development files${about}
 This package has the headers, static libraries and examples.")
+
+set(c_library libleasehold-c${CPACK_LEASEHOLD_C_SOVERSION})
+set(CPACK_DEBIAN_C_LIBRARY_PACKAGE_NAME ${c_library})
+set(CPACK_DEBIAN_C_LIBRARY_PACKAGE_SECTION libs)
+set(CPACK_DEBIAN_C_LIBRARY_PACKAGE_DEPENDS "${needs}")
+set(CPACK_DEBIAN_C_LIBRARY_DESCRIPTION
+  "leases that hand progress over - C library${about}
+This package has the shared library for C and other languages.")
+
+set(CPACK_DEBIAN_C_DEVELOPMENT_PACKAGE_NAME libleasehold-c-dev)
+set(CPACK_DEBIAN_C_DEVELOPMENT_PACKAGE_SECTION libdevel)
+set(CPACK_DEBIAN_C_DEVELOPMENT_PACKAGE_DEPENDS
+  "${c_library} (= ${CPACK_PACKAGE_VERSION})")
+set(CPACK_DEBIAN_C_DEVELOPMENT_DESCRIPTION
+  "leases that hand progress over - C development files${about}
+This package has the C header and an example.")
+
+set(CPACK_DEBIAN_PYTHON_PACKAGE_NAME python3-leasehold)
+set(CPACK_DEBIAN_PYTHON_PACKAGE_SECTION python)
+set(CPACK_DEBIAN_PYTHON_PACKAGE_ARCHITECTURE all)
+set(CPACK_DEBIAN_PYTHON_PACKAGE_DEPENDS
+  "python3 (>= 3.11), ${c_library} (>= ${CPACK_PACKAGE_VERSION})")
+file(GLOB CPACK_DEBIAN_PYTHON_PACKAGE_CONTROL_EXTRA
+  "${CMAKE_CURRENT_LIST_DIR}/python/*")
+set(CPACK_DEBIAN_PYTHON_DESCRIPTION
+  "leases that hand progress over - Python 3 package${about}
+This package has the module for Python 3.")

@@ -10,10 +10,23 @@ function(replace_in file pattern replacement)
   file(WRITE "${file}" "${text}")
 endfunction()
 
+# Replaces the .pc files below `root` with the build's files of that kind.
+function(place_pkg_config root kind)
+  file(REMOVE_RECURSE "${root}/usr/${CPACK_LEASEHOLD_LIBDIR}/pkgconfig")
+  set(folder "${root}/usr/lib/${CPACK_LEASEHOLD_ARCHITECTURE}/pkgconfig")
+  file(COPY "${CPACK_LEASEHOLD_BUILD}/pkgconfig/${kind}/" DESTINATION "${folder}")
+  file(GLOB files "${folder}/*")
+  foreach(file IN LISTS files)
+    replace_in("${file}" "^prefix=[^\n]*" "prefix=/usr")
+    replace_in("${file}" " -Wl,-rpath,[$]{libdir}" "")
+  endforeach()
+endfunction()
+
 set(stage "${CPACK_TEMPORARY_DIRECTORY}")
 set(libraries "usr/${CPACK_LEASEHOLD_LIBDIR}")
 file(GLOB shared "${stage}/library/${libraries}/*.so.*")
-if(NOT shared OR NOT EXISTS "${stage}/program/usr/bin/leasehold")
+if(NOT shared OR NOT EXISTS "${stage}/program/usr/bin/leasehold"
+   OR NOT EXISTS "${stage}/c_library/${libraries}")
   message(FATAL_ERROR "The packages need the program and the shared libraries: "
     "configure with -D LEASEHOLD_SHARED_TOO=ON, and build everything")
 endif()
@@ -60,14 +73,22 @@ foreach(file IN LISTS shared)
 endforeach()
 replace_in("${root}/${libraries}/cmake/leasehold/leaseholdConfig.cmake"
   "\nset[(]_leasehold_kind static" "\nset(_leasehold_kind shared")
-file(REMOVE_RECURSE "${root}/${libraries}/pkgconfig")
-set(folder "${root}/usr/lib/${CPACK_LEASEHOLD_ARCHITECTURE}/pkgconfig")
-file(COPY "${CPACK_LEASEHOLD_BUILD}/pkgconfig/shared/" DESTINATION "${folder}")
-file(GLOB files "${folder}/*")
-foreach(file IN LISTS files)
-  replace_in("${file}" "^prefix=[^\n]*" "prefix=/usr")
-  replace_in("${file}" " -Wl,-rpath,[$]{libdir}" "")
-endforeach()
+place_pkg_config("${root}" shared)
+
+set(root "${stage}/c_development")
+place_pkg_config("${root}" c)
+# CMake looks here after the folder of libleasehold-dev.
+set(folder "${root}/usr/share/cmake/leasehold")
+configure_file("${CMAKE_CURRENT_LIST_DIR}/c_config.cmake.in"
+  "${folder}/leaseholdConfig.cmake" @ONLY)
+file(COPY "${CPACK_LEASEHOLD_BUILD}/leaseholdConfigVersion.cmake"
+  DESTINATION "${folder}")
+
+# Tells pip that a requirement of leasehold is met.
+string(REGEX MATCH "^[0-9.]+" VERSION "${CPACK_PACKAGE_VERSION}")
+set(folder "${stage}/python/usr/lib/python3/dist-packages")
+configure_file("${CMAKE_CURRENT_LIST_DIR}/../python/METADATA.in"
+  "${folder}/leasehold-${VERSION}.dist-info/METADATA" @ONLY)
 
 # Permissions must not depend on the umask or the checkout.
 execute_process(COMMAND chmod -R u+w,go-w,a+rX "${stage}"

@@ -1,14 +1,16 @@
-# Run by cpack on the finished packages. In the library package, replaces cpack's
+# Run by cpack on the finished packages. In those of libraries, replaces cpack's
 # ldconfig scripts with the trigger that Debian's policy requires.
-set(package ${CPACK_PACKAGE_FILES})
-list(FILTER package INCLUDE REGEX "/libleasehold[0-9][^/]*$")
-set(files "${CPACK_TOPLEVEL_DIRECTORY}/library")
-execute_process(COMMAND dpkg-deb --raw-extract "${package}" "${files}"
-  COMMAND_ERROR_IS_FATAL ANY)
-file(REMOVE "${files}/DEBIAN/postinst" "${files}/DEBIAN/postrm")
-file(WRITE "${files}/DEBIAN/triggers" "activate-noawait ldconfig\n")
-file(CHMOD "${files}/DEBIAN/triggers"
-  PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
-execute_process(
-  COMMAND dpkg-deb --root-owner-group -Zgzip --build "${files}" "${package}"
-  OUTPUT_QUIET COMMAND_ERROR_IS_FATAL ANY)
+set(packages ${CPACK_PACKAGE_FILES})
+list(FILTER packages INCLUDE REGEX "/libleasehold(-c)?[0-9][^/]*$")
+foreach(package IN LISTS packages)
+  set(files "${package}.files")
+  execute_process(COMMAND dpkg-deb --raw-extract "${package}" "${files}"
+    COMMAND_ERROR_IS_FATAL ANY)
+  file(REMOVE "${files}/DEBIAN/postinst" "${files}/DEBIAN/postrm")
+  file(WRITE "${files}/DEBIAN/triggers" "activate-noawait ldconfig\n")
+  file(CHMOD "${files}/DEBIAN/triggers"
+    PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
+  execute_process(
+    COMMAND dpkg-deb --root-owner-group -Zgzip --build "${files}" "${package}"
+    OUTPUT_QUIET COMMAND_ERROR_IS_FATAL ANY)
+endforeach()

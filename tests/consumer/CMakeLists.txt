@@ -16,6 +16,7 @@ leasehold_add_consumer(sources test_linking.Sources consumer)
 leasehold_add_consumer(headers test_headers consumer)
 leasehold_add_consumer(reference test_reference consumer)
 leasehold_add_consumer(commit test_commit consumer)
+leasehold_add_consumer(bindings test_bindings "consumer;realtime")
 leasehold_add_consumer(examples test_examples "consumer;realtime")
 leasehold_add_consumer(packages test_packages "consumer;realtime")
 

@@ -52,6 +52,19 @@ class BareRoot:
                         f"-o Dpkg::Options::=--force-unsafe-io {packages}")
 
     @contextlib.contextmanager
+    def restored(self):
+        """Afterwards, purges the packages that were installed meanwhile."""
+        def installed():
+            return set(self.run("dpkg-query -W -f '${Package} '").split())
+
+        before = installed()
+        try:
+            yield
+        finally:
+            added = " ".join(installed() - before)
+            self.run(f"apt-get purge -q -y {added} && apt-get clean")
+
+    @contextlib.contextmanager
     def booted(self):
         """Without a network."""
         machine = subprocess.Popen(

@@ -50,7 +50,16 @@ def files_below(folder):
 def copy_sources(to):
     """The files of the project as they are now, committed or not."""
     shutil.copytree(ROOT, to, ignore=lambda folder, names: [
-        x for x in names if Path(folder) == ROOT and x in ("build", ".git")])
+        x for x in names if x == "__pycache__"
+        or Path(folder) == ROOT and x in ("build", ".git")])
+
+
+def commit_sources(to):
+    """The same as a repository, with the branch `tested`."""
+    copy_sources(to)
+    for words in ("init -q -b tested", "add .", "commit -q -m all"):
+        run("git", "-C", to, "-c", "user.name=test", "-c", "gc.auto=0", "-c",
+            "user.email=test@localhost", *words.split())
 
 
 def pkg_config(prefix, *query):
@@ -64,6 +73,17 @@ def lines_of(text):
 
 QUICKSTART_LINES = lines_of(
     (ROOT / "examples/quickstart/expected.txt").read_text())
+
+C_EXAMPLE = ROOT / "examples/c"
+C_OUTPUT = (C_EXAMPLE / "expected.txt").read_text()
+
+#: Prints "kept".
+USE_PYTHON = """\
+import leasehold
+with leasehold.open("sqlite:python.db").hold("w") as job:
+    job.checkpoint("kept")
+    print(job.state)
+"""
 
 
 class BuildTest(unittest.TestCase):

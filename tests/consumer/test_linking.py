@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Each way to link leasehold works, and brings only the chosen components."""
 
-from building import (BUILD, PROJECT, QUICKSTART_LINES, ROOT, SOVERSION,
-                      VERSION, BuildTest, attempt, cached, copy_sources,
-                      files_below, lines_of, pkg_config, run)
+from building import (BUILD, C_EXAMPLE, PROJECT, QUICKSTART_LINES, ROOT,
+                      SOVERSION, VERSION, BuildTest, attempt, cached,
+                      commit_sources, files_below, lines_of, pkg_config, run)
 
 QUICKSTART = ROOT / "examples/quickstart/quickstart.cpp"
 SOURCES = PROJECT / "main.cpp", PROJECT / "try_store.cpp"
@@ -118,10 +118,7 @@ class Installed(Linking):
 class Sources(Linking):
     def test_fetch_content_builds_and_installs_only_what_is_asked_for(self):
         clone = self.work / "clone"
-        copy_sources(clone)
-        for words in ("init -q -b tested", "add .", "commit -q -m all"):
-            run("git", "-C", clone, "-c", "user.name=test", "-c",
-                "user.email=test@localhost", *words.split())
+        commit_sources(clone)
         folder = self.build("fetch", GIT_URL=f"file://{clone}",
                             CMAKE_CXX_COMPILER="clang++",
                             BUILD_SHARED_LIBS=True)
@@ -165,5 +162,7 @@ class Sources(Linking):
         self.check_project(self.build("user"), shared=False)
         self.assertIn("actors is not installed",
                       self.configure("more", QUICKSTART=QUICKSTART)[1])
+        self.assertIn("::c is not installed",
+                      self.configure("c", C_EXAMPLE)[1])
         self.assertIn("LEASEHOLD_WITH_REDIS=ON",
                       self.configure("redis", STORE="redis")[1])

@@ -13,8 +13,9 @@ import time
 import unittest
 
 from bare_root import BareRoot, mirror, until
-from building import (BUILD, QUICKSTART_LINES, ROOT, SOVERSION, BuildTest,
-                      cached, copy_sources, files_below, lines_of, run)
+from building import (BUILD, C_OUTPUT, QUICKSTART_LINES, ROOT, SOVERSION,
+                      USE_PYTHON, VERSION, BuildTest, cached, copy_sources,
+                      files_below, lines_of, run)
 
 SERVICE = """\
 version: 1
@@ -58,8 +59,10 @@ class Packages(BuildTest):
     def test_1_lintian_finds_nothing(self):
         found = sorted(self.packages.glob("*.deb"))
         self.assertEqual([x.name.split("_")[0] for x in found],
-                         ["leasehold", "libleasehold-dev",
-                          f"libleasehold{SOVERSION}"])
+                         ["leasehold", "libleasehold-c-dev", "libleasehold-c0",
+                          "libleasehold-dev", f"libleasehold{SOVERSION}",
+                          "python3-leasehold"])
+        self.assertRegex(found[-1].name, "_all.deb$")
         self.assertNotIn("Warning", self.packing)
         run("lintian", "--fail-on", "error,warning", *found)
 
@@ -77,6 +80,53 @@ class Packages(BuildTest):
             find . | grep libmicrohttpd.so
             leasehold checkpoint get w'""")
         self.assertEqual(got.splitlines()[-1], "kept")
+
+    def follow_the_readme_in_python(self):
+        section = (ROOT / "README.md").read_text().split("## In Python")[1]
+        script, commands, shown = re.findall(r"```\w+\n(.*?)```", section,
+                                             re.S)[:3]
+        self.assertLessEqual((script + commands).count("\n"), 10)
+        (self.packages / "invoices.py").write_text(script)
+        began = time.monotonic()
+        got = self.root.run(
+            'sudo() { "$@"; }; cd /srv/packages\n' + commands)
+        took = time.monotonic() - began
+        print(f"to a takeover in Python: {took:.1f} s", file=sys.stderr)
+        a, b = ([int(x) for x in re.findall(rf"{name}: invoice (\d+)", got)]
+                for name in "ab")
+        # How far `a` gets depends on the load. Only its last step may repeat.
+        self.assertIn(list(range(1, 6)), (a + b, a[:-1] + b), got)
+        self.assertEqual(got.splitlines()[-1], shown.splitlines()[-1])
+        if "LEASEHOLD_TEST_TIMES" in os.environ:
+            self.assertLess(took, 120)
+            self.assertTrue(got.endswith(shown), got)
+
+    def check_python_from_the_tarball(self):
+        use = ("cd /srv/unpacked/* && PYTHONPATH=lib/python3/dist-packages "
+               f"python3 -c '{USE_PYTHON}'")
+        self.root.run("mkdir /srv/unpacked && "
+                      "tar xf /srv/packages/*.tar.gz -C /srv/unpacked")
+        self.assertRegex(self.root.attempt(use)[1],
+                         r'(?s)"<string>", line 2.*package libleasehold-c0')
+        self.assertEqual(self.root.run(
+            f"PATH=$(echo /srv/unpacked/*/bin):$PATH; {use}"), "kept\n")
+
+    def test_3_python_leads_from_the_packages_to_a_takeover(self):
+        root = self.root
+        site = root.path / "usr/lib/python3/dist-packages"
+        with root.restored():
+            self.follow_the_readme_in_python()
+            # The script has not imported all of them.
+            self.assertEqual(len(list(site.glob("leasehold/**/*.pyc"))),
+                             len(list(site.glob("leasehold/**/*.py"))))
+            self.assertEqual(root.run(
+                "python3 -c 'from importlib.metadata import version; "
+                "print(version(\"leasehold\"))'"), f"{VERSION}\n")
+            root.run("apt-mark manual python3 && "
+                     "apt-get autopurge -q -y libleasehold-c0")
+            self.assertEqual(root.run("find /usr -name '*leasehold*' "
+                                      "-o -name 'libcaf_*'"), "")
+            self.check_python_from_the_tarball()
 
     def test_3_the_readme_leads_from_the_package_to_a_takeover(self):
         sample = re.search(r"```sh\n(.*?)```",
@@ -213,6 +263,27 @@ class Packages(BuildTest):
     def check(self, code, output):
         self.assertEqual(code, 0, output)
         self.assertEqual(sorted(output.splitlines()[-6:]), QUICKSTART_LINES)
+
+    def test_5_c_needs_nothing_of_the_cpp_library(self):
+        root = self.root
+        root.install("cmake gcc libc6-dev make pkgconf "
+                     "/srv/packages/libleasehold-c*.deb")
+        self.assertFalse((root.path / "usr/include/caf").exists())
+        source = "/usr/share/leasehold/examples/c"
+        flags = "$(pkg-config --cflags --libs leasehold-c)"
+        for build in (f"cmake {source} && make",
+                      f"cc {source}/*.c {flags} -o c",
+                      "tar xf /srv/packages/*.tar.gz --strip-components 1 && "
+                      "export PKG_CONFIG_LIBDIR=$PWD/lib/pkgconfig && "
+                      f"cc {source}/*.c {flags} -o c"):
+            got = root.run(f'cd "$(mktemp -d)" && {build} && ./c')
+            self.assertTrue(got.endswith(C_OUTPUT), got)
+        more = "cmake -S /srv/more -B /srv/more/build"
+        self.assertIn("install libleasehold-dev", root.attempt(
+            f"cp -r {source} /srv/more && sed -i 's/COMPONENTS c/& json/' "
+            f"/srv/more/CMakeLists.txt && {more}")[1])
+        root.install("/srv/packages/libleasehold*.deb")
+        root.run(more)
 
     def test_5_each_way_to_link_works_or_names_its_packages(self):
         root = self.root

@@ -11,7 +11,7 @@ import sys
 from pathlib import Path
 
 LIST = "packaging/debian-packages.txt"
-PACKAGE = re.compile(r"\b(?!libleasehold)[a-z][a-z0-9+-]*-dev\b")
+PACKAGE = re.compile(r"(?<![\w-])(?!libleasehold)[a-z][a-z0-9+-]*-dev\b")
 
 
 def mentions(root, *patterns):

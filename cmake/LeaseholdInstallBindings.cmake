@@ -1,0 +1,26 @@
+# Installs the C interface and the Python package, if the library was built.
+# A part of LeaseholdInstall.cmake.
+
+# In the tarball it shares the program's libraries. An RPATH, unlike a RUNPATH,
+# also holds for what these need in turn.
+set_property(TARGET leasehold_c APPEND PROPERTY
+  INSTALL_RPATH "$ORIGIN/leasehold" ${CMAKE_INSTALL_RPATH})
+target_link_options(leasehold_c PRIVATE LINKER:--disable-new-dtags)
+
+leasehold_install_if_built(leasehold_c)
+install(TARGETS leasehold_c EXPORT leasehold_c
+  LIBRARY COMPONENT c_library NAMELINK_COMPONENT c_development
+  FILE_SET HEADERS COMPONENT c_development)
+install(EXPORT leasehold_c NAMESPACE leasehold:: DESTINATION "${package_dir}"
+  FILE c.cmake COMPONENT c_development)
+leasehold_write_c_pkg_config("${PROJECT_BINARY_DIR}/pkgconfig/c/leasehold-c.pc")
+install(DIRECTORY "${PROJECT_BINARY_DIR}/pkgconfig/c/"
+  DESTINATION "${CMAKE_INSTALL_LIBDIR}/pkgconfig" COMPONENT c_development)
+install(DIRECTORY examples/c
+  DESTINATION "${CMAKE_INSTALL_DATADIR}/leasehold/examples"
+  COMPONENT c_development PATTERN build EXCLUDE)
+
+install(DIRECTORY apps/python/leasehold DESTINATION lib/python3/dist-packages
+  COMPONENT python FILES_MATCHING PATTERN *.py PATTERN py.typed
+  PATTERN __pycache__ EXCLUDE PATTERN .* EXCLUDE)
+leasehold_end_install_if()

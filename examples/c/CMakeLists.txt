@@ -1,0 +1,7 @@
+cmake_minimum_required(VERSION 3.25)
+project(c C)
+
+find_package(leasehold REQUIRED COMPONENTS c)
+
+add_executable(c invoices.c)
+target_link_libraries(c PRIVATE leasehold::c)

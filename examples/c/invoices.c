@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Holder "a" is asked to stop after two invoices, and "b" resumes from its
+// checkpoint.
+
+#include <leasehold.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+enum { total = 5 };
+
+// The lease of a process that ends here lapses after its ttl.
+static void check(int code) {
+  if (code != LEASEHOLD_OK) {
+    fprintf(stderr, "%s: %s\n", leasehold_code_name(code), leasehold_message());
+    exit(1);
+  }
+}
+
+static void save(leasehold_job* job, int sent) {
+  char state[16];
+  int size = snprintf(state, sizeof state, "%d", sent);
+  check(leasehold_checkpoint(job, state, (size_t)size));
+}
+
+static void send_invoices(const char* url, const char* holder, int stop_at) {
+  leasehold_options options = {.size = sizeof options, .holder = holder};
+  leasehold_client* client;
+  check(leasehold_open(url, &options, &client));
+
+  leasehold_terms terms = {.size = sizeof terms, .wait = 1};
+  leasehold_job* job;
+  const leasehold_grant* grant;
+  check(leasehold_acquire(client, "invoices", &terms, &job, &grant));
+  int sent = grant->state ? atoi(grant->state) : 0;
+  printf("%s: found %d sent, prior exit %s\n", holder, sent, grant->prior_exit);
+
+  // It turns readable at a stop request or a loss, and fits any event loop.
+  struct pollfd stop = {.events = POLLIN};
+  check(leasehold_watch(job, LEASEHOLD_ON_STOP, &stop.fd));
+  while (sent < total && poll(&stop, 1, 100) == 0) {
+    printf("%s: invoice %d\n", holder, ++sent);
+    save(job, sent);
+    if (sent == stop_at)
+      check(leasehold_stop(client)); // as a service does when it shuts down
+  }
+  close(stop.fd);
+
+  int exit_mode = sent < total ? LEASEHOLD_ABANDONED : LEASEHOLD_FINISHED;
+  check(leasehold_release(job, exit_mode, NULL));
+  check(leasehold_close(client));
+}
+
+int main(int argc, char** argv) {
+  const char* url = argc > 1 ? argv[1] : "sqlite:c.db";
+  send_invoices(url, "a", 2);
+  send_invoices(url, "b", -1);
+}

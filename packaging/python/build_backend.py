@@ -1,0 +1,96 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Builds the Python package for pip (PEP 517 and 660).
+
+It uses only the standard library, so that pip needs no index. The same sources
+always give the same archives.
+"""
+
+import base64
+import gzip
+import hashlib
+import io
+import re
+import shutil
+import tarfile
+import zipfile
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[1]
+SOURCES = ROOT / "apps/python"
+
+VERSION = re.findall(r"project\(leasehold VERSION ([\d.]+)",
+                     (ROOT / "CMakeLists.txt").read_text("utf-8"))[0]
+NAME = f"leasehold-{VERSION}"
+METADATA = (HERE / "METADATA.in").read_text("utf-8").replace(
+    "@VERSION@", VERSION)
+TAG = "py3-none-any"
+WHEEL = f"""\
+Wheel-Version: 1.0
+Generator: leasehold
+Root-Is-Purelib: true
+Tag: {TAG}
+"""
+
+Files = dict[str, bytes]
+
+# pip's import of this file leaves that in the checkout, perhaps owned by root.
+shutil.rmtree(HERE / "__pycache__", ignore_errors=True)
+
+
+def package_paths() -> list[Path]:
+    return [*SOURCES.glob("leasehold/**/[!.]*.py"),
+            SOURCES / "leasehold/py.typed"]
+
+
+def read(base: Path, paths: list[Path]) -> Files:
+    return {x.relative_to(base).as_posix(): x.read_bytes()
+            for x in sorted(paths)}
+
+
+def record_line(name: str, content: bytes) -> str:
+    digest = base64.urlsafe_b64encode(hashlib.sha256(content).digest())
+    return f"{name},sha256={digest.decode().rstrip('=')},{len(content)}\n"
+
+
+def write_wheel(folder: str, files: Files) -> str:
+    info = f"{NAME}.dist-info"
+    files = {**files,
+             f"{info}/LICENSE": (ROOT / "LICENSE").read_bytes(),
+             f"{info}/METADATA": METADATA.encode(),
+             f"{info}/WHEEL": WHEEL.encode()}
+    record = "".join(record_line(*x) for x in files.items())
+    files[f"{info}/RECORD"] = f"{record}{info}/RECORD,,\n".encode()
+    path = Path(folder, f"{NAME}-{TAG}.whl")
+    with zipfile.ZipFile(path, "w") as wheel:
+        for name, content in files.items():
+            entry = zipfile.ZipInfo(name)
+            entry.external_attr = 0o100644 << 16
+            wheel.writestr(entry, content, zipfile.ZIP_DEFLATED)
+    return path.name
+
+
+def build_wheel(wheel_directory: str, config_settings: object = None,
+                metadata_directory: object = None) -> str:
+    return write_wheel(wheel_directory, read(SOURCES, package_paths()))
+
+
+def build_editable(wheel_directory: str, config_settings: object = None,
+                   metadata_directory: object = None) -> str:
+    return write_wheel(wheel_directory, {"leasehold.pth": bytes(SOURCES)})
+
+
+def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
+    files = read(ROOT, [
+        ROOT / "CMakeLists.txt", ROOT / "LICENSE", ROOT / "pyproject.toml",
+        HERE / "METADATA.in", HERE / "build_backend.py", *package_paths()])
+    files["PKG-INFO"] = METADATA.encode()
+    packed = io.BytesIO()
+    with tarfile.open(fileobj=packed, mode="w") as archive:
+        for name, content in files.items():
+            entry = tarfile.TarInfo(f"{NAME}/{name}")
+            entry.size = len(content)
+            archive.addfile(entry, io.BytesIO(content))
+    path = Path(sdist_directory, f"{NAME}.tar.gz")
+    path.write_bytes(gzip.compress(packed.getvalue(), mtime=0))
+    return path.name
