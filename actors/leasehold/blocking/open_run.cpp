@@ -51,13 +51,13 @@ struct open_run::impl {
   std::shared_ptr<rendezvous> handoff = std::make_shared<rendezvous>();
   std::shared_ptr<run_signals> signals = std::make_shared<run_signals>();
   runner_actor runner;
-  std::optional<std::stop_callback<run_stopper>> on_stop;
   std::stop_source finishing;
   std::once_flag beginning;
   /// Publishes `tok`, `found` and the pointers in `signals`.
   std::atomic<bool> has_begun{false};
   leasehold::token tok;
   prior found;
+  std::optional<std::stop_callback<std::function<void()>>> on_stop;
 };
 
 open_run::open_run(client& leases, std::string_view work_id,
@@ -71,7 +71,14 @@ open_run::open_run(client& leases, std::string_view work_id,
                     .explains_losses = true};
   x.runner = x.handoff->start(*x.owner, work_id, options, std::move(policy),
                               std::bind_front(&run_signals::follow, x.signals));
-  x.on_stop.emplace(options.stop, run_stopper{x.runner});
+  if (options.stop.stop_requested())
+    x.finishing.request_stop();
+  x.on_stop.emplace(options.stop, [&x] {
+    // So that the work knows by the time that the stop returns.
+    if (x.has_begun)
+      x.signals->control->request_stop(release_reason::stop);
+    run_stopper{x.runner}();
+  });
 }
 
 open_run::~open_run() {

@@ -97,6 +97,9 @@ class Blocks(HolderTest):
         with self.leases.hold("w") as job:
             waiter = meanwhile(self.leases.lead("w").__enter__)
             self.leases.stop()
+            self.assertTrue(job.stop_requested)
+            self.assertRaises(leasehold.Stopped,
+                              self.leases.hold("free").__enter__)
             self.assertIsInstance(waiter.exception(LONG), leasehold.Stopped)
             self.assertFalse(job.sleep(LONG))
         self.assertEqual(self.successor().prior, ("abandoned", "stop", "a"))
