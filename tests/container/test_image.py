@@ -36,9 +36,8 @@ class Image(unittest.TestCase):
         self.assertEqual(code, 0, output)
         return output
 
-    def start_run(self, script, *options):
-        box = Container(*OPTIONS, *options, IMAGE, "run", "w", "-s",
-                        "sqlite:/dev/shm/leases.db", "--", "sh", "-c", script)
+    def start(self, *words):
+        box = Container(*OPTIONS, *words)
         self.addCleanup(box.remove)
         until(lambda: "began" in box.log(), "the command")
         return box
@@ -79,8 +78,9 @@ class Image(unittest.TestCase):
 
     def test_orphans_are_reaped_and_term_arrives_also_without_tini(self):
         for options in [], ["--entrypoint=leasehold"]:
-            box = self.start_run("trap 'echo asked; exit' TERM; echo began; "
-                                 "sleep 999 & wait", *options)
+            box = self.start(
+                *options, IMAGE, "run", "w", "-s", "memory:", "--", "sh", "-c",
+                "trap 'echo asked; exit' TERM; echo began; sleep 999 & wait")
             orphan = int(box.exec("sh", "-c",
                                   "sleep 999 >/dev/null 2>&1 & echo $!"))
             self.assertIn("PPid:\t1\n",
@@ -90,3 +90,9 @@ class Image(unittest.TestCase):
                   "the end of the zombie")
             self.assertNotEqual(box.stop(60), 137)
             self.assertIn("asked", box.log())
+
+    def test_the_python_image_of_the_guide_hands_over_on_term(self):
+        url = os.environ["LEASEHOLD_TEST_REDIS"]
+        self.output_of(f"leasehold schema apply -s {url}")
+        self.assertEqual(self.start("service", url).stop(60), 0)
+        self.assertIn("began with kept", self.start("service", url).log())
