@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Leases that this process holds itself, through the C interface.
+import { createRequire } from 'node:module';
+import { Socket } from 'node:net';
+import { Job, failure } from './job.mjs';
+
+export { isLoss, isOutage } from './job.mjs';
+
+// As in leasehold.h.
+const EVENTS = { answer: 0, stop: 1, loss: 2 };
+const EXITS = { finished: 1, abandoned: 2, retired: 3 };
+
+const addon = createRequire(import.meta.url)('./addon.node');
+
+/** The `run` of job.mjs for a leasehold_job. */
+function runOf(handle) {
+  const sockets = [];
+  // A socket closes its descriptor, and keeps the process alive until then.
+  const on = (event, then) => {
+    const fd = addon.watch({ handle, event });
+    sockets.push(new Socket({ fd, writable: false }).on('end', then).resume());
+  };
+  return {
+    async grant() {
+      await new Promise(resolve => on(EVENTS.answer, resolve));
+      return addon.grant({ handle });
+    },
+    watch(notify) {
+      on(EVENTS.stop, notify);
+      on(EVENTS.loss, notify);
+    },
+    stopReason: () => addon.stopReason({ handle }),
+    checkpoint: state => addon.checkpoint({ handle, state }),
+    async release(exit, why) {
+      for (const socket of sockets) socket.destroy();
+      await addon.release({ handle, exit: EXITS[exit], failure: why });
+    },
+  };
+}
+
+function allow(names, options) {
+  const unknown = Object.keys(options).find(name => !names.includes(name));
+  if (unknown) {
+    throw failure('invalid_argument', `option "${unknown}" is unknown; use ${names.join(', ')}`);
+  }
+}
+
+/** One holder on one store. Without `url`, that of LEASEHOLD_STORE. */
+export async function open(url, settings = {}) {
+  allow(['holder', 'contact', 'schema', 'ttl', 'storeTimeout'], settings);
+  const handle = await addon.open({ ...settings, url });
+  return {
+    /** Holds the lease `name` until `work(job)` has settled. */
+    async hold(name, options, work) {
+      if (typeof work !== 'function') {
+        throw failure('invalid_argument', 'no callback; call hold(name, {}, async job => ...)');
+      }
+      allow(['wait', 'timeout', 'poll', 'places', 'atMostEvery'], options);
+      const job = addon.request({ ...options, wait: options.wait ? 1 : 0, handle, name });
+      return Job.perform(runOf(job), work);
+    },
+    /** Asks all jobs to stop, and cancels present and future waits. */
+    stop: () => addon.stop({ handle }),
+    /** Jobs that still run lose their leases. */
+    async close() {
+      await addon.close({ handle });
+    },
+  };
+}
