@@ -15,6 +15,10 @@ foreach(folder backends conformance actors config apps network lint simulation
 endforeach()
 
 add_subdirectory(bindings/python)
+if(TARGET leasehold_c)
+  add_subdirectory(bindings/c)
+  add_subdirectory(bindings/node)
+endif()
 
 # The limits that benchmarks compare with.
 add_subdirectory(bench/limit)

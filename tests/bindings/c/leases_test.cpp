@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "fixture.hpp"
+
+#include <fcntl.h>
+
+#include <future>
+
+using namespace leasehold::test;
+
+BOOST_FIXTURE_TEST_SUITE(leases_suite, c_fixture)
+
+BOOST_AUTO_TEST_CASE(a_first_grant_has_a_window_and_no_past) {
+  BOOST_TEST(grant->work_id == "work");
+  BOOST_TEST(grant->holder == "me");
+  BOOST_TEST(!grant->state);
+  BOOST_TEST(grant->prior_exit == "none");
+  BOOST_TEST(grant->prior_holder == "");
+  BOOST_TEST(ok(window()));
+  BOOST_TEST((left > 1800 && left <= 3600));
+  BOOST_TEST(!reason);
+}
+
+BOOST_AUTO_TEST_CASE(the_next_holder_gets_the_bytes_of_the_checkpoint) {
+  const std::string bytes{"a\0\xff", 3};
+  auto token = grant->token;
+  BOOST_TEST(ok(leasehold_checkpoint(job, bytes.data(), bytes.size())));
+  BOOST_TEST(ok(leasehold_read(job, &state, &size)));
+  BOOST_TEST(std::string(state, size) == bytes);
+  BOOST_TEST(ok(release()));
+  BOOST_REQUIRE(ok(acquire("work")));
+  BOOST_TEST(std::string(grant->state, grant->state_size + 1) == bytes + '\0');
+  BOOST_TEST(grant->token > token);
+  BOOST_TEST(grant->prior_holder == "me");
+}
+
+BOOST_AUTO_TEST_CASE(an_empty_checkpoint_clears_the_state) {
+  BOOST_TEST(ok(leasehold_checkpoint(job, "x", 1)));
+  BOOST_TEST(ok(leasehold_checkpoint(job, nullptr, 0)));
+  BOOST_TEST(ok(leasehold_read(job, &state, &size)));
+  BOOST_TEST((!state && size == 0));
+}
+
+BOOST_AUTO_TEST_CASE(the_next_holder_sees_the_exit) {
+  auto after = [this](int exit_mode, const char* failure) {
+    BOOST_TEST(ok(release(exit_mode, failure)));
+    BOOST_REQUIRE(ok(acquire("work")));
+    return std::string{grant->prior_exit} + " " + grant->prior_reason;
+  };
+  BOOST_TEST(after(LEASEHOLD_FINISHED, nullptr) == "finished none");
+  BOOST_TEST(after(LEASEHOLD_ABANDONED, "it broke") == "abandoned none");
+  BOOST_TEST(after(LEASEHOLD_ABANDONED, nullptr) == "abandoned stop");
+  BOOST_TEST(after(LEASEHOLD_RETIRED, nullptr) == "retired none");
+}
+
+BOOST_AUTO_TEST_CASE(a_held_lease_is_refused_and_leaves_no_job) {
+  BOOST_TEST(gives(acquire("work"), LEASEHOLD_LEASE_HELD, "work"));
+  BOOST_TEST((!job && !grant));
+}
+
+BOOST_AUTO_TEST_CASE(a_wait_ends_at_its_timeout) {
+  auto terms = with(&leasehold_terms::wait, 1);
+  terms.timeout = 0.05;
+  auto code = acquire("work", terms);
+  // On a busy machine, even the first answer may come later.
+  BOOST_TEST(
+    (code == LEASEHOLD_LEASE_HELD || code == LEASEHOLD_DEADLINE_EXCEEDED),
+    leasehold_code_name(code));
+}
+
+BOOST_AUTO_TEST_CASE(only_a_success_makes_work_not_due) {
+  auto hourly = with(&leasehold_terms::at_most_every, 3600);
+  BOOST_TEST(ok(release(LEASEHOLD_ABANDONED, "it broke")));
+  BOOST_TEST(ok(acquire("work", hourly)));
+  BOOST_TEST(ok(release()));
+  BOOST_TEST(gives(acquire("work", hourly), LEASEHOLD_NOT_DUE));
+}
+
+BOOST_AUTO_TEST_CASE(a_waiter_has_no_lease_until_the_holder_releases) {
+  auto* next = waiter();
+  auto answer = watch(next, LEASEHOLD_ON_ANSWER);
+  BOOST_TEST(invalid(leasehold_window(next, &left, &reason), "no lease"));
+  BOOST_TEST(invalid(leasehold_checkpoint(next, "x", 1), "no lease"));
+  BOOST_TEST(invalid(leasehold_read(next, &state, &size), "no lease"));
+  BOOST_TEST(!is_readable(answer));
+  BOOST_TEST(ok(release()));
+  BOOST_TEST(turns_readable(answer));
+  BOOST_TEST(ok(leasehold_await(next, &grant)));
+}
+
+BOOST_AUTO_TEST_CASE(a_leader_follows_the_one_before) {
+  auto term = std::async(std::launch::async, leasehold_lead, client, "work",
+                         &jobs.emplace_back(), &grant);
+  BOOST_TEST((term.wait_for(std::chrono::milliseconds{20})
+              == std::future_status::timeout));
+  BOOST_TEST(ok(release()));
+  BOOST_REQUIRE(term.get() == LEASEHOLD_OK);
+  BOOST_TEST(grant->prior_exit == "finished");
+}
+
+BOOST_AUTO_TEST_CASE(a_semaphore_has_so_many_places) {
+  auto two = with(&leasehold_terms::places, 2);
+  std::string taken;
+  for (int i = 0; i < 2; ++i) {
+    BOOST_REQUIRE(ok(acquire("s", two)));
+    taken += grant->work_id;
+  }
+  BOOST_TEST((taken == "s#1s#2" || taken == "s#2s#1"));
+  auto* last = job;
+  BOOST_TEST(gives(acquire("s", two), LEASEHOLD_LEASE_HELD));
+  BOOST_TEST(ok(leasehold_release(last, LEASEHOLD_FINISHED, nullptr)));
+  BOOST_TEST(ok(acquire("s", two)));
+}
+
+BOOST_AUTO_TEST_CASE(a_holder_is_found_until_it_releases) {
+  BOOST_TEST(ok(leasehold_find_holder(client, "work", &holder)));
+  BOOST_TEST(std::string{holder.id} == "me");
+  BOOST_TEST(std::string{holder.contact} == "here:80");
+  BOOST_TEST(holder.token == grant->token);
+  BOOST_TEST(holder.left > 1800);
+  BOOST_TEST(ok(release()));
+  for (auto* name : {"work", "never held"}) {
+    BOOST_TEST(ok(leasehold_find_holder(client, name, &holder)));
+    BOOST_TEST((holder.token == 0 && holder.left == 0 && !*holder.id
+                && !*holder.contact));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_release_ends_all_descriptors_for_good) {
+  for (auto* x : {waiter(), job}) {
+    for (int event :
+         {LEASEHOLD_ON_ANSWER, LEASEHOLD_ON_STOP, LEASEHOLD_ON_LOSS})
+      watch(x, event);
+    BOOST_TEST(ok(leasehold_release(x, LEASEHOLD_ABANDONED, nullptr)));
+  }
+  for (auto descriptor : descriptors) {
+    char byte;
+    BOOST_REQUIRE(turns_readable(descriptor));
+    BOOST_TEST(::read(descriptor, &byte, 1) == 0);
+    BOOST_TEST(is_readable(descriptor));
+    BOOST_TEST(::fcntl(descriptor, F_GETFD) == FD_CLOEXEC);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_stop_keeps_the_lease_and_a_later_loss_is_told) {
+  auto stop = watch(job, LEASEHOLD_ON_STOP);
+  auto loss = watch(job, LEASEHOLD_ON_LOSS);
+  BOOST_TEST(!is_readable(stop));
+  BOOST_TEST(ok(leasehold_stop(client)));
+  BOOST_TEST(turns_readable(stop));
+  BOOST_TEST(is_readable(watch(job, LEASEHOLD_ON_STOP)));
+  BOOST_TEST(ok(window()));
+  BOOST_TEST(reason == "stop");
+  BOOST_TEST(ok(leasehold_checkpoint(job, "x", 1)));
+  BOOST_TEST(!is_readable(loss));
+  BOOST_TEST(ok(leasehold_close(client)));
+  BOOST_TEST(turns_readable(loss));
+}
+
+BOOST_AUTO_TEST_CASE(a_stop_cancels_present_and_future_requests) {
+  auto* next = waiter();
+  BOOST_TEST(ok(leasehold_stop(client)));
+  BOOST_TEST(gives(leasehold_await(next, &grant), LEASEHOLD_CANCELLED));
+  BOOST_TEST(gives(acquire("free"), LEASEHOLD_CANCELLED));
+}
+
+BOOST_AUTO_TEST_CASE(the_jobs_of_a_closed_client_are_lost_but_valid) {
+  auto answer = watch(waiter(), LEASEHOLD_ON_ANSWER);
+  BOOST_TEST(ok(leasehold_close(client)));
+  BOOST_TEST(turns_readable(answer));
+  BOOST_TEST(turns_readable(watch(job, LEASEHOLD_ON_STOP)));
+  BOOST_TEST(grant->work_id == "work");
+  for (int code : {window(), leasehold_checkpoint(job, "x", 1),
+                   leasehold_read(job, &state, &size), release()})
+    BOOST_TEST(gives(code, LEASEHOLD_LEASE_EXPIRED));
+  BOOST_TEST(gives(release(), LEASEHOLD_CLOSED));
+}
+
+BOOST_AUTO_TEST_SUITE_END()

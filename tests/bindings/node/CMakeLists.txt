@@ -1,0 +1,18 @@
+# Node cannot load a library that needs a sanitizer's runtime.
+if(LEASEHOLD_SANITIZE)
+  return()
+endif()
+
+# The other arguments are a command that starts a server.
+function(add_nodejs_test name file)
+  add_test(NAME nodejs.${name}
+    COMMAND ${ARGN} "${CMAKE_CURRENT_SOURCE_DIR}/in_example"
+            $<TARGET_FILE_DIR:leasehold_c> $<TARGET_FILE_DIR:leasehold> ${file})
+  set_tests_properties(nodejs.${name} PROPERTIES
+    LABELS realtime TIMEOUT 300 SKIP_RETURN_CODE 77)
+endfunction()
+
+set(support "${PROJECT_SOURCE_DIR}/tests/support")
+add_nodejs_test(hold hold.test.mjs)
+add_nodejs_test(programs programs.test.mjs)
+add_nodejs_test(etcd etcd.test.mjs "${support}/etcd_server" run --tls)
