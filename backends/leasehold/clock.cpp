@@ -58,7 +58,8 @@ std::string read_boot_id() {
 } // namespace
 
 const window_clock& system_window_clock() noexcept {
-  static const boot_clock instance;
+  // Never destroyed: other threads may still work while the process exits.
+  static const auto& instance = *new boot_clock;
   return instance;
 }
 

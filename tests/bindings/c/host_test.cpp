@@ -8,6 +8,7 @@
 
 #include <csignal>
 #include <iostream>
+#include <thread>
 
 using namespace leasehold::test;
 
@@ -89,6 +90,19 @@ bool threads_block_signals(const std::string& url) {
             });
 }
 
+[[noreturn]] bool exit_while_busy(const std::string& url) {
+  // Registered first, so it runs last: the threads meet what exit has torn
+  // down.
+  std::atexit(
+    [] { std::this_thread::sleep_for(std::chrono::milliseconds{100}); });
+  live_jobs jobs{url};
+  std::thread{[job = jobs.held] {
+    for (;;)
+      leasehold_checkpoint(job, "x", 1);
+  }}.detach();
+  std::exit(0);
+}
+
 } // namespace
 
 BOOST_FIXTURE_TEST_SUITE(host_suite, stores)
@@ -106,6 +120,13 @@ BOOST_AUTO_TEST_CASE(all_threads_of_the_library_block_signals) {
   for (auto& url : urls)
     BOOST_TEST(
       status_of_child(std::bind_front(threads_block_signals, url)) == 0, url);
+}
+
+BOOST_AUTO_TEST_CASE(an_exit_with_live_jobs_is_clean) {
+  for (auto& url : urls) {
+    BOOST_TEST_INFO(url);
+    BOOST_TEST(status_of_child(std::bind_front(exit_while_busy, url)) == 0);
+  }
 }
 
 BOOST_AUTO_TEST_SUITE_END()
