@@ -37,23 +37,16 @@ struct run_signals : std::enable_shared_from_this<run_signals> {
 } // namespace
 
 struct open_run::impl {
-  /// A loss explains more than the error of a request that it has overtaken.
-  template <class Answer, class Request>
-  result<Answer> ask(const open_run& run, Request request) {
-    auto got = owner->ask<Answer>(std::move(request));
-    if (!got.ok())
-      if (auto why = run.why_not_held(); why.code != ec::none)
-        return why;
-    return got;
-  }
-
   std::shared_ptr<host> owner;
   std::shared_ptr<rendezvous> handoff = std::make_shared<rendezvous>();
   std::shared_ptr<run_signals> signals = std::make_shared<run_signals>();
   runner_actor runner;
   std::stop_source finishing;
   std::once_flag beginning;
-  /// Publishes `tok`, `found` and the pointers in `signals`.
+  /// Serves one thread at a time, until `finishing`.
+  leasehold::work_context* job = nullptr;
+  std::mutex job_mtx;
+  /// Publishes `job`, `tok`, `found` and the pointers in `signals`.
   std::atomic<bool> has_begun{false};
   leasehold::token tok;
   prior found;
@@ -102,9 +95,10 @@ std::stop_token open_run::ended() const noexcept {
 failure open_run::begin() {
   auto& x = *impl_;
   std::call_once(x.beginning, [&x] {
-    if (auto* job = x.handoff->wait_for_job(x.finishing.get_token())) {
-      x.tok = job->token();
-      x.found = job->found();
+    x.job = x.handoff->wait_for_job(x.finishing.get_token());
+    if (x.job != nullptr) {
+      x.tok = x.job->token();
+      x.found = x.job->found();
       x.has_begun = true;
     }
   });
@@ -145,22 +139,31 @@ failure open_run::why_not_held() const {
     return lost(ec::lease_expired,
                 "its client was closed, so nothing renews it; stop working");
   auto code = x.signals->window->why_lost();
-  if (code == ec::none && x.signals->ended.stop_requested())
+  if (code == ec::none
+      && (x.finishing.stop_requested() || x.signals->ended.stop_requested()))
     code = ec::lease_expired;
   return code == ec::none ? failure{} : lost(code, explain(code));
+}
+
+failure open_run::loss_or(failure other) const {
+  auto loss = why_not_held();
+  return loss.code != ec::none ? std::move(loss) : std::move(other);
 }
 
 result<prior> open_run::read() {
   if (auto why = why_not_held(); why.code != ec::none)
     return why;
-  return impl_->ask<prior>(*this, read_request{impl_->tok});
+  auto got = impl_->owner->ask<prior>(read_request{impl_->tok});
+  return got.ok() ? std::move(got) : loss_or(got.why());
 }
 
 failure open_run::checkpoint(std::string state) {
+  std::lock_guard guard{impl_->job_mtx};
   if (auto why = why_not_held(); why.code != ec::none)
     return why;
-  checkpoint_request request{impl_->tok, std::move(state)};
-  return impl_->ask<confirmation>(*this, std::move(request)).why();
+  caf_scope scope;
+  auto err = impl_->job->checkpoint(std::move(state));
+  return err ? loss_or(to_failure(err)) : failure{};
 }
 
 failure open_run::finish(work_result outcome) {
@@ -174,6 +177,7 @@ failure open_run::finish(work_result outcome) {
   // Work that has stopped by its own choice has not failed.
   if (outcome.code == ec::cancelled)
     x.signals->control->request_stop(release_reason::stop);
+  std::lock_guard guard{x.job_mtx};
   x.handoff->finish(std::move(outcome));
   auto got = x.handoff->wait_for_answer();
   if (got.lost == ec::none && got.recorded != exit_mode::none)

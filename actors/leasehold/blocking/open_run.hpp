@@ -54,6 +54,9 @@ public:
 private:
   struct impl;
 
+  /// A loss explains more than the error of a request that it has overtaken.
+  failure loss_or(failure other) const;
+
   std::unique_ptr<impl> impl_;
 };
 

@@ -15,6 +15,8 @@ to_json = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
 
 
 def encode(state: object) -> bytes:
+    if type(state) is int:  # The usual state, for which `to_json` is slow.
+        return b"%d" % state
     if isinstance(state, (bytes, bytearray, memoryview)):
         return bytes(state)
     return b"" if state is None else to_json(state).encode()
