@@ -3,7 +3,7 @@ leasehold_sources(sources .)
 add_library(leasehold_c SHARED ${sources})
 add_library(leasehold::c ALIAS leasehold_c)
 target_sources(leasehold_c PUBLIC FILE_SET HEADERS FILES leasehold.h)
-target_link_libraries(leasehold_c PRIVATE
+target_link_libraries(leasehold_c PRIVATE $<BUILD_INTERFACE:OpenSSL::Crypto>
   $<BUILD_INTERFACE:leasehold::network> $<BUILD_INTERFACE:leasehold_warnings>)
 
 # It is never unloaded, since its threads may outlive a dlclose.

@@ -97,6 +97,8 @@ int leasehold_await(leasehold_job* job, const leasehold_grant** grant) {
 int leasehold_acquire(leasehold_client* client, const char* work_id,
                       const leasehold_terms* terms, leasehold_job** job,
                       const leasehold_grant** grant) {
+  if (auto code = guarded([&] { output("job", job), output("grant", grant); }))
+    return code;
   if (auto code = leasehold_request(client, work_id, terms, job))
     return code;
   auto code = leasehold_await(*job, grant);
