@@ -3,8 +3,7 @@
 // What all functions of the C interface share: errors, and checks of arguments.
 #pragma once
 
-#include "leasehold/blocking/result.hpp"
-#include "leasehold/duration.hpp"
+#include "leasehold/blocking.hpp"
 
 #include <cstdio>
 #include <cstring>
@@ -40,11 +39,6 @@ int guarded(F body) noexcept {
 [[noreturn]] inline void refuse(std::string why,
                                 ec code = ec::invalid_argument) {
   throw blocking::error{{code, ec::none, std::move(why)}};
-}
-
-inline void require(const blocking::failure& why) {
-  if (why.code != ec::none)
-    throw blocking::error{why};
 }
 
 /// Checks an output argument, and clears it in case the call fails.

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "client.hpp"
-
 #include "leasehold/network/options.hpp"
 #include "leasehold/sqlite/fork_safe_store.hpp"
 #include "leasehold/support/default_holder.hpp"
 #include "leasehold/support/threads.hpp"
 #include "leasehold/tls/exit.hpp"
+
+#include "handles.hpp"
 
 #include <future>
 
@@ -15,15 +15,12 @@ using namespace leasehold::c;
 namespace {
 
 std::optional<backend::schema_policy> schema_named(const std::string& name) {
-  using backend::schema_policy;
+  using enum backend::schema_policy;
   if (name.empty())
     return std::nullopt;
-  if (name != "apply" && name != "check" && name != "off")
-    refuse("schema " + printable(name)
-           + " is unknown; use apply, check or off");
-  return name == "apply"   ? schema_policy::apply
-         : name == "check" ? schema_policy::check
-                           : schema_policy::off;
+  if (!internal::is_one_of(name, {"apply", "check", "off"}))
+    refuse("unknown schema " + printable(name) + "; use apply, check or off");
+  return name == "apply" ? apply : name == "check" ? check : off;
 }
 
 blocking::client_options options_of(const leasehold_options& given) {
@@ -52,10 +49,12 @@ client_state open_client(const char* url, const leasehold_options& given) {
   auto options = options_of(given);
   auto source = blocking::internal::open_url(name, options);
   auto schema = schema_named(text("schema", given.schema));
-  auto open = blocking::internal::factory_of(
-    source.kind() == "sqlite"
-      ? internal::fork_safe_store{source}.prepare(schema)
-      : prepare_store(source, schema));
+  auto store = source.kind() == "sqlite"
+                 ? internal::fork_safe_store{source}.prepare(schema)
+                 : prepare_store(source, schema);
+  if (store.why.also == ec::schema_missing)
+    store.why.detail += ", or open it with schema=\"apply\"";
+  auto open = blocking::internal::factory_of(std::move(store));
   return {blocking::client{open, blocking::internal::complete(source, options)},
           source.table(), options.max_state_bytes};
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "calls.hpp"
+#include "leasehold.h"
 
 #include <pthread.h>
 
@@ -73,5 +74,18 @@ private:
   /// Never destroyed: other threads may still work while the process exits.
   static inline table* const all_ = make_table();
 };
+
+struct client_state {
+  static constexpr std::uintptr_t tag = 1;
+  static constexpr auto name = "the client";
+  static constexpr auto if_gone = " is closed; open a new one";
+
+  blocking::client leases;
+  std::string table;
+  std::size_t max_state_bytes;
+  std::stop_source stop{};
+};
+
+using clients = handles<leasehold_client, client_state>;
 
 } // namespace leasehold::c

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/blocking/open_run.hpp"
 
-#include "client.hpp"
 #include "event_socket.hpp"
+#include "handles.hpp"
 
 #include <array>
 
@@ -88,7 +88,7 @@ int leasehold_await(leasehold_job* job, const leasehold_grant** grant) {
   return guarded([&] {
     auto& out = output("grant", grant);
     auto x = jobs::get(job);
-    require(x->run.begin());
+    x->run.begin().value();
     std::call_once(x->described, &job_state::describe_grant, x);
     out = &x->grant;
   });
@@ -130,7 +130,7 @@ int leasehold_window(leasehold_job* job, double* left,
     auto& time = output("left", left);
     auto& reason = output("stop_reason", stop_reason);
     auto x = jobs::get(job);
-    require(x->run.why_not_held());
+    x->run.check().value();
     time = real_seconds{x->run.window_left()}.count();
     if (auto why = x->run.stop_reason(); why != release_reason::none)
       reason = name_of<release_reason::unused>(why);
@@ -150,8 +150,12 @@ int leasehold_checkpoint(leasehold_job* job, const void* state, size_t size) {
     if (state == nullptr && size != 0)
       refuse("state is NULL, but has a size; pass 0 to clear the checkpoint");
     auto* bytes = static_cast<const char*>(state);
-    require(x->run.checkpoint({bytes, bytes + size}));
+    x->run.checkpoint({bytes, bytes + size}).value();
   });
+}
+
+int leasehold_renew(leasehold_job* job) {
+  return guarded([&] { jobs::get(job)->run.renew().value(); });
 }
 
 int leasehold_read(leasehold_job* job, const char** state, size_t* size) {
@@ -168,6 +172,6 @@ int leasehold_read(leasehold_job* job, const char** state, size_t* size) {
 int leasehold_release(leasehold_job* job, int exit_mode, const char* failure) {
   return guarded([&] {
     auto outcome = outcome_of(exit_mode, text("failure", failure));
-    require(jobs::take(job)->run.finish(std::move(outcome)));
+    jobs::take(job)->run.finish(std::move(outcome)).value();
   });
 }

@@ -151,6 +151,9 @@ int leasehold_window(leasehold_job* job, double* left,
 /** Stores progress and extends the lease, both or neither. Size 0 clears it. */
 int leasehold_checkpoint(leasehold_job* job, const void* state, size_t size);
 
+/** Extends the lease now. Fails while a transaction locks its record. */
+int leasehold_renew(leasehold_job* job);
+
 /** The checkpoint that is stored now. Valid until this thread's next call. */
 int leasehold_read(leasehold_job* job, const char** state, size_t* size);
 

@@ -92,7 +92,7 @@ std::stop_token open_run::ended() const noexcept {
   return impl_->signals->ended.get_token();
 }
 
-failure open_run::begin() {
+result<void> open_run::begin() {
   auto& x = *impl_;
   std::call_once(x.beginning, [&x] {
     x.job = x.handoff->wait_for_job(x.finishing.get_token());
@@ -124,11 +124,11 @@ release_reason open_run::stop_reason() const noexcept {
   return impl_->signals->control->stop_reason();
 }
 
-failure open_run::why_not_held() const {
+result<void> open_run::check() const {
   auto& x = *impl_;
   if (!x.has_begun)
-    return {ec::invalid_argument, ec::none,
-            "the job has no lease; wait for its grant first"};
+    return failure{ec::invalid_argument, ec::none,
+                   "the job has no lease; wait for its grant first"};
   auto lost = [&x](ec code, std::string_view why) {
     return failure{code, ec::none,
                    printable(x.tok.work_id()) + " with token "
@@ -145,32 +145,38 @@ failure open_run::why_not_held() const {
   return code == ec::none ? failure{} : lost(code, explain(code));
 }
 
-failure open_run::loss_or(failure other) const {
-  auto loss = why_not_held();
-  return loss.code != ec::none ? std::move(loss) : std::move(other);
+failure open_run::loss_or(const failure& other) const {
+  auto held = check();
+  return held.ok() ? other : held.why();
 }
 
 result<prior> open_run::read() {
-  if (auto why = why_not_held(); why.code != ec::none)
-    return why;
+  if (auto held = check(); !held.ok())
+    return held.why();
   auto got = impl_->owner->ask<prior>(read_request{impl_->tok});
   return got.ok() ? std::move(got) : loss_or(got.why());
 }
 
-failure open_run::checkpoint(std::string state) {
+result<void> open_run::renew() {
+  if (auto held = check(); !held.ok())
+    return held.why();
+  return loss_or(impl_->owner->confirm(renew_request{impl_->tok}).why());
+}
+
+result<void> open_run::checkpoint(std::string state) {
   std::lock_guard guard{impl_->job_mtx};
-  if (auto why = why_not_held(); why.code != ec::none)
-    return why;
+  if (auto held = check(); !held.ok())
+    return held.why();
   caf_scope scope;
   auto err = impl_->job->checkpoint(std::move(state));
   return err ? loss_or(to_failure(err)) : failure{};
 }
 
-failure open_run::finish(work_result outcome) {
+result<void> open_run::finish(work_result outcome) {
   auto& x = *impl_;
   x.finishing.request_stop();
   scope_exit end{[&x] { x.signals->end(); }};
-  if (begin().code != ec::none) {
+  if (!begin().ok()) {
     x.handoff->answer(x.handoff->refusal());
     return {};
   }
@@ -183,14 +189,15 @@ failure open_run::finish(work_result outcome) {
   if (got.lost == ec::none && got.recorded != exit_mode::none)
     return {};
   if (x.owner->closed())
-    return why_not_held();
+    return check();
   auto is_lost = got.lost != ec::none;
   auto why = is_lost ? loss_of(got) : to_result(got).why();
   // The report has the work's own failure in place of the release's.
   if (why.code == ec::work_failed || why.code == ec::cancelled)
     why.code = ec::unknown_outcome;
   why.detail = printable(x.tok.work_id())
-               + (is_lost ? " was lost: " : " was not released, so it lapses: ")
+               + (is_lost ? " was lost: "
+                          : " may lapse, since its release was not confirmed: ")
                + why.detail;
   return why;
 }

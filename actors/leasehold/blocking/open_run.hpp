@@ -32,7 +32,7 @@ public:
   std::stop_token ended() const noexcept;
 
   /// Waits for the grant. Every call has the same result.
-  failure begin();
+  result<void> begin();
 
   /// @pre `begin` has succeeded.
   const leasehold::token& token() const noexcept;
@@ -40,22 +40,23 @@ public:
   duration window_left() const noexcept;
   release_reason stop_reason() const noexcept;
 
-  /// Why the work may not go on at this very moment; else code `none`.
-  failure why_not_held() const;
+  /// Fails unless the work may go on at this very moment.
+  result<void> check() const;
 
-  /// As in held_lease, and they fail with `why_not_held`.
+  /// As in held_lease, and they fail as `check`.
   result<prior> read();
-  failure checkpoint(std::string state);
+  result<void> renew();
+  result<void> checkpoint(std::string state);
 
   /// Ends the wait, or releases as `outcome` says. Fails if the lease was lost,
   /// or its release is not recorded. Call it once.
-  failure finish(work_result outcome);
+  result<void> finish(work_result outcome);
 
 private:
   struct impl;
 
   /// A loss explains more than the error of a request that it has overtaken.
-  failure loss_or(failure other) const;
+  failure loss_or(const failure& other) const;
 
   std::unique_ptr<impl> impl_;
 };

@@ -87,8 +87,9 @@ void explain_pause(const globals& flags, const fleet::pause_report& got) {
   else if (!got.running.empty())
     tell("running work continues to its end; add --stop to stop it");
   if (!std::ranges::all_of(got.running, &fleet::running_unit::is_member))
-    tell("unknown: not a pool of this version. run, lead, lock and elections "
-         "obey; older versions and plain C++ leases and locks do not");
+    tell("unknown: not a pool of this version. run, lead, lock, elections, "
+         "Python and C obey; older versions and plain C++ leases and locks do "
+         "not");
   tell("end the pause with: " + resume_command(flags, prefix));
 }
 

@@ -3,14 +3,15 @@
 
 import asyncio
 import os
-from concurrent.futures import ThreadPoolExecutor
+import queue
+import threading
 from contextlib import asynccontextmanager, contextmanager, suppress
 from typing import Any, AsyncIterator, Callable, Iterator
 
-from ._errors import LeaseLost
-from ._job import BaseJob, encode
-from ._run import ON_ANSWER, ON_LOSS, ON_STOP, Request, Run
-from ._transaction import execute, is_asynchronous
+from ._errors import LeaseLost, error
+from ._job import ENDED, BaseJob, encode
+from ._run import ON_ANSWER, ON_LOSS, ON_STOP, Request, Run, with_retries
+from ._transaction import execute
 
 #: A task is cancelled this long before its window ends, since timers are late.
 LEAD_SECONDS = 0.01
@@ -52,18 +53,20 @@ class AsyncJob(BaseJob):
         self._task = asyncio.current_task()  # Until it is cancelled.
         self._timer: asyncio.TimerHandle | None = None
         # One thread, so that no call overtakes one whose caller was cancelled.
-        self._thread = ThreadPoolExecutor(1, "leasehold")
+        # An executor would refuse the release once the main thread has ended.
+        self._calls: queue.SimpleQueue[Any] = queue.SimpleQueue()
+        threading.Thread(target=self._serve, daemon=True).start()
 
     async def checkpoint(self, state: object) -> None:
+        data = encode(state)
         async with self._cancelling_first():
-            await self._loop.run_in_executor(self._thread, self._store,
-                                             encode(state))
+            await self._ask(with_retries, self._run, self._store, data)
 
     async def checkpoint_in(self, connection: Any, state: object, *,
                             table: str | None = None) -> None:
         async with self._cancelling_first():
             with self._call_in(connection, state, table) as call:
-                if is_asynchronous(connection):
+                if hasattr(connection, "__aenter__"):
                     await connection.execute(*call)
                 else:
                     execute(connection, call)
@@ -113,16 +116,41 @@ class AsyncJob(BaseJob):
             if not self._task and task.cancelling() <= cancels_before + 1:
                 self.check()  # Nobody else has cancelled it.
             raise
+        except ExceptionGroup as group:
+            if not group.split(LeaseLost)[1]:
+                self.check()
+            raise
         finally:
             if not self._task:
                 task.uncancel()
             self._task = None
             self._timer.cancel()
 
-    async def _end_on_thread(self, cause: BaseException | None) -> None:
-        ended = self._loop.run_in_executor(self._thread, self._end, cause)
-        self._thread.shutdown(wait=False)
-        await asyncio.shield(ended)
+    def _serve(self) -> None:
+        while asked := self._calls.get():
+            problems, is_done, call, *arguments = asked
+            try:
+                call(*arguments)
+            except Exception as problem:
+                problems.append(problem)
+            self._loop.call_soon_threadsafe(is_done.set)
+
+    async def _ask(self, *call: Any, is_last: bool = False) -> None:
+        """Makes a call on the thread. The last one outlasts cancellations."""
+        if self._loss is ENDED:
+            raise error(*ENDED)
+        problems: list[BaseException] = []
+        self._calls.put((problems, is_done := asyncio.Event(), *call))
+        if is_last:
+            self._loss = ENDED
+            self._calls.put(None)
+        while not is_done.is_set() and (is_last or not problems):
+            try:
+                await is_done.wait()
+            except asyncio.CancelledError as cancelled:
+                problems.insert(0, cancelled)
+        if problems:
+            raise problems[0]
 
 
 @asynccontextmanager
@@ -134,8 +162,8 @@ async def async_block(request: Request) -> AsyncIterator[AsyncJob]:
             job.check()
             with job._cancelled_by_loss():
                 yield job
-            job.check()
+            await job._ask(job._check_end)
         except BaseException as cause:
-            await job._end_on_thread(cause)
+            await job._ask(job._end, cause, is_last=True)
             raise
-        await job._end_on_thread(None)
+        await job._ask(job._end, None, is_last=True)

@@ -33,15 +33,14 @@ class NotDue(NotGranted):
 
 
 class Stopped(NotGranted):
-    """`Leases.stop` or `Leases.close` was called."""
+    """`Leases.stop` was called, or `Leases.close` during the wait."""
 
 
-CLASSES = {
-    "fenced": LeaseLost, "lease_expired": LeaseLost,
-    "lease_window_exhausted": LeaseLost, "unavailable": Unavailable,
-    "unknown_outcome": Unavailable, "deadline_exceeded": Unavailable,
-    "lease_held": LeaseHeld, "paused": Paused, "not_due": NotDue,
-    "cancelled": Stopped}
+CLASSES = dict(
+    fenced=LeaseLost, lease_expired=LeaseLost, lease_held=LeaseHeld,
+    lease_window_exhausted=LeaseLost, paused=Paused, not_due=NotDue,
+    cancelled=Stopped, unavailable=Unavailable, unknown_outcome=Unavailable,
+    deadline_exceeded=Unavailable)
 
 # Tracebacks show the names that callers can catch.
 for kind in Error, *CLASSES.values():

@@ -6,10 +6,12 @@ import os
 from contextlib import contextmanager, suppress
 from typing import Any, Iterator
 
-from ._errors import Error, LeaseLost, error
+from ._errors import Error, LeaseLost, Unavailable, error
 from ._run import (ABANDONED, FINISHED, ON_ANSWER, ON_LOSS, ON_STOP, RETIRED,
                    Request, Run, wait_for, with_retries)
-from ._transaction import Call, checkpoint_call, execute, explain
+from ._transaction import FENCED, Call, checkpoint_call, execute, refusal_in
+
+ENDED = "lease_expired", "the block of this job has ended; stop working"
 
 to_json = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
 
@@ -34,12 +36,8 @@ class BaseJob:
         self._run = run
         self._table = grant.table
         self._stored: bytes | None = grant.state  # None: only the store knows.
-        self._decoded: tuple[bytes, Any] = b"", None
         self._loss: tuple[str, str] | None = None
         self._exit = FINISHED
-
-    def __repr__(self) -> str:
-        return f"<job {self.work_id!r} with token {self.token}>"
 
     @property
     def raw_state(self) -> bytes:
@@ -50,15 +48,13 @@ class BaseJob:
 
     @property
     def state(self) -> Any:
-        """The last checkpoint, of this or an earlier holder; or None."""
-        if (raw := self.raw_state) != self._decoded[0]:
-            try:
-                self._decoded = raw, json.loads(raw or b"null")
-            except ValueError:
-                raise error("state_unreadable",
-                            f"the checkpoint of {self.work_id!r} is not JSON; "
-                            "read its bytes from job.raw_state") from None
-        return self._decoded[1]
+        """A copy of the last checkpoint, of any holder; or None."""
+        try:
+            return json.loads(self.raw_state or b"null")
+        except ValueError:
+            raise error("state_unreadable",
+                        f"the checkpoint of {self.work_id!r} is not JSON; "
+                        "read its bytes from job.raw_state") from None
 
     @property
     def window_left(self) -> float:
@@ -90,19 +86,22 @@ class BaseJob:
         self.check()
         self._exit = RETIRED
 
-    def _status(self) -> tuple[float, str | None]:
+    def _status(self, asks_store: bool = False) -> tuple[float, str | None]:
         try:
+            if asks_store:
+                self._run.read()
             if not self._loss:
                 return self._run.window()
         except LeaseLost as why:
-            self._loss = why.code, str(why)
+            self._loss = self._loss or (why.code, str(why))
         return 0, "lost"
 
-    def _store(self, state: bytes) -> None:
+    def _store(self, state: bytes) -> bytes:
         if self._loss:
             raise error(*self._loss)
-        with_retries(self._run, lambda: self._run.checkpoint(state))
+        self._run.checkpoint(state)
         self._stored = state
+        return state
 
     @contextmanager
     def _call_in(self, connection: Any, state: object,
@@ -115,16 +114,30 @@ class BaseJob:
         try:
             yield call
         except Exception as problem:
-            if not (ours := explain(problem, self.work_id)):
+            if not (refusal := refusal_in(problem)):
                 raise
-            if isinstance(ours, LeaseLost):
-                self._loss = ours.code, str(ours)
-            raise ours from None
+            if refusal == FENCED:
+                self._status(asks_store=not self._loss)
+                self.check()
+            raise error("store_failed",
+                        f"{self.work_id!r} is held, but the connection says: "
+                        f"{refusal}; connect to the SQL database of the "
+                        "leases, check table=, or run `leasehold schema apply`"
+                        ) from None
+
+    def _check_end(self) -> None:
+        """A success must not be recorded for work that may be rolled back."""
+        self.check()
+        try:
+            if self._stored is None:
+                self._run.renew()
+        except Unavailable as why:
+            raise error(why.code, f"{self.work_id!r} is locked, or its store "
+                        "is down; commit checkpoint_in before the block ends")
 
     def _end(self, cause: BaseException | None) -> None:
         """Releases the lease after its block."""
-        self._loss = "lease_expired", (
-            f"the block that held {self.work_id!r} has ended; stop working")
+        self._loss = ENDED
         if cause is None:
             return self._run.release(self._exit, None)
         # Only the type: every reader of the history would see the message.
@@ -134,7 +147,6 @@ class BaseJob:
         with suppress(Error):
             if isinstance(cause, LeaseLost):  # We may be the first to know.
                 wait_for(self._run, ON_LOSS, 0.05)
-        with suppress(Error):
             self._run.release(ABANDONED, failure if has_failed else None)
 
 
@@ -144,7 +156,7 @@ class Job(BaseJob):
     def checkpoint(self, state: object) -> None:
         """Stores progress as JSON, or bytes as they are, and extends the
         lease. None clears it. Retries for 30 s while the store is down."""
-        self._store(encode(state))
+        with_retries(self._run, self._store, encode(state))
 
     def checkpoint_in(self, connection: Any, state: object, *,
                       table: str | None = None) -> None:
@@ -169,10 +181,9 @@ def block(request: Request) -> Iterator[Job]:
         try:
             job.check()
             yield job
-            if os.getpid() != process:
-                return
-            job.check()
+            if os.getpid() == process:
+                job._check_end()
+                job._end(None)
         except BaseException as cause:
             job._end(cause)
             raise
-        job._end(None)

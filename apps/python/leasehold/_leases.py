@@ -1,20 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Leases that this process holds itself, through the C library."""
 
-from __future__ import annotations
-
+from contextlib import contextmanager
 from ctypes import (POINTER, byref, c_char_p, c_double, c_int, c_size_t,
                     c_void_p, sizeof, string_at)
+from datetime import timedelta
 from functools import partial
-from typing import TYPE_CHECKING, NamedTuple
+from typing import Iterator, NamedTuple
 
 from . import _library as c
 from ._errors import Error, error
 from ._hold import Hold
-from ._run import ABANDONED, Grant, Prior
-
-if TYPE_CHECKING:
-    from datetime import timedelta
+from ._run import ABANDONED, Grant, Prior, Run
 
 
 class Holder(NamedTuple):
@@ -62,7 +59,17 @@ class Leases:
             c.positive("places", places, "places"),
             c.positive("timeout", timeout or None), c.positive("poll", poll),
             c.positive("at_most_every", at_most_every))
-        return Hold(partial(OwnRun, self, c.text("work_id", work_id), terms))
+        return Hold(partial(self._request, c.text("work_id", work_id), terms))
+
+    @contextmanager
+    def _request(self, work: bytes | None, terms: c.Terms) -> Iterator[Run]:
+        job = c_void_p()
+        try:
+            c.call("leasehold_request", self._handle, work, byref(terms),
+                   byref(job))
+            yield OwnRun(job)
+        finally:
+            c.library().leasehold_release(job, ABANDONED, None)
 
     def lead(self, name: str) -> Hold:
         """Waits for a term as the leader of an election."""
@@ -73,20 +80,19 @@ class Leases:
         x = c.Holder()
         c.call("leasehold_find_holder", self._handle,
                c.text("work_id", work_id), byref(x))
-        if not x.id:
-            return None
-        return Holder(x.id.decode(), x.contact.decode(), x.token, x.left)
+        found = Holder(x.id.decode(), x.contact.decode(), x.token, x.left)
+        return found if found.id else None
 
     def stop(self) -> None:
         """Asks all jobs to stop. Holds that wait, and later ones, raise
         Stopped. A signal handler may call this."""
-        c.call("leasehold_stop", self._handle)
+        c.library().leasehold_stop(self._handle)
 
     def close(self) -> None:
         """Ends the connections. Blocks that still run lose their leases."""
         self._close()
 
-    def __enter__(self) -> Leases:
+    def __enter__(self) -> "Leases":
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -100,20 +106,8 @@ class Leases:
 class OwnRun:
     """A Run in the C library."""
 
-    def __init__(self, leases: Leases, work_id: bytes | None,
-                 terms: c.Terms) -> None:
-        self._leases = leases  # Keeps it open.
-        self._is_granted = self._is_released = False
-        self._handle = c_void_p()
-        c.call("leasehold_request", leases._handle, work_id, byref(terms),
-               byref(self._handle))
-
-    def __enter__(self) -> OwnRun:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        if not self._is_granted:
-            self.release(ABANDONED, None)
+    def __init__(self, handle: c_void_p) -> None:
+        self._handle, self._is_released = handle, False
 
     def _call(self, name: str, *arguments: object) -> None:
         try:
@@ -132,7 +126,6 @@ class OwnRun:
         found = POINTER(c.Grant)()
         self._call("leasehold_await", byref(found))
         x = found.contents
-        self._is_granted = True
         prior = Prior(x.prior_exit.decode(), x.prior_reason.decode(),
                       x.prior_holder.decode())
         return Grant(x.work_id.decode(), x.holder.decode(), x.token,
@@ -150,6 +143,9 @@ class OwnRun:
 
     def checkpoint(self, state: bytes) -> None:
         self._call("leasehold_checkpoint", state, c_size_t(len(state)))
+
+    def renew(self) -> None:
+        self._call("leasehold_renew")
 
     def release(self, mode: int, failure: str | None) -> None:
         self._is_released = True

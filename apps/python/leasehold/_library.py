@@ -41,14 +41,15 @@ def candidates() -> Iterator[str]:
     if chosen := os.environ.get("LEASEHOLD_LIBRARY"):
         yield chosen
         return
+    prefix = __file__.rpartition("/lib/python3/dist-packages/")[0]
+    yield f"{prefix}/lib/{FILE}" if prefix else FILE
     yield FILE
     # An install that the loader does not know of, such as the tarball.
     for folder in filter(os.path.isabs, os.get_exec_path()):
         program = os.path.realpath(f"{folder}/leasehold")
-        for lib in "lib", "lib64":
-            path = f"{os.path.dirname(program)}/../{lib}/{FILE}"
-            if os.path.isfile(program) and os.path.exists(path):
-                yield path
+        paths = (f"{os.path.dirname(program)}/../{x}/{FILE}"
+                 for x in ("lib", "lib64") if os.path.isfile(program))
+        yield from filter(os.path.exists, paths)
 
 
 @functools.cache

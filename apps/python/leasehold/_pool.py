@@ -7,17 +7,38 @@ import os
 import signal
 import socket
 import struct
+import threading
 import time
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
+from functools import partial
 from typing import Any, Iterable, Iterator
 
 from ._errors import LeaseLost, error
 from ._hold import Hold
-from ._run import (ON_ANSWER, ON_LOSS, ON_STOP, RETIRED, Grant, Prior,
-                   with_retries)
+from ._run import (ABANDONED, ON_ANSWER, ON_LOSS, ON_STOP, RETIRED, Grant,
+                   Prior, with_retries)
 
 SOCKET_RETURN_SECONDS = 3  # A pool recreates one that a cleaner has removed.
 OUTAGE_EXIT_CODE = 69
+
+# A forked child, as of multiprocessing, gets back the handlers that ours have
+# replaced. Its signals wait for that, since Python would drop them.
+replaced: dict[int, Any] = {}
+forking = threading.local()
+
+
+def before_fork() -> None:
+    forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, replaced)
+
+
+def after_fork(handlers: dict[int, Any]) -> None:
+    while handlers:
+        signal.signal(*handlers.popitem())
+    signal.pthread_sigmask(signal.SIG_SETMASK, forking.mask)
+
+
+os.register_at_fork(before=before_fork, after_in_parent=lambda: after_fork({}),
+                    after_in_child=lambda: after_fork(replaced))
 
 
 def current_job(*, retired_exit: int | None = None,
@@ -38,20 +59,23 @@ def current_job(*, retired_exit: int | None = None,
         run = PoolRun(variable("SOCKET"))
         with ExitStack() as undo:
             for number in signals:
-                run.handlers[number] = signal.signal(number, run.on_signal)
-                undo.callback(signal.signal, number, run.handlers[number])
+                former = signal.getsignal(number)
+                signal.signal(number, partial(run.on_signal, former))
+                undo.callback(signal.signal, number, former)
+                if replaced.setdefault(number, former) is former:
+                    undo.callback(partial(replaced.pop, number, None))
             yield run
-        if run.is_retired and retired_exit is None:
-            raise error("config_invalid",
-                        "job.retire() needs current_job(retired_exit=N), with "
-                        "a code from the pool's exit-codes.retired")
-        if run.is_retired:
-            raise SystemExit(retired_exit)
+        if run.exit == RETIRED:
+            raise SystemExit(retired_exit or (
+                "leasehold: job.retire() needs current_job(retired_exit=N), "
+                "with a code from the pool's exit-codes.retired"))
+        if run.exit == ABANDONED and not run.is_stopped_by_pool:
+            raise SystemExit(128 + run.signal)  # 0 would count as a success.
 
     return Hold(request)
 
 
-def variable(name: str) -> str:
+def variable(name: str) -> Any:
     return os.environ.get(f"LEASEHOLD_{name}", "")
 
 
@@ -59,13 +83,11 @@ def is_foreign(link: socket.socket) -> bool:
     """Whether another user listens who is no ancestor of this process."""
     peer, user, _ = struct.unpack(
         "iII", link.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
-    if user in (0, os.geteuid()) or peer == 0:
-        return False
-    process = os.getppid()
+    process = peer if user in (0, os.geteuid()) or not peer else os.getppid()
     while process not in (0, peer):
         with open(f"/proc/{process}/stat", "rb") as facts:
             process = int(facts.read().rpartition(b")")[2].split()[1])
-    return process == 0
+    return bool(process != peer)
 
 
 def exchange(path: str, request: bytes) -> bytes:
@@ -78,10 +100,8 @@ def exchange(path: str, request: bytes) -> bytes:
         link.connect(path)
         if is_foreign(link):
             raise ConnectionRefusedError("it now belongs to another user")
-        try:
+        with suppress(ConnectionError):  # A pool may refuse it half read.
             link.sendall(request, socket.MSG_NOSIGNAL)
-        except ConnectionError:
-            pass  # A pool may refuse a request before it has read all of it.
         return replies.readline()
 
 
@@ -89,17 +109,15 @@ class PoolRun:
     """A Run behind the checkpoint socket."""
 
     def __init__(self, path: str) -> None:
-        self.handlers: dict[int, Any] = {}  # Those that ours have replaced.
-        self.is_retired = False
+        self.exit, self.signal, self.is_stopped_by_pool = 0, 0, False
         self._path, self._process = path, os.getpid()
         self._pipes = {x: os.pipe() for x in (ON_ANSWER, ON_STOP, ON_LOSS)}
         self._passed: set[int] = set()
         self._announce(ON_ANSWER)
 
     def __del__(self) -> None:
-        for reader, writer in self._pipes.values():
-            os.close(reader)
-            os.close(writer)
+        for descriptor in (x for ends in self._pipes.values() for x in ends):
+            os.close(descriptor)
 
     def _announce(self, *events: int) -> None:
         for event in set(events) - self._passed:
@@ -107,12 +125,8 @@ class PoolRun:
             if os.getpid() == self._process:
                 os.write(self._pipes[event][1], b"!")
 
-    def on_signal(self, number: int, frame: object) -> None:
-        former = self.handlers.get(number)
-        if os.getpid() != self._process:
-            # A child of multiprocessing, say, must end as it would without us.
-            signal.signal(number, former)
-            return signal.raise_signal(number)
+    def on_signal(self, former: Any, number: int, frame: object) -> None:
+        self.signal = number
         self._announce(ON_STOP)
         try:
             self.window()
@@ -141,8 +155,7 @@ class PoolRun:
         return os.dup(self._pipes[event][0])
 
     def grant(self) -> Grant:
-        prior = Prior(variable("PRIOR_EXIT"),
-                      variable("PRIOR_REASON") or "none",
+        prior = Prior(variable("PRIOR_EXIT"), variable("PRIOR_REASON"),
                       variable("PRIOR_HOLDER"))
         return Grant(variable("WORK_ID"), variable("HOLDER_ID"),
                      int(variable("TOKEN") or 0),
@@ -155,6 +168,7 @@ class PoolRun:
             raise error("lease_window_exhausted", "the lease of "
                         f"{variable('WORK_ID')!r} is lost; stop working")
         if reply["stop_requested"]:
+            self.is_stopped_by_pool = True
             self._announce(ON_STOP)
         return left, reason or ("stop" if ON_STOP in self._passed else None)
 
@@ -167,7 +181,10 @@ class PoolRun:
         text = binascii.b2a_base64(state, newline=False).decode()
         self._ask(op="put", state_base64=text)
 
+    def renew(self) -> None:
+        """No transaction of the script lasts until the pool's release."""
+
     def release(self, mode: int, failure: str | None) -> None:
         """The pool does that, by the exit code of the script."""
-        self.is_retired = mode == RETIRED
+        self.exit = mode
         self._announce(ON_STOP, ON_LOSS)

@@ -4,11 +4,9 @@
 import os
 import select
 import time
-from typing import Callable, ContextManager, NamedTuple, Protocol, TypeVar
+from typing import Callable, ContextManager, Literal, NamedTuple, Protocol
 
 from ._errors import Unavailable
-
-T = TypeVar("T")
 
 # As in leasehold.h.
 ON_ANSWER, ON_STOP, ON_LOSS = 0, 1, 2
@@ -21,8 +19,8 @@ LONGEST_POLL_SECONDS = 86400
 class Prior(NamedTuple):
     """How the previous holder ended."""
 
-    exit: str  #: none, finished, abandoned, retired or expired
-    reason: str  #: why it was cut short: none, handover, pause or stop
+    exit: Literal["none", "finished", "abandoned", "retired", "expired"]
+    reason: Literal["none", "handover", "pause", "stop"]  #: for ending early
     holder: str
 
     @property
@@ -48,10 +46,11 @@ class Run(Protocol):
     def window(self) -> tuple[float, str | None]: ...
     def read(self) -> bytes: ...
     def checkpoint(self, state: bytes) -> None: ...
+    def renew(self) -> None: ...
     def release(self, mode: int, failure: str | None) -> None: ...
 
 
-#: Asks for a lease. Its exit withdraws a request that was not granted.
+#: Asks for a lease. Its exit ends a run that no job has released.
 Request = Callable[[], ContextManager[Run]]
 
 
@@ -68,13 +67,13 @@ def wait_for(run: Run, event: int, seconds: float = float("inf")) -> None:
         os.close(descriptor)
 
 
-def with_retries(run: Run, call: Callable[[], T]) -> T:
+def with_retries(run: Run, call: Callable[..., bytes], *state: bytes) -> bytes:
     """Outlasts an outage as `leasehold checkpoint put` does."""
     end = time.monotonic() + RETRY_SECONDS
     pause = 0.1
     while True:
         try:
-            return call()
+            return call(*state)
         except Unavailable:
             if time.monotonic() + pause > end:
                 raise

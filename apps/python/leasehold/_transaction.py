@@ -8,7 +8,7 @@ import sys
 from contextlib import closing
 from typing import Any
 
-from ._errors import Error, error
+from ._errors import error
 from ._library import library
 
 Call = tuple[str, tuple[str, int, bytes]]
@@ -80,24 +80,16 @@ def checkpoint_call(connection: Any, table: str, work_id: str, token: int,
     return STATEMENTS[driver].format(routine), (work_id, token, state)
 
 
-def is_asynchronous(connection: Any) -> bool:
-    return hasattr(connection, "__aenter__")
-
-
 def execute(connection: Any, call: Call) -> None:
-    if is_asynchronous(connection):
+    if hasattr(connection, "__aenter__"):
         raise TypeError("this connection needs a job of `async with`")
     with closing(connection.cursor()) as cursor:
         cursor.execute(*call)
 
 
-def explain(problem: Exception, work_id: str) -> Error | None:
-    """None for an error that the caller knows best, such as a deadlock."""
+def refusal_in(problem: Exception) -> str:
+    """Empty for an error that the caller knows best, such as a deadlock."""
     line = str(problem).partition("\n")[0]  # Others may show the state.
     if FENCED in line:
-        return error("fenced", f"{work_id!r}: {FENCED}; stop this work")
-    if "not exist" in line or "no such" in line:
-        return error("store_failed",
-                     f"{line}; connect to the database of the leases, check "
-                     "table=, and run `leasehold schema apply`")
-    return None
+        return FENCED
+    return line if "not exist" in line or "no such" in line else ""

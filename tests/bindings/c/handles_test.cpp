@@ -38,6 +38,7 @@ codes use(leasehold_job* job) {
                leasehold_watch(job, LEASEHOLD_ON_LOSS, &descriptor),
                leasehold_window(job, &left, &text),
                leasehold_checkpoint(job, "x", 1),
+               leasehold_renew(job),
                leasehold_read(job, &text, &size)};
   ::close(descriptor);
   return result;

@@ -169,8 +169,9 @@ BOOST_AUTO_TEST_CASE(the_jobs_of_a_closed_client_are_lost_but_valid) {
   BOOST_TEST(turns_readable(answer));
   BOOST_TEST(turns_readable(watch(job, LEASEHOLD_ON_STOP)));
   BOOST_TEST(grant->work_id == "work");
-  for (int code : {window(), leasehold_checkpoint(job, "x", 1),
-                   leasehold_read(job, &state, &size), release()})
+  for (int code :
+       {window(), leasehold_checkpoint(job, "x", 1), leasehold_renew(job),
+        leasehold_read(job, &state, &size), release()})
     BOOST_TEST(gives(code, LEASEHOLD_LEASE_EXPIRED));
   BOOST_TEST(gives(release(), LEASEHOLD_CLOSED));
 }

@@ -90,7 +90,7 @@ test('jobs leave no descriptor open', async t => {
 });
 
 test('errors name what is wrong, also those of another thread', async t => {
-  await assert.rejects(open('memory:', { schema: 'maybe' }), /"maybe" is unknown/);
+  await assert.rejects(open('memory:', { schema: 'maybe' }), /unknown schema "maybe"/);
   await assert.rejects(open('memory:', { ttl: '5s' }), /ttl must be a number/);
   const leases = await client(t);
   await assert.rejects(leases.hold('a', () => {}), /no callback/);

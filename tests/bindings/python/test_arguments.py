@@ -56,6 +56,7 @@ class Arguments(HolderTest):
         for call, variables, word in (
                 ("open()", {"LEASEHOLD_LIBRARY": "/no"}, "libleasehold-c0"),
                 ("open()", {"LEASEHOLD_STORE": ""}, "LEASEHOLD_STORE"),
+                ("open('sqlite:new.db', schema='check')", {}, 'schema="app'),
                 ("current_job()", {}, "LEASEHOLD_SOCKET")):
             self.assertIn(word, self.output_of(f"""
                 try:

@@ -70,6 +70,29 @@ class Tasks(HolderTest, unittest.IsolatedAsyncioTestCase):
             async with self.leases.hold("w", timeout=20, poll=0.05) as job:
                 self.assertNotEqual(job.prior.exit, "expired")
 
+    async def test_a_loss_in_the_cleanup_of_a_child_is_no_group(self):
+        async def child(job):
+            try:
+                await job.checkpoint(1)
+            finally:
+                job.check()
+
+        with self.assertRaises(leasehold.LeaseLost):
+            async with self.leases.hold("w") as job, asyncio.TaskGroup() as x:
+                self.world.break_lease()
+                x.create_task(child(job))
+
+    def test_a_loop_may_outlive_the_main_thread(self):
+        self.assertEqual(self.output_of("""
+            import threading
+            async def main():
+                threading.main_thread().join()
+                async with leasehold.open().hold("w") as job:
+                    await job.checkpoint(1)
+            threading.Thread(target=asyncio.run, args=[main()]).start()
+            """), "")
+        self.assertEqual(self.last_run()["ending"], "succeeded")
+
     def test_a_frozen_task_takes_no_step_after_its_thaw(self):
         process = self.start("""
             async def main():

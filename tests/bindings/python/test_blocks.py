@@ -166,6 +166,26 @@ class OverTime(HolderTest):
             self.leases.lead("w").__enter__()
         self.assertTrue(self.successor().prior.completed)
 
+    def test_an_interrupt_at_any_moment_leaves_no_lease_held(self):
+        self.output_of("""
+            import gc
+            leases = leasehold.open("memory:")
+            signal.signal(signal.SIGALRM, signal.default_int_handler)
+            for n in range(600):
+                try:
+                    signal.setitimer(signal.ITIMER_REAL, (n + 1) / 1e6)
+                    with leases.hold(str(n)):
+                        pass
+                    signal.setitimer(signal.ITIMER_REAL, 0)
+                    time.sleep(0.001)
+                except KeyboardInterrupt:
+                    pass
+            gc.collect()
+            for n in range(600):
+                with leases.hold(str(n), timeout=20):
+                    pass
+            """)
+
     def test_blocks_leave_no_descriptors_or_threads(self):
         def used():
             return sum(len(os.listdir(f"/proc/self/{x}"))

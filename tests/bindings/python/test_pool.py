@@ -82,12 +82,23 @@ class Scripts(HolderTest):
             """))
         self.assertEqual(got.out, "state_too_large 41 True\nSIG_DFL\n")
 
-    def test_a_forked_child_can_still_be_terminated(self):
+    def test_a_forked_child_can_be_terminated_at_once(self):
         got = self.command("run", "w", "--", *self.python("""
             with leasehold.current_job() as job:
-                if os.fork() == 0:
-                    signal.raise_signal(signal.SIGTERM)
-                    os._exit(0)
-                print(os.wait()[1], job.sleep(0))
+                for _ in range(20):
+                    if (child := os.fork()) == 0:
+                        time.sleep(60)
+                        os._exit(0)
+                    os.kill(child, signal.SIGTERM)
+                    assert os.wait()[1] == signal.SIGTERM
+                print(job.sleep(0))
             """))
-        self.assertEqual(got.out, "15 True\n")
+        self.assertEqual(got.out, "True\n")
+
+    def test_a_script_that_somebody_else_has_stopped_is_no_success(self):
+        got = self.world.run("run", "w", "--", *self.python("""
+            with leasehold.current_job() as job:
+                signal.raise_signal(signal.SIGTERM)
+                job.sleep()
+            """))
+        self.assertEqual(got.code, 143)

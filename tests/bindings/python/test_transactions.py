@@ -70,6 +70,30 @@ class AnyDriver:
                     self.db.commit()
         self.assertEqual(self.count(), 0)
 
+    def test_a_block_that_ends_before_its_commit_is_no_success(self):
+        with self.assertRaisesRegex(leasehold.Error, "before the block ends"):
+            with self.open(store_timeout=2).hold("w") as job:
+                self.step(self.db, job, 1)
+        self.db.rollback()
+        self.assertNotEqual(self.last_run()["ending"], "succeeded")
+
+    def test_a_rollback_also_undoes_changes_to_the_state_object(self):
+        with self.leases.hold("w") as job:
+            job.checkpoint([1])
+            state = job.state
+            state.append(2)
+            self.step(self.db, job, state)
+            self.db.rollback()
+            self.assertEqual(job.state, [1])
+            # A transaction that only reads may stay open.
+            self.db.cursor().execute(f"select * from {self.rows}")
+
+    def test_another_database_does_not_pass_for_a_loss(self):
+        with leasehold.open("memory:").hold("w") as job:
+            with self.assertRaisesRegex(leasehold.Error, "is held, but"):
+                job.checkpoint_in(self.db, 1, table=self.world.table)
+            self.db.rollback()
+
     def test_mistakes_are_explained(self):
         with self.leases.hold("w") as job:
             with self.assertRaisesRegex(TypeError, "own connection"):
