@@ -3,7 +3,7 @@
 #include "leasehold/sqlite/fork_safe_store.hpp"
 #include "leasehold/support/default_holder.hpp"
 #include "leasehold/support/threads.hpp"
-#include "leasehold/tls/exit.hpp"
+#include "leasehold/tls/foreign_host.hpp"
 
 #include "handles.hpp"
 
@@ -37,8 +37,7 @@ blocking::client_options options_of(const leasehold_options& given) {
 }
 
 client_state open_client(const char* url, const leasehold_options& given) {
-  internal::stores_block_signals = true;
-  internal::keep_tls_through_exit();
+  internal::prepare_for_foreign_host();
   enable_node_urls();
   auto name = url != nullptr ? text("url", url)
                              : internal::environment_value("LEASEHOLD_STORE");

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/network/dialer.hpp"
 
+#include "leasehold/support/no_fork.hpp"
+
 #include <algorithm>
 #include <cstdint>
 #include <map>
@@ -26,6 +28,7 @@ public:
   }
 
   void note(const std::string& address, bool works) {
+    internal::no_fork scope;
     constexpr std::size_t most = 4096;
     std::lock_guard lock{mtx_};
     if (ranks_.size() >= most)
@@ -34,11 +37,13 @@ public:
   }
 
   bool has_failed(const std::string& address) {
+    internal::no_fork scope;
     std::lock_guard lock{mtx_};
     return rank_of(address) > 0;
   }
 
   void sort(std::vector<internal::socket_address>& all) {
+    internal::no_fork scope;
     std::lock_guard lock{mtx_};
     std::stable_sort(all.begin(), all.end(), [this](auto& a, auto& b) {
       return rank_of(address_text(a)) < rank_of(address_text(b));

@@ -2,6 +2,7 @@
 #include "leasehold/network/socket.hpp"
 
 #include "leasehold/identifier.hpp"
+#include "leasehold/support/no_fork.hpp"
 #include "leasehold/support/passing_error.hpp"
 #include "leasehold/support/threads.hpp"
 
@@ -41,6 +42,7 @@ void switch_on(const descriptor& fd, int level, int option) {
 address_list resolve(const endpoint& x, deadline end) {
   if (auto result = look_up(x, AI_NUMERICHOST); !result.empty())
     return result;
+  std::optional<internal::no_fork> scope{std::in_place};
   static std::mutex mtx;
   static auto& running
     = *new std::map<std::string, std::shared_future<address_list>>;
@@ -56,8 +58,10 @@ address_list resolve(const endpoint& x, deadline end) {
   }
   auto result = entry;
   lock.unlock();
+  scope.reset();
   if (result.wait_until(end) != std::future_status::ready)
     throw internal::passing_error{"the name lookup timed out"};
+  scope.emplace();
   lock.lock();
   running.erase(key);
   if (result.get().empty())

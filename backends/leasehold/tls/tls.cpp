@@ -2,6 +2,7 @@
 #include "leasehold/tls/tls.hpp"
 
 #include "leasehold/support/descriptor.hpp"
+#include "leasehold/support/no_fork.hpp"
 #include "leasehold/support/passing_error.hpp"
 
 #include <openssl/err.h>
@@ -116,6 +117,7 @@ tls_context::tls_context(tls_files files, tls_role role)
 }
 
 void tls_context::refresh() {
+  no_fork scope;
   auto stamps = stamp_of(files_);
   if (native_ && stamps == stamps_)
     return;
@@ -144,8 +146,9 @@ const tls_context& tls_context::current() {
 
 tls_session::tls_session(const tls_context& context,
                          const std::string& server_name,
-                         std::string_view protocol)
-  : native_(SSL_new(context.native_.get()), SSL_free) {
+                         std::string_view protocol) {
+  no_fork scope;
+  native_.reset(SSL_new(context.native_.get()), SSL_free);
   auto* ssl = native_.get();
   if (ssl == nullptr)
     throw std::bad_alloc{};
@@ -172,6 +175,7 @@ tls_session::tls_session(const tls_context& context,
 }
 
 void tls_session::decrypt(std::string_view bytes, std::string& plain) {
+  no_fork scope;
   auto* ssl = native_.get();
   ERR_clear_error();
   BIO_write(SSL_get_rbio(ssl), bytes.data(), static_cast<int>(bytes.size()));
@@ -188,6 +192,7 @@ bool tls_session::is_established() const {
 }
 
 void tls_session::encrypt(std::string_view plain, std::string& out) {
+  no_fork scope;
   // Record by record, so that OpenSSL's buffer stays small.
   while (!plain.empty()) {
     auto part = plain.substr(0, record_bytes);

@@ -5,6 +5,7 @@
 #include "leasehold/compat/network/middleman.hpp"
 #include "leasehold/messages.hpp"
 #include "leasehold/network/peers.hpp"
+#include "leasehold/support/no_fork.hpp"
 #include "leasehold/support/threads.hpp"
 
 #include <caf/io/basp/instance.hpp>
@@ -200,6 +201,7 @@ public:
   }
 
   void send(caf::actor_id to, caf::message_id id, const caf::message& what) {
+    internal::no_fork scope;
 #if LEASEHOLD_CAF_017
     instance_.dispatch(context(), self_, {}, peer_, to, 0, id, what);
 #else
@@ -306,18 +308,24 @@ private:
 };
 
 void basp_session::prepare() {
+  internal::no_fork scope;
   wire_system::get();
 }
 
 basp_session::basp_session(side ours, std::size_t max_message_bytes)
   : side_(ours), max_message_bytes_(max_message_bytes) {
+  internal::no_fork scope;
   if (ours == side::client)
     engine_ = std::make_unique<engine>(wire_system::get(), ours);
 }
 
-basp_session::~basp_session() = default;
+basp_session::~basp_session() {
+  internal::no_fork scope;
+  engine_.reset();
+}
 
 std::optional<packet> basp_session::read(std::string_view& input) {
+  internal::no_fork scope;
   for (;;) {
     auto skipped = std::min(skipping_, input.size());
     input.remove_prefix(skipped);

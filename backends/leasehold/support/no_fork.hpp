@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <pthread.h>
+
+namespace leasehold::internal {
+
+/// Marks short code that takes a lock of the whole process, in CAF or OpenSSL
+/// for example. A child that was forked meanwhile would find it taken for ever.
+/// Scopes may nest, and must not wait for the network.
+class no_fork {
+public:
+  no_fork() noexcept {
+    ::pthread_rwlock_rdlock(&gate_);
+  }
+
+  no_fork(const no_fork&) = delete;
+  no_fork& operator=(const no_fork&) = delete;
+
+  ~no_fork() {
+    ::pthread_rwlock_unlock(&gate_);
+  }
+
+  /// Makes forks wait for all such scopes. Only for processes whose children go
+  /// on without an exec.
+  static void enforce() noexcept {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    ::pthread_once(&once, [] {
+      ::pthread_atfork([] { ::pthread_rwlock_wrlock(&gate_); },
+                       [] { ::pthread_rwlock_unlock(&gate_); },
+                       [] { ::pthread_rwlock_init(&gate_, nullptr); });
+    });
+  }
+
+private:
+  static inline pthread_rwlock_t gate_ = PTHREAD_RWLOCK_INITIALIZER;
+};
+
+} // namespace leasehold::internal

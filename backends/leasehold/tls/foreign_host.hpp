@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/support/no_fork.hpp"
+#include "leasehold/support/threads.hpp"
+
+#include <openssl/crypto.h>
+
+namespace leasehold::internal {
+
+/// Prepares TLS and the stores for a process that may fork or exit at any time.
+/// The caller uses stores only on threads that block signals.
+inline void prepare_for_foreign_host() {
+  stores_block_signals = true;
+  no_fork::enforce();
+  // Or `exit` frees what our threads still use. This has no effect once the
+  // process has used OpenSSL.
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+}
+
+} // namespace leasehold::internal
