@@ -106,6 +106,9 @@ class Packages(BuildTest):
                f"python3 -c '{USE_PYTHON}'")
         self.root.run("mkdir /srv/unpacked && "
                       "tar xf /srv/packages/*.tar.gz -C /srv/unpacked")
+        self.assertEqual(self.root.run(use), "kept\n")
+        # Outside of its prefix, as after pip.
+        self.root.run("cd /srv/unpacked/* && mv lib/python3/*/leasehold .")
         self.assertRegex(self.root.attempt(use)[1],
                          r'(?s)"<string>", line 2.*package libleasehold-c0')
         self.assertEqual(self.root.run(
