@@ -1,0 +1,159 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Rates and latencies of calls on PostgreSQL."""
+
+import re
+
+from .harness import POSTGRES, bar, rate, sql
+
+
+@bar("renew/one-session", "postgres", ">= 0.85")
+def _(b):
+    return rate(b.ours("postgres", "renew", "--callers", 2, "--batch", 256,
+                       "--leases", 10000),
+                b.limit("postgres", "renew", 1, 256))
+
+
+@bar("renew/two-sessions", "postgres", ">= 0.5")
+def _(b):
+    return (b.both_of_ours("postgres", "renew", "--callers", 2, "--batch", 256,
+                           "--leases", 5000),
+            b.limit("postgres", "renew", 2, 256)["per_second"])
+
+
+@bar("renew/single-p50", "postgres", "<= 1.15")
+def _(b):
+    return (b.ours("postgres", "renew")["p50_seconds"],
+            b.limit("postgres", "single", rows=1)["p50_seconds"])
+
+
+@bar("cycle/single", "postgres", ">= 0.9")
+def _(b):
+    return rate(b.ours("postgres", "release"),
+                b.limit("postgres", "cycle", rows=1))
+
+
+@bar("cycle/64-callers", "postgres", ">= 20")
+def _(b):
+    return rate(b.ours("postgres", "release", "--callers", 64,
+                       "--sessions", 1),
+                b.limit("postgres", "plain", 64, rows=64))
+
+
+@bar("cycle/64-callers-history", "postgres", ">= 0.9")
+def _(b):
+    """With a history against without, each on a new table."""
+    def cycles(setting):
+        b.urls["history"] = f"{POSTGRES}?table=with_history&history={setting}"
+        sql("drop table if exists with_history")
+        b.run(f"{b.build}/apps/leasehold", "schema", "apply", "-s",
+              b.urls["history"])
+        # A server in service reuses its log files. A new one makes them.
+        sql("checkpoint")
+        return b.ours("history", "release", "--callers", 64, "--sessions", 1)
+
+    return rate(cycles("on"), cycles("off"))
+
+
+@bar("checkpoint/100-B", "postgres", ">= 0.8")
+def _(b):
+    return rate(b.ours("postgres", "checkpoint", "--callers", 256, "--leases",
+                       512),
+                b.limit("postgres", "checkpoint", 1, 256, 512, 100))
+
+
+@bar("checkpoint/4-KiB", "postgres", ">= 0.6")
+def _(b):
+    return rate(b.ours("postgres", "checkpoint", "--callers", 256, "--leases",
+                       512, "--state-bytes", 4096),
+                b.limit("postgres", "checkpoint", 1, 256, 512, 4096))
+
+
+@bar("checkpoint/64-KiB", "postgres", ">= 0.7")
+def _(b):
+    return rate(b.ours("postgres", "checkpoint", "--callers", 64, "--leases",
+                       512, "--state-bytes", 65536),
+                b.limit("postgres", "single", 8, 1, 512, 65536))
+
+
+def large_checkpoints(b, is_compressed, *flags):
+    """Bytes of WAL for each checkpoint of 64 KiB, and the median time."""
+    b.urls["large"] = f"{POSTGRES}?table=large_states"
+    sql("drop table if exists large_states")
+    b.run(f"{b.build}/apps/leasehold", "schema", "apply", "-s",
+          b.urls["large"])
+    if not is_compressed:
+        sql("alter table large_states alter checkpoint set storage external")
+    sql("checkpoint")
+    before = sql("select pg_current_wal_lsn()")
+    got = b.ours("large", "checkpoint", "--state-bytes", 65536, *flags)
+    written = float(sql(f"select pg_current_wal_lsn() - '{before}'"))
+    sql("drop table large_states")
+    return written / got["calls"], got["p50_seconds"]
+
+
+@bar("compression/json-wal", "postgres", "<= 0.35")
+def _(b):
+    """These three hold lz4 against a table without compression."""
+    return tuple(large_checkpoints(b, x, "--json-states")[0]
+                 for x in (True, False))
+
+
+@bar("compression/json-time", "postgres", "<= 1")
+def _(b):
+    return tuple(large_checkpoints(b, x, "--json-states")[1]
+                 for x in (True, False))
+
+
+@bar("compression/random-time", "postgres", "<= 1.05")
+def _(b):
+    return tuple(large_checkpoints(b, x)[1] for x in (True, False))
+
+
+def percentiles(text, what):
+    match = re.search(rf"^{what} .*p50 ([\d.]+) ms  p99 ([\d.]+) ms", text,
+                      re.M)
+    return float(match[1]) / 1000, float(match[2]) / 1000
+
+
+def handoffs(b):
+    """Runs once for all bars that it serves."""
+    if not hasattr(b, "handoff_text"):
+        b.handoff_text = b.run(b.program("handoff"), POSTGRES, 400, 64)
+    return b.handoff_text
+
+
+@bar("handoff/p50", "postgres", "<= 0.001 s")
+def _(b):
+    return (percentiles(handoffs(b), "release")[0],
+            b.limit("postgres", "handoff", rows=1)["p50_seconds"])
+
+
+@bar("handoff/against-idle", "postgres", "<= 1.5")
+def _(b):
+    """Ours begins on idle cores each time; here the limit does, too."""
+    return (b.ours("postgres", "handoff")["p50_seconds"],
+            b.limit("postgres", "handoff", rows=1, rate=150)["p50_seconds"])
+
+
+@bar("handoff/p99", "postgres", "<= 0.010 s")
+def _(b):
+    return (percentiles(handoffs(b), "release")[1],
+            b.limit("postgres", "handoff", rows=1)["p99_seconds"])
+
+
+@bar("takeover/p50", "postgres", "<= 0.020 s")
+def _(b):
+    return percentiles(handoffs(b), "crash")[0], None
+
+
+@bar("takeover/p99", "postgres", "<= 0.100 s")
+def _(b):
+    return percentiles(handoffs(b), "crash")[1], None
+
+
+@bar("contend/64", "postgres", ">= 700 /s")
+def _(b):
+    got = re.findall(r"(\d+) handovers/s", handoffs(b))
+    # Each waits for two flushes: one caller after the other, without actors.
+    return (min(map(float, got)),
+            b.limit("postgres", "handoff", rows=1)["per_second"])
