@@ -16,6 +16,7 @@ add_executable(lease-guard
   leasehold/process/guard/descendants.cpp
   leasehold/process/guard/guard_loop.cpp
   leasehold/process/guard/guard_main.cpp
+  leasehold/process/guard/guard_start.cpp
   leasehold/process/guard/service_end.cpp)
 target_include_directories(lease-guard PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
 target_compile_features(lease-guard PRIVATE cxx_std_20)

@@ -9,6 +9,7 @@ target_link_libraries(leasehold_process_helper PRIVATE
 leasehold_add_test(process
   SOURCES
     process_guard_test.cpp
+    process_launch_test.cpp
     process_output_test.cpp
     process_protocol_test.cpp
     process_socket_test.cpp

@@ -5,7 +5,6 @@
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/signals.hpp"
 #include "leasehold/process/spawn.hpp"
-#include "leasehold/support/threads.hpp"
 
 #include <fmt/format.h>
 #include <poll.h>
@@ -28,7 +27,6 @@ launched launch_into(const descriptor& output,
   plan.environment = merge_environment({"LEASEHOLD_STORE"}, {});
   plan.input = plan.error = nothing.get();
   plan.output = output.get();
-  internal::blocked_signals scope;
   return launch(plan, system_window_clock().now() + limit);
 }
 

@@ -467,6 +467,9 @@ void child::on_guard_gone() {
     ::waitpid(guard_, nullptr, 0);
   if (status_)
     on_status(true);
+  if (!is_over_ && pid_ == 0 && result_.detail.empty())
+    result_.detail = "not started: its guard has ended; if nobody has killed "
+                     "it, install lease-guard again";
   if (is_over_ || pid_ == 0) {
     finish();
     return;

@@ -3,11 +3,11 @@
 
 #include "leasehold/clock.hpp"
 #include "leasehold/process/descriptor.hpp"
+#include "leasehold/process/guard/start_order.hpp"
 #include "leasehold/process/identity.hpp"
 
 #include <sys/types.h>
 
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
@@ -15,20 +15,7 @@
 
 namespace leasehold::process {
 
-/// How far a start has come; an errno value means little without it.
-enum class start_step : std::uint8_t {
-  /// Files, pipes, the process itself.
-  prepare,
-  /// Becoming another user.
-  identity,
-  /// Entering the working directory.
-  directory,
-  /// Executing the program.
-  execute,
-};
-
-/// Everything a fork needs, computed before it: between fork and exec nothing
-/// may allocate.
+/// All that a guard needs to start a command.
 struct launch_plan {
   std::vector<std::string> arguments;
   /// `NAME=value`, complete.
@@ -85,22 +72,16 @@ struct launched {
   int error = 0;
 };
 
-struct launch_message {
-  /// The child, which exists now; 0: it could not be started, and ends.
-  std::int32_t pid;
-  std::int32_t error;
-  start_step step;
-};
-
-/// Starts a child from the calling thread, which has all signals blocked and
-/// must live as long as the child.
+/// Starts a child from the calling thread, which must live as long as the
+/// child. Waits until the guard runs, but not for the command.
 /// @param until When the guard kills all of it unless told otherwise; 0 =
 ///              never.
 launched launch(const launch_plan& plan, window_time until);
 
 /// The program that guards are, in place of the `lease-guard` beside this
-/// program or in ../libexec. Where there is none they are forks of ours, which
-/// take more memory. Call it before there are threads.
+/// program or in ../libexec. Where there is none that understands us they are
+/// forks of ours, which take more memory and time. Call it before there are
+/// threads.
 void set_guard_program(std::string path);
 
 /// Each child takes some descriptors of ours: raises our limit as far as it

@@ -92,15 +92,23 @@ private:
 
   void watch_children() {
     ended_ = app::open_signalfd(app::signal_set({SIGCHLD}));
-    ended_watch_ = loop_.add(ended_.get(), EPOLLIN, [this](auto) {
-      signalfd_siginfo info;
-      while (::read(ended_.get(), &info, sizeof(info)) > 0) {
-        // Many may have ended at once.
-      }
-      for (pid_t pid; (pid = ::waitpid(-1, nullptr, WNOHANG)) > 0;)
-        if (auto at = guards_.find(pid); at != guards_.end())
-          at->second->forget_guard();
-    });
+    ended_watch_
+      = loop_.add(ended_.get(), EPOLLIN, [this](auto) { collect_ended(); });
+  }
+
+  void collect_ended() {
+    signalfd_siginfo info;
+    while (::read(ended_.get(), &info, sizeof(info)) > 0) {
+      // Many may have ended at once.
+    }
+    for (pid_t pid; (pid = ::waitpid(-1, nullptr, WNOHANG)) > 0;)
+      if (auto at = guards_.find(pid); at != guards_.end())
+        at->second->forget_guard();
+    // The kernel has walked all our children for that. Only orphans depend on
+    // it, so the more there are, the less often.
+    ended_watch_.change(0);
+    loop_.arm(ended_timer_, loop_.now() + std::ssize(guards_) * 100us,
+              [this] { ended_watch_.change(EPOLLIN); });
   }
 
   bool kill_strays(pid_t command) const {
@@ -240,6 +248,7 @@ private:
   /// Tells that children have ended.
   descriptor ended_;
   event_loop::watch ended_watch_;
+  event_loop::timer ended_timer_;
   event_loop::timer end_timer_;
   window_time flush_until_{0};
   bool ending_ = false;

@@ -1,14 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/process/guard/cgroup.hpp"
 
-#include <fcntl.h>
-#include <linux/sched.h>
-#include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <atomic>
-#include <csignal>
 #include <cstdint>
 #include <fstream>
 #include <sstream>
@@ -70,23 +65,6 @@ std::string next_cgroup() {
     return {};
   return own + std::string{cgroup_prefix} + std::to_string(::getpid()) + '-'
          + std::to_string(++last);
-}
-
-pid_t fork_into(const char*& path) noexcept {
-  if (path != nullptr && ::mkdir(path, 0755) == 0) {
-    auto fd = ::open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    clone_args how{};
-    how.flags = CLONE_INTO_CGROUP;
-    how.exit_signal = SIGCHLD;
-    how.cgroup = static_cast<std::uint64_t>(fd);
-    // Moving a process later would cost it some milliseconds.
-    auto pid = fd < 0 ? -1 : ::syscall(SYS_clone3, &how, sizeof(how));
-    if (pid >= 0)
-      return static_cast<pid_t>(pid);
-    ::rmdir(path);
-  }
-  path = nullptr;
-  return ::_Fork();
 }
 
 void leave_own_cgroup() {

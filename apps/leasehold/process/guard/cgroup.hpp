@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <sys/types.h>
-
 #include <string>
 
 /// Where a service manager has delegated a cgroup to us, each command gets one
@@ -13,10 +11,6 @@ namespace leasehold::process {
 /// The path of a cgroup that is not there yet; empty where we may not make
 /// one.
 std::string next_cgroup();
-
-/// As fork, with the child in a new cgroup at `path`. Sets `path` to null if
-/// there is none, or if it was not possible. Async-signal-safe.
-pid_t fork_into(const char*& path) noexcept;
 
 /// Moves this process from a command's cgroup to the parent cgroup.
 void leave_own_cgroup();

@@ -318,9 +318,7 @@ private:
       // The last two are how docker and ssh say that they have lost their work.
       is_done_ = has_exited_itself_ && info.si_code == CLD_EXITED
                  && info.si_status != 125 && info.si_status != 255;
-      pid_list children;
-      children.add_children(::getpid());
-      message.pid = find_other(children);
+      message.pid = find_left_behind();
       message.time = is_killing_ ? 1 : 0;
     }
     report(message);
@@ -334,6 +332,17 @@ private:
         return pid;
     // Without /proc only the kernel's own "no children" will do.
     return !children.is_complete() || !has_proc() ? -1 : 0;
+  }
+
+  static pid_t find_left_behind() noexcept {
+    // Mostly there is none, and /proc takes much longer to say so.
+    siginfo_t info{};
+    if (::waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT | __WALL) != 0
+        && errno == ECHILD)
+      return 0;
+    pid_list children;
+    children.add_children(::getpid());
+    return find_other(children);
   }
 
   /// While processes come and go some may be missing in a list, so that alone
