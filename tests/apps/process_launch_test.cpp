@@ -2,6 +2,7 @@
 // What a start costs, and guards of other versions.
 #include "leasehold/process/at_work.hpp"
 #include "leasehold/process/guard/start_order.hpp"
+#include "leasehold/process/start_pace.hpp"
 
 #include "process_support.hpp"
 
@@ -85,6 +86,39 @@ BOOST_AUTO_TEST_CASE(a_start_copies_few_of_many_descriptors) {
     // Leaves a gap at the low end.
     many.erase(many.begin(), many.begin() + 30);
   }
+}
+
+BOOST_AUTO_TEST_CASE(starts_pause_only_if_many_are_slow_for_their_window) {
+  BOOST_TEST((pause_after_start(12ms, 2s, 100) == 80ms));
+  BOOST_TEST((pause_after_start(12ms, 30s, 100) == 0ms));
+  BOOST_TEST((pause_after_start(12ms, 2s, 3) == 0ms));
+  BOOST_TEST((pause_after_start(1ms, 100ms, 100) == 0ms));
+  BOOST_TEST((pause_after_start(1h, 2s, 100) == 250ms));
+  BOOST_TEST((pause_after_start(1h, window_time::max(), 100) == 0ms));
+}
+
+// An empty command ends within its start, so its handler makes that slow.
+BOOST_AUTO_TEST_CASE(a_slow_start_puts_off_the_next) {
+  child_spec empty;
+  empty.window = window(10s);
+  std::promise<void> queued;
+  child_events first;
+  first.on_exit = [&](auto&) { queued.get_future().wait(); };
+  aut->start(empty, first);
+  window_time ended{0};
+  child_events slow;
+  slow.on_exit = [&](auto&) {
+    std::this_thread::sleep_for(50ms);
+    ended = system_window_clock().now();
+  };
+  aut->start(empty, slow);
+  std::vector<std::unique_ptr<observed>> rest(10);
+  for (auto& each : rest)
+    each = start(empty);
+  queued.set_value();
+  for (auto& each : rest)
+    each->result();
+  BOOST_TEST((system_window_clock().now() - ended >= 250ms));
 }
 
 BOOST_AUTO_TEST_CASE(any_word_reaches_the_command_as_it_is) {

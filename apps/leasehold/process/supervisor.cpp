@@ -5,6 +5,7 @@
 #include "leasehold/process/guard/descendants.hpp"
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/signals.hpp"
+#include "leasehold/process/start_pace.hpp"
 #include "leasehold/support/threads.hpp"
 
 #include <sys/epoll.h>
@@ -149,8 +150,16 @@ private:
     is_starting_ = !queued_.empty();
     if (!is_starting_)
       return;
+    auto& window = queued_.begin()->second.spec.window;
+    auto left = window ? window->until_end() : window_time::max();
+    auto began = loop_.now();
     dequeue(queued_.begin()->first, ending_);
-    inbox().post([this] { start_next(); });
+    auto now = loop_.now();
+    if (auto pause = pause_after_start(now - began, left, queued_.size());
+        pause > 0ms)
+      loop_.arm(start_timer_, now + pause, [this] { start_next(); });
+    else
+      inbox().post([this] { start_next(); });
   }
 
   void dequeue(child_id id, bool is_cancelled) {
@@ -242,6 +251,7 @@ private:
   child_context context_;
   std::map<child_id, prepared_child> queued_;
   bool is_starting_ = false;
+  event_loop::timer start_timer_;
   std::map<child_id, std::unique_ptr<child>> children_;
   std::unordered_map<pid_t, child*> guards_;
   std::map<output_pump*, kept_pump> pumps_;

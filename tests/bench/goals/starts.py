@@ -20,44 +20,51 @@ BRIEF = ["/bin/echo"]
 LOOP = 'for ((i = 0; i < $0; ++i)); do "$@" & done; wait'
 
 
-def pool(b, name, count, command, **defaults):
+def pool(b, name, count, command, ttl=30, sessions=2):
     """The command line of a pool with units of its own."""
     path = f"{b.sqlite}.{name}.yaml"
     with open(path, "w", encoding="utf-8") as f:
         json.dump({
-            "version": 1, "store": {"url": POSTGRES},
-            "defaults": {"rerun": "1h", **defaults},
+            "version": 1, "store": {"url": POSTGRES, "sessions": sessions},
+            "defaults": {"rerun": "1h", "ttl": f"{ttl}s"},
             "pools": [{"name": name,
                        "work": {"range": f"{name}-{{1..{count}}}"},
                        "run": {"command": command, "output": "inherit"}}]}, f)
     return [f"{b.build}/apps/leasehold", "pool", "-c", path]
 
 
-@contextlib.contextmanager
-def started(starters, count, log=subprocess.DEVNULL):
-    """Yields the seconds after which `count` commands have printed."""
-    sql("truncate leasehold_leases")
-    read, write = os.pipe()
-    began = time.monotonic()
-    running = [subprocess.Popen(x, stdout=write, stderr=log, process_group=0)
-               for x in starters]
-    os.close(write)
-    with open(read, "rb", buffering=0) as output:
-        try:
-            while count > 0:
-                time.sleep(0.01)
-                if not (select.select([output], [], [], 60)[0]
-                        and (got := output.read(count))):
-                    sys.exit(f"{starters[0]}: {count} commands did not start")
-                count -= len(got)
-            yield time.monotonic() - began
-        finally:
-            for each in running:
-                os.killpg(each.pid, signal.SIGTERM)
-            output.read()
-            for each in running:
-                each.wait()
-            sql("truncate leasehold_leases")
+class Starters:
+    """Processes whose commands all print to one pipe."""
+
+    def __init__(self):
+        sql("truncate leasehold_leases")
+        self.read, self.write = os.pipe()
+        self.running = []
+
+    def add(self, command, log=subprocess.DEVNULL):
+        self.running.append(subprocess.Popen(command, stdout=self.write,
+                                             stderr=log, process_group=0))
+
+    def await_commands(self, count):
+        """Returns the seconds that it took."""
+        began = time.monotonic()
+        while count > 0:
+            time.sleep(0.01)
+            if not select.select([self.read], [], [], 60)[0]:
+                sys.exit(f"{self.running[-1].args}: {count} did not start")
+            count -= len(os.read(self.read, count))
+        return time.monotonic() - began
+
+    def close(self):
+        for each in self.running:
+            os.killpg(each.pid, signal.SIGTERM)
+        os.close(self.write)
+        # It ends with the last command.
+        with open(self.read, "rb") as rest:
+            rest.read()
+        for each in self.running:
+            each.wait()
+        sql("truncate leasehold_leases")
 
 
 def against_loop(b, count, command):
@@ -69,8 +76,9 @@ def against_loop(b, count, command):
     took = []
     for starter in (pool(b, "starts", count, command),
                     ["bash", "-c", LOOP, str(count), *command]):
-        with started([starter], count) as seconds:
-            took.append(seconds)
+        with contextlib.closing(Starters()) as starters:
+            starters.add(starter)
+            took.append(starters.await_commands(count))
     return tuple(took)
 
 
@@ -94,15 +102,26 @@ def _(b):
     return against_loop(b, 10000, BRIEF)
 
 
+def crowd(b, members, each, ttl):
+    """The log of members that all get their units at once, by a reload."""
+    def configure(count):
+        return [pool(b, f"member{i}", count, LASTING, ttl, sessions=1)
+                for i in range(members)]
+
+    path = b.sqlite + ".log"
+    with open(path, "ab") as log, contextlib.closing(Starters()) as starters:
+        for command in configure(1):
+            starters.add(command, log)
+            starters.await_commands(1)
+        configure(1 + each)
+        for member in starters.running:
+            member.send_signal(signal.SIGHUP)
+        print(f"(started in {starters.await_commands(members * each):.1f} s)")
+        time.sleep(ttl)
+        with open(path, encoding="utf-8") as lines:
+            return lines.read()
+
+
 @bar("starts/lost-by-50-members", "postgres", "<= 0 leases")
 def _(b):
-    """They start 80 commands each, all at once, beside their store."""
-    ttl = 2
-    members = [pool(b, f"member{i}", 80, LASTING, ttl=f"{ttl}s")
-               for i in range(50)]
-    path = b.sqlite + ".log"
-    with (open(path, "ab") as log, open(path, "rb") as lines,
-          started(members, 50 * 80, log) as seconds):
-        print(f"(started in {seconds:.1f} s)")
-        time.sleep(ttl)
-        return lines.read().count(b'"event":"lost"'), None
+    return crowd(b, members=50, each=80, ttl=2).count('"event":"lost"'), None
