@@ -61,7 +61,10 @@ class Descendants(RunTest):
         name = f"old-{os.path.basename(self.world.folder)}-{work}"
         run = self.start("--ttl", ttl, *options, "--grace", "200ms", work,
                          "--", self.job, name, str(steps()))
-        self.await_file(name)
+        worlds.wait_for(
+            lambda: self.world.read(name) or run.poll() is not None, 10, name)
+        if not self.world.read(name):
+            self.fail(f"{name} ended early: {self.end_of(run)}")
         return run, name
 
     def lose(self, i):

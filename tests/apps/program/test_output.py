@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """How output looks on terminals and off them, and that it is data alone."""
 
+import codecs
 import fcntl
 import json
 import os
@@ -33,6 +34,8 @@ class Terminal:
         os.close(slave)
         self.master = master
         self.text = ""
+        # A read may end within a character.
+        self.decoder = codecs.getincrementaldecoder("utf-8")()
 
     def read(self, until=None, limit=10):
         end = worlds.now() + limit * worlds.PATIENCE
@@ -47,7 +50,7 @@ class Terminal:
                 got = b""
             if not got:
                 break
-            self.text += got.decode()
+            self.text += self.decoder.decode(got)
         return self.text.replace("\r\n", "\n")
 
     def write(self, text):
