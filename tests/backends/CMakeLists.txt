@@ -51,7 +51,7 @@ set_tests_properties(sql_files.paste.sqlite sql_files.paste.postgres
   PROPERTIES LABELS sql TIMEOUT 600 SKIP_RETURN_CODE 77)
 
 leasehold_add_test(sql_postgres
-  SOURCES postgres_test.cpp
+  SOURCES postgres_claims_test.cpp postgres_test.cpp
   LINK leasehold::sql SOCI::postgresql
   LABELS sql realtime
   WRAPPER "${PROJECT_SOURCE_DIR}/tests/support/postgres_server" run)

@@ -26,6 +26,14 @@ std::size_t index_at(const indexes& chunk, const postgres_rows& row) {
   return chunk[static_cast<std::size_t>(row.integer("ord") - 1)];
 }
 
+/// Whether `retake` would probably have made this grant.
+bool follows_release(const outcome& got) {
+  auto& before = got.previous;
+  return got.ok()
+         && (is_success(before.exit, before.reason)
+             || before.reason != release_reason::none);
+}
+
 class postgres_store final : public batch_store, public digest_source {
 public:
   explicit postgres_store(const postgres_options& options)
@@ -122,8 +130,19 @@ private:
     return {};
   }
 
-  reply claim_with_details(const indexes& chunk, binary_array& ttls,
-                           binary_array& requests) {
+  /// Runs a claim, whose parameters go on with ttl and request ID.
+  template <class... Values>
+  reply run_claim(const indexes& chunk, std::string_view call,
+                  Values&&... values) {
+    binary_array ttls{pg_type::bigint};
+    for (auto i : chunk)
+      ttls.add(std::int64_t{ops_[i].ttl.count()});
+    return run_on(chunk, call, ttls,
+                  array_of(chunk, pg_type::bigint, &operation::request),
+                  values...);
+  }
+
+  reply claim_with_details(const indexes& chunk) {
     binary_array schedules{pg_type::bigint};
     binary_array versions{pg_type::bigint};
     for (auto i : chunk) {
@@ -133,39 +152,64 @@ private:
       else
         versions.add_null();
     }
-    return run_on(chunk, "acquire extended", ttls, requests,
-                  array_of(chunk, pg_type::text, &operation::contact),
-                  schedules, versions);
+    return run_claim(chunk, "acquire extended",
+                     array_of(chunk, pg_type::text, &operation::contact),
+                     schedules, versions);
   }
 
   statement_fault claim(const indexes& chunk, bool is_first_attempt,
                         indexes& incomplete) override {
-    auto is_single = chunk.size() == 1;
-    auto is_plain = std::none_of(chunk.begin(), chunk.end(), [this](auto i) {
-      return has_due_rule(ops_[i]) || !ops_[i].contact.empty();
+    auto has_rule = std::ranges::any_of(
+      chunk, [this](auto i) { return has_due_rule(ops_[i]); });
+    auto is_plain = !has_rule && std::ranges::all_of(chunk, [this](auto i) {
+      return ops_[i].contact.empty();
     });
-    auto retakes
-      = is_plain && is_first_attempt && (is_single || expects_free_rows_);
-    const auto* call = retakes ? "retake" : "acquire";
-    binary_array ttls{pg_type::bigint};
-    for (auto i : chunk)
-      ttls.add(std::int64_t{ops_[i].ttl.count()});
-    auto requests = array_of(chunk, pg_type::bigint, &operation::request);
-    auto res = is_plain ? run_on(chunk, call, ttls, requests)
-                        : claim_with_details(chunk, ttls, requests);
-    if (res.ok()) {
-      auto answers = read_claims(chunk, res, incomplete);
-      if (is_first_attempt && !is_single)
-        expects_free_rows_ = std::ranges::all_of(chunk, [this](auto i) {
-          return results_[i].ok()
-                 && results_[i].previous.exit != exit_mode::none;
-        });
-      if (retakes && answers > 0)
-        unflushed_.clear();
-      if (is_single && !retakes && answers == 0)
-        res = sql_.run("await_first", {ops_[chunk.front()].work_id});
+    auto retakes = is_first_attempt && !has_rule
+                   && (expects_released_ || (is_plain && chunk.size() == 1));
+    auto res = retakes ? retake(chunk, incomplete)
+                       : claim_any(chunk, is_plain, incomplete);
+    if (!res.ok())
+      return sql_.fault_of(res, op_kind::acquire);
+    if (is_first_attempt)
+      expects_released_ = std::ranges::all_of(
+        chunk, [this](auto i) { return follows_release(results_[i]); });
+    return {};
+  }
+
+  reply retake(const indexes& chunk, indexes& incomplete) {
+    auto res = run_claim(chunk, "retake",
+                         array_of(chunk, pg_type::text, &operation::contact));
+    for (auto row = res.rows(); res.ok() && row.next();) {
+      auto i = index_at(chunk, row);
+      auto& result = results_[i];
+      result.now_us = row.timestamp("now");
+      result.number = row.integer("fencing_token");
+      result.expires_us = result.now_us + ops_[i].ttl.count();
+      note_grant(result.number, false);
+      read_predecessor(i, row, incomplete);
     }
-    return res.ok() ? statement_fault{} : sql_.fault_of(res, op_kind::acquire);
+    return res;
+  }
+
+  reply claim_any(const indexes& chunk, bool is_plain, indexes& incomplete) {
+    auto res
+      = is_plain ? run_claim(chunk, "acquire") : claim_with_details(chunk);
+    if (res.ok() && read_claims(chunk, res, incomplete) == 0
+        && chunk.size() == 1)
+      return sql_.run("await_first", {ops_[chunk.front()].work_id});
+    return res;
+  }
+
+  void note_grant(std::int64_t number, bool is_ahead_of_sequence) {
+    sequence_.note_grant(number, is_ahead_of_sequence);
+    note_flush();
+  }
+
+  void read_predecessor(std::size_t i, const postgres_rows& row,
+                        indexes& incomplete) {
+    results_[i].free_since_us = row.timestamp("free_since");
+    if (!read_prior(row, results_[i].previous))
+      incomplete.push_back(i);
   }
 
   void after_claims() override {
@@ -204,10 +248,8 @@ private:
       if (answer == repeated)
         repeats_.push_back(*pos);
       else
-        sequence_.note_grant(result.number, answer == ahead_of_sequence);
-      result.free_since_us = row.timestamp("free_since");
-      if (!read_prior(row, result.previous))
-        incomplete.push_back(*pos);
+        note_grant(result.number, answer == ahead_of_sequence);
+      read_predecessor(*pos, row, incomplete);
     }
     return row.size();
   }
@@ -239,9 +281,13 @@ private:
   }
 
   statement_fault change_each(op_kind kind, const indexes& chunk) {
-    auto res = run_change(kind, chunk);
+    auto defers = kind == op_kind::release && may_defer_flush(chunk);
+    auto res = kind == op_kind::release ? run_release(chunk, defers)
+                                        : run_change(kind, chunk);
     if (!res.ok())
       return sql_.fault_of(res, kind);
+    if (unflushed_.empty())
+      unflushed_session_ = sql_.connection().sessions();
     auto row = res.rows();
     while (row.next()) {
       auto i = index_at(chunk, row);
@@ -249,8 +295,7 @@ private:
       result.number = ops_[i].number;
       result.expires_us = row.timestamp("expires_at");
       result.now_us = row.timestamp("now");
-      if (kind == op_kind::release && chunk.size() == 1
-          && is_acquired_next(ops_[i]))
+      if (defers)
         unflushed_.push_back(i);
     }
     if (row.size() < chunk.size()) {
@@ -262,29 +307,27 @@ private:
     return {};
   }
 
+  reply run_release(const indexes& chunk, bool defers_flush) {
+    binary_array modes{pg_type::text};
+    binary_array notify{pg_type::bigint};
+    binary_array reasons{pg_type::text};
+    for (auto i : chunk) {
+      modes.add(std::string_view{to_string(ops_[i].exit)});
+      if (ops_[i].reason == release_reason::none)
+        reasons.add_null();
+      else
+        reasons.add(std::string_view{to_string(ops_[i].reason)});
+      // Nobody needs to hear of a lease that this call takes again.
+      notify.add(std::int64_t{!is_acquired_next(ops_[i])});
+    }
+    return run_on(chunk, defers_flush ? "release unflushed" : "release",
+                  tokens_of(chunk), modes, notify, reasons, notes_of(chunk));
+  }
+
   reply run_change(op_kind kind, const indexes& chunk) {
     auto tokens = tokens_of(chunk);
     if (kind == op_kind::forget)
       return run_on(chunk, "forget", tokens);
-    if (kind == op_kind::release) {
-      binary_array modes{pg_type::text};
-      binary_array notify{pg_type::bigint};
-      binary_array reasons{pg_type::text};
-      for (auto i : chunk) {
-        modes.add(std::string_view{to_string(ops_[i].exit)});
-        if (ops_[i].reason == release_reason::none)
-          reasons.add_null();
-        else
-          reasons.add(std::string_view{to_string(ops_[i].reason)});
-        // Nobody needs to hear of a lease that this call takes again.
-        if (is_acquired_next(ops_[i]))
-          notify.add(std::int64_t{chunk.size() == 1 ? -1 : 0});
-        else
-          notify.add(std::int64_t{1});
-      }
-      return run_on(chunk, "release", tokens, modes, notify, reasons,
-                    notes_of(chunk));
-    }
     binary_array ttls{pg_type::interval};
     for (auto i : chunk)
       ttls.add(kind == op_kind::fence ? reach_of_fence(ops_[i]) : ops_[i].ttl);
@@ -357,16 +400,31 @@ private:
   }
 
   /// A release that is followed by a claim leaves the flush to the commit of
-  /// the claim. This flushes if there was no such commit.
+  /// that. Not behind a pooler, which could change the server unnoticed.
+  bool may_defer_flush(const indexes& releases) {
+    return releases.size() == 1 && is_acquired_next(ops_[releases.front()])
+           && !sql_.connection().is_pooled() && sql_.connection().sessions() > 0;
+  }
+
+  /// The commit of another session proves nothing: the server may have crashed.
+  void note_flush() {
+    if (sql_.connection().sessions() == unflushed_session_)
+      unflushed_.clear();
+  }
+
+  /// Flushes the releases that no claim has flushed.
   void finish() override {
-    auto rest = std::exchange(unflushed_, {});
-    if (rest.empty())
+    if (unflushed_.empty())
       return;
-    if (auto res = sql_.run("flush", {}); !res.ok()) {
-      auto why = sql_.fault_of(res).why;
-      why.code = ec::unknown_outcome;
-      fail(rest, why);
-    }
+    failure why{ec::none, ec::none,
+                "PostgreSQL: the connection was lost before the release was "
+                "known to be on disk"};
+    if (auto res = sql_.run("flush", {}); res.ok())
+      note_flush();
+    else
+      why = sql_.fault_of(res).why;
+    why.code = ec::unknown_outcome;
+    fail(std::exchange(unflushed_, {}), why);
   }
 
   failure sweep_page(const sweep_query& query,
@@ -448,10 +506,11 @@ private:
 
   /// Releases of the call in progress that may not be on disk yet.
   indexes unflushed_;
+  int unflushed_session_ = 0;
   bool is_second_forget_ = false;
 
-  /// Whether all claims of the last batch took over existing records.
-  bool expects_free_rows_ = false;
+  /// Whether all claims of the last batch followed a release.
+  bool expects_released_ = false;
 };
 
 } // namespace

@@ -3,7 +3,7 @@
 --
 -- PostgreSQL: acquiring leases. A ttl is in microseconds here.
 -- `acquire` is the general statement, and `retake` is tried first where the rows
--- are likely to exist. `many` takes arrays, for a batch. `extended` is for
+-- are likely to be released. `many` takes arrays, for a batch. `extended` is for
 -- acquires with a contact or a due rule.
 
 -- acquire
@@ -30,8 +30,8 @@ with p as materialized (
     coalesce((i.request <> 0 and l.request_id is not distinct from i.request
       and l.holder_id = i.holder_id and l.exit_mode is null
       and l.expires_at >= statement_timestamp()), false) as repeated
-  from (select $1::text, $2::text, $3::bigint, $4::bigint, 1::bigint)
-    as i(work_id, holder_id, ttl, request, ord)
+  from (select $1::text, $2::text, $3::bigint, $4::bigint)
+    as i(work_id, holder_id, ttl, request)
   left join "leasehold_leases" l on l.work_id between i.work_id and i.work_id
 ), g as (
   insert into "leasehold_leases" as l (work_id, holder_id, expires_at,
@@ -84,7 +84,7 @@ with p as materialized (
       when (not coalesce(
           l.exit_reason = 'unused' and l.exit_token = l.fencing_token, false)
         and (l.request_id is not null or coalesce(l.run_note_token, 1) <> 0))
-      then array_prepend(concat(E'\n', l.fencing_token,
+      then array[concat(E'\n', l.fencing_token,
         E'\t', coalesce(l.exit_mode, 'expired'),
         E'\t', case when l.run_note_token = l.fencing_token
           then l.run_note end,
@@ -96,8 +96,8 @@ with p as materialized (
           l.expires_at) * 1000) end,
         E'\t', octet_length(l.checkpoint),
         E'\t', replace(replace(replace(l.holder_id,
-          E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01')),
-        l.past_runs[1:8])
+          E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01'))]
+        || l.past_runs[1:8]
       else l.past_runs end,
     last_failed_run = case
       when (not coalesce(
@@ -134,7 +134,7 @@ with p as materialized (
     case when l.grant_token = l.fencing_token
       then l.prev_exit_reason end::text as reason,
     case when (l.fencing_token
-        <= coalesce(pg_sequence_last_value('leasehold_leases_seq'::regclass), 0)
+        <= coalesce((pg_sequence_last_value('leasehold_leases_seq'::regclass)), 0)
       or l.fencing_token >= 4611686018427387904) then 1 else 3 end as answer
 )
 select g.answer, statement_timestamp() as now, g.work_id, g.fencing_token,
@@ -174,8 +174,9 @@ with p as materialized (
     coalesce((i.request <> 0 and l.request_id is not distinct from i.request
       and l.holder_id = i.holder_id and l.exit_mode is null
       and l.expires_at >= statement_timestamp()), false) as repeated
-  from unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[]) with ordinality
-    as i(work_id, holder_id, ttl, request, ord)
+  from (select unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]),
+      unnest($4::bigint[]))
+    as i(work_id, holder_id, ttl, request)
   left join "leasehold_leases" l on l.work_id between i.work_id and i.work_id
 ), g as (
   insert into "leasehold_leases" as l (work_id, holder_id, expires_at,
@@ -225,7 +226,7 @@ with p as materialized (
       when (not coalesce(
           l.exit_reason = 'unused' and l.exit_token = l.fencing_token, false)
         and (l.request_id is not null or coalesce(l.run_note_token, 1) <> 0))
-      then array_prepend(concat(E'\n', l.fencing_token,
+      then array[concat(E'\n', l.fencing_token,
         E'\t', coalesce(l.exit_mode, 'expired'),
         E'\t', case when l.run_note_token = l.fencing_token
           then l.run_note end,
@@ -237,8 +238,8 @@ with p as materialized (
           l.expires_at) * 1000) end,
         E'\t', octet_length(l.checkpoint),
         E'\t', replace(replace(replace(l.holder_id,
-          E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01')),
-        l.past_runs[1:8])
+          E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01'))]
+        || l.past_runs[1:8]
       else l.past_runs end,
     last_failed_run = case
       when (not coalesce(
@@ -275,7 +276,7 @@ with p as materialized (
     case when l.grant_token = l.fencing_token
       then l.prev_exit_reason end::text as reason,
     case when (l.fencing_token
-        <= coalesce(pg_sequence_last_value('leasehold_leases_seq'::regclass), 0)
+        <= coalesce((pg_sequence_last_value('leasehold_leases_seq'::regclass)), 0)
       or l.fencing_token >= 4611686018427387904) then 1 else 3 end as answer
 )
 select g.answer, statement_timestamp() as now, g.work_id, g.fencing_token,
@@ -317,8 +318,8 @@ with p as materialized (
       and l.holder_id = i.holder_id and l.exit_mode is null
       and l.expires_at >= statement_timestamp()), false) as repeated
   from (select $1::text, $2::text, $3::bigint, $4::bigint,
-      $5::text, $6::bigint, $7::bigint, 1::bigint)
-    as i(work_id, holder_id, ttl, request, contact, schedule, seen, ord)
+      $5::text, $6::bigint, $7::bigint)
+    as i(work_id, holder_id, ttl, request, contact, schedule, seen)
   left join "leasehold_leases" l on l.work_id between i.work_id and i.work_id
 ), g as (
   insert into "leasehold_leases" as l (work_id, holder_id, expires_at,
@@ -371,7 +372,7 @@ with p as materialized (
       when (not coalesce(
           l.exit_reason = 'unused' and l.exit_token = l.fencing_token, false)
         and (l.request_id is not null or coalesce(l.run_note_token, 1) <> 0))
-      then array_prepend(concat(E'\n', l.fencing_token,
+      then array[concat(E'\n', l.fencing_token,
         E'\t', coalesce(l.exit_mode, 'expired'),
         E'\t', case when l.run_note_token = l.fencing_token
           then l.run_note end,
@@ -383,8 +384,8 @@ with p as materialized (
           l.expires_at) * 1000) end,
         E'\t', octet_length(l.checkpoint),
         E'\t', replace(replace(replace(l.holder_id,
-          E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01')),
-        l.past_runs[1:8])
+          E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01'))]
+        || l.past_runs[1:8]
       else l.past_runs end,
     last_failed_run = case
       when (not coalesce(
@@ -425,7 +426,7 @@ with p as materialized (
     case when l.grant_token = l.fencing_token
       then l.prev_exit_reason end::text as reason,
     case when (l.fencing_token
-        <= coalesce(pg_sequence_last_value('leasehold_leases_seq'::regclass), 0)
+        <= coalesce((pg_sequence_last_value('leasehold_leases_seq'::regclass)), 0)
       or l.fencing_token >= 4611686018427387904) then 1 else 3 end as answer
 )
 select g.answer, statement_timestamp() as now, g.work_id, g.fencing_token,
@@ -466,9 +467,10 @@ with p as materialized (
     coalesce((i.request <> 0 and l.request_id is not distinct from i.request
       and l.holder_id = i.holder_id and l.exit_mode is null
       and l.expires_at >= statement_timestamp()), false) as repeated
-  from unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[],
-      $5::text[], $6::bigint[], $7::bigint[]) with ordinality
-    as i(work_id, holder_id, ttl, request, contact, schedule, seen, ord)
+  from (select unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]),
+      unnest($4::bigint[]), unnest($5::text[]), unnest($6::bigint[]),
+      unnest($7::bigint[]))
+    as i(work_id, holder_id, ttl, request, contact, schedule, seen)
   left join "leasehold_leases" l on l.work_id between i.work_id and i.work_id
 ), g as (
   insert into "leasehold_leases" as l (work_id, holder_id, expires_at,
@@ -518,7 +520,7 @@ with p as materialized (
       when (not coalesce(
           l.exit_reason = 'unused' and l.exit_token = l.fencing_token, false)
         and (l.request_id is not null or coalesce(l.run_note_token, 1) <> 0))
-      then array_prepend(concat(E'\n', l.fencing_token,
+      then array[concat(E'\n', l.fencing_token,
         E'\t', coalesce(l.exit_mode, 'expired'),
         E'\t', case when l.run_note_token = l.fencing_token
           then l.run_note end,
@@ -530,8 +532,8 @@ with p as materialized (
           l.expires_at) * 1000) end,
         E'\t', octet_length(l.checkpoint),
         E'\t', replace(replace(replace(l.holder_id,
-          E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01')),
-        l.past_runs[1:8])
+          E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01'))]
+        || l.past_runs[1:8]
       else l.past_runs end,
     last_failed_run = case
       when (not coalesce(
@@ -572,7 +574,7 @@ with p as materialized (
     case when l.grant_token = l.fencing_token
       then l.prev_exit_reason end::text as reason,
     case when (l.fencing_token
-        <= coalesce(pg_sequence_last_value('leasehold_leases_seq'::regclass), 0)
+        <= coalesce((pg_sequence_last_value('leasehold_leases_seq'::regclass)), 0)
       or l.fencing_token >= 4611686018427387904) then 1 else 3 end as answer
 )
 select g.answer, statement_timestamp() as now, g.work_id, g.fencing_token,
@@ -593,104 +595,52 @@ select 2, statement_timestamp(), p.work_id, p.fencing_token, p.expires_at, null,
 from p where not p.free and not p.repeated;
 
 -- retake
--- The fast path of `acquire`: if a row exists and is free, an update takes two
--- thirds of the time. Returns no row for the other leases.
+-- The fast path of `acquire`, for rows that were released in order. It writes
+-- what `take_over` would, in half the time. Returns no row for the other leases.
 prepare lh_retake as
 update "leasehold_leases" l
 set holder_id = i.holder_id,
   (fencing_token, grant_token) = (select n, n from (select greatest(
     nextval('leasehold_leases_seq'::regclass), l.fencing_token + 1) as n) drawn),
   expires_at = statement_timestamp() + i.ttl * interval '1 microsecond',
-  exit_mode = null,
-  prev_exit_mode = case
-    when l.exit_reason = 'unused' and l.exit_token = l.fencing_token
-    then l.prev_exit_mode else coalesce(l.exit_mode, 'expired') end,
-  prev_holder_id = case
-    when l.exit_reason = 'unused' and l.exit_token = l.fencing_token
-    then l.prev_holder_id else l.holder_id end,
-  prev_exit_reason = case
-    when l.exit_reason = 'unused' and l.exit_token = l.fencing_token
-    then case when l.grant_token = l.fencing_token
-      then l.prev_exit_reason end
-    else case when l.exit_token = l.fencing_token
-      then l.exit_reason end end,
-  success_began_at = case when l.exit_mode in ('finished', 'retired')
-      and case when l.exit_token = l.fencing_token
-        then l.exit_reason end is null
-    then l.acquired_at else l.success_began_at end,
-  success_ended_at = case when l.exit_mode in ('finished', 'retired')
-      and case when l.exit_token = l.fencing_token
-        then l.exit_reason end is null
-    then l.updated_at else l.success_ended_at end,
+  exit_mode = null, prev_exit_mode = l.exit_mode, prev_holder_id = l.holder_id,
+  prev_exit_reason = l.exit_reason,
+  grant_ttl = i.ttl, grant_contact = nullif(i.contact, ''),
   run_note_token = null, run_note = null,
-  past_runs = case
-    when (not coalesce(
-        l.exit_reason = 'unused' and l.exit_token = l.fencing_token, false)
-      and (l.request_id is not null or coalesce(l.run_note_token, 1) <> 0))
-    then array_prepend(concat(E'\n', l.fencing_token,
-      E'\t', coalesce(l.exit_mode, 'expired'),
-      E'\t', case when l.run_note_token = l.fencing_token
-        then l.run_note end,
-      E'\t', case when l.exit_token = l.fencing_token
-        then l.exit_reason end,
-      E'\t', floor(date_part('epoch', l.acquired_at) * 1000),
-      E'\t', floor(date_part('epoch', l.updated_at) * 1000),
-      E'\t', case when l.exit_mode is null then floor(date_part('epoch',
-        l.expires_at) * 1000) end,
-      E'\t', octet_length(l.checkpoint),
-      E'\t', replace(replace(replace(l.holder_id,
-        E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01')),
-      l.past_runs[1:8])
-    else l.past_runs end,
-  last_failed_run = case
-    when (not coalesce(
-        l.exit_reason = 'unused' and l.exit_token = l.fencing_token, false)
-      and (l.request_id is not null or coalesce(l.run_note_token, 1) <> 0))
-      and (l.exit_mode is null or (l.exit_mode = 'abandoned'
-        and case when l.exit_token = l.fencing_token
-          then l.exit_reason end is null))
-    then concat(E'\n', l.fencing_token,
-      E'\t', coalesce(l.exit_mode, 'expired'),
-      E'\t', case when l.run_note_token = l.fencing_token
-        then l.run_note end,
-      E'\t', case when l.exit_token = l.fencing_token
-        then l.exit_reason end,
-      E'\t', floor(date_part('epoch', l.acquired_at) * 1000),
-      E'\t', floor(date_part('epoch', l.updated_at) * 1000),
-      E'\t', case when l.exit_mode is null then floor(date_part('epoch',
-        l.expires_at) * 1000) end,
-      E'\t', octet_length(l.checkpoint),
-      E'\t', replace(replace(replace(l.holder_id,
-        E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01'))
-    else l.last_failed_run end,
-  grant_ttl = i.ttl, grant_contact = null,
+  past_runs = array[concat(E'\n', l.fencing_token,
+    E'\t', coalesce(l.exit_mode, 'expired'),
+    E'\t', case when l.run_note_token = l.fencing_token
+      then l.run_note end,
+    E'\t', case when l.exit_token = l.fencing_token
+      then l.exit_reason end,
+    E'\t', floor(date_part('epoch', l.acquired_at) * 1000),
+    E'\t', floor(date_part('epoch', l.updated_at) * 1000),
+    E'\t',
+    E'\t', octet_length(l.checkpoint),
+    E'\t', replace(replace(replace(l.holder_id,
+      E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01'))]
+    || l.past_runs[1:8],
   acquired_at = statement_timestamp(),
   updated_at = statement_timestamp(),
   request_id = nullif(i.request, 0),
   checkpoint_seq = null,
   free_since = l.expires_at
-from (select $1::text, $2::text, $3::bigint, $4::bigint, 1::bigint)
-  as i(work_id, holder_id, ttl, request, ord)
+from (select $1::text, $2::text, $3::bigint, $4::bigint, $5::text, 1::bigint)
+  as i(work_id, holder_id, ttl, request, contact, ord)
 where l.work_id between i.work_id and i.work_id
-  and case when case
-    when l.exit_mode is not null then true
-    when l.expires_at < statement_timestamp() then case
-      when pg_try_advisory_lock_shared(hashtextextended(l.work_id,
-        '"leasehold_leases"'::regclass::oid::bigint))
-      then pg_advisory_unlock_shared(hashtextextended(l.work_id,
-        '"leasehold_leases"'::regclass::oid::bigint))
-      else false end
-    else false end
+  and case when l.exit_mode is not null
+    and l.exit_token = l.fencing_token
+    and coalesce(l.exit_reason <> 'unused', l.exit_mode <> 'abandoned')
+    and l.run_note_token = l.fencing_token
+    and (l.fencing_token
+        <= coalesce((pg_sequence_last_value('leasehold_leases_seq'::regclass)), 0)
+      or l.fencing_token >= 4611686018427387904)
     then pg_try_advisory_xact_lock(
       hashtextextended($1, hashtext('leasehold_leases')::bigint))
     and pg_advisory_xact_lock(
       hashtextextended($1, 1 + hashtext('leasehold_leases')::bigint))
       is not null end
-returning
-  case when (l.fencing_token
-      <= coalesce(pg_sequence_last_value('leasehold_leases_seq'::regclass), 0)
-    or l.fencing_token >= 4611686018427387904) then 1 else 3 end as answer,
-  l.updated_at as now, l.work_id, l.fencing_token, l.expires_at,
+returning i.ord, l.fencing_token, l.updated_at as now,
   l.prev_exit_mode, l.prev_holder_id,
   octet_length(l.checkpoint)::bigint as state_bytes,
   case when octet_length(l.checkpoint) <= 65536 then l.checkpoint end as state,
@@ -705,92 +655,41 @@ set holder_id = i.holder_id,
   (fencing_token, grant_token) = (select n, n from (select greatest(
     nextval('leasehold_leases_seq'::regclass), l.fencing_token + 1) as n) drawn),
   expires_at = statement_timestamp() + i.ttl * interval '1 microsecond',
-  exit_mode = null,
-  prev_exit_mode = case
-    when l.exit_reason = 'unused' and l.exit_token = l.fencing_token
-    then l.prev_exit_mode else coalesce(l.exit_mode, 'expired') end,
-  prev_holder_id = case
-    when l.exit_reason = 'unused' and l.exit_token = l.fencing_token
-    then l.prev_holder_id else l.holder_id end,
-  prev_exit_reason = case
-    when l.exit_reason = 'unused' and l.exit_token = l.fencing_token
-    then case when l.grant_token = l.fencing_token
-      then l.prev_exit_reason end
-    else case when l.exit_token = l.fencing_token
-      then l.exit_reason end end,
-  success_began_at = case when l.exit_mode in ('finished', 'retired')
-      and case when l.exit_token = l.fencing_token
-        then l.exit_reason end is null
-    then l.acquired_at else l.success_began_at end,
-  success_ended_at = case when l.exit_mode in ('finished', 'retired')
-      and case when l.exit_token = l.fencing_token
-        then l.exit_reason end is null
-    then l.updated_at else l.success_ended_at end,
+  exit_mode = null, prev_exit_mode = l.exit_mode, prev_holder_id = l.holder_id,
+  prev_exit_reason = l.exit_reason,
+  grant_ttl = i.ttl, grant_contact = nullif(i.contact, ''),
   run_note_token = null, run_note = null,
-  past_runs = case
-    when (not coalesce(
-        l.exit_reason = 'unused' and l.exit_token = l.fencing_token, false)
-      and (l.request_id is not null or coalesce(l.run_note_token, 1) <> 0))
-    then array_prepend(concat(E'\n', l.fencing_token,
-      E'\t', coalesce(l.exit_mode, 'expired'),
-      E'\t', case when l.run_note_token = l.fencing_token
-        then l.run_note end,
-      E'\t', case when l.exit_token = l.fencing_token
-        then l.exit_reason end,
-      E'\t', floor(date_part('epoch', l.acquired_at) * 1000),
-      E'\t', floor(date_part('epoch', l.updated_at) * 1000),
-      E'\t', case when l.exit_mode is null then floor(date_part('epoch',
-        l.expires_at) * 1000) end,
-      E'\t', octet_length(l.checkpoint),
-      E'\t', replace(replace(replace(l.holder_id,
-        E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01')),
-      l.past_runs[1:8])
-    else l.past_runs end,
-  last_failed_run = case
-    when (not coalesce(
-        l.exit_reason = 'unused' and l.exit_token = l.fencing_token, false)
-      and (l.request_id is not null or coalesce(l.run_note_token, 1) <> 0))
-      and (l.exit_mode is null or (l.exit_mode = 'abandoned'
-        and case when l.exit_token = l.fencing_token
-          then l.exit_reason end is null))
-    then concat(E'\n', l.fencing_token,
-      E'\t', coalesce(l.exit_mode, 'expired'),
-      E'\t', case when l.run_note_token = l.fencing_token
-        then l.run_note end,
-      E'\t', case when l.exit_token = l.fencing_token
-        then l.exit_reason end,
-      E'\t', floor(date_part('epoch', l.acquired_at) * 1000),
-      E'\t', floor(date_part('epoch', l.updated_at) * 1000),
-      E'\t', case when l.exit_mode is null then floor(date_part('epoch',
-        l.expires_at) * 1000) end,
-      E'\t', octet_length(l.checkpoint),
-      E'\t', replace(replace(replace(l.holder_id,
-        E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01'))
-    else l.last_failed_run end,
-  grant_ttl = i.ttl, grant_contact = null,
+  past_runs = array[concat(E'\n', l.fencing_token,
+    E'\t', coalesce(l.exit_mode, 'expired'),
+    E'\t', case when l.run_note_token = l.fencing_token
+      then l.run_note end,
+    E'\t', case when l.exit_token = l.fencing_token
+      then l.exit_reason end,
+    E'\t', floor(date_part('epoch', l.acquired_at) * 1000),
+    E'\t', floor(date_part('epoch', l.updated_at) * 1000),
+    E'\t',
+    E'\t', octet_length(l.checkpoint),
+    E'\t', replace(replace(replace(l.holder_id,
+      E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01'))]
+    || l.past_runs[1:8],
   acquired_at = statement_timestamp(),
   updated_at = statement_timestamp(),
   request_id = nullif(i.request, 0),
   checkpoint_seq = null,
   free_since = l.expires_at
-from unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[]) with ordinality
-  as i(work_id, holder_id, ttl, request, ord)
+from (select unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]),
+    unnest($4::bigint[]), unnest($5::text[]), generate_series(1, cardinality($1)))
+  as i(work_id, holder_id, ttl, request, contact, ord)
 where l.work_id between i.work_id and i.work_id
-  and case when case
-    when l.exit_mode is not null then true
-    when l.expires_at < statement_timestamp() then case
-      when pg_try_advisory_lock_shared(hashtextextended(l.work_id,
-        '"leasehold_leases"'::regclass::oid::bigint))
-      then pg_advisory_unlock_shared(hashtextextended(l.work_id,
-        '"leasehold_leases"'::regclass::oid::bigint))
-      else false end
-    else false end
+  and case when l.exit_mode is not null
+    and l.exit_token = l.fencing_token
+    and coalesce(l.exit_reason <> 'unused', l.exit_mode <> 'abandoned')
+    and l.run_note_token = l.fencing_token
+    and (l.fencing_token
+        <= coalesce((select pg_sequence_last_value('leasehold_leases_seq'::regclass)), 0)
+      or l.fencing_token >= 4611686018427387904)
     then true end
-returning
-  case when (l.fencing_token
-      <= coalesce(pg_sequence_last_value('leasehold_leases_seq'::regclass), 0)
-    or l.fencing_token >= 4611686018427387904) then 1 else 3 end as answer,
-  l.updated_at as now, l.work_id, l.fencing_token, l.expires_at,
+returning i.ord, l.fencing_token, l.updated_at as now,
   l.prev_exit_mode, l.prev_holder_id,
   octet_length(l.checkpoint)::bigint as state_bytes,
   case when octet_length(l.checkpoint) <= 65536 then l.checkpoint end as state,

@@ -23,8 +23,8 @@ prepare lh_renew_many as
 update "leasehold_leases" l
 set expires_at = greatest(l.expires_at, statement_timestamp() + i.ttl),
   updated_at = statement_timestamp()
-from unnest($1::text[], $2::text[], $3::bigint[], $4::interval[])
-  with ordinality
+from (select unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]),
+    unnest($4::interval[]), generate_series(1, cardinality($1)))
   as i(work_id, holder_id, number, ttl, ord)
 where l.work_id between i.work_id and i.work_id
   and l.holder_id = i.holder_id and l.fencing_token = i.number
@@ -39,9 +39,8 @@ with u as (
   update "leasehold_leases" l
   set expires_at = greatest(l.expires_at, statement_timestamp() + i.ttl),
     updated_at = statement_timestamp()
-  from (select i.*, $3::text as holder_id, $4::interval as ttl
-    from unnest($1::text[], $2::bigint[]) with ordinality
-      as i(work_id, number, ord)) i
+  from (select unnest($1::text[]), unnest($2::bigint[]), $3::text, $4::interval)
+    as i(work_id, number, holder_id, ttl)
   where l.work_id between i.work_id and i.work_id
     and l.holder_id = i.holder_id and l.fencing_token = i.number
     and l.exit_mode is null and l.expires_at > statement_timestamp()
@@ -78,8 +77,8 @@ set expires_at = greatest(l.expires_at, statement_timestamp() + i.ttl),
       or i.sequence > coalesce(l.checkpoint_seq, 0) then i.state
     else l.checkpoint end,
   checkpoint_seq = greatest(coalesce(l.checkpoint_seq, 0), i.sequence)
-from unnest($1::text[], $2::text[], $3::bigint[], $4::interval[], $5::bigint[],
-    $6::bytea[]) with ordinality
+from (select unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]),
+    unnest($4::interval[]), unnest($5::bigint[]), unnest($6::bytea[]), generate_series(1, cardinality($1)))
   as i(work_id, holder_id, number, ttl, sequence, state, ord)
 where l.work_id between i.work_id and i.work_id
   and l.holder_id = i.holder_id and l.fencing_token = i.number
@@ -87,8 +86,7 @@ where l.work_id between i.work_id and i.work_id
 returning i.ord, l.expires_at, l.updated_at as now;
 
 -- release
--- `notify` is 1 to announce the release, 0 not to, and -1 to also skip the wait
--- for the disk.
+-- `notify` is 1 to announce the release. `unflushed` skips the wait for the disk.
 prepare lh_release as
 update "leasehold_leases" l
 set exit_mode = i.mode,
@@ -107,8 +105,7 @@ where l.work_id between i.work_id and i.work_id
   and l.holder_id = i.holder_id and l.fencing_token = i.number
   and l.exit_mode is null and l.expires_at > statement_timestamp()
 returning i.ord, l.expires_at, l.updated_at as now,
-  case when i.notify > 0 then pg_notify('leasehold_2c84ce7f5c3a4f4c', l.work_id)::text end,
-  case when i.notify < 0 then set_config('synchronous_commit', 'off', true) end;
+  case when i.notify > 0 then pg_notify('leasehold_2c84ce7f5c3a4f4c', l.work_id)::text end;
 
 -- release many
 prepare lh_release_many as
@@ -122,15 +119,37 @@ set exit_mode = i.mode,
   success_ended_at = case when i.mode <> 'abandoned' and i.reason is null
     then statement_timestamp() else l.success_ended_at end,
   run_note_token = i.number, run_note = nullif(i.note, '')
-from unnest($1::text[], $2::text[], $3::bigint[], $4::text[], $5::bigint[],
-    $6::text[], $7::text[]) with ordinality
+from (select unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]),
+    unnest($4::text[]), unnest($5::bigint[]), unnest($6::text[]),
+    unnest($7::text[]), generate_series(1, cardinality($1)))
+  as i(work_id, holder_id, number, mode, notify, reason, note, ord)
+where l.work_id between i.work_id and i.work_id
+  and l.holder_id = i.holder_id and l.fencing_token = i.number
+  and l.exit_mode is null and l.expires_at > statement_timestamp()
+returning i.ord, l.expires_at, l.updated_at as now,
+  case when i.notify > 0 then pg_notify('leasehold_2c84ce7f5c3a4f4c', l.work_id)::text end;
+
+-- release unflushed
+prepare lh_release_unflushed as
+update "leasehold_leases" l
+set exit_mode = i.mode,
+  expires_at = statement_timestamp() - interval '1 millisecond',
+  updated_at = statement_timestamp(),
+  exit_token = i.number, exit_reason = i.reason,
+  success_began_at = case when i.mode <> 'abandoned' and i.reason is null
+    then l.acquired_at else l.success_began_at end,
+  success_ended_at = case when i.mode <> 'abandoned' and i.reason is null
+    then statement_timestamp() else l.success_ended_at end,
+  run_note_token = i.number, run_note = nullif(i.note, '')
+from (select $1::text, $2::text, $3::bigint, $4::text, $5::bigint,
+    $6::text, $7::text, 1::bigint)
   as i(work_id, holder_id, number, mode, notify, reason, note, ord)
 where l.work_id between i.work_id and i.work_id
   and l.holder_id = i.holder_id and l.fencing_token = i.number
   and l.exit_mode is null and l.expires_at > statement_timestamp()
 returning i.ord, l.expires_at, l.updated_at as now,
   case when i.notify > 0 then pg_notify('leasehold_2c84ce7f5c3a4f4c', l.work_id)::text end,
-  case when i.notify < 0 then set_config('synchronous_commit', 'off', true) end;
+  (select set_config('synchronous_commit', 'off', true));
 
 -- flush
 -- Returns once all earlier commits are on disk, and on synchronous standbys.
@@ -150,7 +169,8 @@ returning i.ord;
 -- rewrite many
 prepare lh_rewrite_many as
 update "leasehold_leases" l set updated_at = l.updated_at
-from unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[]) with ordinality
+from (select unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]),
+    unnest($4::bigint[]), generate_series(1, cardinality($1)))
   as i(work_id, holder_id, number, released, ord)
 where l.work_id between i.work_id and i.work_id
   and l.holder_id = i.holder_id and l.fencing_token = i.number
@@ -174,7 +194,7 @@ set
     when (not coalesce(
         l.exit_reason = 'unused' and l.exit_token = l.fencing_token, false)
       and (l.request_id is not null or coalesce(l.run_note_token, 1) <> 0))
-    then array_prepend(concat(E'\n', l.fencing_token,
+    then array[concat(E'\n', l.fencing_token,
       E'\t', case when l.expires_at < statement_timestamp()
         then 'expired' else 'broken' end,
       E'\t', concat(i.note, '&', case when l.run_note_token = l.fencing_token
@@ -187,8 +207,8 @@ set
         least(l.expires_at, statement_timestamp())) * 1000) end,
       E'\t', octet_length(l.checkpoint),
       E'\t', replace(replace(replace(l.holder_id,
-        E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01')),
-      l.past_runs[1:8])
+        E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01'))]
+      || l.past_runs[1:8]
     else l.past_runs end,
   last_failed_run = case
     when (not coalesce(
@@ -234,7 +254,7 @@ set
     when (not coalesce(
         l.exit_reason = 'unused' and l.exit_token = l.fencing_token, false)
       and (l.request_id is not null or coalesce(l.run_note_token, 1) <> 0))
-    then array_prepend(concat(E'\n', l.fencing_token,
+    then array[concat(E'\n', l.fencing_token,
       E'\t', case when l.expires_at < statement_timestamp()
         then 'expired' else 'broken' end,
       E'\t', concat(i.note, '&', case when l.run_note_token = l.fencing_token
@@ -247,8 +267,8 @@ set
         least(l.expires_at, statement_timestamp())) * 1000) end,
       E'\t', octet_length(l.checkpoint),
       E'\t', replace(replace(replace(l.holder_id,
-        E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01')),
-      l.past_runs[1:8])
+        E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01'))]
+      || l.past_runs[1:8]
     else l.past_runs end,
   last_failed_run = case
     when (not coalesce(
@@ -270,8 +290,8 @@ set
         E'\x02', E'\x02\x02'), E'\x01', E'\x02\x01'), E'\n', E'\x01'))
     else l.last_failed_run end,
   run_note_token = 0
-from unnest($1::text[], $2::text[], $3::bigint[], $4::interval[], $5::text[])
-  with ordinality
+from (select unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]),
+    unnest($4::interval[]), unnest($5::text[]), generate_series(1, cardinality($1)))
   as i(work_id, holder_id, number, ttl, note, ord)
 where l.work_id between i.work_id and i.work_id
   and l.holder_id = i.holder_id and l.fencing_token = i.number
@@ -296,7 +316,7 @@ where l.work_id between i.work_id and i.work_id
   and l.holder_id = i.holder_id and l.fencing_token = i.number
   and (select s.taken from s) > 0
   and (l.fencing_token
-      <= coalesce(pg_sequence_last_value('leasehold_leases_seq'::regclass), 0)
+      <= coalesce((pg_sequence_last_value('leasehold_leases_seq'::regclass)), 0)
     or l.fencing_token >= 4611686018427387904)
 returning i.ord, l.expires_at, statement_timestamp() as now,
   pg_notify('leasehold_2c84ce7f5c3a4f4c', l.work_id)::text;
@@ -307,17 +327,17 @@ with s as materialized (
   select count(pg_advisory_xact_lock(hashoid('"leasehold_leases"'::regclass),
     x.bucket)) as taken
   from (select distinct 63 & hashtext(i.work_id) as bucket
-    from unnest($1::text[], $2::text[], $3::bigint[]) with ordinality
+    from (select unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]), generate_series(1, cardinality($1)))
       as i(work_id, holder_id, number, ord) order by 1) x
 )
 delete from "leasehold_leases" l
-using unnest($1::text[], $2::text[], $3::bigint[]) with ordinality
+using (select unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]), generate_series(1, cardinality($1)))
   as i(work_id, holder_id, number, ord)
 where l.work_id between i.work_id and i.work_id
   and l.holder_id = i.holder_id and l.fencing_token = i.number
   and (select s.taken from s) > 0
   and (l.fencing_token
-      <= coalesce(pg_sequence_last_value('leasehold_leases_seq'::regclass), 0)
+      <= coalesce((pg_sequence_last_value('leasehold_leases_seq'::regclass)), 0)
     or l.fencing_token >= 4611686018427387904)
 returning i.ord, l.expires_at, statement_timestamp() as now,
   pg_notify('leasehold_2c84ce7f5c3a4f4c', l.work_id)::text;
@@ -345,7 +365,7 @@ with c as materialized (
   delete from "leasehold_leases" l using c
   where l.work_id between c.work_id and c.work_id
     and (l.fencing_token
-        <= coalesce(pg_sequence_last_value('leasehold_leases_seq'::regclass), 0)
+        <= coalesce((pg_sequence_last_value('leasehold_leases_seq'::regclass)), 0)
       or l.fencing_token >= 4611686018427387904)
   returning l.work_id
 )

@@ -54,7 +54,8 @@ set
   last_failed_run = replace(l.last_failed_run,
     concat(E'\n', i.number, E'\texpired\t'),
     concat(E'\n', i.number, E'\tlost\t', i.note, '&'))
-from unnest($1::text[], $2::text[], $3::bigint[], $4::text[]) with ordinality
+from (select unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]),
+    unnest($4::text[]), generate_series(1, cardinality($1)))
   as i(work_id, holder_id, number, note, ord)
 where l.work_id between i.work_id and i.work_id
   and ((l.fencing_token = i.number and l.holder_id = i.holder_id

@@ -38,7 +38,7 @@ select null, null, i.ord, l.expires_at, l.prev_exit_mode, l.prev_holder_id,
   l.exit_mode,
   case when l.grant_token = l.fencing_token
     then l.prev_exit_reason end
-from unnest($1::text[], $2::text[], $3::bigint[]) with ordinality
+from (select unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]), generate_series(1, cardinality($1)))
   as i(work_id, holder_id, number, ord)
 join "leasehold_leases" l on l.work_id between i.work_id and i.work_id
 where l.holder_id = i.holder_id and l.fencing_token = i.number;
