@@ -278,6 +278,34 @@ BOOST_AUTO_TEST_CASE(a_router_sends_one_work_id_to_one_session) {
       BOOST_TEST(op.work_id != other.work_id);
 }
 
+BOOST_AUTO_TEST_CASE(the_calls_of_one_session_do_not_wait_for_another) {
+  std::vector<caf::response_promise> unanswered;
+  auto silent = spawn_fn([&](caf::event_based_actor* me) {
+    return caf::behavior{[&, me](const store_request&) {
+      return unanswered.emplace_back(me->make_response_promise());
+    }};
+  });
+  store = spawn<internal::router>(
+    std::vector{session(script), caf::actor_cast<backend_actor>(silent)},
+    session(script), session(script));
+  auto lease = spawn_lease(options_for("ann"));
+  std::vector<grant> grants;
+  spawn_fn([&](caf::event_based_actor* me) {
+    acquire_request request;
+    for (int i = 0; i < 40; ++i) {
+      request.work_id = "w" + std::to_string(i);
+      post(me, request)
+        .request(lease, caf::infinite)
+        .then([&](const grant& got) { grants.push_back(got); },
+              [](const caf::error&) {});
+    }
+  });
+  run();
+  BOOST_TEST(unanswered.size() == 1u);
+  BOOST_TEST(!grants.empty());
+  BOOST_TEST(grants.size() == script->seen.size());
+}
+
 BOOST_AUTO_TEST_CASE(answers_everybody_when_it_is_shut_down) {
   auto aut = session(script);
   run();

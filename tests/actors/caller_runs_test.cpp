@@ -51,6 +51,25 @@ struct fixture : callers_place, test::world<caf::id_block::leasehold> {
                               [](const caf::error&) {});
     return got;
   }
+
+  int steps_to_answer(std::size_t operations, backend::op_kind kind) {
+    backend_actor store = spawn<internal::backend_serializer>(
+      std::make_unique<backend::memory_store>(), &*callers);
+    auto op = backend::operation::acquire("w", "ann", std::chrono::seconds{1});
+    op.kind = kind;
+    auto is_answered = false;
+    spawn_fn([&](caf::event_based_actor* me) {
+      post(me, store_request{std::vector(operations, op)})
+        .request(store, caf::infinite)
+        .then([&](const store_reply&) { is_answered = true; });
+    });
+    auto steps = 0;
+    for (; !is_answered && step(); ++steps)
+      ;
+    BOOST_TEST(is_answered);
+    run();
+    return steps;
+  }
 };
 
 // With other versions of CAF the threads of CAF do all of it.
@@ -74,23 +93,19 @@ BOOST_AUTO_TEST_CASE(who_asks_may_do_some_of_that_too) {
   BOOST_TEST(followed == 1);
 }
 
+// The two starts, the request and the flush: the reply needs no step.
 BOOST_AUTO_TEST_CASE(a_session_runs_the_receiver_of_a_lone_reply) {
-  backend_actor store = spawn<internal::backend_serializer>(
-    std::make_unique<backend::memory_store>(), &*callers);
-  auto is_answered = false;
-  spawn_fn([&](caf::event_based_actor* me) {
-    store_request request{
-      {backend::operation::acquire("w", "ann", std::chrono::seconds{1})}};
-    post(me, request)
-      .request(store, caf::infinite)
-      .then([&](const store_reply&) { is_answered = true; });
-  });
-  // The two starts, the request and the flush: the reply needs no step.
-  auto steps = 0;
-  for (; !is_answered && step(); ++steps)
-    ;
-  BOOST_TEST(is_answered);
-  BOOST_TEST(steps == 4);
+  BOOST_TEST(steps_to_answer(1, backend::op_kind::acquire) == 4);
+  BOOST_TEST(steps_to_answer(1, backend::op_kind::renew) == 4);
+}
+
+BOOST_AUTO_TEST_CASE(a_session_runs_the_callers_of_a_batch_with_room) {
+  BOOST_TEST(steps_to_answer(64, backend::op_kind::acquire) == 4);
+}
+
+BOOST_AUTO_TEST_CASE(a_session_goes_on_after_renewals_and_full_batches) {
+  BOOST_TEST(steps_to_answer(64, backend::op_kind::renew) == 5);
+  BOOST_TEST(steps_to_answer(256, backend::op_kind::acquire) == 5);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -41,6 +41,15 @@ std::vector<T> take(std::vector<T>& all, std::size_t& next, std::size_t count) {
     std::make_move_iterator(all.begin() + static_cast<std::ptrdiff_t>(next))};
 }
 
+/// Whether a session had better run the receivers of these replies than go on:
+/// their next calls then fill one statement instead of three. A full statement
+/// has nothing to gain, and nobody follows up on a round of renewals.
+bool gains_by_waiting(const std::vector<backend::operation>& ops) {
+  auto is_call = [](auto& op) { return op.kind != backend::op_kind::renew; };
+  return ops.size() == 1
+         || (ops.size() < statement_rows && std::ranges::any_of(ops, is_call));
+}
+
 constexpr const char* threw_text = "the store threw an exception";
 
 /// Stores promise not to throw; one that breaks that promise must not take the
@@ -191,8 +200,10 @@ void backend_serializer::run_batch() {
     if (op.request != 0 && spent_requests_.contains(op.request))
       op.request = 0;
   auto outcomes = execute(ops);
+  // Enough for the way to the callers, and for their next calls to come back.
+  auto steps = static_cast<int>(22 + 2 * ops.size());
   std::optional<caller_runs::turn> turn;
-  if (unit_ != nullptr && ops.size() == 1 && queue_.empty())
+  if (unit_ != nullptr && gains_by_waiting(ops) && queue_.empty())
     turn.emplace(*unit_, this);
   std::size_t next_op = 0;
   std::size_t next_outcome = 0;
@@ -206,10 +217,8 @@ void backend_serializer::run_batch() {
       drop_reasons(reply);
     batch[i].promise.deliver(std::move(reply));
   }
-  // Enough for the way to the caller, and for its next call to come back.
-  constexpr int messages = 24;
   if (turn)
-    turn->run(messages);
+    turn->run(steps);
 }
 
 std::vector<backend::outcome>

@@ -25,7 +25,7 @@ struct gathering {
 
 router::router(caf::actor_config& cfg, std::vector<backend_actor> workers,
                backend_actor renewals, backend_actor bulk)
-  : backend_actor::base(cfg), workers_(std::move(workers)),
+  : backend_actor::base(cfg), sessions_(workers.size()), workers_(std::move(workers)),
     renewals_(std::move(renewals)), bulk_(std::move(bulk)) {
   // nop
 }
@@ -40,13 +40,10 @@ router::behavior_type router::make_behavior() {
       auto& ops = request.ops;
       if (ops.empty())
         return store_reply{};
-      auto first = destination(ops.front());
-      auto same = [&](const backend::operation& op) {
-        return destination(op) == first;
-      };
-      if (std::all_of(ops.begin() + 1, ops.end(), same))
-        return post(this, std::move(request)).delegate(at(first));
-      return split(request);
+      if (auto parts = parts_of(ops); !parts.empty())
+        return split(request, parts);
+      auto& to = at(destination(ops.front()));
+      return post(this, std::move(request)).delegate(to);
     },
     [this](list_request& request) -> caf::result<backend::listing> {
       // Work waits for the wishes, so they must not queue behind a sweep.
@@ -76,31 +73,36 @@ void router::on_exit() {
 
 std::size_t router::destination(const backend::operation& op) const {
   if (op.kind == backend::op_kind::renew)
-    return workers_.size();
-  if (workers_.size() == 1)
-    return 0;
-  return std::hash<std::string>{}(op.work_id) % workers_.size();
+    return sessions_;
+  return sessions_ == 1 ? 0 : std::hash<std::string>{}(op.work_id) % sessions_;
 }
 
 const backend_actor& router::at(std::size_t index) const {
   return index < workers_.size() ? workers_[index] : renewals_;
 }
 
-caf::result<store_reply> router::split(store_request& request) {
-  std::map<std::size_t, std::vector<std::size_t>> parts;
+router::partition router::parts_of(const std::vector<backend::operation>& ops) const {
+  partition parts;
+  if (std::all_of(ops.begin() + 1, ops.end(), [&, first = destination(ops.front())](auto& op) {
+    return destination(op) == first; }))
+    return parts;
   // Operations on one work ID keep their order, so a renewal joins the others.
   std::unordered_map<std::string_view, std::size_t> sessions;
-  if (std::ranges::count(request.ops, backend::op_kind::renew,
+  if (std::ranges::count(ops, backend::op_kind::renew,
                          &backend::operation::kind)
       > 0)
-    for (auto& op : request.ops)
+    for (auto& op : ops)
       if (op.kind != backend::op_kind::renew)
         sessions.emplace(op.work_id, destination(op));
-  for (std::size_t i = 0; i < request.ops.size(); ++i) {
-    auto pos = sessions.find(request.ops[i].work_id);
-    parts[pos != sessions.end() ? pos->second : destination(request.ops[i])]
+  for (std::size_t i = 0; i < ops.size(); ++i) {
+    auto pos = sessions.find(ops[i].work_id);
+    parts[pos != sessions.end() ? pos->second : destination(ops[i])]
       .push_back(i);
   }
+  return parts;
+}
+
+caf::result<store_reply> router::split(store_request& request, const partition& parts) {
   auto whole = std::make_shared<gathering>();
   whole->promise = make_response_promise<store_reply>();
   whole->reply.outcomes.resize(request.ops.size());

@@ -3,6 +3,7 @@
 
 #include "leasehold/messages.hpp"
 
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -19,19 +20,26 @@ public:
 
   const char* name() const override;
 
+  /// The positions of operations, by the index of their BACKEND.
+  using partition = std::map<std::size_t, std::vector<std::size_t>>;
+
+  /// Empty if all go where the first goes. Any thread may call it.
+  partition parts_of(const std::vector<backend::operation>& ops) const;
+
 protected:
   behavior_type make_behavior() override;
 
   void on_exit() override;
 
 private:
-  /// Index of the BACKEND for `op`; workers_.size() means renewals_.
+  /// Index of the BACKEND for `op`; sessions_ means renewals_.
   std::size_t destination(const backend::operation& op) const;
 
   const backend_actor& at(std::size_t index) const;
 
-  caf::result<store_reply> split(store_request& request);
+  caf::result<store_reply> split(store_request& request, const partition& parts);
 
+  const std::size_t sessions_;
   std::vector<backend_actor> workers_;
   backend_actor renewals_;
   backend_actor bulk_;

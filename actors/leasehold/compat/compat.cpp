@@ -97,10 +97,16 @@ caller_runs::turn::~turn() {
 
 void caller_runs::turn::run(int more) {
   auto waits = [this] { return waiter_ && !waiter_->has_next_message(); };
-  while (!jobs_.empty() && (waits() || more-- > 0)) {
+  // A session lets each actor take a whole batch, but has its store to serve.
+  std::size_t messages = waiter_ ? 1 : 256;
+  auto now = [this] { return unit_->system().clock().now(); };
+  auto has_time = [&, end = now() + std::chrono::milliseconds{2}] {
+    return waiter_ || now() < end;
+  };
+  while (!jobs_.empty() && (waits() || more-- > 0) && has_time()) {
     auto* job = jobs_.front();
     jobs_.pop_front();
-    if (job->resume(unit_, 1) == caf::resumable::resume_later)
+    if (job->resume(unit_, messages) == caf::resumable::resume_later)
       jobs_.push_back(job);
     else
       caf::intrusive_ptr_release(job);

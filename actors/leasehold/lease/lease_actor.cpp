@@ -237,21 +237,24 @@ private:
     if (entry == nullptr || entry->hold_id != id)
       return;
     entry->hold = nullptr;
-    auto why = entry->window->why_lost();
-    if (why != ec::none)
-      outbox_.annotate(tok,
-                       loss_note(why, entry->note ? *entry->note : run_note{}));
-    auto error = why == ec::fenced
-                   ? fenced_error(tok)
-                   : fail(why,
-                          printable(tok.work_id())
-                            + " was lost before the store answered",
-                          ec::unknown_outcome);
-    for (auto& promise : std::exchange(entry->pending, {}))
-      if (why != ec::none)
-        promise->deliver(error);
+    if (auto why = entry->window->why_lost(); why != ec::none)
+      report_loss(*entry, why);
+    entry->pending.clear();
     for (auto& answer : std::exchange(entry->after_down, {}))
       answer();
+  }
+
+  /// Tells the history, and the callers that wait for the store.
+  void report_loss(const held& x, ec why) {
+    outbox_.annotate(x.tok, loss_note(why, x.note ? *x.note : run_note{}));
+    auto error = why == ec::fenced
+                   ? fenced_error(x.tok)
+                   : fail(why,
+                          printable(x.tok.work_id())
+                            + " was lost before the store answered",
+                          ec::unknown_outcome);
+    for (auto& promise : x.pending)
+      promise->deliver(error);
   }
 
   void end_holds(const caf::error& reason) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/lease/outbox.hpp"
 
+#include "leasehold/backend/router.hpp"
+
 #include <algorithm>
 #include <array>
 #include <exception>
@@ -13,6 +15,15 @@ namespace {
 /// The weight of an operation in a flow_limit.
 std::size_t load_of(const backend::operation& op) {
   return 1 + std::min<std::size_t>(op.state ? op.state->size() / 1024 : 0, 63);
+}
+
+template <class T>
+std::vector<T> take_at(std::vector<T>& all, const std::vector<std::size_t>& positions) {
+  std::vector<T> result;
+  result.reserve(positions.size());
+  for (auto i : positions)
+    result.push_back(std::move(all[i]));
+  return result;
 }
 
 } // namespace
@@ -111,6 +122,20 @@ bool outbox::send_request() {
   }
   if (ops.empty())
     return false;
+  auto* sessions = ops.size() > 1 ? object_of<router>(store()) : nullptr;
+  auto parts = sessions != nullptr ? sessions->parts_of(ops) : router::partition{};
+  for (auto& [session, positions] : parts)
+    send(take_at(ops, positions), take_at(then, positions));
+  if (parts.empty())
+    send(std::move(ops), std::move(then));
+  return true;
+}
+
+void outbox::send(std::vector<backend::operation> ops, std::vector<on_outcome> then) {
+  std::size_t acquire_load = 0;
+  std::size_t call_load = 0;
+  for (auto& op : ops)
+    (op.kind == backend::op_kind::acquire ? acquire_load : call_load) += load_of(op);
   send_time sent;
   sent.actor = self_->clock().now();
   // Read last: windows count from before the request leaves.
@@ -125,7 +150,6 @@ bool outbox::send_request() {
       token_calls_.flow.end(of_calls, took);
       on_reply(then, reply, sent);
     });
-  return true;
 }
 
 void outbox::on_reply(const std::vector<on_outcome>& then, store_reply& reply,

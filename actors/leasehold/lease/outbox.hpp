@@ -27,8 +27,9 @@ struct send_time {
 };
 
 /// The store operations of a LEASE. All that it submits during one pass over
-/// its mailbox go to the store as a single request. Calls with a token leave as
-/// soon as they fill a statement, so that the store works while more arrive.
+/// its mailbox go to the store as one request for each session, so that no
+/// session's answers wait for another's. Calls with a token leave as soon as
+/// they fill a statement, so that the store works while more arrive.
 ///
 /// Operations beyond the flow_limit queue here, for as long as the store
 /// answers. Calls with a token do not wait for acquires; nothing else changes
@@ -85,6 +86,8 @@ private:
 
   /// Returns false if nothing may be sent.
   bool send_request();
+
+  void send(std::vector<backend::operation> ops, std::vector<on_outcome> then);
 
   void on_reply(const std::vector<on_outcome>& then, store_reply& reply,
                 const send_time& sent);
