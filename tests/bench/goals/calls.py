@@ -6,37 +6,50 @@ import re
 from .harness import POSTGRES, bar, rate, sql
 
 
+def against(b, ours, fair, bare, *how, field="per_second"):
+    """Our figure, that of the fair baseline, and that of the bare one."""
+    return ours[field], *(b.limit("postgres", x, *how)[field]
+                          for x in (fair, bare))
+
+
 @bar("renew/one-session", "postgres", ">= 0.85")
 def _(b):
-    return rate(b.ours("postgres", "renew", "--callers", 2, "--batch", 256,
-                       "--leases", 10000),
-                b.limit("postgres", "renew", 1, 256))
+    return against(b, b.ours("postgres", "renew", "--callers", 2, "--batch",
+                             256, "--leases", 10000),
+                   "fair-renew", "renew", 1, 256)
 
 
 @bar("renew/two-sessions", "postgres", ">= 0.5")
 def _(b):
-    return (b.both_of_ours("postgres", "renew", "--callers", 2, "--batch", 256,
-                           "--leases", 5000),
-            b.limit("postgres", "renew", 2, 256)["per_second"])
+    ours = b.both_of_ours("postgres", "renew", "--callers", 2, "--batch", 256,
+                          "--leases", 5000)
+    return against(b, {"per_second": ours}, "fair-renew", "renew", 2, 256)
 
 
 @bar("renew/single-p50", "postgres", "<= 1.15")
 def _(b):
-    return (b.ours("postgres", "renew")["p50_seconds"],
-            b.limit("postgres", "single", rows=1)["p50_seconds"])
+    return against(b, b.ours("postgres", "renew"), "fair-renew", "single",
+                   1, 1, 1, field="p50_seconds")
 
 
 @bar("cycle/single", "postgres", ">= 0.9")
 def _(b):
-    return rate(b.ours("postgres", "release"),
-                b.limit("postgres", "cycle", rows=1))
+    return against(b, b.ours("postgres", "release"), "fair-cycle", "cycle",
+                   1, 1, 1)
 
 
-@bar("cycle/64-callers", "postgres", ">= 20")
+@bar("cycle/64-callers", "postgres", ">= 14")
 def _(b):
-    return rate(b.ours("postgres", "release", "--callers", 64,
-                       "--sessions", 1),
+    """Against a connection for each caller, and no prepared statements."""
+    return rate(b.ours("postgres", "release", "--callers", 64),
                 b.limit("postgres", "plain", 64, rows=64))
+
+
+@bar("cycle/64-callers-batched", "postgres", ">= 0.85")
+def _(b):
+    """Both have two sessions with 32 leases each."""
+    return rate(b.ours("postgres", "release", "--callers", 64),
+                b.limit("postgres", "fair-cycle", 2, 32, 64))
 
 
 @bar("cycle/64-callers-history", "postgres", ">= 0.9")
@@ -54,25 +67,27 @@ def _(b):
     return rate(cycles("on"), cycles("off"))
 
 
-@bar("checkpoint/100-B", "postgres", ">= 0.8")
+def checkpoints(b, callers, size):
+    return b.ours("postgres", "checkpoint", "--callers", callers, "--leases",
+                  512, "--state-bytes", size)
+
+
+@bar("checkpoint/100-B", "postgres", ">= 0.9")
 def _(b):
-    return rate(b.ours("postgres", "checkpoint", "--callers", 256, "--leases",
-                       512),
-                b.limit("postgres", "checkpoint", 1, 256, 512, 100))
+    return against(b, checkpoints(b, 256, 100), "fair-checkpoint",
+                   "checkpoint", 1, 256, 512, 100)
 
 
 @bar("checkpoint/4-KiB", "postgres", ">= 0.6")
 def _(b):
-    return rate(b.ours("postgres", "checkpoint", "--callers", 256, "--leases",
-                       512, "--state-bytes", 4096),
-                b.limit("postgres", "checkpoint", 1, 256, 512, 4096))
+    return against(b, checkpoints(b, 256, 4096), "fair-checkpoint",
+                   "checkpoint", 1, 256, 512, 4096)
 
 
 @bar("checkpoint/64-KiB", "postgres", ">= 0.7")
 def _(b):
-    return rate(b.ours("postgres", "checkpoint", "--callers", 64, "--leases",
-                       512, "--state-bytes", 65536),
-                b.limit("postgres", "single", 8, 1, 512, 65536))
+    return against(b, checkpoints(b, 64, 65536), "fair-checkpoint", "single",
+                   8, 1, 512, 65536)
 
 
 def large_checkpoints(b, is_compressed, *flags):

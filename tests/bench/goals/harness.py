@@ -17,7 +17,8 @@ BARS = []
 
 
 def bar(name, store, goal):
-    """The function returns (ours, limit), or (ours, None) if it has none."""
+    """The function returns our figure and that of the limit, or None. If that
+    limit is a fair one, the figure of the bare one follows."""
     def add(function):
         BARS.append((name, store, goal, function))
         return function

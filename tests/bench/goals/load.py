@@ -217,7 +217,8 @@ def _(b):
         b.run(f"{b.build}/apps/leasehold", "schema", "apply", "-s", POSTGRES)
         sql("truncate leasehold_leases; insert into leasehold_leases (work_id,"
             f" holder_id, expires_at) select i, 'other', now() {when} interval"
-            " '1 h' from generate_series(1, 10000) i; analyze leasehold_leases")
+            " '1 h' from generate_series(1, 10000) i")
+        sql("analyze leasehold_leases")
         took.append(b.ours("postgres", "renew", "--batch", 1024, "--leases",
                            10240)["p50_seconds"])
     sql("truncate leasehold_leases")

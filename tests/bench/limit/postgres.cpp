@@ -6,6 +6,10 @@
 // plain              the same as programs do that prepare nothing: three
 //                    statements, two round trips each
 // handoff            a release that notifies, and a listener that acquires
+// fair-renew, fair-checkpoint, fair-cycle
+//                    any number of rows, with the checks of a correct lease:
+//                    holder, token, release, expiry, the order of checkpoints,
+//                    a request ID, and an answer for each row
 #include "limit.hpp"
 
 #include <endian.h>
@@ -46,6 +50,11 @@ public:
            + number(1, 4) + items_;
   }
 
+  /// For `rows_of`: one row needs no array.
+  std::string column() const {
+    return count_ == 1 ? items_.substr(4) : finish();
+  }
+
 private:
   int element_;
   int count_ = 0;
@@ -61,7 +70,8 @@ public:
     PQsetNoticeProcessor(
       conn_.get(), [](void*, const char*) {}, nullptr);
     run("set plan_cache_mode = force_generic_plan; set enable_seqscan = off; "
-        "set enable_hashjoin = off; set enable_mergejoin = off; set jit = off");
+        "set enable_hashjoin = off; set enable_mergejoin = off; set jit = off; "
+"set enable_bitmapscan = off");
   }
 
   void run(const std::string& sql) {
@@ -87,6 +97,12 @@ public:
                                 lengths.data(), formats.data(), 1));
   }
 
+  /// The first field of a row of the last result.
+  std::string_view first_of(int row) const {
+    return {PQgetvalue(last_.get(), row, 0),
+            static_cast<std::size_t>(PQgetlength(last_.get(), row, 0))};
+  }
+
   void await_notification() {
     for (;;) {
       if (auto* note = PQnotifies(conn_.get())) {
@@ -101,18 +117,18 @@ public:
 
 private:
   std::pair<int, std::string> check(PGresult* raw) {
-    std::unique_ptr<PGresult, decltype(&PQclear)> res{raw, PQclear};
+    last_.reset(raw);
     auto status = PQresultStatus(raw);
     if (status != PGRES_COMMAND_OK && status != PGRES_TUPLES_OK)
       limit::fail(PQerrorMessage(conn_.get()));
     std::pair<int, std::string> result{PQntuples(raw), {}};
     if (result.first > 0)
-      result.second.assign(PQgetvalue(raw, 0, 0),
-                           static_cast<std::size_t>(PQgetlength(raw, 0, 0)));
+      result.second = first_of(0);
     return result;
   }
 
   std::unique_ptr<PGconn, decltype(&PQfinish)> conn_;
+  std::unique_ptr<PGresult, decltype(&PQclear)> last_{nullptr, PQclear};
 };
 
 void fill(connection& on, int rows) {
@@ -225,6 +241,105 @@ limit::round cycles(const limit::settings& s, int index) {
   };
 }
 
+/// Joins `l` with the rows `i` of a call. $1 is the holder, $2 has the work
+/// IDs, and the columns that follow are named after their parameters.
+std::string rows_of(const limit::settings& s,
+                    std::initializer_list<std::string> types) {
+  std::string result = " from (select ";
+  auto position = 1;
+  for (auto& type : types) {
+    auto name = std::to_string(++position);
+    auto value = "$" + name + "::" + type;
+    result += (s.batch == 1 ? value : "unnest(" + value + "[])") + " as c"
+              + name + ", ";
+  }
+  return result + (s.batch == 1 ? "1" : "generate_series(1, cardinality($2))")
+         + " as ord) i where l.work_id between i.c2 and i.c2";
+}
+
+const std::string is_holder = " and l.holder_id = $1::text and"
+                              " l.fencing_token = i.c3 and l.exit_mode is null";
+
+const std::string is_live = " and l.expires_at > statement_timestamp()";
+
+limit::round fair_batches(const limit::settings& s, int index) {
+  auto conn = std::make_shared<connection>(s.url);
+  auto with_state = s.operation == "fair-checkpoint";
+  auto checkpoint
+    = ", checkpoint = case when i.c4 > coalesce(l.checkpoint_seq, 0) then i.c5"
+      " else l.checkpoint end, checkpoint_seq = greatest(l.checkpoint_seq, i.c4)"
+      + rows_of(s, {"text", "bigint", "bigint", "bytea"});
+  auto renew = rows_of(s, {"text", "bigint"}) + is_live;
+  conn->prepare("x", "update leasehold_limit l" + extend
+                       + (with_state ? checkpoint : renew) + is_holder
+                       + " returning i.ord, l.expires_at");
+  auto rows = std::make_shared<limit::picker>(s, index);
+  auto state = std::make_shared<limit::states>(s.state_bytes);
+  return [=, sequence = 0]() mutable {
+    array ids{text};
+    array numbers{bigint};
+    array sequences{bigint};
+    array contents{bytes};
+    for (auto i : rows->next()) {
+      ids.add(limit::work_id(i));
+      numbers.add(number(i + 1));
+      if (with_state) {
+        sequences.add(number(++sequence));
+        contents.add(state->next());
+      }
+    }
+    std::vector params{limit::holder_id, ids.column(), numbers.column()};
+    if (with_state) {
+      params.push_back(sequences.column());
+      params.push_back(contents.column());
+    }
+    if (conn->run("x", params).first != s.batch)
+      limit::fail("rows are missing");
+  };
+}
+
+limit::round fair_cycles(const limit::settings& s, int index) {
+  auto conn = std::make_shared<connection>(s.url);
+  conn->run("update leasehold_limit set exit_mode = 'finished'");
+  auto from = rows_of(s, {"text", "bigint"});
+  conn->prepare(
+    "acquire",
+    "update leasehold_limit l" + extend
+      + ", holder_id = $1::text, fencing_token = default, exit_mode = null,"
+        " prev_exit_mode = coalesce(l.exit_mode, 'expired'),"
+        " prev_holder_id = l.holder_id, acquired_at = statement_timestamp(),"
+        " request_id = i.c3, checkpoint_seq = null"
+      + from
+      + " and (l.exit_mode is not null or l.expires_at < statement_timestamp())"
+        " returning l.fencing_token, i.ord, l.expires_at, l.prev_exit_mode,"
+        " l.prev_holder_id, l.checkpoint");
+  conn->prepare("release",
+                "update leasehold_limit l set exit_mode = 'finished',"
+                " expires_at = statement_timestamp() - interval '1 ms',"
+                " updated_at = statement_timestamp()"
+                  + from + is_holder + is_live + " returning i.ord");
+  auto rows = std::make_shared<limit::picker>(s, index);
+  return [=, request = 0]() mutable {
+    array ids{text};
+    array requests{bigint};
+    for (auto i : rows->next()) {
+      ids.add(limit::work_id(i));
+      requests.add(number(++request));
+    }
+    auto run = [&](const char* name, const array& numbers) {
+      if (conn->run(name, {limit::holder_id, ids.column(), numbers.column()})
+            .first
+          != s.batch)
+        limit::fail("rows are missing");
+    };
+    run("acquire", requests);
+    array tokens{bigint};
+    for (int row = 0; row < s.batch; ++row)
+      tokens.add(conn->first_of(row));
+    run("release", tokens);
+  };
+}
+
 limit::round plain_cycles(const limit::settings& s, int index) {
   auto conn = std::make_shared<connection>(s.url);
   conn->run("update leasehold_limit set exit_mode = 'finished'");
@@ -276,6 +391,7 @@ int main(int argc, char** argv) {
               : s.operation == "cycle"   ? cycles
               : s.operation == "plain"   ? plain_cycles
               : s.operation == "handoff" ? handoffs
+ : s.operation == "fair-cycle" ? fair_cycles : s.operation.starts_with("fair-") ? fair_batches
                                          : batches;
   limit::run(s, [&](int i) { return make(s, i); });
   own.run("drop table leasehold_limit");
