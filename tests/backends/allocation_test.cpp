@@ -6,6 +6,8 @@
 #include "support/temporary_folder.hpp"
 #include "support/write_samples.hpp"
 
+#include <sqlite3.h>
+
 #include <cstdlib>
 #include <new>
 #include <string>
@@ -107,6 +109,34 @@ BOOST_AUTO_TEST_CASE(a_call_without_memory_is_undone_or_unknown) {
   // Opening the file takes thousands: some of them.
   for (int n = 1; !each.run(each.samples(-n).front(), n, false);)
     n += 1 + n / 8;
+}
+
+BOOST_AUTO_TEST_CASE(sqlite_claims_and_sweeps_in_little_memory) {
+  using namespace std::chrono_literals;
+  test::temporary_folder folder;
+  auto source = std::get<store_source>(
+    store_source::parse("sqlite://" + folder.path() + "/leases.db"));
+  BOOST_TEST_REQUIRE(source.apply_schema().detail == "");
+  auto st = source.open();
+  auto peak_of = [](auto call) {
+    auto before = sqlite3_memory_used();
+    sqlite3_memory_highwater(1);
+    call();
+    return sqlite3_memory_highwater(0) - before;
+  };
+  auto take = [&](const std::string& id) {
+    auto got = st->execute(std::vector{operation::acquire(id, "ann", 60s)});
+    return internal::token_access::make(id, "ann", got.front().number, 0);
+  };
+  take("first");
+  BOOST_TEST(peak_of([&] { take("second"); }) < 64'000);
+  for (int i = 0; i < 40; ++i) {
+    auto tok = take(std::to_string(i));
+    st->execute(std::vector{operation::checkpoint(tok, 60s, std::string(500'000, 'x')),
+                            operation::release(tok, exit_mode::retired)});
+  }
+  auto peak = peak_of([&] { BOOST_TEST(st->sweep({1us, false}).deleted >= 39u); });
+  BOOST_TEST(peak < 5'000'000);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

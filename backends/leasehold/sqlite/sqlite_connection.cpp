@@ -218,6 +218,9 @@ sqlite_connection::sqlite_connection(const sqlite_options& options, bool create,
                                       nullptr, first_lines_in_sql, nullptr,
                                       nullptr);
   *sql_ << "pragma synchronous = full";
+  // Each check of an exit mode builds a temporary table. One that could go to a
+  // file allocates 20 pages first, which costs more than the whole claim.
+  *sql_ << "pragma temp_store = memory";
   std::string mode;
   *sql_ << "pragma journal_mode", soci::into(mode);
   if (mode != "wal")

@@ -485,6 +485,8 @@ sweep_result sqlite_store::sweep(const sweep_query& query) {
   for (auto more = true; more;) {
     std::uint64_t deleted = 0;
     auto why = guarded([&] {
+      // The journal of the statement may hold all states that it deletes.
+      connection_->sql() << "pragma temp_store = default";
       sql_->begin_write.run();
       sql_->now_us = clock_.now();
       sql_->oldest_us = sql_->now_us - query.retention.count();
@@ -498,6 +500,7 @@ sweep_result sqlite_store::sweep(const sweep_query& query) {
         ++deleted;
       }
       commit();
+      connection_->sql() << "pragma temp_store = memory";
       cursor = highest;
     });
     if (!why.ok())
