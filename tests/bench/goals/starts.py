@@ -113,6 +113,8 @@ def crowd(b, members, each, ttl):
         for command in configure(1):
             starters.add(command, log)
             starters.await_commands(1)
+        # The session for renewals logs in at its first use.
+        time.sleep(ttl)
         configure(1 + each)
         for member in starters.running:
             member.send_signal(signal.SIGHUP)
