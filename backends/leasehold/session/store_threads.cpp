@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/session/store_threads.hpp"
 
+#include "leasehold/session/stop_descriptor.hpp"
+
 #include <poll.h>
-#include <sys/eventfd.h>
-#include <unistd.h>
 
 namespace leasehold::internal {
 
@@ -12,25 +12,24 @@ namespace {
 class threaded_listener : public backend::listener {
 public:
   explicit threaded_listener(std::function<bool(listener_stop)> listen)
-    : listen_(std::move(listen)), stop_{::eventfd(0, EFD_CLOEXEC)} {
-    if (stop_.fd >= 0)
-      thread_ = start_thread([this] {
-        for (auto pause_ms = 0; !stop_.is_requested(pause_ms);)
-          pause_ms = listen_(stop_) ? 0 : 500;
+    : listen_(std::move(listen)) {
+    if (event_.get() >= 0)
+      thread_ = start_thread([this, stop = listener_stop{event_.get()}] {
+        for (auto pause_ms = 0; !stop.is_requested(pause_ms);)
+          pause_ms = listen_(stop) ? 0 : 500;
       });
   }
 
   ~threaded_listener() override {
-    if (stop_.fd < 0)
-      return;
-    ::eventfd_write(stop_.fd, 1);
-    thread_.join();
-    ::close(stop_.fd);
+    stop_.request_stop();
+    if (thread_.joinable())
+      thread_.join();
   }
 
 private:
   const std::function<bool(listener_stop)> listen_;
-  const listener_stop stop_;
+  std::stop_source stop_;
+  const stop_descriptor event_{stop_.get_token()};
   std::thread thread_;
 };
 
