@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/network/options.hpp"
+#include "leasehold/settings/schema_names.hpp"
 #include "leasehold/sqlite/fork_safe_store.hpp"
 #include "leasehold/support/default_holder.hpp"
 #include "leasehold/support/threads.hpp"
@@ -13,15 +14,6 @@ using namespace leasehold;
 using namespace leasehold::c;
 
 namespace {
-
-std::optional<backend::schema_policy> schema_named(const std::string& name) {
-  using enum backend::schema_policy;
-  if (name.empty())
-    return std::nullopt;
-  if (!internal::is_one_of(name, {"apply", "check", "off"}))
-    refuse("unknown schema " + printable(name) + "; use apply, check or off");
-  return name == "apply" ? apply : name == "check" ? check : off;
-}
 
 blocking::client_options options_of(const leasehold_options& given) {
   blocking::client_options x;
@@ -47,7 +39,10 @@ client_state open_client(const char* url, const leasehold_options& given) {
            ec::config_invalid);
   auto options = options_of(given);
   auto source = blocking::internal::open_url(name, options);
-  auto schema = schema_named(text("schema", given.schema));
+  auto word = text("schema", given.schema);
+  auto schema = internal::schema_named(word);
+  if (!schema && !word.empty())
+    refuse("unknown schema " + printable(word) + "; use apply, check or off");
   auto store = source.kind() == "sqlite"
                  ? internal::fork_safe_store{source}.prepare(schema)
                  : prepare_store(source, schema);

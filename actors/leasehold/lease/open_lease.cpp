@@ -2,13 +2,13 @@
 #include "leasehold/open_lease.hpp"
 
 #include "leasehold/settings/overrides.hpp"
+#include "leasehold/settings/schema_names.hpp"
 #include "leasehold/support/default_holder.hpp"
 #include "leasehold/support/text.hpp"
 
 namespace leasehold::internal {
 
 caf::error configure(const caf::actor_system& sys, lease_plan& plan) {
-  using enum backend::schema_policy;
   auto& x = plan.options;
   std::string schema;
   std::string listen;
@@ -28,7 +28,7 @@ caf::error configure(const caf::actor_system& sys, lease_plan& plan) {
                   + " has no effect, because this program gives its lease no "
                     "peers; leave it out, or call open_peers");
   if (!schema.empty())
-    plan.schema = schema == "apply" ? apply : schema == "off" ? off : check;
+    plan.schema = schema_named(schema);
   return leasehold::check(x);
 }
 

@@ -4,6 +4,7 @@
 #include "leasehold/compat/options.hpp"
 #include "leasehold/nearest.hpp"
 #include "leasehold/settings/overrides.hpp"
+#include "leasehold/settings/schema_names.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <algorithm>
@@ -75,8 +76,7 @@ std::string setting_problem(const std::string& name,
     wanted = duration_hint;
   if (known->takes == setting::flag && *value != "true" && *value != "false")
     wanted = "true or false";
-  if (known->takes == setting::schema
-      && !internal::is_one_of(*value, {"check", "apply", "off"}))
+  if (known->takes == setting::schema && !internal::schema_named(*value))
     wanted = "check, apply or off";
   return wanted.empty() ? wanted
                         : "leasehold." + name + " = " + printable(*value)
