@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What all functions of the C interface share: errors, and checks of arguments.
+// What all functions of the C interface share: the client, errors and checks.
 #pragma once
 
 #include "leasehold/blocking.hpp"
@@ -10,6 +10,17 @@
 #include <string>
 
 namespace leasehold::c {
+
+struct client_state {
+  static constexpr std::uintptr_t tag = 1;
+  static constexpr auto name = "the client";
+  static constexpr auto if_gone = " is closed; open a new one";
+
+  blocking::client leases;
+  std::string table;
+  std::size_t max_state_bytes;
+  std::stop_source stop{};
+};
 
 // An array, so that a report needs no memory, and works during `exit`.
 inline thread_local char last_message[2048];

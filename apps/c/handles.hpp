@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/support/no_fork.hpp"
+
 #include "calls.hpp"
 #include "leasehold.h"
-
-#include <pthread.h>
 
 #include <cstdint>
 #include <map>
@@ -20,6 +20,7 @@ template <class Handle, class T>
 class handles {
 public:
   static Handle* add(std::shared_ptr<T> object) {
+    internal::no_fork scope;
     std::lock_guard guard{all_->mtx};
     all_->objects.emplace(all_->last += step, std::move(object));
     // NOLINTNEXTLINE(performance-no-int-to-ptr)
@@ -27,11 +28,13 @@ public:
   }
 
   static std::shared_ptr<T> get(Handle* handle) {
+    internal::no_fork scope;
     std::lock_guard guard{all_->mtx};
     return find(handle)->second;
   }
 
   static std::shared_ptr<T> take(Handle* handle) {
+    internal::no_fork scope;
     std::lock_guard guard{all_->mtx};
     return all_->objects.extract(find(handle)).mapped();
   }
@@ -64,26 +67,13 @@ private:
   }
 
   static table* make_table() {
-    auto lock = [] { all_->mtx.lock(); };
-    auto unlock = [] { all_->mtx.unlock(); };
-    ::pthread_atfork(lock, unlock, unlock);
+    internal::no_fork::enforce();
     ::pthread_atfork(nullptr, nullptr, [] { all_->inherited = all_->last; });
     return new table;
   }
 
   /// Never destroyed: other threads may still work while the process exits.
   static inline table* const all_ = make_table();
-};
-
-struct client_state {
-  static constexpr std::uintptr_t tag = 1;
-  static constexpr auto name = "the client";
-  static constexpr auto if_gone = " is closed; open a new one";
-
-  blocking::client leases;
-  std::string table;
-  std::size_t max_state_bytes;
-  std::stop_source stop{};
 };
 
 using clients = handles<leasehold_client, client_state>;

@@ -2,9 +2,14 @@
 #include "leasehold/session/server_io.hpp"
 #include "leasehold/session/session_opener.hpp"
 #include "leasehold/session/store_threads.hpp"
+#include "leasehold/support/no_fork.hpp"
 
 #include <boost/test/unit_test.hpp>
+#include <sys/wait.h>
+#include <unistd.h>
 
+#include <atomic>
+#include <fstream>
 #include <future>
 #include <latch>
 
@@ -22,6 +27,12 @@ int open_signals() {
     if (i != SIGKILL && i != SIGSTOP && ::sigismember(&mask, i) == 0)
       ++count;
   return count;
+}
+
+bool is_main_thread_asleep() {
+  std::string facts;
+  std::getline(std::ifstream{"/proc/self/stat"}, facts);
+  return facts.find(") S ") != std::string::npos;
 }
 
 } // namespace
@@ -66,6 +77,35 @@ BOOST_AUTO_TEST_CASE(a_thread_that_listens_blocks_all_signals) {
     return stop.is_requested(-1);
   });
   BOOST_TEST(result.get() == 0);
+}
+
+BOOST_AUTO_TEST_CASE(a_fork_waits_for_the_end_of_no_fork_scopes) {
+  no_fork::enforce();
+  std::atomic<bool> is_inside{false};
+  std::atomic<bool> is_forking{false};
+  std::jthread other{[&] {
+    no_fork scope;
+    is_inside = true;
+    is_inside.notify_one();
+    // It sleeps in the fork, or else when it joins this thread.
+    while (!is_forking || !is_main_thread_asleep())
+      std::this_thread::sleep_for(1ms);
+    no_fork nested;
+    is_inside = false;
+  }};
+  is_inside.wait(false);
+  is_forking = true;
+  auto child = ::fork();
+  if (child == 0) {
+    no_fork usable;
+    // Not an exit, at which sanitizers would miss the other thread.
+    ::execlp(is_inside ? "false" : "true", "child", nullptr);
+    ::_exit(2);
+  }
+  other.join();
+  auto status = -1;
+  ::waitpid(child, &status, 0);
+  BOOST_TEST(status == 0);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
