@@ -109,9 +109,9 @@ class OwnRun:
     def __init__(self, handle: c_void_p) -> None:
         self._handle, self._is_released = handle, False
 
-    def _call(self, name: str, *arguments: object) -> None:
+    def _call(self, name: str, *arguments: object, **recoded: str) -> None:
         try:
-            c.call(name, self._handle, *arguments)
+            c.call(name, self._handle, *arguments, **recoded)
         except Error as why:
             if self._is_released:  # By another thread, meanwhile.
                 raise error("lease_expired", str(why)) from None
@@ -124,7 +124,8 @@ class OwnRun:
 
     def grant(self) -> Grant:
         found = POINTER(c.Grant)()
-        self._call("leasehold_await", byref(found))
+        self._call("leasehold_await", byref(found),
+                   deadline_exceeded="lease_held")
         x = found.contents
         prior = Prior(x.prior_exit.decode(), x.prior_reason.decode(),
                       x.prior_holder.decode())

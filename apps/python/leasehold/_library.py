@@ -68,12 +68,11 @@ def library() -> CDLL:
                 f"the path of {FILE}")
 
 
-def call(name: str, *arguments: object) -> None:
+def call(name: str, *arguments: object, **recoded: str) -> None:
     if code := getattr(library(), name)(*arguments):
         message = library().leasehold_message().decode(errors="replace")
         word = library().leasehold_code_name(code).decode()
-        is_wait_over = (name, word) == ("leasehold_await", "deadline_exceeded")
-        raise error("lease_held" if is_wait_over else word, message)
+        raise error(recoded.get(word, word), message)
 
 
 def text(name: str, value: str | None) -> bytes | None:
