@@ -63,13 +63,14 @@ class Leases:
 
     @contextmanager
     def _request(self, work: bytes | None, terms: c.Terms) -> Iterator[Run]:
-        job = c_void_p()
+        run = OwnRun(job := c_void_p())
         try:
             c.call("leasehold_request", self._handle, work, byref(terms),
                    byref(job))
-            yield OwnRun(job)
+            yield run
         finally:
-            c.library().leasehold_release(job, ABANDONED, None)
+            if not run.has_ended:
+                c.library().leasehold_release(job, ABANDONED, None)
 
     def lead(self, name: str) -> Hold:
         """Waits for a term as the leader of an election."""
@@ -108,6 +109,7 @@ class OwnRun:
 
     def __init__(self, handle: c_void_p) -> None:
         self._handle, self._is_released = handle, False
+        self.has_ended = False  # An interrupt may cut a release short.
 
     def _call(self, name: str, *arguments: object, **recoded: str) -> None:
         try:
@@ -152,3 +154,4 @@ class OwnRun:
         self._is_released = True
         c.call("leasehold_release", self._handle, mode,
                c.text("failure", failure))
+        self.has_ended = True
