@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Leases that hand progress over. Begin with `open` or `current_job`."""
 
+from importlib import import_module
 from typing import TYPE_CHECKING
 
 from ._errors import (Error, LeaseHeld, LeaseLost, NotDue, NotGranted, Paused,
@@ -8,17 +9,20 @@ from ._errors import (Error, LeaseHeld, LeaseLost, NotDue, NotGranted, Paused,
 from ._hold import Hold
 from ._job import Job
 from ._leases import Holder, Leases
-from ._pool import current_job
 from ._run import Prior
 
 if TYPE_CHECKING:
     from ._async_job import AsyncJob
+    from ._pool import current_job
 else:
-    def __getattr__(name: str) -> type:
-        if name != "AsyncJob":
+    def __getattr__(name: str) -> object:
+        home = {"AsyncJob": "._async_job", "current_job": "._pool"}.get(name)
+        if home is None:
             raise AttributeError(f"leasehold has no attribute {name!r}")
-        from ._async_job import AsyncJob
-        return AsyncJob
+        return getattr(import_module(home, __name__), name)
+
+    def __dir__() -> list[str]:
+        return sorted({*globals(), *__all__})
 
 open = Leases
 

@@ -48,6 +48,15 @@ class Forks(HolderTest):
     def test_children_open_their_own_and_the_parent_is_unharmed(self):
         self.assert_both_have_counted()
 
+    def test_only_current_job_brings_the_fork_hooks(self):
+        self.assertEqual(self.output_of("""
+            import sys
+            assert "current_job" in dir(leasehold)
+            assert "leasehold._pool" not in sys.modules
+            from leasehold import current_job
+            assert "leasehold._pool" in sys.modules
+        """), "")
+
     def test_the_same_holds_through_a_node(self):
         with socket.create_server(("127.0.0.1", 0)) as free:
             port = free.getsockname()[1]
