@@ -9,6 +9,7 @@
 #include "leasehold/leader.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/pool.hpp"
+#include "leasehold/runner.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -268,6 +269,32 @@ BOOST_FIXTURE_TEST_CASE(a_function_that_is_left_alone_has_lost, watchful) {
   over.set_value();
   caf::anon_send_exit(caller, caf::exit_reason::user_shutdown);
   caf::anon_send_exit(leader, caf::exit_reason::user_shutdown);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_stop_before_the_call_leaves_the_grant_unused,
+                        fixture) {
+  runner_options options;
+  options.lease = lease;
+  options.work = [](caf::actor_system& system, assignment job) {
+    if (job.found.exit == exit_mode::finished)
+      job.control->request_stop(release_reason::stop);
+    auto spawn = run_function([](work_context&) { return succeeded(); });
+    return spawn(system, std::move(job));
+  };
+  auto runner = *spawn_runner(sys, options);
+  caf::scoped_actor self{sys};
+  for (auto wanted : {ec::none, ec::cancelled}) {
+    auto got = ec::none;
+    post(self, run_work{"w"})
+      .request(runner, patience)
+      .receive([](const run_result&) {},
+               [&](const caf::error& why) { got = code_of(why); });
+    BOOST_TEST((got == wanted));
+  }
+  caf::anon_send_exit(runner, caf::exit_reason::user_shutdown);
+  auto left = data.list({.with_details = true}).rows.at(0);
+  BOOST_TEST((left.exit == exit_mode::finished));
+  BOOST_TEST((left.details.reason == release_reason::unused));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -70,9 +70,8 @@ leasehold::work_context* rendezvous::wait_for_job(const std::stop_token& stop) {
 
 run_report rendezvous::refusal() {
   std::lock_guard guard{mtx_};
-  // A job that was declined may have been released as finished, and a worker
-  // that is stopped before it offers its job reports work_failed.
-  if (answer_ && answer_->code != ec::none && answer_->code != ec::work_failed)
+  // A job that was declined may have been released as finished.
+  if (answer_ && answer_->code != ec::none)
     return *answer_;
   return leasehold::internal::failed_run(ec::cancelled,
                                          "stopped before the work began");

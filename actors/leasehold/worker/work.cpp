@@ -27,6 +27,10 @@ public:
 protected:
   caf::behavior make_behavior() override {
     post(this, internal::wake{}).send(caf::actor{this});
+    // A SLOT sets the reason before it sends an exit message, so from here on
+    // none can overtake the call.
+    if (job_.control && job_.control->stop_reason() != release_reason::none)
+      finish(this, job_, unused());
     return {[this](internal::wake) { finish(this, job_, run()); }};
   }
 
@@ -35,6 +39,15 @@ protected:
   }
 
 private:
+  work_result unused() const {
+    work_result result{ec::cancelled,
+                       "stopped before the work began",
+                       {},
+                       release_reason::unused};
+    result.exit = internal::unused_exit(job_.found.exit);
+    return result;
+  }
+
   work_result run() {
     try {
       work_context context{system(), job_};
