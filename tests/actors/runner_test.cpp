@@ -308,6 +308,20 @@ BOOST_AUTO_TEST_CASE(a_runner_that_ends_ends_its_runs_first) {
   BOOST_TEST((row_of("w")->exit == exit_mode::abandoned));
 }
 
+BOOST_AUTO_TEST_CASE(an_endless_grace_leaves_no_timer_behind) {
+  on_stop = [](puppet* me) { me->end(succeeded()); };
+  runner_options options;
+  options.lease = a;
+  options.work = puppets();
+  options.grace = max_duration;
+  runner = track(*spawn_runner(sys, options));
+  auto out = start("w");
+  post_anon(runner, stop_runs{});
+  advance(max_duration / 10); // Beyond the timeout of the call.
+  check_recorded(out, exit_mode::finished);
+  BOOST_TEST(!next_timer().has_value());
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 struct policy_fixture : test::fleet_world {
