@@ -2,23 +2,19 @@
 #pragma once
 
 #include "leasehold/backend/store.hpp"
+#include "leasehold/fleet/look.hpp"
 
 #include <functional>
 #include <vector>
 
 namespace leasehold::fleet {
 
-/// A point on the actor clock.
-using moment = duration;
-
-inline constexpr moment long_ago = -max_duration;
-inline constexpr moment not_planned = moment::max();
-
 /// The store and the clock, for the parts of an actor that know nothing of CAF.
 /// Each callback is called once, on a later turn of that actor.
 class port {
 public:
   using on_listing = std::function<void(backend::listing&)>;
+  using on_look = std::function<void(const look&)>;
   using on_outcomes = std::function<void(std::vector<backend::outcome>&)>;
 
   virtual ~port() = default;
@@ -32,6 +28,15 @@ public:
 
   virtual void execute(std::vector<backend::operation> ops, on_outcomes then)
     = 0;
+
+  /// Gets a look at the fleet. One call at a time.
+  virtual void get_look(look_terms terms, on_look then) = 0;
+
+  /// The serial of the last look that the process has begun.
+  virtual std::uint64_t last_look() = 0;
+
+  /// When all readers with this interval poll next: within it, but not now.
+  virtual moment next_poll(duration interval) = 0;
 };
 
 } // namespace leasehold::fleet

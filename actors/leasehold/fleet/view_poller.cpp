@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/view_poller.hpp"
 
-#include "leasehold/fleet/records.hpp"
+#include "leasehold/identifier.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -19,7 +19,7 @@ std::int64_t view_poller::store_now() const {
 }
 
 void view_poller::start() {
-  poll_at_ = std::min(poll_at_, io_.now() + poll_);
+  poll_at_ = std::min(poll_at_, io_.next_poll(poll_));
   tick();
 }
 
@@ -28,11 +28,13 @@ void view_poller::stop() {
 }
 
 void view_poller::refresh() {
+  outdated_ = io_.last_look();
   poll_at_ = long_ago;
   tick();
 }
 
 void view_poller::check(std::function<void()> then) {
+  outdated_ = io_.last_look();
   checks_.push_back(std::move(then));
   tick();
 }
@@ -52,38 +54,47 @@ void view_poller::tick() {
     io_.wake_at(poll_at_);
     return;
   }
+  auto terms = terms_for(is_poll);
   if (is_poll)
-    poll_at_ = io_.now() + poll_;
+    poll_at_ = io_.next_poll(poll_);
   reading_ = true;
-  auto query = view_query();
-  query.prefix = is_poll ? prefix_ : wish_prefix;
-  io_.list(std::move(query),
-           [this, is_poll,
-            checks = std::exchange(checks_, {})](const backend::listing& got) {
-             take(got, is_poll);
-             for (auto& then : checks)
-               then();
-             reading_ = false;
-             tick();
-           });
+  io_.get_look(terms, [this, is_poll,
+                       checks = std::exchange(checks_, {})](const look& got) {
+    take(got, is_poll);
+    for (auto& then : checks)
+      then();
+    reading_ = false;
+    tick();
+  });
 }
 
-void view_poller::take(const backend::listing& got, bool is_poll) {
-  last_code_ = got.code;
-  last_detail_ = got.detail;
-  if (got.code != ec::none) {
+look_terms view_poller::terms_for(bool is_poll) const {
+  if (!is_poll)
+    return {.after = outdated_};
+  // An actor that was held up must not act on what the others saw long ago.
+  return {prefix_ != wish_prefix, outdated_,
+          std::max(poll_at_, io_.now() - poll_ / 2)};
+}
+
+void view_poller::take(const look& got, bool is_poll) {
+  outdated_ = std::max(outdated_, got.serial);
+  last_code_ = got.records.code;
+  last_detail_ = got.records.detail;
+  if (last_code_ != ec::none) {
     // Lists that time out must not keep the session busy without a break.
     if (poll_at_ != not_planned && is_poll)
-      poll_at_ = io_.now() + poll_;
+      poll_at_ = got.ended + poll_;
     on_read_({got, is_poll, nullptr});
     return;
   }
-  auto before = std::exchange(seen_, to_view_by_group(got));
-  seen_at_ = io_.now();
-  if (!is_poll)
-    seen_.members = std::move(before.members);
-  on_read_(
-    {got, is_poll, before.wishes == seen_.wishes ? nullptr : &before.wishes});
+  seen_.now_us = got.all.now_us;
+  seen_at_ = got.ended;
+  if (is_poll && prefix_ != wish_prefix)
+    seen_.members = got.all.members;
+  if (seen_.wishes == got.all.wishes)
+    return on_read_({got, is_poll, nullptr});
+  auto former = std::exchange(seen_.wishes, got.all.wishes);
+  on_read_({got, is_poll, &former});
 }
 
 } // namespace leasehold::fleet

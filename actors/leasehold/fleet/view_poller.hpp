@@ -10,11 +10,11 @@
 
 namespace leasehold::fleet {
 
-/// Keeps a view up to date, with one list in flight at a time.
+/// Keeps a view up to date, from the looks that its process shares.
 class view_poller {
 public:
   struct news {
-    const backend::listing& records;
+    const look& got;
     /// Members were read too, not only wishes.
     bool is_poll;
     /// The wishes before, if they have changed; else null.
@@ -51,7 +51,9 @@ public:
   void tick();
 
 private:
-  void take(const backend::listing& got, bool is_poll);
+  look_terms terms_for(bool is_poll) const;
+
+  void take(const look& got, bool is_poll);
 
   port& io_;
   std::string_view prefix_;
@@ -62,6 +64,8 @@ private:
   ec last_code_ = ec::none;
   std::string last_detail_;
   moment poll_at_ = not_planned;
+  /// Looks up to this serial are known, or too old for a call that was made.
+  std::uint64_t outdated_ = 0;
   bool reading_ = false;
   std::vector<std::function<void()>> checks_;
 };

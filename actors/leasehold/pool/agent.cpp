@@ -281,11 +281,11 @@ void agent::interrupt(unit& x, veto why) {
 void agent::on_read(const view_poller::news& what) {
   if (!running_)
     return;
-  if (what.records.code != ec::none) {
-    on_failure(what.records);
+  if (what.got.records.code != ec::none) {
+    on_failure(what.got.records);
     return;
   }
-  planner_.note_time(what.records.now_us);
+  planner_.note_time(view_poller_.store_now());
   if (what.former != nullptr) {
     announce(*what.former);
     for (auto& x : permits_.units)
@@ -298,7 +298,7 @@ void agent::on_read(const view_poller::news& what) {
     replan();
     give_surplus();
     describe_work();
-    membership_.update(self_, what.records);
+    membership_.update(self_, what.got);
   } else if (is_member && polled_us_ && what.former != nullptr) {
     replan();
   }

@@ -24,16 +24,16 @@ membership::membership(port& io, duration ttl, random_source_ptr random,
   // nop
 }
 
-void membership::update(const member& self, const backend::listing& records) {
+void membership::update(const member& self, const look& got) {
   self_ = self;
   leaving_ = false;
   if (is_busy())
     return;
-  auto stale = leftovers(records);
-  duration left{expires_us_ - records.now_us};
+  duration left{expires_us_ - got.records.now_us};
   if (record_.empty()) {
     if (io_.now() < join_at_)
       return;
+    auto stale = got.stale;
     std::erase_if(stale, [](const token& x) {
       return !x.work_id().starts_with(member_prefix);
     });
@@ -47,8 +47,8 @@ void membership::update(const member& self, const backend::listing& records) {
   if (self_ != reported_ || left <= ttl_ * 2 / 3)
     report();
   if (left > duration::zero())
-    tidy(stale);
-  preserve(records);
+    tidy(got);
+  preserve(got.records);
 }
 
 void membership::join(const std::string& leftover) {
@@ -102,13 +102,13 @@ void membership::report() {
     });
 }
 
-void membership::tidy(const std::vector<token>& stale) {
-  if (stale.empty() || io_.now() < tidy_at_)
+void membership::tidy(const look& got) {
+  if (got.stale.empty() || io_.now() < tidy_at_ || got.is_tidied.test_and_set())
     return;
   tidy_at_ = io_.now() + after_refusal;
   std::vector<operation> ops;
-  ops.reserve(stale.size());
-  for (auto& x : stale)
+  ops.reserve(got.stale.size());
+  for (auto& x : got.stale)
     ops.push_back(operation::forget(x));
   io_.execute(std::move(ops), [this](auto& outcomes) {
     if (std::ranges::count(outcomes, ec::store_failed, &backend::outcome::code)

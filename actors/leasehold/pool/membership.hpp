@@ -34,7 +34,7 @@ public:
 
   /// After each poll: joins, reports changes, keeps the record alive, and
   /// deletes lapsed records.
-  void update(const member& self, const backend::listing& records);
+  void update(const member& self, const look& got);
 
   /// Ends the membership; the release notice tells the others.
   void leave();
@@ -54,7 +54,7 @@ private:
 
   void report();
 
-  void tidy(const std::vector<token>& stale);
+  void tidy(const look& got);
 
   /// Releases a wish whose writer was cut off, so that the sweeps of older
   /// versions and of users' stores do not take it for a lapsed lease.

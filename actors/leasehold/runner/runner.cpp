@@ -345,7 +345,7 @@ private:
   }
 
   void on_wishes(const fleet::view_poller::news& news) {
-    auto& read = news.records;
+    auto& read = news.got.records;
     last_read_ = failed_run(read.code, read.detail, read.also);
     if (news.former != nullptr
         || (news.is_poll && !poller_->seen().wishes.empty()))

@@ -146,8 +146,11 @@ caf::actor fleet_watch::spawn_reader(caf::actor_system& sys,
 void fleet_watch::note(const fleet::view& all) {
   auto fresh = is_fresh();
   std::lock_guard guard{mtx_};
-  // Pools may overtake each other, but the store's clock may also go back.
-  if (fresh && all.now_us < seen_us_)
+  // Pools share looks and may overtake each other, but the store's clock may
+  // also go back.
+  if (fresh
+      && (all.now_us < seen_us_
+          || (all.now_us == seen_us_ && all.wishes == wishes_)))
     return;
   seen_us_ = all.now_us;
   seen_at_ = std::chrono::steady_clock::now();
