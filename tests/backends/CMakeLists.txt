@@ -4,6 +4,7 @@ leasehold_add_test(backends
     codec_test.cpp
     duration_test.cpp
     error_test.cpp
+    fleet_mirror_test.cpp
     identifier_test.cpp
     lease_window_test.cpp
     nearest_test.cpp

@@ -3,6 +3,20 @@ leasehold_add_test(network
   LINK leasehold::network CAF::io
   LABELS network realtime)
 
+leasehold_add_test(fleet_changes
+  SOURCES fleet_changes_test.cpp
+  LINK leasehold::network leasehold::sql
+  LABELS network sql realtime
+  WRAPPER "${PROJECT_SOURCE_DIR}/tests/support/postgres_server" run)
+target_sources(fleet_changes_test PRIVATE ../support/tcp_proxy.cpp)
+foreach(server mariadb mysql redis)
+  add_test(NAME fleet_changes.fleet_changes_suite.${server}
+    COMMAND "${PROJECT_SOURCE_DIR}/tests/support/${server}_server" run
+            $<TARGET_FILE:fleet_changes_test> --report_level=short)
+  set_tests_properties(fleet_changes.fleet_changes_suite.${server} PROPERTIES
+    LABELS "network;sql;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
+endforeach()
+
 leasehold_add_test(peers
   SOURCES peers_test.cpp
   LINK leasehold::network

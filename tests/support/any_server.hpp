@@ -12,7 +12,7 @@ namespace leasehold::test {
 struct any_server {
   any_server() {
     for (auto name : {"LEASEHOLD_TEST_POSTGRES", "LEASEHOLD_TEST_MYSQL",
-                      "LEASEHOLD_TEST_ETCD"})
+                      "LEASEHOLD_TEST_ETCD", "LEASEHOLD_TEST_REDIS"})
       if (auto found = std::getenv(name)) {
         url = found;
         script = std::getenv((std::string{name} + "_SERVER").c_str());

@@ -318,6 +318,7 @@ public:
   std::optional<descriptor> listener_;
   descriptor wake_;
   std::atomic<std::size_t> accepted_ = 0;
+  std::atomic<std::size_t> from_server_ = 0;
   std::atomic<std::size_t> swallowed_ = 0;
   std::atomic<std::size_t> passed_ = 0;
   std::atomic<std::size_t> lost_ = 0;
@@ -447,6 +448,8 @@ private:
     }
     if (conn.cut)
       return;
+    if (direction == flow::to_client)
+      from_server_ += bytes.size();
     if (is_silent(direction)) {
       swallowed_ += bytes.size();
       return;
@@ -593,6 +596,10 @@ std::size_t tcp_proxy::accepted() const {
 
 std::size_t tcp_proxy::open() const {
   return impl_->open();
+}
+
+std::size_t tcp_proxy::from_server() const {
+  return impl_->from_server_;
 }
 
 std::size_t tcp_proxy::swallowed() const {

@@ -73,6 +73,9 @@ public:
   /// Connections that neither side has ended.
   std::size_t open() const;
 
+  /// Bytes that came from the server so far.
+  std::size_t from_server() const;
+
   /// Bytes that `swallow` ate so far.
   std::size_t swallowed() const;
 

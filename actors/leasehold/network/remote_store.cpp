@@ -5,6 +5,7 @@
 
 #include "leasehold/compat/inbox.hpp"
 #include "leasehold/messages.hpp"
+#include "leasehold/network/change_messages.hpp"
 #include "leasehold/network/rules.hpp"
 #include "leasehold/session/server_io.hpp"
 #include "leasehold/session/store_threads.hpp"
@@ -91,26 +92,9 @@ public:
 
   backend::listing list(const backend::list_query& query) override {
     auto end = call_deadline();
-    backend::listing result;
-    list_request request{query};
-    for (std::size_t left = query.limit == 0 ? SIZE_MAX : query.limit;;) {
-      // States can be large, and the node holds a whole page in memory.
-      auto size = std::min<std::size_t>(
-        left, query.with_state && !query.only_small_states ? 256 : max_batch);
-      request.query.limit = static_cast<std::uint32_t>(size);
-      backend::listing page;
-      if (auto why = call(request, page, end); !why.ok())
-        return result_of<backend::listing>(why);
-      if (page.code != ec::none)
-        return page;
-      result.now_us = page.now_us;
-      std::move(page.rows.begin(), page.rows.end(),
-                std::back_inserter(result.rows));
-      left -= size;
-      if (page.rows.size() < size || left == 0)
-        return result;
-      request.query.after = result.rows.back().work_id;
-    }
+    return mirror_.list(
+      query, [&] { return list_whole(query, end); },
+      [&](auto& x) { return list_changes(x, end); });
   }
 
   backend::sweep_result sweep(const backend::sweep_query& query) override {
@@ -145,6 +129,38 @@ public:
 private:
   deadline call_deadline() const {
     return limit_clock::now() + nodes_->options.timeout;
+  }
+
+  backend::listing list_whole(const backend::list_query& query, deadline end) {
+    backend::listing result;
+    list_request request{query};
+    for (std::size_t left = query.limit == 0 ? SIZE_MAX : query.limit;;) {
+      // States can be large, and the node holds a whole page in memory.
+      auto size = std::min<std::size_t>(
+        left, query.with_state && !query.only_small_states ? 256 : max_batch);
+      request.query.limit = static_cast<std::uint32_t>(size);
+      backend::listing page;
+      if (auto why = call(request, page, end); !why.ok())
+        return result_of<backend::listing>(why);
+      if (page.code != ec::none)
+        return page;
+      result.now_us = page.now_us;
+      std::move(page.rows.begin(), page.rows.end(),
+                std::back_inserter(result.rows));
+      left -= size;
+      if (page.rows.size() < size || left == 0)
+        return result;
+      request.query.after = result.rows.back().work_id;
+    }
+  }
+
+  internal::changes list_changes(const internal::change_query& query,
+                                 deadline end) {
+    backend::listing got;
+    if (auto why = call(list_request{to_list_query(query)}, got, end);
+        !why.ok())
+      return {result_of<backend::listing>(why)};
+    return to_changes(std::move(got));
   }
 
   /// Tries each node once, for as long as the request has had no effect.
@@ -267,6 +283,7 @@ private:
   std::shared_ptr<node_list> nodes_;
   std::mutex mtx_;
   client client_;
+  internal::fleet_mirror mirror_;
   std::uint64_t last_id_ = 0;
   std::unique_ptr<backend::listener> heartbeats_;
 };

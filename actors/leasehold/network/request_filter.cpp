@@ -2,6 +2,7 @@
 #include "leasehold/network/request_filter.hpp"
 
 #include "leasehold/compat/inbox.hpp"
+#include "leasehold/network/change_messages.hpp"
 #include "leasehold/session/store_call.hpp"
 
 #include <algorithm>
@@ -27,6 +28,18 @@ Result unanswered(ec code) {
 /// A point on the client's clock means nothing here.
 actor_time relative_only(actor_time limit) {
   return limit >= within(max_duration) ? limit : 0;
+}
+
+listing listing_in(caf::message& reply) {
+  auto* answer = content_as<listing>(reply);
+  if (answer == nullptr)
+    return unanswered<listing>(ec::unavailable);
+  // The client would take stale rows for current ones.
+  if (answer->is_replica)
+    return result_of<listing>({ec::unavailable, ec::none,
+                               "the node's database is a replica; point "
+                               "the node at the primary"});
+  return std::move(*answer);
 }
 
 } // namespace
@@ -212,6 +225,8 @@ void request_filter::execute(store_request request, const on_reply& reply) {
 
 void request_filter::list(list_request request, const on_reply& reply) {
   auto& query = request.query;
+  if (auto wanted = to_change_query(query))
+    return list_changes(*wanted, request.not_after, reply);
   auto prefixes = rules_.visible_parts(query.prefix);
   auto fleet = screen_ ? fleet_screen::source_for(query) : std::nullopt;
   if (!query.work_id.empty())
@@ -228,16 +243,27 @@ void request_filter::list(list_request request, const on_reply& reply) {
     std::move(request), std::move(prefixes), std::move(fleet), reply}));
 }
 
+void request_filter::list_changes(const internal::change_query& wanted,
+                                  actor_time not_after, const on_reply& reply) {
+  backend::list_query whole{.prefix = wanted.prefix, .with_state = true};
+  ask(caf::make_message(list_request{whole, relative_only(not_after)}),
+      [this, wanted, whole, reply](caf::message got) {
+        auto result = listing_in(got);
+        if (result.code == ec::none) {
+          if (screen_)
+            result.rows = screen_->show(result, whole);
+          result = to_listing(changes_in(std::move(result), wanted));
+          // The client then finds the sum wrong, and reads in pages.
+          if (result.rows.size() > max_batch)
+            result.rows.clear();
+        }
+        reply(caf::make_message(std::move(result)));
+      });
+}
+
 void request_filter::list_next(const std::shared_ptr<partial_list>& job) {
   ask(caf::make_message(job->next_part()), [this, job](caf::message got) {
-    auto* answer = content_as<listing>(got);
-    auto result = answer != nullptr ? std::move(*answer)
-                                    : unanswered<listing>(ec::unavailable);
-    // The client would take stale rows for current ones.
-    if (result.is_replica)
-      result = result_of<listing>({ec::unavailable, ec::none,
-                                   "the node's database is a replica; point "
-                                   "the node at the primary"});
+    auto result = listing_in(got);
     if (result.code == ec::none) {
       if (job->prefixes.empty() && screen_)
         job->add_fleet(screen_->show(result, job->request.query));

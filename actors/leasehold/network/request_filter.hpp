@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/backend/fleet_mirror.hpp"
 #include "leasehold/compat/network/basp.hpp"
 #include "leasehold/messages.hpp"
 #include "leasehold/network/fleet_screen.hpp"
@@ -55,6 +56,9 @@ private:
   void execute(store_request request, const on_reply& reply);
 
   void list(list_request request, const on_reply& reply);
+
+  void list_changes(const internal::change_query& wanted, actor_time not_after,
+                    const on_reply& reply);
 
   void list_next(const std::shared_ptr<partial_list>& job);
 

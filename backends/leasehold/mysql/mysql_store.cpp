@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/mysql/mysql_store.hpp"
 
+#include "leasehold/backend/digests.hpp"
 #include "leasehold/sql/batch_store.hpp"
 #include "leasehold/support/text.hpp"
 
@@ -506,6 +507,21 @@ private:
     return {ec::unavailable, ec::none,
             "MySQL: the server is a read-only replica, which may be behind; "
             "name its primary"};
+  }
+
+  changes list_changes(const change_query& query) override {
+    auto res = run("changes", {{"prefix", to_hex(query.prefix)},
+                               {"since", std::to_string(query.since_us)},
+                               {"digest", std::to_string(query.digest)},
+                               {"modulus", std::to_string(digest::modulus)}});
+    if (!res.ok())
+      return {result_of<listing>(fault_of(res).why)};
+    changes result;
+    auto& header = res.first_row();
+    result.recent.now_us = header.integer("now");
+    result.recent.is_replica = is_replica(header);
+    read_changes(res.rows(), result);
+    return result;
   }
 
   listing list_page(const list_query& query, const std::string& from,

@@ -35,4 +35,19 @@ listing read_page(postgres_statements& sql, const list_query& query,
   return result;
 }
 
+changes ask_for_changes(postgres_statements& sql, const change_query& query) {
+  auto end = end_of({.prefix = query.prefix});
+  auto since = binary_bigint(query.since_us);
+  auto known = binary_bigint(query.digest);
+  auto res = sql.run("changes", {query.prefix, end, since, known});
+  if (!res.ok())
+    return {result_of<listing>(sql.fault_of(res).why)};
+  changes result;
+  auto header = res.first_row();
+  result.recent.now_us = header.timestamp("now");
+  result.recent.is_replica = header.integer("is_replica") != 0;
+  read_changes(res.rows(), result);
+  return result;
+}
+
 } // namespace leasehold::internal

@@ -500,6 +500,10 @@ private:
     return read_page(sql_, query, from, inclusive, limit, inline_limit);
   }
 
+  changes list_changes(const change_query& query) override {
+    return ask_for_changes(sql_, query);
+  }
+
   const postgres_options options_;
   postgres_statements sql_;
   postgres_sequence sequence_;

@@ -473,6 +473,34 @@ if #keys < tonumber(ARGV[4]) then out[2] = '' end
 return out
 )";
 
+// See fleet_mirror.hpp. KEYS: the names, the records. ARGV from 2: the prefix,
+// the time, the known digest, the modulus. Replies with the time, whether the
+// server is a replica, the sum, the digest, and rows as in a list; with the
+// time alone if a record is damaged.
+constexpr std::string_view changes_lua = R"(
+local since, modulus = tonumber(ARGV[3]), tonumber(ARGV[5])
+local out, sum, digest = {at, refusal(KEYS[1]) and 1 or 0, 0, 0}, 0, 0
+for _, key in ipairs(redis.call('ZRANGEBYLEX', KEYS[1], '[' .. ARGV[2],
+    '(' .. ARGV[2] .. '\255')) do
+  local expires, updated, exit, owner = parts(redis.call('HGET', KEYS[2], key))
+  local state = redis.pcall('HGET', key, 'state') or ''
+  if not owner or type(state) ~= 'string' then return {at} end
+  sum = sum + updated % modulus + expires % modulus + #state + 1
+  digest = digest + tonumber(redis.sha1hex(owner .. state):sub(1, 8), 16)
+  if tonumber(updated) >= since then
+    local l = redis.call('HMGET', key, 'acquired', 'previous_exit',
+      'previous_holder')
+    out[#out + 1]
+      = {l[1], l[2], l[3], #state, state, key, expires, updated, exit, owner}
+  end
+end
+out[3], out[4] = sum, digest
+if digest == tonumber(ARGV[4]) then
+  for i = 5, #out do out[i][5] = '' end
+end
+return out
+)";
+
 // KEYS: the names, the records. ARGV from 2: the start, the retention, whether
 // to include lapsed leases, the limit for rows, the prefixes of wishes and of
 // entities. Replies with the time, the last name read, and the number of
@@ -524,6 +552,7 @@ std::vector<redis_script> lease_scripts(const table_options& options) {
   using kind = redis_script::kind;
   return {{settings + whole(execute_lua), kind::confirmed},
           {whole(list_lua)},
+          {whole(changes_lua)},
           {whole(sweep_lua)},
           {whole(scan_lua)},
           {std::string{renew_lua}, kind::confirmed},

@@ -2,6 +2,8 @@
 #include "leasehold/redis/redis_store.hpp"
 
 #include "leasehold/backend/chunks.hpp"
+#include "leasehold/backend/digests.hpp"
+#include "leasehold/backend/fleet_mirror.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/sql/details.hpp"
 
@@ -87,7 +89,9 @@ public:
   listing list(const list_query& query) override {
     if (auto why = begin(); !why.ok())
       return result_of<listing>(why);
-    auto result = read_rows(query);
+    auto result = mirror_.list(
+      query, [&] { return read_rows(query); },
+      [this](auto& x) { return list_changes(x); });
     // Not for probes, single leases, later pages, the fleet's records or the
     // overview that pages read again and again.
     if (result.code == ec::none && result.detail.empty() && query.limit != 1
@@ -128,6 +132,8 @@ private:
   }
 
   listing read_rows(const list_query& query);
+
+  changes list_changes(const change_query& query);
 
   /// Describes a key of another program that is in the place of a lease, if it
   /// finds one. That takes a scan of the whole database, so the effort is
@@ -336,6 +342,7 @@ private:
   call_deadline deadline_;
   std::string scan_cursor_ = "0";
   int scan_steps_ = 100;
+  fleet_mirror mirror_;
 };
 
 backend::row to_row(redis_view from, std::string work_id,
@@ -421,6 +428,26 @@ listing redis_store::read_rows(const list_query& query) {
         || (query.limit != 0 && result.rows.size() == query.limit))
       return result;
   }
+}
+
+changes redis_store::list_changes(const change_query& query) {
+  redis_words words;
+  words.add(keys_(query.prefix));
+  for (auto number : {query.since_us, query.digest, digest::modulus})
+    words.add(number);
+  auto got = run(changes_script, {keys_.names, keys_.records}, words);
+  if (!got.ok())
+    return {result_of<listing>(explain(got, false))};
+  auto view = got.view();
+  changes result{{}, view[2].integer(), view[3].integer()};
+  auto& recent = result.recent;
+  recent.code = view.size() > 1 ? ec::none : ec::store_failed;
+  recent.now_us = view[0].integer();
+  recent.is_replica = view[1].integer() != 0;
+  for (std::size_t r = 4; r < view.size(); ++r)
+    recent.rows.push_back(
+      to_row(view[r], keys_.work_id(view[r][5].text()), {}, recent.now_us));
+  return result;
 }
 
 sweep_result redis_store::sweep(const sweep_query& query) {

@@ -66,6 +66,7 @@ private:
 enum lease_script : std::size_t {
   execute_script,
   list_script,
+  changes_script,
   sweep_script,
   scan_script,
   renew_script,

@@ -262,6 +262,12 @@ bool batch_store::is_acquired_next(const operation& op) const {
 
 listing batch_store::list(const list_query& query) {
   start_call();
+  return mirror_.list(
+    query, [&] { return list_whole(query); },
+    [this](auto& x) { return list_changes(x); });
+}
+
+listing batch_store::list_whole(const list_query& query) {
   if (extras_of(query) > 0 && format_.should_detect(true))
     detect_format();
   listing result;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/backend/chunks.hpp"
+#include "leasehold/backend/fleet_mirror.hpp"
 #include "leasehold/session/store_call.hpp"
 #include "leasehold/sql/columns.hpp"
 
@@ -132,6 +133,8 @@ protected:
                             std::int64_t inline_limit)
     = 0;
 
+  virtual changes list_changes(const change_query& query) = 0;
+
   /// Deletes up to `sweep_page_rows` records after the cursor.
   virtual failure sweep_page(const sweep_query& query, sweep_progress& progress)
     = 0;
@@ -225,6 +228,7 @@ private:
   void acquire(indexes chunk);
   statement_fault refuse_undue(indexes& chunk);
   void read(const indexes& chunk);
+  listing list_whole(const list_query& query);
   void fetch_state(std::size_t i);
   outcome to_outcome(match&& row, std::int64_t now_us) const;
 
@@ -232,6 +236,7 @@ private:
   const chunk_limits limits_;
   const duration timeout_;
   const std::size_t max_state_bytes_;
+  fleet_mirror mirror_;
 
   /// The next operation on each work ID of the call in progress, if any.
   const indexes* next_part_ = nullptr;

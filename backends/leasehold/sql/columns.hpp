@@ -3,6 +3,7 @@
 // Reads the results of SQL servers by column name.
 #pragma once
 
+#include "leasehold/backend/fleet_mirror.hpp"
 #include "leasehold/sql/details.hpp"
 
 #include <algorithm>
@@ -18,7 +19,7 @@ inline constexpr auto column_names = std::to_array<std::string_view>(
    "updated_at", "exit_mode", "prev_exit_mode", "prev_holder_id", "prev_reason",
    "state_bytes", "state", "free_since", "version", "success_began_at",
    "success_ended_at", "attempted_at", "schedule", "contact", "reason",
-   "history", "line_note",
+   "history", "line_note", "digest",
    // The results of calls.
    "ord", "answer", "now", "is_replica", "found", "deleted", "count", "sum",
    "owner", "connection_id", "is_overdue",
@@ -102,6 +103,18 @@ backend::row read_row(const Row& row, const list_query& query) {
   if (!row.is_null("history"))
     result.history.emplace(row.bytes("history"));
   return result;
+}
+
+/// Reads the statement `changes`. If there are none, it has one row for the
+/// sums.
+template <class Rows>
+void read_changes(Rows&& row, changes& out) {
+  while (row.next()) {
+    out.sum = row.integer("sum");
+    out.digest = row.integer("digest");
+    if (!row.is_null("work_id"))
+      out.recent.rows.push_back(read_row(row, {}));
+  }
 }
 
 } // namespace leasehold::internal

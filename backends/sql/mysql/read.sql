@@ -113,6 +113,26 @@ from `leasehold_leases` l force index (primary)
 where work_id >= unhex('6a') and work_id < unhex('6affff')
 order by work_id limit 256;
 
+-- changes
+-- The sums of the rows with a prefix, and those updated since a time, with their
+-- states unless the digest is known. See fleet_mirror.hpp.
+select timestampdiff(microsecond, '1970-01-01', utc_timestamp(6)) as now,
+  @@read_only as is_replica;
+select s.sum, s.digest, work_id, holder_id, fencing_token, expires_at,
+  acquired_at, updated_at, exit_mode, prev_exit_mode, prev_holder_id,
+  checkpoint_bytes as state_bytes,
+  if(s.digest <> -1, checkpoint, null) as state
+from (
+  select sum(updated_at % 1000000007 + expires_at % 1000000007
+      + coalesce(checkpoint_bytes, 0) + 1) as sum,
+    sum(cast(conv(left(sha2(concat(fencing_token, coalesce(checkpoint, '')),
+      256), 10), 16, 10) as signed)) as digest
+  from `leasehold_leases` force index (primary)
+  where work_id >= unhex('6a') and work_id < unhex('6affff')
+) s left join `leasehold_leases` l force index (primary)
+  on work_id >= unhex('6a') and work_id < unhex('6affff')
+  and updated_at >= 1800000000000000;
+
 -- has_columns
 -- Fails while a table of an older format has not been upgraded.
 select run_note_token, run_note, past_runs, last_failed_run

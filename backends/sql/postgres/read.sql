@@ -220,6 +220,29 @@ from (select 1) as one left join lateral (
   order by l.work_id collate "C" limit $2::bigint
 ) page on true;
 
+-- changes
+-- The sums of the rows from $1 up to $2, and those updated since $3, with their
+-- states unless the digest is $4. See fleet_mirror.hpp.
+prepare lh_changes as
+select statement_timestamp() as now,
+  pg_is_in_recovery()::int::bigint as is_replica, s.sum, s.digest,
+  l.work_id, l.holder_id, l.fencing_token, l.expires_at, l.acquired_at,
+  l.updated_at, l.exit_mode, l.prev_exit_mode, l.prev_holder_id,
+  octet_length(l.checkpoint)::bigint as state_bytes,
+  case when s.digest <> $4::bigint then l.checkpoint end as state
+from (
+  select sum((date_part('epoch', updated_at) * 1e6)::bigint % 1000000007
+      + (date_part('epoch', expires_at) * 1e6)::bigint % 1000000007
+      + coalesce(octet_length(checkpoint), 0) + 1)::bigint as sum,
+    sum(abs(hash_array_extended(
+      array[int8send(fencing_token) || coalesce(checkpoint, '')], 0) >> 23)
+      )::bigint as digest
+  from "leasehold_leases"
+  where work_id collate "C" >= $1::text and work_id collate "C" < $2::text
+) s left join "leasehold_leases" l
+  on l.work_id collate "C" >= $1::text and l.work_id collate "C" < $2::text
+  and l.updated_at >= to_timestamp($3::bigint::float8 / 1e6);
+
 -- digests
 -- One digest for each range of work IDs, as digest::add computes it.
 prepare lh_digests as
