@@ -1,25 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """Rates of calls on SQLite, MariaDB and Redis."""
 
-from .harness import bar, rate
+import functools
+
+from .harness import bar
 
 
-@bar("sqlite/renew", "sqlite", ">= 0.5")
-def _(b):
-    return rate(b.ours("sqlite", "renew", "--callers", 2, "--batch", 256,
-                       "--leases", 10000),
-                b.limit("sqlite", "renew", 1, 256))
+def renewals(store, b):
+    """Ours, the fair baseline and the bare one."""
+    runs = (b.ours(store, "renew", "--callers", 2, "--batch", 256,
+                   "--leases", 10000),
+            b.limit(store, "fair-renew", 1, 256),
+            b.limit(store, "renew", 1, 256))
+    return tuple(x["per_second"] for x in runs)
 
 
-@bar("mysql/renew", "mysql", ">= 0.8")
-def _(b):
-    return rate(b.ours("mysql", "renew", "--callers", 2, "--batch", 256,
-                       "--leases", 10000),
-                b.limit("mysql", "renew", 1, 256))
-
-
-@bar("redis/renew", "redis", ">= 0.5")
-def _(b):
-    return rate(b.ours("redis", "renew", "--callers", 2, "--batch", 256,
-                       "--leases", 10000),
-                b.limit("redis", "renew", 1, 256))
+for name, goal in ("sqlite", 0.5), ("mysql", 0.85), ("redis", 0.85):
+    bar(f"{name}/renew", name, f">= {goal}")(functools.partial(renewals, name))

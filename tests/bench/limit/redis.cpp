@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// renew     one script over a batch: compares the tokens, moves the expiries
-// pipeline  the same script once for each, sent together
+// renew       one script over a batch: compares the tokens, moves the expiries
+// pipeline    the same script once for each, sent together
+// fair-renew  on the records of a lease table: also checks the holder and that
+//             it has not released, and names the rows that it refuses
 //
 // The URL is redis://USER:PASSWORD@HOST:PORT/DATABASE, in plain characters.
 #include "limit.hpp"
@@ -30,6 +32,37 @@ end
 redis.call('HSET', KEYS[1], unpack(rows))
 return count
 )";
+
+// A row is "EXPIRY UPDATED EXIT TOKEN HOLDER", with times of 16 digits. ARGV:
+// the ttl, the IDs, then what must follow the times in each row.
+constexpr const char* fair_script = R"(
+local time = redis.call('TIME')
+local now = time[1] * 1000000 + time[2]
+local at = string.format('%.0f', now)
+local times = string.format('%.0f ', now + ARGV[1]) .. at
+local argv, sub, count = ARGV, string.sub, (#ARGV - 1) / 2
+local found = redis.call('HMGET', KEYS[1], unpack(argv, 2, count + 1))
+local rows, size, refused = {}, 0, ''
+for i = 1, count do
+  local row, owner = found[i], argv[count + 1 + i]
+  if row and sub(row, 34) == owner and row > at then
+    size = size + 2
+    rows[size - 1], rows[size] = argv[1 + i], times .. owner
+  else
+    refused = refused .. ' ' .. i
+  end
+end
+if size > 0 then redis.call('HSET', KEYS[1], unpack(rows)) end
+return refused
+)";
+
+std::string owner_of(int row) {
+  return "  " + std::to_string(row + 1) + ' ' + limit::holder_id;
+}
+
+std::string on_the_wire(const std::string& word) {
+  return '$' + std::to_string(word.size()) + "\r\n" + word + "\r\n";
+}
 
 using words = std::vector<std::string>;
 
@@ -61,6 +94,10 @@ public:
     }
     redisAppendCommandArgv(ctx_.get(), static_cast<int>(texts.size()),
                            texts.data(), sizes.data());
+  }
+
+  void send_bytes(const std::string& command) {
+    redisAppendFormattedCommand(ctx_.get(), command.data(), command.size());
   }
 
   /// A number or a text.
@@ -114,15 +151,43 @@ limit::round renewals(const limit::settings& s, int index) {
   };
 }
 
+limit::round fair_renewals(const limit::settings& s, int index) {
+  auto conn = std::make_shared<connection>(s.url);
+  auto rows = std::make_shared<limit::picker>(s, index);
+  auto start = '*' + std::to_string(5 + 2 * s.batch) + "\r\n";
+  for (auto& word : words{"EVALSHA", conn->run({"SCRIPT", "LOAD", fair_script}),
+                          "1", table, std::to_string(limit::ttl_us)})
+    start += on_the_wire(word);
+  words ids;
+  words owners;
+  for (int i = 0; i < s.rows; ++i) {
+    ids.push_back(on_the_wire(limit::work_id(i)));
+    owners.push_back(on_the_wire(owner_of(i)));
+  }
+  return [=, command = std::string{}]() mutable {
+    auto& picked = rows->next();
+    command = start;
+    for (auto* all : {&ids, &owners})
+      for (auto i : picked)
+        command += (*all)[static_cast<std::size_t>(i)];
+    conn->send_bytes(command);
+    if (auto refused = conn->receive(); !refused.empty())
+      limit::fail("rows were refused:" + refused);
+  };
+}
+
 } // namespace
 
 int main(int argc, char** argv) {
   auto s = limit::parse(argc, argv);
+  auto is_fair = s.operation == "fair-renew";
   connection own{s.url};
   own.run({"DEL", table});
   for (int i = 0; i < s.rows; ++i)
     own.run({"HSET", table, limit::work_id(i),
-             std::to_string(i + 1) + " 8000000000000000"});
-  limit::run(s, [&](int i) { return renewals(s, i); });
+             is_fair ? "8000000000000000 1000000000000000" + owner_of(i)
+                     : std::to_string(i + 1) + " 8000000000000000"});
+  limit::run(
+    s, [&](int i) { return is_fair ? fair_renewals(s, i) : renewals(s, i); });
   own.run({"DEL", table});
 }

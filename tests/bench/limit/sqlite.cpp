@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // renew, checkpoint  so many updates in one transaction
+// fair-renew         also checks the holder and that it has not released, and
+//                    looks at each row's result
 #include "limit.hpp"
 
 #include <sqlite3.h>
@@ -45,6 +47,10 @@ public:
     sqlite3_reset(stmt);
   }
 
+  int changes() {
+    return sqlite3_changes(db_);
+  }
+
 private:
   sqlite3* db_ = nullptr;
 };
@@ -52,19 +58,23 @@ private:
 limit::round batches(const limit::settings& s, int index) {
   auto db = std::make_shared<database>(s.url);
   auto with_state = s.operation == "checkpoint";
+  auto is_fair = s.operation == "fair-renew";
   auto* begin = db->prepare("begin immediate");
   auto* commit = db->prepare("commit");
   auto* update = db->prepare(
     std::string{"update leasehold_limit set expires_at = ?3, updated_at = ?4"}
     + (with_state ? ", checkpoint = ?5" : "")
-    + " where work_id = ?1 and fencing_token = ?2 and expires_at > ?4");
+    + " where work_id = ?1 and fencing_token = ?2 and expires_at > ?4"
+    + (is_fair
+         ? " and exit_mode is null and holder_id = '" + limit::holder_id + "'"
+         : ""));
   auto rows = std::make_shared<limit::picker>(s, index);
   auto state = std::make_shared<limit::states>(s.state_bytes);
   return [=] {
+    db->step(begin);
     auto now = std::chrono::duration_cast<std::chrono::microseconds>(
                  std::chrono::system_clock::now().time_since_epoch())
                  .count();
-    db->step(begin);
     for (auto i : rows->next()) {
       auto id = limit::work_id(i);
       sqlite3_bind_text(update, 1, id.data(), static_cast<int>(id.size()),
@@ -78,6 +88,8 @@ limit::round batches(const limit::settings& s, int index) {
                           SQLITE_STATIC);
       }
       db->step(update);
+      if (is_fair && db->changes() != 1)
+        limit::fail("a row was refused: " + id);
     }
     db->step(commit);
   };
