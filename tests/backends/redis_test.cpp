@@ -36,6 +36,8 @@ using test::flow;
 /// From then on this thread gets no memory.
 thread_local auto memory_ends = steady_clock::time_point::max();
 
+thread_local std::size_t allocations = 0;
+
 bool has(const std::string& text, std::string_view part) {
   return text.find(part) != std::string::npos;
 }
@@ -149,6 +151,7 @@ struct fixture {
 } // namespace
 
 void* operator new(std::size_t size) {
+  ++allocations;
   if (steady_clock::now() < memory_ends)
     if (auto result = std::malloc(size))
       return result;
@@ -671,6 +674,32 @@ BOOST_AUTO_TEST_CASE(renewals_with_mixed_ttls_take_the_fast_path) {
     auto stored = st->list({.work_id = ops[i].work_id}).rows.at(0).expires_us;
     BOOST_TEST(stored == got[i % 20].expires_us);
   }
+}
+
+BOOST_AUTO_TEST_CASE(a_batch_of_renewals_allocates_nothing_for_each_lease) {
+  std::vector<operation> ops;
+  while (ops.size() < 256)
+    ops.push_back(operation::renew(take(std::to_string(ops.size())), 1h));
+  allocations = 0;
+  auto got = st->execute(ops);
+  auto needed = allocations;
+  BOOST_TEST(got.back().ok());
+  BOOST_TEST(needed < ops.size() / 2);
+}
+
+BOOST_AUTO_TEST_CASE(leases_with_the_same_times_are_still_judged_one_by_one) {
+  std::vector<operation> ops;
+  while (ops.size() < 20)
+    ops.push_back(operation::renew(take(std::to_string(ops.size())), 1h));
+  auto renew_with = [&](auto change) {
+    BOOST_TEST_REQUIRE(st->execute(ops).back().ok());
+    auto changed = ops;
+    change(changed.back());
+    return st->execute(changed).back().code;
+  };
+  BOOST_TEST(renew_with([](operation& x) { ++x.number; }) == ec::fenced);
+  BOOST_TEST(renew_with([](operation& x) { x.holder_id = "an"; })
+             == ec::fenced);
 }
 
 BOOST_AUTO_TEST_CASE(who_listens_hears_of_releases_and_of_gaps) {

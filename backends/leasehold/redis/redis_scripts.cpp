@@ -386,12 +386,17 @@ if full or all.err then return {at} end
 local argv, match, writes, last = ARGV, string.match, {}, 0
 for size, ttl in string.gmatch(ARGV[2], '(%d+):(%d+)') do
   local till = text(now + ttl)
-  local start = till .. ' ' .. at
+  if #till ~= #at then return {at} end
+  -- Leases that were renewed together have the same times, which are read once.
+  local start, checked = till .. ' ' .. at, ''
   for i = last + 1, last + size do
-    local expires, rest = match(all[i] or '', '^(%d+) %d+(.*)$')
-    if rest ~= argv[count + 2 + i] or #expires ~= #at or #till ~= #at
-        or expires <= at or expires > till then
-      return {at}
+    local record, rest = all[i] or '', argv[count + 2 + i]
+    if i == last + 1 or record ~= checked .. rest then
+      local expires, found
+      checked, expires, found = match(record, '^((%d+) %d+)(.*)$')
+      if found ~= rest or #expires ~= #at or expires <= at or expires > till then
+        return {at}
+      end
     end
     writes[2 * i - 1], writes[2 * i] = argv[2 + i], start .. rest
   end

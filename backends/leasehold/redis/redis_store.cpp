@@ -37,8 +37,9 @@ failure explain_record(const redis_keys& keys, std::string_view key,
 }
 
 /// An owner is a token, a space and the holder.
-std::string owner_of(const operation& op) {
-  return std::to_string(op.number) + ' ' + op.holder_id;
+void add_owner(redis_words& to, const operation& op,
+               std::string_view before = {}) {
+  to.add_joined({before, redis_digits{op.number}.text(), " ", op.holder_id});
 }
 
 std::string_view holder_of(redis_view owner) {
@@ -165,7 +166,8 @@ private:
       return false;
     // Of two renewals of one lease, the longer must be written last.
     auto ttl_of = [&](std::size_t i) { return ops[i].ttl.count(); };
-    std::ranges::sort(chunk, {}, ttl_of);
+    if (!std::ranges::is_sorted(chunk, {}, ttl_of))
+      std::ranges::stable_sort(chunk, {}, ttl_of);
     std::string groups;
     for (auto first = chunk.begin(); first != chunk.end();) {
       auto last = std::ranges::upper_bound(chunk, ttl_of(*first), {}, ttl_of);
@@ -176,22 +178,23 @@ private:
     redis_words words;
     words.add(groups);
     for (auto i : chunk)
-      words.add(keys_(ops[i].work_id));
-    std::string rest;
+      words.add_joined({keys_.prefix, ops[i].work_id});
     for (auto i : chunk)
-      words.add(rest.assign("  ")
-                  .append(std::to_string(ops[i].number))
-                  .append(" ")
-                  .append(ops[i].holder_id));
+      add_owner(words, ops[i], "  ");
     auto got = run(renew_script, {keys_.number, keys_.records}, words);
     if (is_moving(got) || (got.ok() && got.view().size() < 2))
       return false;
-    auto answer = got.ok() ? outcome{} : result_of(explain(got, true));
-    answer.now_us = got.view()[0].integer();
+    if (!got.ok()) {
+      auto failed = result_of(explain(got, true));
+      for (auto i : chunk)
+        results[i] = failed;
+      return true;
+    }
+    auto now_us = got.view()[0].integer();
     for (auto i : chunk) {
-      results[i] = answer;
-      results[i].number = got.ok() ? ops[i].number : 0;
-      results[i].expires_us = got.ok() ? answer.now_us + ttl_of(i) : 0;
+      results[i].now_us = now_us;
+      results[i].number = ops[i].number;
+      results[i].expires_us = now_us + ttl_of(i);
     }
     return true;
   }
@@ -202,7 +205,7 @@ private:
     redis_words words;
     words.add(inline_limit);
     for (auto i : chunk) {
-      keys.add(keys_(ops[i].work_id));
+      keys.add_joined({keys_.prefix, ops[i].work_id});
       add(words, ops[i]);
     }
     auto got = run(execute_script, keys, words);
@@ -229,8 +232,8 @@ private:
       return;
     redis_words words;
     for (auto i : chunk) {
-      words.add(keys_(ops[i].work_id));
-      words.add(owner_of(ops[i]));
+      words.add_joined({keys_.prefix, ops[i].work_id});
+      add_owner(words, ops[i]);
       words.add(ops[i].ttl.count());
     }
     auto got = run(roaming_renew_script, {keys_.records}, words);
@@ -249,7 +252,7 @@ private:
     if (op.kind == op_kind::acquire)
       words.add(op.holder_id);
     else
-      words.add(owner_of(op));
+      add_owner(words, op);
     switch (op.kind) {
       case op_kind::acquire:
         words.add(op.ttl.count());

@@ -14,11 +14,11 @@ namespace {
 
 /// A size as the protocol has it.
 void add_size(std::string& bytes, char kind, std::size_t size) {
-  std::array<char, 24> digits;
-  auto end = std::to_chars(digits.begin(), digits.end(), size).ptr;
-  bytes += kind;
-  bytes.append(digits.begin(), end);
-  bytes += "\r\n";
+  std::array<char, 24> line{kind};
+  auto* end = std::to_chars(&line[1], &line[21], size).ptr;
+  *end++ = '\r';
+  *end++ = '\n';
+  bytes.append(line.data(), static_cast<std::size_t>(end - line.data()));
 }
 
 redis_answer loss_by(const std::runtime_error& e, bool sent) {
@@ -30,17 +30,15 @@ redis_answer loss_by(const std::runtime_error& e, bool sent) {
 
 } // namespace
 
-void redis_words::add(std::string_view word) {
+void redis_words::add_joined(std::initializer_list<std::string_view> parts) {
+  std::size_t size = 0;
+  for (auto part : parts)
+    size += part.size();
   ++count_;
-  add_size(bytes_, '$', word.size());
-  bytes_ += word;
+  add_size(bytes_, '$', size);
+  for (auto part : parts)
+    bytes_ += part;
   bytes_ += "\r\n";
-}
-
-void redis_words::add(std::int64_t number) {
-  std::array<char, 24> digits;
-  auto end = std::to_chars(digits.begin(), digits.end(), number).ptr;
-  add(std::string_view{digits.begin(), end});
 }
 
 void redis_words::add(const redis_words& more) {

@@ -8,6 +8,8 @@
 
 #include <hiredis/hiredis.h>
 
+#include <array>
+#include <charconv>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -89,6 +91,24 @@ redis_answer redis_refusal(std::string_view error);
 
 redis_answer redis_loss(std::string_view why, bool sent = false);
 
+/// A number as text. A token is too long for a string without an allocation.
+class redis_digits {
+public:
+  explicit redis_digits(std::int64_t number)
+    : size_(static_cast<std::size_t>(
+      std::to_chars(text_.begin(), text_.end(), number).ptr - text_.begin())) {
+    // nop
+  }
+
+  std::string_view text() const noexcept {
+    return {text_.data(), size_};
+  }
+
+private:
+  std::array<char, 20> text_{};
+  std::size_t size_;
+};
+
 /// Words of a call, as they are sent.
 class redis_words {
 public:
@@ -99,9 +119,16 @@ public:
       add(word);
   }
 
-  void add(std::string_view word);
+  void add(std::string_view word) {
+    add_joined({word});
+  }
 
-  void add(std::int64_t number);
+  void add(std::int64_t number) {
+    add(redis_digits{number}.text());
+  }
+
+  /// One word that consists of these.
+  void add_joined(std::initializer_list<std::string_view> parts);
 
   /// Those of another one, behind these.
   void add(const redis_words& more);
