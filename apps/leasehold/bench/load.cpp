@@ -2,6 +2,7 @@
 #include "leasehold/bench/load.hpp"
 
 #include "leasehold/backend_actor.hpp"
+#include "leasehold/bench/burst.hpp"
 #include "leasehold/lease_actor.hpp"
 
 #include <sys/resource.h>
@@ -106,7 +107,8 @@ public:
              std::promise<load_report>* answer)
     : caf::event_based_actor(cfg), lease_(std::move(lease)), kind_(kind),
       options_(*options), stop_(*stop), done_(*answer),
-      states_(options_.state_bytes, options_.has_json_states) {
+      states_(options_.state_bytes, options_.has_json_states),
+      callers_(options_.callers) {
     // nop
   }
 
@@ -116,7 +118,6 @@ public:
 
 protected:
   caf::behavior make_behavior() override {
-    callers_.resize(options_.callers);
     for (std::size_t i = 0; i < options_.leases; ++i)
       callers_[i % callers_.size()].units.push_back(
         {options_.prefix + std::to_string(i), {}});
@@ -134,7 +135,7 @@ protected:
       begin();
     else
       prepare();
-    return {[](caf::unit_t) {}};
+    return {[](const internal::task& x) { x.run(); }};
   }
 
 private:
@@ -147,50 +148,61 @@ private:
     std::vector<unit> units;
     /// Of the units that are used next.
     std::size_t first = 0;
-    /// Calls of this round that are not answered yet.
-    std::size_t missing = 0;
+    burst calls;
     bool releases = false;
     /// It makes at least one round that counts, however short the span.
     bool has_begun = false;
+    steady_clock::time_point began;
+
+    /// Of a call in this round.
+    unit& unit_at(std::size_t i) {
+      return units[(first + i) % units.size()];
+    }
   };
 
   bool is_over() const {
-    return stop_ || report_.code != ec::none
+    return !may_go_on()
            || steady_clock::now() >= watch_.began() + options_.span;
   }
 
-  /// Returns false, or else sends a request and calls its argument afterwards.
-  using visitor = std::function<bool(unit&, std::function<void()>)>;
+  /// What to do for all units, before or after the measurement.
+  struct chore {
+    /// A request, or an empty message.
+    std::function<caf::message(unit&)> ask;
+    std::function<void(unit&, caf::message&)> on_answer;
+    std::function<void()> after;
+  };
 
-  /// Visits all units, a thousand at a time: CAF 0.17 searches all open
-  /// requests of an actor for each reply.
-  void visit_units(const visitor& visit, const std::function<void()>& after) {
-    auto lanes = std::min<std::size_t>(options_.leases, 1000);
-    missing_ = lanes;
-    for (std::size_t i = 0; i < lanes; ++i)
-      visit_from(i, lanes, visit, after);
+  /// A thousand at a time, so that a stop or an outage spares the rest.
+  void visit_units(const chore& job, std::size_t from = 0) {
+    std::vector<unit*> asked;
+    std::vector<caf::message> requests;
+    for (; from < options_.leases && asked.size() < 1000; ++from) {
+      auto& u = callers_[from % callers_.size()].units[from / callers_.size()];
+      if (auto what = job.ask(u); !what.empty()) {
+        asked.push_back(&u);
+        requests.push_back(std::move(what));
+      }
+    }
+    if (asked.empty())
+      return job.after();
+    chores_.send(this, lease_, std::move(requests), [=, this](auto& answers) {
+      for (std::size_t i = 0; i < asked.size(); ++i)
+        job.on_answer(*asked[i], answers[i].content);
+      visit_units(job, from);
+    });
   }
 
-  void visit_from(std::size_t i, std::size_t step, const visitor& visit,
-                  const std::function<void()>& after) {
-    for (; i < options_.leases; i += step)
-      if (visit(callers_[i % callers_.size()].units[i / callers_.size()],
-                [=, this] { visit_from(i + step, step, visit, after); }))
-        return;
-    if (--missing_ == 0)
-      after();
+  bool may_go_on() const {
+    return report_.code == ec::none && !stop_;
   }
 
   /// Leases that are held all the time.
   void prepare() {
     visit_units(
-      [this](unit& u, auto go_on) {
-        if (report_.code != ec::none || stop_)
-          return false;
-        acquire(u, [go_on](bool) { go_on(); });
-        return true;
-      },
-      [this] { report_.code == ec::none && !stop_ ? begin() : clean_up(); });
+      {[this](unit& u) { return may_go_on() ? claim(u) : caf::message{}; },
+       [this](unit& u, caf::message& got) { take_answer(u, got); },
+       [this] { may_go_on() ? begin() : clean_up(); }});
   }
 
   void begin() {
@@ -210,30 +222,32 @@ private:
       return;
     }
     c.has_begun = true;
-    auto count = std::min(options_.batch, c.units.size());
-    c.missing = count;
-    auto began = steady_clock::now();
+    c.began = steady_clock::now();
+    std::vector<caf::message> requests(
+      std::min(options_.batch, c.units.size()));
+    for (std::size_t i = 0; i < requests.size(); ++i)
+      requests[i] = call(c.unit_at(i), c.releases);
+    c.calls.send(this, lease_, std::move(requests),
+                 [this, &c](auto& answers) { end_round(c, answers); });
+  }
+
+  void end_round(caller& c, std::vector<burst::answer>& answers) {
     auto& to = report_.figures[c.releases ? 1 : 0];
-    for (std::size_t i = 0; i < count; ++i)
-      call(c.units[(c.first + i) % c.units.size()], c.releases,
-           [this, &c, &to, began](bool good) {
-             if (!good)
-               ++to.failed;
-             else if (counts_)
-               to.took.push_back(
-                 duration_cast<duration>(steady_clock::now() - began));
-             if (--c.missing == 0)
-               next(c);
-           });
+    for (std::size_t i = 0; i < answers.size(); ++i)
+      if (!take_answer(c.unit_at(i), answers[i].content))
+        ++to.failed;
+      else if (counts_)
+        to.took.push_back(duration_cast<duration>(answers[i].at - c.began));
     if (kind_ == load_kind::cycle)
       c.releases = !c.releases;
     if (!c.releases)
-      c.first = (c.first + count) % c.units.size();
+      c.first = (c.first + answers.size()) % c.units.size();
+    next(c);
   }
 
   /// The first round of all callers does not count: it may have had to connect.
   void finish_rounds() {
-    if (!std::exchange(counts_, true) && report_.code == ec::none && !stop_) {
+    if (!std::exchange(counts_, true) && may_go_on()) {
       begin();
       return;
     }
@@ -241,69 +255,54 @@ private:
     clean_up();
   }
 
-  template <class F>
-  void call(unit& u, bool releases, F then) {
+  caf::message call(const unit& u, bool releases) {
     if (kind_ == load_kind::renew)
-      ask(renew_request{u.tok}, then);
-    else if (kind_ == load_kind::checkpoint)
-      ask(checkpoint_request{u.tok, states_.next()}, then);
-    else if (releases)
-      ask(release_request{u.tok, exit_mode::finished}, then);
+      return caf::make_message(renew_request{u.tok});
+    if (kind_ == load_kind::checkpoint)
+      return caf::make_message(checkpoint_request{u.tok, states_.next()});
+    if (releases)
+      return caf::make_message(release_request{u.tok, exit_mode::finished});
+    return claim(u);
+  }
+
+  static caf::message claim(const unit& u) {
+    acquire_request what;
+    what.work_id = u.work_id;
+    return caf::make_message(std::move(what));
+  }
+
+  /// Returns whether the call has succeeded.
+  bool take_answer(unit& u, caf::message& got) {
+    if (got.empty())
+      return true;
+    auto* won = internal::content_as<grant>(got);
+    if (won != nullptr)
+      u.tok = std::move(won->tok);
     else
-      acquire(u, then);
-  }
-
-  template <class F>
-  void acquire(unit& u, F then) {
-    acquire_request request;
-    request.work_id = u.work_id;
-    post(this, std::move(request))
-      .request(lease_, caf::infinite)
-      .then(
-        [&u, then](grant& got) {
-          u.tok = std::move(got.tok);
-          then(true);
-        },
-        [this, then](const caf::error& err) {
-          take_failure(report_, err);
-          then(false);
-        });
-  }
-
-  template <class Request, class F>
-  void ask(Request request, F then) {
-    post(this, std::move(request))
-      .request(lease_, caf::infinite)
-      .then([then](const confirmation&) { then(true); },
-            [this, then](const caf::error& err) {
-              take_failure(report_, err);
-              then(false);
-            });
+      take_failure(report_, got.get_as<caf::error>(0));
+    return won != nullptr;
   }
 
   /// Deletes by token: what belongs to anybody else is not touched.
   void clean_up() {
-    visit_units(
-      [this](unit& u, auto go_on) {
-        if (u.tok.empty())
-          return false;
-        // Each further try would wait for the store as long.
-        if (is_store_down_) {
-          ++report_.left_behind;
-          return false;
-        }
-        post(this, forget_request{u.tok})
-          .request(lease_, caf::infinite)
-          .then([go_on](const confirmation&) { go_on(); },
-                [this, go_on](const caf::error& err) {
-                  if (code_of(err) != ec::fenced)
-                    ++report_.left_behind;
-                  is_store_down_ = is_store_down_ || is_outage(code_of(err));
-                  go_on();
-                });
-        return true;
-      },
-      [this] { finish(); });
+    auto ask = [this](unit& u) {
+      if (u.tok.empty())
+        return caf::message{};
+      // Each further try would wait for the store as long.
+      if (is_store_down_) {
+        ++report_.left_behind;
+        return caf::message{};
+      }
+      return caf::make_message(forget_request{u.tok});
+    };
+    auto on_answer = [this](unit&, caf::message& got) {
+      auto* err = internal::content_as<caf::error>(got);
+      if (err == nullptr || code_of(*err) == ec::fenced)
+        return;
+      ++report_.left_behind;
+      is_store_down_ = is_store_down_ || is_outage(code_of(*err));
+    };
+    visit_units({ask, on_answer, [this] { finish(); }});
   }
 
   void finish() {
@@ -319,6 +318,7 @@ private:
   std::promise<load_report>& done_;
   state_maker states_;
   std::vector<caller> callers_;
+  burst chores_;
   std::size_t missing_ = 0;
   bool counts_ = false;
   bool is_store_down_ = false;
