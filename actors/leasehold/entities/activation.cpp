@@ -56,8 +56,7 @@ entity_host::activation& entity_host::add(shard& home, std::string id) {
   return x;
 }
 
-void entity_host::advance(activation& x) {
-  auto now = clock().now();
+void entity_host::advance(activation& x, time_point now) {
   auto is_open = x.home->is_open();
   if (!is_open)
     return_waiting(x);
@@ -84,7 +83,7 @@ void entity_host::advance(activation& x) {
       // A worker that has sent its result is about to end by itself.
       if (auto is_usable = !x.end && x.window->held();
           is_usable && !x.queue.empty()) {
-        dispatch(x);
+        dispatch(x, now);
       } else if (is_singleton()) {
         x.due = time_point::max();
         if (!is_open && x.home->now->stop_reason)
@@ -300,11 +299,11 @@ void entity_host::start(activation& x, assignment job) {
 
 // -- its requests -------------------------------------------------------------
 
-void entity_host::dispatch(activation& x) {
+void entity_host::dispatch(activation& x, time_point now) {
   x.state = phase::busy;
   x.has_call = true;
   ++x.calls;
-  x.due = clock().now() + options_.timeout;
+  x.due = now + options_.timeout;
   // Only the senders of a singleton have a timeout of their choice.
   if (is_singleton())
     x.due = std::max(x.due, x.queue.front().deadline);
@@ -331,11 +330,12 @@ void entity_host::on_answer(activation& x, caf::message content) {
   }
   x.has_served = true;
   answer(x, std::move(content));
+  auto now = clock().now();
   if (x.state == phase::busy) {
     x.state = phase::idle;
-    x.due = clock().now() + options_.idle;
+    x.due = now + options_.idle;
   }
-  advance(x);
+  advance(x, now);
 }
 
 void entity_host::on_overdue(activation& x) {

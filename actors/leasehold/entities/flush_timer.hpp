@@ -5,11 +5,21 @@
 
 #include <chrono>
 #include <cstddef>
+#include <utility>
+#include <vector>
 
 namespace leasehold::internal {
 
 /// A batch of this size is sent without waiting for a `flush`.
 inline constexpr std::size_t max_entity_batch = 256;
+
+/// Empties an outbox, and leaves room for as many items.
+template <class T>
+std::vector<T> take_items(std::vector<T>& outbox) {
+  auto items = std::exchange(outbox, {});
+  outbox.reserve(items.size());
+  return items;
+}
 
 /// Decides when a REGION or a HOST sends its batches: once its mailbox is
 /// empty, or in a dense stream of requests up to `pause` later. CAF runs an

@@ -440,13 +440,14 @@ void entity_host::accept(const client_ptr& from, entity_request& what) {
     return reply(from, {what.id, false, {caf::make_message(std::move(error))}});
   }
   auto& x = is_new ? add(home, std::move(what.entity)) : *pos->second;
-  auto deadline = clock().now() + std::min(what.time_left, max_duration);
+  auto now = clock().now();
+  auto deadline = now + std::min(what.time_left, max_duration);
   x.queue.push_back({from, what.id, std::move(what.body.content), deadline});
   x.first_deadline = std::min(x.first_deadline, deadline);
   ++home.pending;
   ++home.now->requests;
   plan_report();
-  advance(x);
+  advance(x, now);
 }
 
 void entity_host::reply(const client_ptr& to, entity_reply what) {
@@ -462,7 +463,7 @@ void entity_host::reply(const client_ptr& to, entity_reply what) {
 
 void entity_host::send_outbox(client& to, bool is_last) {
   deliver(to.port, caf::actor_cast<caf::strong_actor_ptr>(this),
-          entity_replies{std::exchange(to.outbox, {}), is_last}, context());
+          entity_replies{take_items(to.outbox), is_last}, context());
 }
 
 } // namespace leasehold::internal

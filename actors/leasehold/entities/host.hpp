@@ -88,6 +88,8 @@ private:
     /// As of the last report.
     fleet::shard_report counts;
     bool is_reported = false;
+    /// For lease_window::held_cheaply.
+    mutable std::int64_t safe_tick = 0;
   };
 
   struct activation;
@@ -100,7 +102,8 @@ private:
     std::size_t pending = 0;
 
     bool is_open() const {
-      return now && now->is_open && now->job.window->held();
+      return now && now->is_open
+             && now->job.window->held_cheaply(now->safe_tick);
     }
   };
 
@@ -213,7 +216,11 @@ private:
   activation& add(shard& home, std::string id);
 
   /// Takes the next step, if there is one. May destroy `x`.
-  void advance(activation& x);
+  void advance(activation& x, time_point now);
+
+  void advance(activation& x) {
+    advance(x, clock().now());
+  }
 
   void arm(activation& x);
 
@@ -258,7 +265,7 @@ private:
 
   void start(activation& x, assignment job);
 
-  void dispatch(activation& x);
+  void dispatch(activation& x, time_point now);
 
   void on_answer(activation& x, caf::message content);
 

@@ -148,15 +148,14 @@ void region::accept(std::unique_ptr<call> fresh) {
   }
   auto now = io_->now();
   x.deadline = now + options_.timeout;
-  x.serial = ++last_serial_;
   x.place = x.home->calls.insert(x.home->calls.end(), &x);
   ++shard.pending;
-  calls_.emplace_hint(calls_.end(), x.serial, std::move(fresh));
+  x.entry = calls_.emplace_hint(calls_.end(), ++last_serial_, std::move(fresh));
   io_->wake_at(std::min(x.deadline, now + probe_interval));
-  advance(x.shard, *x.home);
+  advance(x.shard, *x.home, now);
 }
 
-void region::advance(std::uint32_t shard, lane& x) {
+void region::advance(std::uint32_t shard, lane& x, fleet::moment now) {
   auto& way = (*routes_)[shard];
   if (!way.host)
     return seek_route(shard);
@@ -168,7 +167,6 @@ void region::advance(std::uint32_t shard, lane& x) {
     --next;
   if (next == x.calls.end())
     return;
-  auto now = io_->now();
   auto& to = links_.at(way.host.address());
   for (; next != x.calls.end(); ++next) {
     auto& each = **next;
@@ -178,7 +176,7 @@ void region::advance(std::uint32_t shard, lane& x) {
     if (to.in_flight++ == 0)
       to.heard_at = now;
     // The HOST gives up first, because it can tell that it has not delivered.
-    to.outbox.push_back({each.serial,
+    to.outbox.push_back({each.entry->first,
                          way.session,
                          each.entity,
                          (each.deadline - now) / 10 * 9,
@@ -192,7 +190,7 @@ void region::advance(std::uint32_t shard, lane& x) {
 
 void region::send_outbox(link& to) {
   deliver(caf::actor_cast<caf::strong_actor_ptr>(to.host), port_,
-          entity_requests{std::exchange(to.outbox, {})}, context());
+          entity_requests{take_items(to.outbox)}, context());
 }
 
 void region::land(call& x) {
@@ -205,7 +203,7 @@ void region::land(call& x) {
 }
 
 void region::settle(call& x, caf::message content) {
-  auto own = std::move(calls_.extract(x.serial).mapped());
+  auto own = std::move(calls_.extract(x.entry).mapped());
   answer(x, std::move(content));
   land(x);
   x.home->calls.erase(x.place);
@@ -238,7 +236,7 @@ void region::proceed() {
   for (auto& [shard, id] : std::exchange(unblocked_, {}))
     if (auto pos = shards_[shard].lanes.find(id);
         pos != shards_[shard].lanes.end())
-      advance(shard, pos->second);
+      advance(shard, pos->second, io_->now());
   if (is_closing_ && calls_.empty())
     quit(exit_reason_);
 }
@@ -261,7 +259,7 @@ void region::on_found(const host_found& what) {
   to.heard_at = io_->now();
   shards_[*shard].is_searching = false;
   for (auto& [id, x] : shards_[*shard].lanes)
-    advance(*shard, x);
+    advance(*shard, x, io_->now());
 }
 
 void region::on_replies(entity_replies& batch) {

@@ -47,6 +47,9 @@ protected:
 private:
   struct call;
 
+  /// By serial number, which is also the order of their deadlines.
+  using call_map = std::map<std::uint64_t, std::unique_ptr<call>>;
+
   /// The way to one HOST.
   struct link {
     caf::actor host;
@@ -88,7 +91,7 @@ private:
     const std::string& entity;
     envelope what;
     fleet::moment deadline{0};
-    std::uint64_t serial = 0;
+    call_map::iterator entry;
     std::uint32_t shard = 0;
     lane* home = nullptr;
     std::list<call*>::iterator place;
@@ -100,7 +103,7 @@ private:
   void accept(std::unique_ptr<call> fresh);
 
   /// Sends what the order allows.
-  void advance(std::uint32_t shard, lane& x);
+  void advance(std::uint32_t shard, lane& x, fleet::moment now);
 
   void send_outbox(link& to);
 
@@ -148,8 +151,7 @@ private:
   std::optional<routes> routes_;
   watches watches_;
   task_queue<std::unique_ptr<call>> arrivals_;
-  /// By serial number, which is also the order of their deadlines.
-  std::map<std::uint64_t, std::unique_ptr<call>> calls_;
+  call_map calls_;
   std::uint64_t last_serial_ = 0;
   std::vector<shard_lanes> shards_;
   std::map<caf::actor_addr, link> links_;

@@ -1,0 +1,25 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Requests to entities. entity_bars runs its own baselines and rounds."""
+
+import functools
+import re
+
+from .harness import POSTGRES, bar
+
+
+@functools.cache
+def figures(b, part):
+    text = b.run(b.program("entity_bars"), POSTGRES, part)
+    return [float(x) for x in re.findall(r": ([-+.\d]+)", text)]
+
+
+def add(name, goal, part, line=0):
+    bar(f"entities/{name}", "postgres", goal)(
+        lambda b: (figures(b, part)[line], None))
+
+
+add("rate", ">= 0.6 times", "rate")
+add("single", "<= 0.1 ms", "single")
+add("first", "<= 1 ms", "first")
+add("stored", ">= 0.6 times", "stored")
+add("stored-nearby", ">= 0.6 times", "stored", 1)
