@@ -68,19 +68,24 @@ inline settings parse(int argc, char** argv) {
 }
 
 /// Some of the rows of one connection, each in turn, in random company but in
-/// order.
+/// order. Fair renewals keep their neighbours, as the two callers of `leasehold
+/// bench` do, and so write fewer pages.
 class picker {
 public:
-  picker(const settings& s, int connection) : batch_(s.batch) {
+  picker(const settings& s, int connection)
+    : batch_(s.batch), shuffles_(s.operation != "fair-renew") {
     for (int i = connection; i < s.rows; i += s.connections)
       rows_.push_back(i);
+    if (!shuffles_)
+      std::ranges::stable_partition(rows_, [](int i) { return i % 2 == 0; });
     at_ = rows_.size();
   }
 
   const std::vector<int>& next() {
     auto count = static_cast<std::size_t>(batch_);
     if (at_ + count > rows_.size()) {
-      std::shuffle(rows_.begin(), rows_.end(), random_);
+      if (shuffles_)
+        std::shuffle(rows_.begin(), rows_.end(), random_);
       at_ = 0;
     }
     auto first = rows_.begin() + static_cast<std::ptrdiff_t>(at_);
@@ -92,6 +97,7 @@ public:
 
 private:
   int batch_;
+  bool shuffles_;
   std::vector<int> rows_;
   std::vector<int> picked_;
   std::size_t at_ = 0;
