@@ -167,7 +167,7 @@ private:
     // Of two renewals of one lease, the longer must be written last.
     auto ttl_of = [&](std::size_t i) { return ops[i].ttl.count(); };
     if (!std::ranges::is_sorted(chunk, {}, ttl_of))
-      std::ranges::stable_sort(chunk, {}, ttl_of);
+      std::ranges::sort(chunk, {}, ttl_of);
     std::string groups;
     for (auto first = chunk.begin(); first != chunk.end();) {
       auto last = std::ranges::upper_bound(chunk, ttl_of(*first), {}, ttl_of);
