@@ -370,6 +370,36 @@ BOOST_AUTO_TEST_CASE(a_replaced_file_is_noticed) {
   BOOST_TEST((acquire(*st, "job", "bob").code == ec::none));
 }
 
+BOOST_AUTO_TEST_CASE(a_check_leaves_the_file_open_only_for_an_unused_session) {
+  auto src = source();
+  auto is_open = [&] { return std::filesystem::exists(path("leases.db-wal")); };
+  BOOST_TEST(src.apply_schema().ok());
+  BOOST_TEST((src.check_schema().ok() && !is_open()));
+  auto unused = src.open();
+  BOOST_TEST((src.check_schema().ok() && is_open()));
+  // Another session takes that connection, and closes it.
+  BOOST_TEST(acquire(*src.open(), "job").ok());
+  BOOST_TEST(!is_open());
+  BOOST_TEST((src.check_schema().ok() && is_open()));
+  unused.reset();
+  BOOST_TEST(!is_open());
+}
+
+BOOST_AUTO_TEST_CASE(a_name_may_look_like_options) {
+  for (auto* name : {"a b.db", "a timeout=1.db"}) {
+    BOOST_TEST(source(name).apply_schema().detail == "");
+    BOOST_TEST(std::filesystem::file_size(path(name)) > 0u);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_file_removed_after_its_check_is_noticed) {
+  auto src = source();
+  auto st = src.open();
+  BOOST_TEST((src.apply_schema().ok() && src.check_schema().ok()));
+  std::filesystem::remove(path());
+  BOOST_TEST((acquire(*st, "job").also == ec::schema_missing));
+}
+
 BOOST_AUTO_TEST_CASE(a_read_only_file_answers_reads_and_refuses_claims) {
   auto src = source();
   BOOST_TEST(src.apply_schema().ok());

@@ -329,6 +329,9 @@ int run_words_of(const globals& flags, const run_words& words) {
   auto is_timed = settings.at_most_every > 0ms;
   if (is_timed || !settings.contact.empty())
     require_leases(source, is_timed ? "--at-most-every" : "--contact");
+  // While an unused session exists, the check leaves a SQLite file open for the
+  // one that takes the lease.
+  auto unused = source.single_writer() ? source.open() : nullptr;
   auto ready = words.wait_option->count() > 0 || is_timed
                  ? prepare_in_time(source, policy, settings)
                  : prepare(source, policy);

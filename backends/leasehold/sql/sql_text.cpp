@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <mutex>
 #include <optional>
 #include <stdexcept>
 
@@ -52,9 +53,15 @@ sql_text::definitions sql_text::parse(std::string_view templates) {
 
 sql_text::sql_text(dialect kind, const table_name& table) {
   // Never destroyed: the destructor of a global object may still use a store.
-  static const auto* const all = new std::array{
-    parse(mysql_templates), parse(postgres_templates), parse(sqlite_templates)};
-  templates_ = &all->at(static_cast<std::size_t>(kind));
+  static auto* const all = new std::array<definitions, 3>;
+  static std::array<std::once_flag, 3> parsed;
+  auto i = static_cast<std::size_t>(kind);
+  std::call_once(parsed.at(i), [i] {
+    const std::array texts{mysql_templates, postgres_templates,
+                           sqlite_templates};
+    all->at(i) = parse(texts.at(i));
+  });
+  templates_ = &all->at(i);
   auto mark = quote_of(kind);
   set("table", table.quoted(mark));
   set("table_name", table.plain());

@@ -211,7 +211,10 @@ sqlite_connection::sqlite_connection(const sqlite_options& options, bool create,
                                      limit_clock::time_point end)
   : random_(std::random_device{}()), end_(end) {
   check_file(options, create);
-  sql_.emplace(soci::sqlite3, "db=\"" + options.path + "\"");
+  // SOCI's parser of KEY=VALUE never ends if one of its allocations fails.
+  auto& path = options.path;
+  sql_.emplace(soci::sqlite3,
+               path.find('=') == path.npos ? path : "db=\"" + path + "\"");
   sqlite_api::sqlite3_busy_handler(handle(), on_busy, this);
   sqlite_api::sqlite3_progress_handler(handle(), 10'000, on_progress, this);
   sqlite_api::sqlite3_create_function(handle(), "first_lines", 2, SQLITE_UTF8,

@@ -2,6 +2,7 @@
 #include "leasehold/sql/schema_report.hpp"
 #include "leasehold/sqlite/sqlite_clock.hpp"
 #include "leasehold/sqlite/sqlite_connection.hpp"
+#include "leasehold/sqlite/sqlite_spare.hpp"
 #include "leasehold/transaction/routines.hpp"
 
 #include <array>
@@ -103,9 +104,12 @@ void read_format(soci::session& sql, const sqlite_options& options,
 
 failure check_sqlite_schema(const sqlite_options& options) {
   try {
-    sqlite_connection connection{options, false,
-                                 limit_clock::now() + options.timeout};
-    return check_tables(connection.sql(), options).result();
+    auto connection = std::make_unique<sqlite_connection>(
+      options, false, limit_clock::now() + options.timeout);
+    auto found = check_tables(connection->sql(), options).result();
+    if (found.ok() && options.spare)
+      options.spare->offer(std::move(connection));
+    return found;
   } catch (const std::exception& e) {
     return explain_fault(e, options);
   }

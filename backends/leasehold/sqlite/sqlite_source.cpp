@@ -3,6 +3,7 @@
 // Reads sqlite: URLs. A typo in a path would create a second file, and with it
 // a second holder of every lease, so likely typos are refused.
 #include "leasehold/identifier.hpp"
+#include "leasehold/sqlite/sqlite_spare.hpp"
 #include "leasehold/sqlite/sqlite_store.hpp"
 #include "leasehold/transaction/routines.hpp"
 #include "leasehold/url/url_reader.hpp"
@@ -82,6 +83,7 @@ source_parts configure_file(const std::string& text,
                                + percent_encode(in.path, "/"));
   if (locks)
     return sqlite_locks(options, *locks);
+  options.spare = std::make_shared<sqlite_spare>();
   return {options.display,
           options.table.plain(),
           [options] { return make_sqlite_store(options); },

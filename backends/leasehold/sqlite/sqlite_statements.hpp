@@ -8,6 +8,7 @@
 #include <soci/soci.h>
 
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -63,6 +64,19 @@ struct sqlite_row {
 /// The statements of the lease store. Set the parameters of one, run it, and
 /// read `row`.
 struct sqlite_statements {
+  /// Prepared at its first use, since a short command needs only a few.
+  struct on_demand {
+    bool run() {
+      if (!prepared)
+        prepared.emplace(all.prepare(call));
+      return prepared->run();
+    }
+
+    sqlite_statements& all;
+    std::string_view call;
+    std::optional<sqlite_statement> prepared = {};
+  };
+
   sqlite_statements(soci::session& given, const table_options& options,
                     const table_format& found);
 
@@ -82,20 +96,20 @@ struct sqlite_statements {
 
   const sqlite_statement::variables variables;
 
-  sqlite_statement select_row = prepare("select_row");
-  sqlite_statement select_state = prepare("select_state");
+  on_demand select_row{*this, "select_row"};
+  on_demand select_state{*this, "select_state"};
   /// Sets the parameter `number`.
-  sqlite_statement draw_token = prepare("draw_token");
-  sqlite_statement select_next = prepare("select_next");
-  sqlite_statement select_reason = prepare("select_reason");
-  sqlite_statement claim = prepare("claim");
-  sqlite_statement renew = prepare("renew");
-  sqlite_statement checkpoint = prepare("checkpoint");
-  sqlite_statement extend = prepare("extend");
-  sqlite_statement release = prepare("release");
-  sqlite_statement fence = prepare("fence");
-  sqlite_statement annotate = prepare("annotate");
-  sqlite_statement forget = prepare("forget");
+  on_demand draw_token{*this, "draw_token"};
+  on_demand select_next{*this, "select_next"};
+  on_demand select_reason{*this, "select_reason"};
+  on_demand claim{*this, "claim"};
+  on_demand renew{*this, "renew"};
+  on_demand checkpoint{*this, "checkpoint"};
+  on_demand extend{*this, "extend"};
+  on_demand release{*this, "release"};
+  on_demand fence{*this, "fence"};
+  on_demand annotate{*this, "annotate"};
+  on_demand forget{*this, "forget"};
   sqlite_statement begin{session, "begin", {}};
   sqlite_statement begin_write{session, "begin immediate", {}};
   sqlite_statement commit{session, "commit", {}};

@@ -3,6 +3,7 @@
 
 #include "leasehold/sqlite/sqlite_clock.hpp"
 #include "leasehold/sqlite/sqlite_connection.hpp"
+#include "leasehold/sqlite/sqlite_spare.hpp"
 #include "leasehold/sqlite/sqlite_statements.hpp"
 
 #include <algorithm>
@@ -39,7 +40,8 @@ class sqlite_store : public backend::store {
 public:
   explicit sqlite_store(const sqlite_options& options)
     : options_(options), clock_(options_) {
-    // nop
+    if (options_.spare)
+      claim_ = options_.spare->make_claim();
   }
 
   std::vector<outcome> execute(std::span<const operation> ops) override {
@@ -77,10 +79,12 @@ private:
   void read_rows(const list_query& query, listing& result);
 
   void open() {
+    if (claim_)
+      connection_ = options_.spare->take(std::exchange(claim_, nullptr));
     if (connection_ && !connection_->is_current())
       close();
     if (!connection_)
-      connection_.emplace(options_, false, end_);
+      connection_ = std::make_unique<sqlite_connection>(options_, false, end_);
     connection_->limit(end_);
     if (std::exchange(detects_format_, false) || !sql_)
       read_format(connection_->sql(), options_, format_);
@@ -404,9 +408,10 @@ private:
   }
 
   const sqlite_options options_;
+  sqlite_spare::claim claim_;
 
   // In this order: statements must not outlive their connection.
-  std::optional<sqlite_connection> connection_;
+  std::unique_ptr<sqlite_connection> connection_;
   std::optional<sqlite_statements> sql_;
   sqlite_clock clock_;
   table_format format_;

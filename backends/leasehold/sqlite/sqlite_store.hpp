@@ -9,9 +9,12 @@
 #include "leasehold/url/drivers.hpp"
 
 #include <functional>
+#include <memory>
 #include <string>
 
 namespace leasehold::internal {
+
+class sqlite_spare;
 
 struct sqlite_options : table_options {
   /// Absolute; contains no double quote.
@@ -23,6 +26,9 @@ struct sqlite_options : table_options {
   /// Replaces `clock` if that is the system's, so that setting the wall clock
   /// does not change the time that a lease has left.
   std::function<machine_time()> machine = read_machine_time;
+
+  /// May be null.
+  std::shared_ptr<sqlite_spare> spare;
 };
 
 backend::store_ptr make_sqlite_store(const sqlite_options& options);
