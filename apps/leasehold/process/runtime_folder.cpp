@@ -158,11 +158,10 @@ void remove_if_stale(const std::string& path) {
 }
 
 void remove_stale(const std::string& base) {
-  std::error_code ignored;
-  for (fs::directory_iterator at{base, ignored}, end; at != end;
-       at.increment(ignored))
-    if (is_folder_name(at->path().filename().string()))
-      remove_if_stale(at->path().string());
+  descriptor folder{::open(base.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+  for (auto& name : names_in(folder).value_or(std::vector<std::string>{}))
+    if (is_folder_name(name))
+      remove_if_stale(fs::path{base} / name);
 }
 
 } // namespace

@@ -16,6 +16,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <malloc.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -157,9 +158,7 @@ private:
       throw std::runtime_error("cannot configure the actor system: "
                                + render(err));
     auto& sys = sys_.emplace(cfg_);
-    auto open = [this] { return source_.open(); };
-    auto store = own(source_.single_writer() ? spawn_backend(sys, open())
-                                             : spawn_backends(sys, open, 1));
+    auto store = own(spawn_store(sys));
     lease_ = own(*spawn_lease(sys, store, lease_setup()));
     // As a timeout, zero means none.
     duration timeout{0};
@@ -179,6 +178,18 @@ private:
         on_reply));
     if (waits && settings_.places == 0 && isatty(STDERR_FILENO) != 0)
       own(sys.spawn(refresh_display, store, &settings_, &display_));
+  }
+
+  backend_actor spawn_store(caf::actor_system& sys) {
+    auto spawn = [&](auto&... unit) {
+      return source_.single_writer()
+               ? spawn_backend(sys, source_.open(), unit...)
+               : spawn_backends(
+                 sys, [this] { return source_.open(); }, 1, unit...);
+    };
+    // Reading that file may block the worker, which must delay no renewal.
+    return settings_.state_out.empty() ? spawn(lone_replies_.emplace(&sys))
+                                       : spawn();
   }
 
   template <class Handle>
@@ -403,6 +414,7 @@ private:
   // These start threads, which use everything above.
   process::supervisor children_;
   config_base<caf::id_block::leasehold, caf::id_block::leasehold_app> cfg_;
+  std::optional<caller_runs> lone_replies_;
   std::optional<caf::actor_system> sys_;
   std::vector<caf::actor> actors_;
   lease_actor lease_;
@@ -414,6 +426,8 @@ private:
 int run_command(const run_settings& settings,
                 const backend::store_source& source, logger& log,
                 std::vector<process::descriptor> passed) {
+  // Our threads take turns, and a heap for each would only slow their start.
+  mallopt(M_ARENA_MAX, 1);
   // Includes the guard and the command.
   process::need_threads(10);
   process::descriptor report_file;

@@ -27,6 +27,9 @@ constexpr std::size_t smallest_budget = 32u << 20;
 constexpr std::size_t process_budget_lines = 3;
 constexpr std::size_t smallest_process_budget = 64u << 20;
 
+// Parsing this much takes less time than waking a thread for it.
+constexpr std::size_t short_line = 1024;
+
 // Longer requests go through the admission queue.
 constexpr std::size_t long_line = 131072;
 
@@ -369,16 +372,18 @@ void checkpoint_server::take_line(connection& peer) {
   peer.in_work = line.size();
   if (peer.in.empty())
     peer.in.shrink_to_fit();
+  auto parse = [weak = weak_from_this(), inbox = loop_.inbox(), id = peer.id,
+                limit = max_state_bytes_, line = std::move(line)] {
+    inbox->post([weak, id, parsed = parse_request(line, limit)]() mutable {
+      if (auto self = weak.lock())
+        self->on_parsed(id, std::move(parsed));
+    });
+  };
   // Parsing a large state on the loop would delay its deadlines.
-  codec_.post(
-    [weak = weak_from_this(), inbox = loop_.inbox(), id = peer.id,
-     limit = max_state_bytes_, line = std::move(line)] {
-      inbox->post([weak, id, parsed = parse_request(line, limit)]() mutable {
-        if (auto self = weak.lock())
-          self->on_parsed(id, std::move(parsed));
-      });
-    },
-    this);
+  if (peer.in_work > short_line)
+    codec_.post(std::move(parse), this);
+  else
+    parse();
 }
 
 void checkpoint_server::reply_refusal(std::uint64_t id, std::string line) {
