@@ -32,8 +32,8 @@ add_library(leasehold_app STATIC ${sources})
 leasehold_unity(leasehold_app)
 # The first unit instantiates the templates of CLI11, the second those of CAF.
 leasehold_shared_unit(commands leasehold/cli leasehold/command
-  leasehold/config_text leasehold/overview leasehold/store leasehold/text
-  leasehold/top)
+  leasehold/config_text leasehold/overview leasehold/startup leasehold/store
+  leasehold/text leasehold/top)
 leasehold_shared_unit(service leasehold/bench leasehold/http leasehold/log
   leasehold/metrics leasehold/pool leasehold/run leasehold/worker)
 target_compile_definitions(leasehold_app PUBLIC
@@ -53,9 +53,16 @@ endforeach()
 target_include_directories(leasehold_app PRIVATE
   "${CMAKE_CURRENT_BINARY_DIR}/styles")
 
-add_executable(leasehold leasehold/main.cpp)
+# Sanitizers and our shared libraries need the shared C++ runtime from the start.
+if(LEASEHOLD_SANITIZE OR LEASEHOLD_FUZZ OR BUILD_SHARED_LIBS)
+  add_executable(leasehold leasehold/main.cpp)
+  set(program leasehold)
+else()
+  include(front/front.cmake)
+  set(program leasehold_program)
+endif()
 include(libraries/on_demand.cmake)
-target_link_libraries(leasehold PRIVATE
+target_link_libraries(${program} PRIVATE
   leasehold_app CLI11::CLI11 fmt::fmt leasehold_warnings)
 
 add_dependencies(leasehold lease-guard)

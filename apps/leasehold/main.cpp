@@ -5,23 +5,17 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/network/options.hpp"
-#include "leasehold/process/shortage.hpp"
-#include "leasehold/process/signals.hpp"
+#include "leasehold/startup/startup.hpp"
 #include "leasehold/text/output.hpp"
 
 #include <CLI/CLI.hpp>
-#include <fcntl.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <csignal>
 #include <cstdlib>
 #include <cstring>
-#include <exception>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <system_error>
 #include <vector>
 
 namespace leasehold::app {
@@ -37,16 +31,6 @@ constexpr const char* introduction
     "crashes or is cut off, another one resumes from its last checkpoint.\n\n"
     "leasehold --help lists all commands, leasehold COMMAND --help explains "
     "one.\n";
-
-// A file or a socket that got the number of a closed standard stream would
-// receive what is meant for that stream. Opened the wrong way round, input and
-// output still fail as closed ones do: data that go nowhere are no success.
-void open_standard_streams() {
-  constexpr int modes[] = {O_WRONLY, O_RDONLY, O_RDWR};
-  for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; ++fd)
-    if (fcntl(fd, F_GETFD) < 0 && open("/dev/null", modes[fd]) != fd)
-      std::_Exit(exit_code::bug);
-}
 
 /// Covers credentials in the URL of a store: everybody may read the command
 /// lines of all processes, and so may whoever gets a core dump.
@@ -150,7 +134,7 @@ int run_program(int argc, char** argv) {
   chosen run;
   app.set_version_flag("-V,--version", "leasehold " LEASEHOLD_VERSION);
   add_options(app, flags);
-  add_commands(app, flags, run);
+  add_commands_for(argc > 1 ? argv[1] : "", app, flags, run);
   refuse_bad_numbers(app);
   std::vector<std::string> words{argv + 1, argv + argc};
   hide_credentials(argc, argv);
@@ -170,37 +154,7 @@ int run_program(int argc, char** argv) {
     name_plugin_options(words);
     return run_as_plugin(execute);
   }
-  try {
-    return execute();
-  } catch (const command_failed& x) {
-    return x.exit_code;
-  }
-}
-
-std::terminate_handler default_terminate = nullptr;
-
-/// Takes the place of a `catch` in main(), which would unwind the stack: an
-/// actor system that got only some of its threads hangs in its destructor.
-void end_for_exception() {
-  try {
-    if (auto thrown = std::current_exception())
-      std::rethrow_exception(thrown);
-  } catch (const std::bad_alloc&) {
-    fail_at_once(exit_code::shortage, process::explain_shortage(ENOMEM));
-  } catch (const std::system_error& x) {
-    // This machine lacks something: folders, threads, descriptors.
-    std::string text = x.what();
-    auto code = exit_code_of(x);
-    if (code == exit_code::shortage || ::gettid() == ::getpid())
-      fail_at_once(code, text.substr(0, text.rfind(x.code().message()))
-                           + process::explain_shortage(x.code().value()));
-  } catch (const std::exception& x) {
-    if (::gettid() == ::getpid())
-      fail_at_once(exit_code::bug, x.what());
-  } catch (...) {
-    // The default names its type.
-  }
-  default_terminate();
+  return execute();
 }
 
 } // namespace
@@ -209,16 +163,7 @@ void end_for_exception() {
 
 int main(int argc, char** argv) {
   using namespace leasehold::app;
-  obey_signals_as_init();
-  open_standard_streams();
+  prepare_process();
   leasehold::enable_node_urls();
-  // A reader that went away (| head) ends the output, not with a message.
-  std::signal(SIGPIPE, SIG_DFL);
-  // What "ulimit -f" refuses is an error of write().
-  std::signal(SIGXFSZ, SIG_IGN);
-  default_terminate = std::set_terminate(end_for_exception);
-  auto code = finish_output(run_program(argc, argv));
-  // A thread may still be connecting to a server that does not answer, with
-  // libraries that exit() would clean up under it.
-  std::_Exit(code);
+  run_and_exit([=] { return run_program(argc, argv); });
 }

@@ -6,6 +6,7 @@
 # the tools that make packages cannot find by themselves.
 
 add_library(leasehold_on_demand STATIC libraries/on_demand.cpp)
+set_target_properties(leasehold_on_demand PROPERTIES POSITION_INDEPENDENT_CODE ON)
 target_include_directories(leasehold_on_demand PRIVATE
   "${CMAKE_CURRENT_SOURCE_DIR}")
 target_link_libraries(leasehold_on_demand PRIVATE
@@ -38,9 +39,13 @@ if(NOT BUILD_SHARED_LIBS)
   leasehold_load_on_demand(redis Hiredis::hiredis "${HIREDIS_LIBRARY}")
   leasehold_load_on_demand(tls OpenSSL::SSL "${OPENSSL_SSL_LIBRARY}")
 endif()
+if(TARGET leasehold_program AND CAF_VERSION VERSION_EQUAL 0.17.6
+   AND CMAKE_LIBRARY_ARCHITECTURE MATCHES "^(x86_64|aarch64)-linux-gnu$")
+  leasehold_load_on_demand(caf_io CAF::io "${CAF_IO_LIBRARY}")
+endif()
 
 # The stand-ins come first, and only the program itself sees them.
-target_link_options(leasehold PRIVATE LINKER:--as-needed
+target_link_options(${program} PRIVATE LINKER:--as-needed
   "LINKER:--exclude-libs,$<TARGET_FILE_NAME:leasehold_on_demand>")
-target_link_libraries(leasehold PRIVATE
+target_link_libraries(${program} PRIVATE
   "$<LINK_LIBRARY:WHOLE_ARCHIVE,leasehold_on_demand>")

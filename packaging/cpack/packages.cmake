@@ -5,9 +5,13 @@ get_property(CPACK_LEASEHOLD_ON_DEMAND TARGET leasehold
   PROPERTY leasehold_on_demand)
 
 # Only for the tarball.
+set(program leasehold)
+if(TARGET leasehold_program)
+  set(program leasehold_program)
+endif()
 install(CODE "
   set(on_demand [[${CPACK_LEASEHOLD_ON_DEMAND}]])
-  set(program [[$<TARGET_FILE:leasehold>]])
+  set(program [[$<TARGET_FILE:${program}>]])
   set(folder \"\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_LIBDIR}/leasehold\")
   include([[${CMAKE_CURRENT_LIST_DIR}/bundle.cmake]])"
   COMPONENT bundle EXCLUDE_FROM_ALL)

@@ -55,7 +55,7 @@ compress(${pages})
 file(MAKE_DIRECTORY "${root}/etc/leasehold" "${root}/lib")
 # Debian 12 keeps units in /lib.
 file(RENAME "${root}/usr/lib/systemd" "${root}/lib/systemd")
-execute_process(COMMAND rmdir "${root}/usr/lib")
+execute_process(COMMAND rmdir --ignore-fail-on-non-empty "${root}/usr/lib")
 
 set(root "${stage}/development")
 file(REMOVE "${root}/${libraries}/libleasehold_sql.a")

@@ -1,5 +1,6 @@
 # Run by cpack on the finished packages. In those of libraries, replaces cpack's
-# ldconfig scripts with the trigger that Debian's policy requires.
+# ldconfig scripts with the trigger that Debian's policy requires, and lists
+# the libraries. Left to itself, cpack would take the program's module for one.
 set(packages ${CPACK_PACKAGE_FILES})
 list(FILTER packages INCLUDE REGEX "/libleasehold(-c)?[0-9][^/]*$")
 foreach(package IN LISTS packages)
@@ -8,7 +9,15 @@ foreach(package IN LISTS packages)
     COMMAND_ERROR_IS_FATAL ANY)
   file(REMOVE "${files}/DEBIAN/postinst" "${files}/DEBIAN/postrm")
   file(WRITE "${files}/DEBIAN/triggers" "activate-noawait ldconfig\n")
-  file(CHMOD "${files}/DEBIAN/triggers"
+  string(REGEX REPLACE ".*/([^_]+)_([^_]+)_[^/]*$" "\\1 (= \\2)" needed "${package}")
+  file(GLOB_RECURSE libraries "${files}/*.so.*")
+  foreach(file IN LISTS libraries)
+    if(IS_SYMLINK "${file}" AND file MATCHES "([^/]+)[.]so[.]([.0-9]+)$")
+      file(APPEND "${files}/DEBIAN/shlibs"
+        "${CMAKE_MATCH_1} ${CMAKE_MATCH_2} ${needed}\n")
+    endif()
+  endforeach()
+  file(CHMOD "${files}/DEBIAN/triggers" "${files}/DEBIAN/shlibs"
     PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
   execute_process(
     COMMAND dpkg-deb --root-owner-group -Zgzip --build "${files}" "${package}"

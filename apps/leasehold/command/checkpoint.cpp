@@ -4,8 +4,7 @@
 #include "leasehold/globals.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/base64.hpp"
-#include "leasehold/process/checkpoint/checkpoint_client.hpp"
-#include "leasehold/process/descriptor.hpp"
+#include "leasehold/startup/in_run.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/document.hpp"
@@ -16,11 +15,7 @@
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
-#include <unistd.h>
 
-#include <cerrno>
-#include <cstdlib>
-#include <cstring>
 #include <memory>
 
 namespace leasehold::app {
@@ -28,122 +23,40 @@ namespace leasehold::app {
 namespace {
 
 using process::checkpoint_client;
-using process::checkpoint_result;
-using process::read_result;
 
-// Bounds the retries of `put`, and the wait for a runner that hangs.
-constexpr duration default_put_timeout = std::chrono::seconds{30};
-
-// More than any pool takes.
-constexpr std::size_t max_input_bytes = 512u * 1024 * 1024;
-
-/// Fails with the runner's error, if it has replied with one.
-checkpoint_result require_reply(checkpoint_result got) {
-  if (got.ok())
-    return got;
-  auto is_outside = got.exit_code == exit_code::usage
-                    && std::getenv("LEASEHOLD_SOCKET") == nullptr;
-  fail(got.exit_code,
-       fmt::format("checkpoint: {}{}", got.message,
-                   is_outside
-                     ? "\n  if leasehold did start it, something like sudo has "
-                       "cleared the environment; keep the variable with: "
-                       "sudo --preserve-env=LEASEHOLD_SOCKET"
-                     : ""));
-}
-
-/// Reads the state to put from standard input. A `runner` is sent a state that
-/// is too large all the same, so that it logs the refusal.
-std::string read_input(std::size_t limit, bool may_be_empty,
-                       const checkpoint_client* runner = nullptr) {
-  std::string state;
-  auto end = process::read_all(STDIN_FILENO, limit, state);
-  if (end == read_result::failed)
-    fail(exit_code::io_failed,
-         fmt::format("checkpoint: standard input cannot be read: {}; the "
-                     "previous checkpoint is unchanged",
-                     std::strerror(errno)));
-  if (end == read_result::over_limit) {
-    complain(
-      fmt::format("checkpoint: the state on standard input is larger than {} "
-                  "bytes, which is the limit; store less, or a reference to it",
-                  limit));
-    if (runner != nullptr)
-      runner->put(std::move(state));
-    throw command_failed{exit_code::bad_data};
-  }
-  // More often than not whoever should have written it has failed.
-  if (state.empty() && !may_be_empty)
-    fail(exit_code::bad_data,
-         "checkpoint: standard input is empty; the previous checkpoint is "
-         "unchanged (to clear it: leasehold checkpoint put --empty)");
-  return state;
-}
-
-int print_state(const globals& flags, const std::optional<std::string>& state) {
-  if (asks_for_document(flags)) {
-    auto encoded = state
-                     ? nlohmann::ordered_json(process::encode_base64(*state))
-                     : nlohmann::ordered_json(nullptr);
-    print_document(flags, {{"state_base64", std::move(encoded)}});
-    return state ? exit_code::ok : exit_code::no;
-  }
-  if (!state)
-    return exit_code::no;
-  print(*state);
-  // The next prompt belongs on a line of its own.
-  if (isatty(STDOUT_FILENO) != 0 && !state->ends_with('\n'))
-    print("\n");
-  return exit_code::ok;
+int show_state(const globals& flags, const std::optional<std::string>& state) {
+  if (!asks_for_document(flags))
+    return in_run::print_state(state);
+  auto encoded = state ? nlohmann::ordered_json(process::encode_base64(*state))
+                       : nlohmann::ordered_json(nullptr);
+  print_document(flags, {{"state_base64", std::move(encoded)}});
+  return state ? exit_code::ok : exit_code::no;
 }
 
 // ---------------------------------------------------------------------------
 // Inside of a run: through its runner.
 
-int put(const checkpoint_client& runner, bool may_be_empty,
-        const std::string& progress_flag) {
-  auto progress = parse_progress(progress_flag);
-  if (!progress && !progress_flag.empty())
-    fail(exit_code::usage,
-         fmt::format("--progress {}: expected DONE/TOTAL or DONE in whole "
-                     "numbers, such as 40/5000; nothing was stored",
-                     printable(progress_flag)));
-  // Whoever writes without end, or for nobody, should hear of it soon.
-  auto found = require_reply(runner.window());
-  // A runner that was started before an upgrade does not say it.
-  auto limit
-    = found.max_state_bytes > 0 ? found.max_state_bytes : max_input_bytes;
-  require_reply(
-    runner.put_with_retry(read_input(limit, may_be_empty, &runner), progress));
-  return exit_code::ok;
-}
-
 int window(const globals& flags, const checkpoint_client& runner) {
-  auto got = require_reply(runner.window());
-  if (asks_for_document(flags))
-    print_document(flags, {{"window_seconds", to_seconds(got.window_left)},
-                           {"stop_requested", got.stop_requested},
-                           {"stop_reason", text_or_null(got.stop_reason)}});
-  else
-    print(fmt::format("{:.3f}\n", to_seconds(got.window_left)));
+  auto got = in_run::ask_window(runner);
+  if (!asks_for_document(flags))
+    return in_run::print_window(got);
+  print_document(flags, {{"window_seconds", to_seconds(got.window_left)},
+                         {"stop_requested", got.stop_requested},
+                         {"stop_reason", text_or_null(got.stop_reason)}});
   return got.stop_requested ? exit_code::no : exit_code::ok;
 }
 
-int print_stop_reason(const globals& flags, const checkpoint_client& runner) {
-  auto got = require_reply(runner.window());
-  // The runner of an older version gives no reason.
-  if (got.stop_requested && got.stop_reason.empty())
-    got.stop_reason = "stop";
-  if (asks_for_document(flags))
-    print_document(flags, {{"stop_reason", text_or_null(got.stop_reason)}});
-  else if (!got.stop_reason.empty())
-    print(got.stop_reason + '\n');
-  return got.stop_reason.empty() ? exit_code::no : exit_code::ok;
+int show_stop_reason(const globals& flags, const checkpoint_client& runner) {
+  auto reason = in_run::ask_stop_reason(runner);
+  if (!asks_for_document(flags))
+    return in_run::print_stop_reason(reason);
+  print_document(flags, {{"stop_reason", text_or_null(reason)}});
+  return reason.empty() ? exit_code::no : exit_code::ok;
 }
 
 checkpoint_client runner_of(const globals& flags) {
   return checkpoint_client::from_environment(
-    timeout_of(flags, default_put_timeout));
+    timeout_of(flags, in_run::default_timeout));
 }
 
 // ---------------------------------------------------------------------------
@@ -151,7 +64,7 @@ checkpoint_client runner_of(const globals& flags) {
 
 int get_stored(const globals& flags, const std::string& work_id) {
   auto found = find_lease(flags, work_id, true, true);
-  return print_state(flags, found.lease().state);
+  return show_state(flags, found.lease().state);
 }
 
 struct put_options {
@@ -188,7 +101,7 @@ int put_stored(const globals& flags, const put_options& options) {
   auto found = find_lease(flags, options.work_id);
   check_put(flags, found, options);
   backend::operation op;
-  op.state = read_input(max_input_bytes, options.may_be_empty);
+  op.state = in_run::read_input(in_run::max_input_bytes, options.may_be_empty);
   op.kind = backend::op_kind::checkpoint;
   // A time in the past: the state changes, and the expiry stays as it is.
   op.ttl = -max_duration;
@@ -226,7 +139,8 @@ void add_put(CLI::App& cmd, globals& flags, chosen& run) {
   set_action(*put_cmd, run, [&flags, options, work] {
     return work->count() > 0
              ? put_stored(flags, *options)
-             : put(runner_of(flags), options->may_be_empty, options->progress);
+             : in_run::put(runner_of(flags), options->may_be_empty,
+                           options->progress);
   });
 }
 
@@ -239,7 +153,7 @@ void add_get(CLI::App& cmd, globals& flags, chosen& run) {
   set_action(*get_cmd, run, [&flags, work_id, work] {
     return work->count() > 0
              ? get_stored(flags, *work_id)
-             : print_state(flags, require_reply(runner_of(flags).get()).state);
+             : show_state(flags, in_run::ask_state(runner_of(flags)));
   });
 }
 
@@ -280,7 +194,7 @@ safe, write to a file first and put the file once it is complete.)");
     "stop-reason", "Print why the work should stop: handover, pause, stop, "
                    "stuck or lost; exits 1 if it may go on");
   set_action(*reason_cmd, run,
-             [&flags] { return print_stop_reason(flags, runner_of(flags)); });
+             [&flags] { return show_stop_reason(flags, runner_of(flags)); });
 }
 
 } // namespace leasehold::app

@@ -23,4 +23,17 @@ void add_commands(CLI::App& app, globals& flags, chosen& run) {
             {add_schema, add_config, add_bench, add_completion, add_version});
 }
 
+void add_commands_for(std::string_view first_word, CLI::App& app,
+                      globals& flags, chosen& run) {
+  const std::pair<std::string_view, command_adder*> short_ones[]
+    = {{"run", add_run},
+       {"lock", add_lock},
+       {"lead", add_lead},
+       {"checkpoint", add_checkpoint}};
+  for (auto [name, add] : short_ones)
+    if (name == first_word)
+      return add(app, flags, run);
+  add_commands(app, flags, run);
+}
+
 } // namespace leasehold::app

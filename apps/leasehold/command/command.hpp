@@ -6,12 +6,19 @@
 
 #include "leasehold/cli/declaration.hpp"
 
+#include <string_view>
+
 namespace leasehold::app {
 
 using command_adder = void(CLI::App& app, globals& flags, chosen& run);
 
 /// Declares all commands, in the groups and the order of `leasehold --help`.
 command_adder add_commands;
+
+/// Declares only the command that `first_word` names, if it is one that scripts
+/// wait for, and else all.
+void add_commands_for(std::string_view first_word, CLI::App& app,
+                      globals& flags, chosen& run);
 
 command_adder add_bench, add_break, add_check, add_checkpoint, add_completion,
   add_config, add_detach, add_forget, add_handover, add_history, add_lead,

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What `leasehold checkpoint` does inside a run. Errors end the command through
+// `fail`; an int is its exit code.
+#pragma once
+
+#include "leasehold/process/checkpoint/checkpoint_client.hpp"
+
+#include <cstddef>
+#include <optional>
+#include <string>
+
+namespace leasehold::app::in_run {
+
+using process::checkpoint_client;
+using process::checkpoint_result;
+
+/// Bounds the retries of `put`, and the wait for a runner that hangs.
+inline constexpr duration default_timeout = std::chrono::seconds{30};
+
+/// More than any pool takes.
+inline constexpr auto max_input_bytes = std::size_t{512} * 1024 * 1024;
+
+/// Reads the state to put from standard input. A `runner` is sent a state that
+/// is too large all the same, so that it logs the refusal.
+std::string read_input(std::size_t limit, bool may_be_empty,
+                       const checkpoint_client* runner = nullptr);
+
+int put(const checkpoint_client& runner, bool may_be_empty,
+        const std::string& progress_flag);
+
+std::optional<std::string> ask_state(const checkpoint_client& runner);
+
+checkpoint_result ask_window(const checkpoint_client& runner);
+
+/// Empty if the work may go on.
+std::string ask_stop_reason(const checkpoint_client& runner);
+
+int print_state(const std::optional<std::string>& state);
+
+int print_window(const checkpoint_result& window);
+
+int print_stop_reason(const std::string& reason);
+
+} // namespace leasehold::app::in_run
