@@ -5,13 +5,81 @@ import statistics
 
 from .harness import bar, cost
 
+#: Prints the microseconds that each of two commands takes, by turns.
+BY_TURNS = """
+echo x | leasehold checkpoint put || exit
+for ((i = 0; i < $1; ++i)); do
+  for command in "$2" "$3"; do
+    began=${EPOCHREALTIME/[.,]}
+    echo x | $command >/dev/null || exit
+    echo $((${EPOCHREALTIME/[.,]} - began))
+  done
+done
+"""
 
-@bar("sqlite/run", "sqlite", "<= 10")
-def _(b):
-    """All of `run` for a command that does nothing, against flock."""
-    commands = ([f"{b.build}/apps/leasehold", "run", "-q", "-s",
-                 b.urls["sqlite"], "start", "--", "/bin/true"],
-                ["flock", b.sqlite + ".lock", "/bin/true"])
-    took = [[cost(*x)[0] for x in commands]
-            for _ in range(1 if b.options.smoke else 100)]
+
+def turns(b):
+    return 1 if b.options.smoke else 50
+
+
+def under_lease(b, verb, store):
+    return [f"{b.build}/apps/leasehold", verb, "-q", "-s", b.urls[store],
+            f"short-{verb}", "--"]
+
+
+def side_by_side(b, *wrappers):
+    """The median time of each around a command that does nothing."""
+    took = [[cost(*x, "/bin/true")[0] for x in wrappers]
+            for _ in range(turns(b))]
     return tuple(map(statistics.median, zip(*took)))
+
+
+def flock(b):
+    return ["flock", b.sqlite + ".lock"]
+
+
+def etcdctl(b):
+    return ["etcdctl", "--endpoints", b.urls["etcd"].split("/")[2], "lock",
+            "short", "--"]
+
+
+def beyond_cat(b, verb, round_trip):
+    """What `checkpoint VERB` takes beyond `cat` and the round trip, and what
+    those two take."""
+    got = b.run("env", f"PATH={b.build}/apps:/usr/bin:/bin",
+                *under_lease(b, "run", "sqlite"), "bash", "-c", BY_TURNS,
+                "bash", 4 * turns(b), f"leasehold checkpoint {verb}", "cat")
+    took = [int(x) / 1e6 for x in got.split()]
+    limit = statistics.median(took[1::2]) + round_trip
+    return statistics.median(took[::2]) - limit, limit
+
+
+@bar("sqlite/put", "sqlite", "<= 0.001 s")
+def _(b):
+    return beyond_cat(b, "put", b.ours("sqlite", "checkpoint")["p50_seconds"])
+
+
+@bar("sqlite/get", "sqlite", "<= 0.001 s")
+def _(b):
+    """A read waits for no disk, so nothing is allowed for it."""
+    return beyond_cat(b, "get", 0)
+
+
+@bar("sqlite/run", "sqlite", "<= 5")
+def _(b):
+    return side_by_side(b, under_lease(b, "run", "sqlite"), flock(b))
+
+
+@bar("sqlite/lock", "sqlite", "<= 5")
+def _(b):
+    return side_by_side(b, under_lease(b, "lock", "sqlite"), flock(b))
+
+
+@bar("etcdctl/lock-on-sqlite", "etcd", "<= 1")
+def _(b):
+    return side_by_side(b, under_lease(b, "lock", "sqlite"), etcdctl(b))
+
+
+@bar("etcdctl/run-on-sqlite", "etcd", "<= 1")
+def _(b):
+    return side_by_side(b, under_lease(b, "run", "sqlite"), etcdctl(b))

@@ -11,6 +11,7 @@ import time
 POSTGRES = os.environ.get("LEASEHOLD_TEST_POSTGRES")
 POSTGRES_ADMIN = os.environ.get("LEASEHOLD_TEST_POSTGRES_ADMIN")
 MYSQL = os.environ.get("LEASEHOLD_TEST_MYSQL")
+ETCD = os.environ.get("LEASEHOLD_TEST_ETCD")
 REDIS = os.environ.get("LEASEHOLD_TEST_REDIS")
 
 BARS = []
@@ -31,7 +32,7 @@ class Bench:
         self.build = os.path.abspath(options.build)
         self.sqlite = f"{folder}/leases.db"
         self.urls = {"postgres": POSTGRES, "mysql": MYSQL, "redis": REDIS,
-                     "sqlite": f"sqlite://{self.sqlite}"}
+                     "etcd": ETCD, "sqlite": f"sqlite://{self.sqlite}"}
 
     def run(self, *command, **more):
         got = subprocess.run([str(x) for x in command], text=True,
