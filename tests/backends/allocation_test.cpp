@@ -9,6 +9,7 @@
 #include <sqlite3.h>
 
 #include <cstdlib>
+#include <map>
 #include <new>
 #include <string>
 #include <variant>
@@ -43,7 +44,9 @@ public:
 
   /// Runs a call whose n-th allocation fails. Returns whether it had fewer.
   bool run(const test::write_sample& x, int n, bool is_open) {
-    auto st = source_.open();
+    auto& st = sessions_[x.name];
+    if (!st || !is_open)
+      st = source_.open();
     if (is_open)
       BOOST_TEST_REQUIRE((st->list({}).code == ec::none));
     auto code = ec::unknown_outcome; // as a BACKEND says of an exception
@@ -73,6 +76,8 @@ public:
 private:
   store_source source_;
   store_ptr watch_;
+  /// One for each kind of call, so that its statements are prepared.
+  std::map<std::string, store_ptr> sessions_;
 };
 
 } // namespace
