@@ -12,7 +12,6 @@
 #include "leasehold/renewal/renewal.hpp"
 
 #include <algorithm>
-#include <bit>
 #include <functional>
 #include <memory>
 #include <unordered_map>
@@ -141,7 +140,6 @@ protected:
       if (entry.hold)
         caf::anon_send_exit(entry.hold, caf::exit_reason::user_shutdown);
     held_.clear();
-    reset_shortcuts();
     caf::anon_send_exit(renewal_, caf::exit_reason::user_shutdown);
     contenders_.clear();
     acquirer_.close();
@@ -229,8 +227,6 @@ private:
     send_keep(x);
     grant result{x.tok, std::move(got.previous), x.hold, x.window};
     held_.emplace(work_id, std::move(x));
-    if (shortcuts_.size() < 2 * held_.size())
-      reset_shortcuts();
     return result;
   }
 
@@ -269,7 +265,6 @@ private:
         answer();
     }
     held_.clear();
-    reset_shortcuts();
   }
 
   /// Drops stale entries, which pile up if work IDs are used only once.
@@ -283,7 +278,6 @@ private:
       return !entry.hold && entry.pending.empty() && entry.after_down.empty()
              && entry.window->until_end() < -entry.terms->ttl;
     });
-    reset_shortcuts();
     acquirer_.prune();
     prune_at_ = std::max<std::size_t>(1000, 2 * known());
   }
@@ -312,34 +306,19 @@ private:
 
   // -- operations with a token ------------------------------------------------
 
-  held*& shortcut_to(const token& tok) {
-    return shortcuts_[static_cast<std::size_t>(tok.number())
-                      & (shortcuts_.size() - 1)];
-  }
-
-  void reset_shortcuts() {
-    shortcuts_.assign(std::bit_ceil(4 * held_.size()), nullptr);
-  }
-
   held* find(const token& tok) {
-    auto*& last = shortcut_to(tok);
-    if (last != nullptr && last->tok.number() == tok.number()
-        && last->tok.work_id() == tok.work_id())
-      return last;
     auto pos = held_.find(tok.work_id());
     if (pos == held_.end() || pos->second.tok.number() != tok.number())
       return nullptr;
-    return last = &pos->second;
+    return &pos->second;
   }
 
   /// Removes an entry and sends its deferred replies.
   void erase(const std::string& work_id) {
     auto node = held_.extract(work_id);
-    if (node.empty())
-      return;
-    shortcut_to(node.mapped().tok) = nullptr;
-    for (auto& answer : node.mapped().after_down)
-      answer();
+    if (!node.empty())
+      for (auto& answer : node.mapped().after_down)
+        answer();
   }
 
   /// Why a call with `tok` must not reach the store; no error if it may.
@@ -395,6 +374,8 @@ private:
   }
 
   caf::result<confirmation> renew(renew_request& request) {
+    // Look the entry up only once: among thousands, each lookup is a cache
+    // miss.
     auto* known = find(request.tok);
     if (known != nullptr && !known->window->held())
       if (auto why = loss_error(request.tok))
@@ -583,9 +564,6 @@ private:
   watches watches_;
   /// A key is the work ID in the token of its entry.
   std::unordered_map<std::string_view, held> held_;
-  /// Entries that were found, by the low bits of their numbers. Among
-  /// thousands, a search of `held_` takes several cache misses.
-  std::vector<held*> shortcuts_{nullptr};
   /// By the ticket of their call.
   std::multimap<std::uint64_t, contender_actor> contenders_;
   std::size_t prune_at_ = 1000;
