@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/backend_serializer.hpp"
 #include "leasehold/backend/memory.hpp"
+#include "leasehold/compat/placement.hpp"
 
 #include "support/world.hpp"
 
@@ -15,6 +16,7 @@ using namespace leasehold;
 /// Outlives the system of the world.
 struct callers_place {
   std::optional<caller_runs> callers;
+  std::optional<internal::caller_runs_placed> placed_only;
 };
 
 /// Nothing runs here unless a test says so, or the caller does it.
@@ -91,6 +93,32 @@ BOOST_AUTO_TEST_CASE(what_follows_the_answer_is_left_to_others) {
 BOOST_AUTO_TEST_CASE(who_asks_may_do_some_of_that_too) {
   ask(1);
   BOOST_TEST(followed == 1);
+}
+
+BOOST_AUTO_TEST_CASE(actors_that_may_block_can_be_left_to_the_scheduler) {
+  caller_runs::turn turn{placed_only.emplace(&sys), self};
+  post(self, 1).send(follower);
+  turn.run(9);
+  BOOST_TEST(followed == 0);
+  run();
+  BOOST_TEST(followed == 1);
+}
+
+BOOST_AUTO_TEST_CASE(a_placed_actor_that_was_not_run_returns_to_its_place) {
+  struct noting_place : internal::placement {
+    void run(caf::resumable* job, internal::executor*) override {
+      got = job;
+    }
+
+    caf::resumable* got = nullptr;
+  } home;
+
+  auto* job = internal::object_of<caf::resumable>(follower);
+  {
+    caller_runs::turn turn{*callers, self};
+    caller_runs::add(job, &home);
+  }
+  BOOST_TEST(home.got == job);
 }
 
 // The two starts, the request and the flush: the reply needs no step.

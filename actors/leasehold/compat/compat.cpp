@@ -2,6 +2,7 @@
 //
 // The non-template parts of compat/, so that includers do not compile them.
 #include "leasehold/caf.hpp"
+#include "leasehold/compat/placement.hpp"
 
 #include <sstream>
 #include <utility>
@@ -104,10 +105,10 @@ void caller_runs::turn::run(int more) {
     return waiter_ || now() < end;
   };
   while (!jobs_.empty() && (waits() || more-- > 0) && has_time()) {
-    auto* job = jobs_.front();
+    auto [job, home] = jobs_.front();
     jobs_.pop_front();
     if (job->resume(unit_, messages) == caf::resumable::resume_later)
-      jobs_.push_back(job);
+      jobs_.emplace_back(job, home);
     else
       caf::intrusive_ptr_release(job);
   }
@@ -117,7 +118,8 @@ void caller_runs::turn::run(int more) {
 void caller_runs::turn::leave() {
   if (turn_ == this)
     turn_ = outer_;
-  for (auto* job : std::exchange(jobs_, {}))
+  for (auto [job, home] : std::exchange(jobs_, {}))
+ if (home != nullptr) home->run(job, nullptr); else
     unit_->system().scheduler().enqueue(job);
 }
 

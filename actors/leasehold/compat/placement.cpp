@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/compat/placement.hpp"
 
-#include "leasehold/compat/threads.hpp"
-
 #include <condition_variable>
 #include <limits>
 #include <mutex>
@@ -83,7 +81,7 @@ public:
 
   void run(caf::resumable* job, executor* sender) override {
     if (caller_runs::takes_jobs(sender)) {
-      caller_runs::add(job);
+      caller_runs::add(job, this);
       return;
     }
     // The job may end, and with it this object, before the call returns.

@@ -4,7 +4,7 @@
 // threads are busy. In virtual time they are scheduled like all others.
 #pragma once
 
-#include "leasehold/compat/version.hpp"
+#include "leasehold/compat/threads.hpp"
 
 #include <memory>
 #include <utility>
@@ -39,6 +39,19 @@ placement_ptr own_thread(caf::actor_system& sys);
 /// The thread that sends the actor a message. For actors that never wait, run
 /// no observer and set no timer.
 placement_ptr senders_thread(caf::actor_system& sys);
+
+/// Runs only placed actors, such as LEASE and RENEWAL. For a system in which
+/// others may block, and must not hold up a session.
+class caller_runs_placed : public caller_runs {
+public:
+  using caller_runs::caller_runs;
+
+#if LEASEHOLD_CAF_017
+  void exec_later(caf::resumable* job) override {
+    system().scheduler().enqueue(job);
+  }
+#endif
+};
 
 /// Stands in for the scheduler during one call, and keeps what CAF schedules.
 class job_catcher : public executor {

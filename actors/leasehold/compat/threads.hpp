@@ -6,8 +6,13 @@
 #include "leasehold/compat/version.hpp"
 
 #include <deque>
+#include <utility>
 
 namespace leasehold {
+
+namespace internal {
+class placement;
+} // namespace internal
 
 /// Makes the calling thread forget the actor system that it used last. CAF
 /// 0.17 keeps a reference per thread, and the destructor of the system waits
@@ -30,9 +35,10 @@ public:
     return turn_ != nullptr && turn_->unit_ == unit;
   }
 
-  /// Adds a job to the turn of this thread.
-  static void add(caf::resumable* job) {
-    turn_->jobs_.push_back(job);
+  /// Adds a job to the turn of this thread. If the turn ends first, the job
+  /// goes to `home`, or else to the scheduler.
+  static void add(caf::resumable* job, internal::placement* home = nullptr) {
+    turn_->jobs_.emplace_back(job, home);
   }
 
   /// Collects the actors that `self` activates, to be executed by `run`.
@@ -50,7 +56,8 @@ public:
 
     /// Call it before waiting for the reply. Runs actors until they are idle,
     /// or until the reply has arrived and `more` further messages are handled.
-    /// CAF's threads do the rest.
+    /// For a detached actor, `more` counts runs of actors, within 2 ms. Other
+    /// threads do the rest.
     void run(int more = 0);
 
   private:
@@ -64,7 +71,7 @@ public:
     caf::blocking_actor* waiter_ = nullptr;
     caf::execution_unit* context_;
     turn* outer_;
-    std::deque<caf::resumable*> jobs_;
+    std::deque<std::pair<caf::resumable*, internal::placement*>> jobs_;
   };
 
 private:
@@ -84,7 +91,7 @@ public:
     return false;
   }
 
-  static void add(caf::resumable*) {
+  static void add(caf::resumable*, internal::placement* = nullptr) {
     // nop
   }
 

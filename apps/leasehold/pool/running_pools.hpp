@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/compat/placement.hpp"
 #include "leasehold/config/options.hpp"
 #include "leasehold/messages.hpp"
 #include "leasehold/observer.hpp"
@@ -15,6 +16,7 @@
 #include <cstddef>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -121,6 +123,7 @@ private:
   retired_filter retired_{context_.source};
   fleet_watch fleet_{context_, settings_.store};
   program_config cfg_;
+  std::optional<internal::caller_runs_placed> short_path_;
   std::unique_ptr<caf::actor_system> sys_;
   backend_actor store_;
   vacuum_actor vacuum_;
