@@ -39,10 +39,6 @@ if(NOT BUILD_SHARED_LIBS)
   leasehold_load_on_demand(redis Hiredis::hiredis "${HIREDIS_LIBRARY}")
   leasehold_load_on_demand(tls OpenSSL::SSL "${OPENSSL_SSL_LIBRARY}")
 endif()
-if(TARGET leasehold_program AND CAF_VERSION VERSION_EQUAL 0.17.6
-   AND CMAKE_LIBRARY_ARCHITECTURE MATCHES "^(x86_64|aarch64)-linux-gnu$")
-  leasehold_load_on_demand(caf_io CAF::io "${CAF_IO_LIBRARY}")
-endif()
 
 # The stand-ins come first, and only the program itself sees them.
 target_link_options(${program} PRIVATE LINKER:--as-needed

@@ -92,9 +92,6 @@ class Front(worlds.ProgramTest):
         self.assertEqual({os.path.basename(x) for x in loaded_by(got)
                           if "/ld-" not in x} - {"libm.so.6"}, {"libc.so.6"})
 
-    def test_the_network_layer_is_not_loaded_at_the_start(self):
-        self.assertNotIn("libcaf_io.so.0.17.6", " ".join(self.libraries))
-
     def test_the_front_answers_as_the_module_does(self):
         self.assertEqual(self.in_run(FORMS).out, self.in_run(
             "export LEASEHOLD_TIMEOUT=30s" + FORMS).out)
