@@ -3,7 +3,7 @@
 #include "leasehold/backend/memory.hpp"
 #include "leasehold/compat/placement.hpp"
 
-#include "support/world.hpp"
+#include "support/lease_world.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -12,6 +12,12 @@
 namespace caller_runs_test {
 
 using namespace leasehold;
+
+store_request request_for(std::size_t operations, backend::op_kind kind) {
+  auto op = backend::operation::acquire("w", "ann", std::chrono::seconds{1});
+  op.kind = kind;
+  return {std::vector(operations, op)};
+}
 
 /// Outlives the system of the world.
 struct callers_place {
@@ -57,11 +63,9 @@ struct fixture : callers_place, test::world<caf::id_block::leasehold> {
   int steps_to_answer(std::size_t operations, backend::op_kind kind) {
     backend_actor store = spawn<internal::backend_serializer>(
       std::make_unique<backend::memory_store>(), &*callers);
-    auto op = backend::operation::acquire("w", "ann", std::chrono::seconds{1});
-    op.kind = kind;
     auto is_answered = false;
     spawn_fn([&](caf::event_based_actor* me) {
-      post(me, store_request{std::vector(operations, op)})
+      post(me, request_for(operations, kind))
         .request(store, caf::infinite)
         .then([&](const store_reply&) { is_answered = true; });
     });
@@ -134,6 +138,30 @@ BOOST_AUTO_TEST_CASE(a_session_runs_the_callers_of_a_batch_with_room) {
 BOOST_AUTO_TEST_CASE(a_session_goes_on_after_renewals_and_full_batches) {
   BOOST_TEST(steps_to_answer(64, backend::op_kind::renew) == 5);
   BOOST_TEST(steps_to_answer(256, backend::op_kind::acquire) == 5);
+}
+
+BOOST_AUTO_TEST_CASE(callers_that_are_a_step_behind_join_the_others) {
+  using backend::op_kind;
+  auto script = std::make_shared<test::store_script>();
+  backend_actor store = spawn<internal::backend_serializer>(
+    std::make_unique<test::scripted_store>(
+      std::make_unique<backend::memory_store>(), script),
+    &*callers);
+  std::vector<int> answered_by_call;
+  spawn_fn([&](caf::event_based_actor* me) {
+    auto send = [&, me](op_kind kind, auto then) {
+      post(me, request_for(8, kind))
+        .request(store, caf::infinite)
+        .then([&, then](const store_reply&) {
+          answered_by_call.push_back(script->calls);
+          then();
+        });
+    };
+    send(op_kind::acquire, [send] { send(op_kind::release, [] {}); });
+    send(op_kind::release, [] {});
+  });
+  run();
+  BOOST_TEST(answered_by_call == (std::vector{1, 2, 2}));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -131,7 +131,11 @@ backend_serializer::behavior_type backend_serializer::make_behavior() {
         [&] { return store_->sweep(request.query); });
     },
     [this](const watch_freed& request) { subscribe(request); },
-    [this](const flush&) { run_batch(); },
+    [this](const flush&) {
+      run_batch();
+      if (!queue_.empty())
+        post(this, flush{}).send(backend_impl{this});
+    },
   };
 }
 
@@ -163,9 +167,29 @@ bool backend_serializer::is_late(actor_time not_after) {
               > std::chrono::nanoseconds{not_after};
 }
 
-std::vector<backend_serializer::waiting> backend_serializer::take_batch() {
+std::size_t backend_serializer::requests_ahead() const {
+  // Fewer are no crowd, and on most stores share one commit as they are.
+  constexpr std::size_t least = 8;
+  std::size_t total = 0;
+  std::size_t result = 0;
+  std::optional<backend::op_kind> kind;
+  for (std::size_t i = 0; i < queue_.size(); ++i)
+    for (auto& op : queue_[i].request.ops) {
+      auto differs = std::exchange(kind, op.kind).value_or(op.kind) != op.kind;
+      auto is_first = &op == queue_[i].request.ops.data();
+      if (++total >= statement_rows || op.kind == backend::op_kind::renew
+          || (differs && (result > 0 || !is_first)))
+        return 0;
+      if (differs)
+        result = queue_.size() - i;
+    }
+  return total >= least ? result : 0;
+}
+
+std::vector<backend_serializer::waiting>
+backend_serializer::take_batch(std::size_t spared) {
   std::vector<waiting> batch;
-  for (std::size_t total = 0; !queue_.empty(); queue_.pop_front()) {
+  for (std::size_t total = 0; queue_.size() > spared; queue_.pop_front()) {
     auto& item = queue_.front();
     auto count = item.request.ops.size();
     if (is_late(item.request.not_after)) {
@@ -173,7 +197,6 @@ std::vector<backend_serializer::waiting> backend_serializer::take_batch() {
         store_reply{all_failed(count, ec::deadline_exceeded, late_text)});
     } else if (total > 0
                && (count >= statement_rows || total >= flow_limit::most)) {
-      post(this, flush{}).send(backend_impl{this});
       break;
     } else {
       total += count;
@@ -184,7 +207,9 @@ std::vector<backend_serializer::waiting> backend_serializer::take_batch() {
 }
 
 void backend_serializer::run_batch() {
-  auto batch = take_batch();
+  auto ahead
+    = unit_ != nullptr && caller_runs::is_supported ? requests_ahead() : 0;
+  auto batch = take_batch(ahead);
   if (batch.empty())
     return;
   // Mostly it is one request, and nothing moves.
@@ -203,7 +228,7 @@ void backend_serializer::run_batch() {
   // Enough for the way to the callers, and for their next calls to come back.
   auto steps = static_cast<int>(22 + 2 * ops.size());
   std::optional<caller_runs::turn> turn;
-  if (unit_ != nullptr && gains_by_waiting(ops) && queue_.empty())
+  if (unit_ != nullptr && gains_by_waiting(ops) && queue_.size() == ahead)
     turn.emplace(*unit_, this);
   std::size_t next_op = 0;
   std::size_t next_outcome = 0;

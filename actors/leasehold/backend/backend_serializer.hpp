@@ -50,8 +50,14 @@ private:
 
   bool is_late(actor_time not_after);
 
-  /// Refuses the requests whose time is up, and leaves them out.
-  std::vector<waiting> take_batch();
+  /// If the queue has calls of one kind and then calls of another: the number
+  /// of the latter requests, else 0. Their callers are probably a step ahead of
+  /// the others, who can join them if they are answered first.
+  std::size_t requests_ahead() const;
+
+  /// Refuses the requests whose time is up, and leaves them out. The last
+  /// `spared` ones stay in the queue.
+  std::vector<waiting> take_batch(std::size_t spared);
 
   void run_batch();
 
