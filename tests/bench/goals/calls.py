@@ -60,7 +60,6 @@ def _(b):
         sql("drop table if exists with_history")
         b.run(f"{b.build}/apps/leasehold", "schema", "apply", "-s",
               b.urls["history"])
-        # A server in service reuses its log files. A new one makes them.
         sql("checkpoint")
         return b.ours("history", "release", "--callers", 64, "--sessions", 1)
 

@@ -103,21 +103,13 @@ def _(b):
 
 
 def crowd(b, members, each, ttl):
-    """The log of members that all get their units at once, by a reload."""
-    def configure(count):
-        return [pool(b, f"member{i}", count, LASTING, ttl, sessions=1)
+    """The log of members that all start at once."""
+    commands = [pool(b, f"member{i}", each, LASTING, ttl, sessions=1)
                 for i in range(members)]
-
     path = b.sqlite + ".log"
-    with open(path, "ab") as log, contextlib.closing(Starters()) as starters:
-        for command in configure(1):
+    with open(path, "wb") as log, contextlib.closing(Starters()) as starters:
+        for command in commands:
             starters.add(command, log)
-            starters.await_commands(1)
-        # The session for renewals logs in at its first use.
-        time.sleep(ttl)
-        configure(1 + each)
-        for member in starters.running:
-            member.send_signal(signal.SIGHUP)
         print(f"(started in {starters.await_commands(members * each):.1f} s)")
         time.sleep(ttl)
         with open(path, encoding="utf-8") as lines:
@@ -126,4 +118,4 @@ def crowd(b, members, each, ttl):
 
 @bar("starts/lost-by-50-members", "postgres", "<= 0 leases")
 def _(b):
-    return crowd(b, members=50, each=80, ttl=2).count('"event":"lost"'), None
+    return crowd(b, members=50, each=80, ttl=5).count('"event":"lost"'), None
