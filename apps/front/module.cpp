@@ -19,6 +19,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 // Defined by embed.cmake.
 extern "C" const char leasehold_module[];
@@ -45,7 +46,8 @@ std::string own_folder() {
   return {path, std::string_view{path}.rfind('/') + 1};
 }
 
-/// Whether the file has the notes of our copy, among which is the build ID.
+/// Whether the file is whole and has the notes of our copy, among which is the
+/// build ID.
 bool is_same_build(const std::string& path) {
   process::descriptor file{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
   std::string start(4096, '\0');
@@ -55,7 +57,10 @@ bool is_same_build(const std::string& path) {
   std::span segments{
     reinterpret_cast<const ElfW(Phdr)*>(leasehold_module + header->e_phoff),
     header->e_phnum};
-  return std::all_of(segments.begin(), segments.end(), [&start](auto& x) {
+  auto size = ::lseek(file.get(), 0, SEEK_END);
+  return std::all_of(segments.begin(), segments.end(), [&](auto& x) {
+    if (std::cmp_less(size, x.p_offset + x.p_filesz))
+      return false;
     return x.p_type != PT_NOTE
            || start.find(leasehold_module + x.p_offset, 0, x.p_filesz)
                 != start.npos;

@@ -115,6 +115,11 @@ class Front(worlds.ProgramTest):
         shutil.copy(self.libraries[-2], module)
         self.assertNotIn(module, self.maps_of(program))
 
+    def test_a_module_that_was_cut_short_is_not_used(self):
+        program, module = self.copy_front()
+        os.truncate(shutil.copy(self.module, module), 2_000_000)
+        self.assertNotIn(module, self.maps_of(program))
+
     def test_a_lone_program_without_room_names_its_module(self):
         got = self.in_run(f"ulimit -f 1; {self.copy_front()[0]} -V; echo $?")
         self.assertEqual(got.out, "127\n")
