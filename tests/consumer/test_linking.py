@@ -147,8 +147,9 @@ class Sources(Linking):
                             CMAKE_INSTALL_RPATH="/opt/theirs")
         # The program gets it. At the static guard, the install would fail.
         script = (folder / "packaging/cmake_install.cmake").read_text()
-        self.assertIn(':/opt/theirs"', script)
-        self.assertNotIn('"/opt/theirs"', script)
+        self.assertIn("/leasehold:/opt/theirs",
+                      (folder / "build.ninja").read_text())
+        self.assertNotRegex(script, r'lease-guard"\s+OLD_RPATH')
         run("cmake", "--install", folder, "--prefix", self.prefix)
         self.assertEqual(files_below(self.prefix), [])
         run("ninja", "-j2", "-C", folder, "leasehold_sqlite")
