@@ -77,7 +77,8 @@ public:
     for (int i = connection; i < s.rows; i += s.connections)
       rows_.push_back(i);
     if (!shuffles_)
-      std::ranges::stable_partition(rows_, [](int i) { return i % 2 == 0; });
+      std::stable_partition(rows_.begin(), rows_.end(),
+                            [](int i) { return i % 2 == 0; });
     at_ = rows_.size();
   }
 
