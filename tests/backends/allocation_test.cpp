@@ -137,10 +137,13 @@ BOOST_AUTO_TEST_CASE(sqlite_claims_and_sweeps_in_little_memory) {
   BOOST_TEST(peak_of([&] { take("second"); }) < 64'000);
   for (int i = 0; i < 40; ++i) {
     auto tok = take(std::to_string(i));
-    st->execute(std::vector{operation::checkpoint(tok, 60s, std::string(500'000, 'x')),
-                            operation::release(tok, exit_mode::retired)});
+    st->execute(
+      std::vector{operation::checkpoint(tok, 60s, std::string(500'000, 'x')),
+                  operation::release(tok, exit_mode::retired)});
   }
-  auto peak = peak_of([&] { BOOST_TEST(st->sweep({1us, false}).deleted >= 39u); });
+  auto peak = peak_of([&] {
+    BOOST_TEST(st->sweep({1us, false}).deleted >= 39u);
+  });
   BOOST_TEST(peak < 5'000'000);
 }
 

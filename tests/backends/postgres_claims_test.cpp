@@ -50,7 +50,8 @@ struct claims_fixture {
 
   void copy_record(const std::string& from, const std::string& to) {
     side.run("insert into claims select (jsonb_populate_record(c, "
-             "'{\"work_id\": \"" + to + "\"}')).* from claims c where work_id = '" + from + "'");
+             "'{\"work_id\": \""
+             + to + "\"}')).* from claims c where work_id = '" + from + "'");
   }
 
   /// All columns, with the token and the time of the claim as the origin.
@@ -59,7 +60,8 @@ struct claims_fixture {
       "select (to_jsonb(c) - '{work_id, fencing_token, grant_token, "
       "acquired_at, updated_at, expires_at}'::text[], grant_token - "
       "fencing_token, updated_at - acquired_at, expires_at - acquired_at) "
-      "from claims c where work_id = '" + work_id + "'");
+      "from claims c where work_id = '"
+      + work_id + "'");
   }
 
   /// Claims "x" by the general statement, and copies of it by the fast paths.
@@ -77,13 +79,15 @@ struct claims_fixture {
       BOOST_TEST(record(ops.front().work_id) == record("x"));
       BOOST_TEST((got.previous == wanted.previous));
       BOOST_TEST(got.free_since_us == wanted.free_since_us);
-      BOOST_TEST(got.expires_us - got.now_us == wanted.expires_us - wanted.now_us);
+      BOOST_TEST(got.expires_us - got.now_us
+                 == wanted.expires_us - wanted.now_us);
     }
     side.run("delete from claims");
   }
 
   test::side_connection side;
-  store_source source = test::postgres_source(test::postgres_url() + "?table=claims");
+  store_source source
+    = test::postgres_source(test::postgres_url() + "?table=claims");
   store_ptr session = source.open();
 };
 
@@ -91,7 +95,8 @@ BOOST_FIXTURE_TEST_SUITE(postgres_claims_suite, claims_fixture)
 
 BOOST_AUTO_TEST_CASE(all_paths_write_the_same_record) {
   using enum exit_mode;
-  // As it was released by this version, by those of formats 2 and 1; and lapsed.
+  // As it was released by this version, by those of formats 2 and 1; and
+  // lapsed.
   for (std::string edit :
        {"exit_mode = exit_mode", "run_note_token = 1",
         "exit_token = 1, success_began_at = null, success_ended_at = null",
@@ -99,7 +104,8 @@ BOOST_AUTO_TEST_CASE(all_paths_write_the_same_record) {
     for (auto exit : {finished, abandoned, retired})
       for (auto reason : {release_reason::none, release_reason::handover,
                           release_reason::unused}) {
-        BOOST_TEST_INFO_SCOPE(edit << ", " << to_string(exit) << ", " << to_string(reason));
+        BOOST_TEST_INFO_SCOPE(edit << ", " << to_string(exit) << ", "
+                                   << to_string(reason));
         run_once("x", abandoned);
         run_once("x", exit, reason);
         side.run("update claims set " + edit);

@@ -25,8 +25,9 @@ struct gathering {
 
 router::router(caf::actor_config& cfg, std::vector<backend_actor> workers,
                backend_actor renewals, backend_actor bulk)
-  : backend_actor::base(cfg), sessions_(workers.size()), workers_(std::move(workers)),
-    renewals_(std::move(renewals)), bulk_(std::move(bulk)) {
+  : backend_actor::base(cfg), sessions_(workers.size()),
+    workers_(std::move(workers)), renewals_(std::move(renewals)),
+    bulk_(std::move(bulk)) {
   // nop
 }
 
@@ -81,10 +82,13 @@ const backend_actor& router::at(std::size_t index) const {
   return index < workers_.size() ? workers_[index] : renewals_;
 }
 
-router::partition router::parts_of(const std::vector<backend::operation>& ops) const {
+router::partition
+router::parts_of(const std::vector<backend::operation>& ops) const {
   partition parts;
-  if (std::all_of(ops.begin() + 1, ops.end(), [&, first = destination(ops.front())](auto& op) {
-    return destination(op) == first; }))
+  if (std::all_of(ops.begin() + 1, ops.end(),
+                  [&, first = destination(ops.front())](auto& op) {
+                    return destination(op) == first;
+                  }))
     return parts;
   // Operations on one work ID keep their order, so a renewal joins the others.
   std::unordered_map<std::string_view, std::size_t> sessions;
@@ -96,13 +100,14 @@ router::partition router::parts_of(const std::vector<backend::operation>& ops) c
         sessions.emplace(op.work_id, destination(op));
   for (std::size_t i = 0; i < ops.size(); ++i) {
     auto pos = sessions.find(ops[i].work_id);
-    parts[pos != sessions.end() ? pos->second : destination(ops[i])]
-      .push_back(i);
+    parts[pos != sessions.end() ? pos->second : destination(ops[i])].push_back(
+      i);
   }
   return parts;
 }
 
-caf::result<store_reply> router::split(store_request& request, const partition& parts) {
+caf::result<store_reply> router::split(store_request& request,
+                                       const partition& parts) {
   auto whole = std::make_shared<gathering>();
   whole->promise = make_response_promise<store_reply>();
   whole->reply.outcomes.resize(request.ops.size());

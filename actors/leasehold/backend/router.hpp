@@ -37,7 +37,8 @@ private:
 
   const backend_actor& at(std::size_t index) const;
 
-  caf::result<store_reply> split(store_request& request, const partition& parts);
+  caf::result<store_reply> split(store_request& request,
+                                 const partition& parts);
 
   const std::size_t sessions_;
   std::vector<backend_actor> workers_;

@@ -119,8 +119,10 @@ void caller_runs::turn::leave() {
   if (turn_ == this)
     turn_ = outer_;
   for (auto [job, home] : std::exchange(jobs_, {}))
- if (home != nullptr) home->run(job, nullptr); else
-    unit_->system().scheduler().enqueue(job);
+    if (home != nullptr)
+      home->run(job, nullptr);
+    else
+      unit_->system().scheduler().enqueue(job);
 }
 
 #endif

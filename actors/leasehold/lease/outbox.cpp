@@ -18,7 +18,8 @@ std::size_t load_of(const backend::operation& op) {
 }
 
 template <class T>
-std::vector<T> take_at(std::vector<T>& all, const std::vector<std::size_t>& positions) {
+std::vector<T> take_at(std::vector<T>& all,
+                       const std::vector<std::size_t>& positions) {
   std::vector<T> result;
   result.reserve(positions.size());
   for (auto i : positions)
@@ -123,7 +124,8 @@ bool outbox::send_request() {
   if (ops.empty())
     return false;
   auto* sessions = ops.size() > 1 ? object_of<router>(store()) : nullptr;
-  auto parts = sessions != nullptr ? sessions->parts_of(ops) : router::partition{};
+  auto parts
+    = sessions != nullptr ? sessions->parts_of(ops) : router::partition{};
   for (auto& [session, positions] : parts)
     send(take_at(ops, positions), take_at(then, positions));
   if (parts.empty())
@@ -131,11 +133,13 @@ bool outbox::send_request() {
   return true;
 }
 
-void outbox::send(std::vector<backend::operation> ops, std::vector<on_outcome> then) {
+void outbox::send(std::vector<backend::operation> ops,
+                  std::vector<on_outcome> then) {
   std::size_t acquire_load = 0;
   std::size_t call_load = 0;
   for (auto& op : ops)
-    (op.kind == backend::op_kind::acquire ? acquire_load : call_load) += load_of(op);
+    (op.kind == backend::op_kind::acquire ? acquire_load : call_load)
+      += load_of(op);
   send_time sent;
   sent.actor = self_->clock().now();
   // Read last: windows count from before the request leaves.

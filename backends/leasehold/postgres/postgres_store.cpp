@@ -403,7 +403,8 @@ private:
   /// that. Not behind a pooler, which could change the server unnoticed.
   bool may_defer_flush(const indexes& releases) {
     return releases.size() == 1 && is_acquired_next(ops_[releases.front()])
-           && !sql_.connection().is_pooled() && sql_.connection().sessions() > 0;
+           && !sql_.connection().is_pooled()
+           && sql_.connection().sessions() > 0;
   }
 
   /// The commit of another session proves nothing: the server may have crashed.

@@ -71,7 +71,7 @@ public:
       conn_.get(), [](void*, const char*) {}, nullptr);
     run("set plan_cache_mode = force_generic_plan; set enable_seqscan = off; "
         "set enable_hashjoin = off; set enable_mergejoin = off; set jit = off; "
-"set enable_bitmapscan = off");
+        "set enable_bitmapscan = off");
   }
 
   void run(const std::string& sql) {
@@ -267,7 +267,8 @@ limit::round fair_batches(const limit::settings& s, int index) {
   auto with_state = s.operation == "fair-checkpoint";
   auto checkpoint
     = ", checkpoint = case when i.c4 > coalesce(l.checkpoint_seq, 0) then i.c5"
-      " else l.checkpoint end, checkpoint_seq = greatest(l.checkpoint_seq, i.c4)"
+      " else l.checkpoint end, checkpoint_seq = greatest(l.checkpoint_seq, "
+      "i.c4)"
       + rows_of(s, {"text", "bigint", "bigint", "bytea"});
   auto renew = rows_of(s, {"text", "bigint"}) + is_live;
   conn->prepare("x", "update leasehold_limit l" + extend
@@ -387,12 +388,13 @@ int main(int argc, char** argv) {
   auto s = limit::parse(argc, argv);
   connection own{s.url};
   fill(own, s.rows);
-  auto make = s.operation == "single"    ? singles
-              : s.operation == "cycle"   ? cycles
-              : s.operation == "plain"   ? plain_cycles
-              : s.operation == "handoff" ? handoffs
- : s.operation == "fair-cycle" ? fair_cycles : s.operation.starts_with("fair-") ? fair_batches
-                                         : batches;
+  auto make = s.operation == "single"            ? singles
+              : s.operation == "cycle"           ? cycles
+              : s.operation == "plain"           ? plain_cycles
+              : s.operation == "handoff"         ? handoffs
+              : s.operation == "fair-cycle"      ? fair_cycles
+              : s.operation.starts_with("fair-") ? fair_batches
+                                                 : batches;
   limit::run(s, [&](int i) { return make(s, i); });
   own.run("drop table leasehold_limit");
 }
