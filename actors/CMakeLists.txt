@@ -71,6 +71,7 @@ leasehold_add_component(actors
     leasehold/backend/router.hpp
     leasehold/backend/store_requests.hpp
     leasehold/protocol/alarms.hpp
+    leasehold/protocol/call_repeats.hpp
     leasehold/protocol/entity_messages.hpp
     leasehold/protocol/inspectors.hpp
     leasehold/protocol/private_messages.hpp

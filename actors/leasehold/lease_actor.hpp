@@ -18,6 +18,24 @@ backend_actor store_of(const lease_actor& lease);
 
 namespace internal {
 
+using release_waiter = typed_actor<caf::result<confirmation>(await_releases)>;
+
+/// Null for a user's own implementation of the interface.
+release_waiter releases_of(const lease_actor& whom);
+
+/// Calls `then` on a turn of `self`, when `lease` has answered or ended.
+template <class Self, class F>
+void after_releases(Self* self, const lease_actor& lease, await_releases which,
+                    F then) {
+  auto waiter = releases_of(lease);
+  if (!waiter)
+    return then();
+  post(self, std::move(which))
+    .request(waiter, caf::infinite)
+    .then([then](const confirmation&) { then(); },
+          [then](const caf::error&) { then(); });
+}
+
 /// Makes a LEASE act as if the store had just refused `tok`. For virtual time
 /// only: no actor may run meanwhile.
 void mark_fenced(const lease_actor& whom, const token& tok);

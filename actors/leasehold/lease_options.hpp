@@ -11,6 +11,7 @@
 #include "leasehold/random.hpp"
 #include "leasehold/retry.hpp"
 
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -73,6 +74,11 @@ struct lease_options {
   /// program of one process. If they listen, `contact` is their address: set it
   /// only where others must use another.
   peers_ptr peers{};
+
+  /// Gets one sentence when a stop, an exit or the end of a run has waited a
+  /// second for releases. It must not block. If it is null, the waits of a stop
+  /// or an exit are written to standard error.
+  std::function<void(const std::string&)> on_release_wait{};
 };
 
 /// config_invalid with its own code (ttl_invalid, holder_invalid), or no error.

@@ -16,6 +16,7 @@
 #include "leasehold/lease_terms.hpp"
 #include "leasehold/lease_window.hpp"
 #include "leasehold/lock_view.hpp"
+#include "leasehold/protocol/call_repeats.hpp"
 #include "leasehold/run_note.hpp"
 #include "leasehold/token.hpp"
 #include "leasehold/work_result.hpp"
@@ -147,6 +148,9 @@ struct acquire_request {
   /// one of them: the lease "NAME#1", "NAME#2" or so on. Waiters of all
   /// processes are served in order. 0 = a plain lease.
   std::uint32_t places = 0;
+
+  /// Set by leasehold's own actors, whose waits outlast a short outage.
+  internal::acquire_repeats repeats{};
 };
 
 /// Fails every pending acquire that has this ticket with `cancelled`. A grant
@@ -187,6 +191,9 @@ struct read_request {
 
   /// If set, nothing is read: see note_request.
   std::optional<run_note> note = {};
+
+  /// See checkpoint_request.
+  internal::repeats_ptr repeats{};
 };
 
 /// Makes `note` the note of a run, to report its progress for example. If the
@@ -200,13 +207,21 @@ struct checkpoint_request {
   token tok;
   /// Absent or empty clears the stored state.
   std::optional<std::string> state;
+
+  /// Set by `checkpoint` and the other calls of a run, which outlast a short
+  /// outage. A request without it reports an outage at once.
+  internal::repeats_ptr repeats{};
 };
 
 struct renew_request {
   token tok;
+
+  /// See checkpoint_request.
+  internal::repeats_ptr repeats{};
 };
 
-/// Ends managed renewal, then declares this holder's exit mode.
+/// Ends managed renewal, then declares this holder's exit mode. After it has
+/// reported an outage, the LEASE goes on trying until the window ends.
 struct release_request {
   token tok;
   exit_mode exit = exit_mode::none;
@@ -216,11 +231,17 @@ struct release_request {
 
   /// For the history.
   run_note note = {};
+
+  /// See checkpoint_request.
+  internal::repeats_ptr repeats{};
 };
 
 /// Deletes the lease's record.
 struct forget_request {
   token tok;
+
+  /// See checkpoint_request.
+  internal::repeats_ptr repeats{};
 };
 
 /// The operation took effect.
@@ -230,7 +251,8 @@ struct confirmation {
 };
 
 /// The API of one holder. Ends on an exit message; its HOLDs then quit with the
-/// same reason, and unreleased leases lapse.
+/// same reason, and unreleased leases lapse. Unless it is killed, it first
+/// completes the releases that have begun, for a minute at most.
 ///
 /// It also ends once there is no handle to it and none of its leases is in use.
 /// A lease is in use while anybody could learn of its loss: from its window, a
@@ -370,7 +392,8 @@ struct run_result {
   std::int64_t number = 0;
 };
 
-/// Runs work once per call; any number of calls at a time.
+/// Runs work once per call; any number of calls at a time. An exit message
+/// stops the runs, and ends it after their releases.
 using runner_actor = typed_actor<
   // what acquire_request answers; or else what the work reported; fenced and
   // lease_window_exhausted if the lease was lost; the error of the final
@@ -455,7 +478,8 @@ struct active_slots {
   std::vector<std::string> work_ids;
 };
 
-/// A set of work IDs, each with a SLOT.
+/// A set of work IDs, each with a SLOT. An exit message stops it as stop_pool
+/// does, and ends it after its releases and its membership.
 using pool_actor = typed_actor<
   // pool_all_slots_dead; pool_running if it runs already; cancelled if its
   // LEASE ended
@@ -505,7 +529,8 @@ using trigger_actor
 // -- REGION -------------------------------------------------------------------
 
 /// Gives up the shards of this process, and ends the REGION. Unless `how` is
-/// `now`, each entity first answers the request that it is handling.
+/// `now`, each entity first answers the request that it is handling, and
+/// handles go on routing to other processes.
 struct stop_entities {
   stop_mode how = stop_mode::stop;
 };

@@ -25,7 +25,8 @@ struct run_policy {
   /// `on_wait` has already reported a holder.
   bool waits_for_resume = true;
 
-  /// Whether `wait` covers an outage of the store, with a retry each second.
+  /// Whether `wait` covers an outage of any length, with a retry each second.
+  /// Otherwise it covers one that is shorter than the ttl.
   bool waits_out_outages = false;
 
   /// After a loss, delays the report until the history has recorded it (at most
@@ -54,8 +55,8 @@ struct runner_options {
 
   worker_factory work;
 
-  /// Timeout for the final checkpoint and the release together. Zero or less
-  /// means 5 s.
+  /// How long the answer waits for the final checkpoint and the release, with
+  /// which the LEASE then goes on. Zero or less means 5 s.
   duration cleanup = std::chrono::seconds{5};
 
   /// How long work may take to stop when it is asked to. After a loss it is

@@ -23,8 +23,8 @@ struct slot_timing {
   /// After a failure of the unit, in any process; and after a store error.
   duration backoff = std::chrono::seconds{1};
 
-  /// Timeout for the final checkpoint and the release together; they are tried
-  /// again while the store does not answer.
+  /// How long a stop waits for the final checkpoint and the release of a run.
+  /// The LEASE then goes on with them, until the window ends.
   duration cleanup = std::chrono::seconds{5};
 
   /// How long work may take to stop when it is asked to. After a loss it is

@@ -4,6 +4,7 @@
 #include "leasehold/messages.hpp"
 
 #include <condition_variable>
+#include <forward_list>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -11,6 +12,10 @@
 #include <string>
 
 namespace leasehold {
+
+namespace detail {
+class gate;
+} // namespace detail
 
 /// What running work can ask from any thread without a message: must I stop?
 class work_control {
@@ -53,12 +58,24 @@ public:
     return reason_.load();
   }
 
+  /// For a SLOT: no handler of the work begins any more, its actors end with
+  /// `reason`, and its function stops waiting for the store.
+  void end_grace(const caf::error& reason);
+
+  /// For spawn_worker: `end_grace` closes this gate.
+  void add_gate(std::weak_ptr<detail::gate> gate);
+
+  /// For the calls of a function: `end_grace` gives them up.
+  internal::repeats_ptr repeats();
+
 private:
   lease_window_ptr window_;
   std::stop_source stop_;
   std::atomic<release_reason> reason_{release_reason::none};
   std::mutex mtx_;
   std::condition_variable changed_;
+  std::forward_list<std::weak_ptr<detail::gate>> gates_;
+  internal::repeats_ptr repeats_;
 };
 
 /// Everything a worker gets to know about its run.
@@ -73,7 +90,7 @@ struct assignment {
 
   lease_window_ptr window;
 
-  /// Where checkpoints go: post(self, checkpoint_request{tok, state}).
+  /// Where checkpoints go: see `checkpoint` in worker.hpp.
   lease_actor lease;
 
   /// Where the result goes.
@@ -87,7 +104,8 @@ struct assignment {
 ///  - monitors `assignment::hold` and ends when that ends; spawn_worker also
 ///    keeps its handlers from beginning after the window,
 ///  - takes an exit message with user_shutdown as the wish to stop: it may
-///    store a last checkpoint, but must end within the pool's grace;
+///    store a last checkpoint, but must end within the pool's grace,
+///    after which spawn_worker lets no handler begin;
 ///    `matches(reason, ec::handover)` or `ec::paused` tells it why,
 ///  - ends with a work_result to `assignment::slot` and quits, or just quits.
 /// A factory that throws ends the run as work_threw.
@@ -134,9 +152,9 @@ public:
     return job_.control->wait_for(pause);
   }
 
-  /// Stores progress and extends the lease; returns when it is stored. Errors
-  /// as checkpoint_request; after fenced, lease_expired or
-  /// lease_window_exhausted return from the function.
+  /// Stores progress and extends the lease; returns when it is stored, also
+  /// after an outage. Errors as checkpoint_request; after fenced, lease_expired
+  /// or lease_window_exhausted return from the function.
   [[nodiscard]] caf::error checkpoint(std::optional<std::string> state);
 
 private:

@@ -29,7 +29,7 @@
 
 namespace leasehold {
 
-/// Longest wait of a worker for the answer to a checkpoint. Only reached when
+/// A timeout for a checkpoint_request of your own. Only reached when
 /// something is broken: a LEASE answers within its own store timeout, or ends.
 inline constexpr auto checkpoint_answer_limit = std::chrono::minutes{2};
 
@@ -38,15 +38,17 @@ inline constexpr auto checkpoint_answer_limit = std::chrono::minutes{2};
 ///
 ///   checkpoint(self, job, "line 40").then([=](const confirmation&) { ... });
 ///
-/// The answer comes when it is stored. Errors as checkpoint_request; without a
-/// handler for them an error ends the worker, with itself as the reason. A
-/// worker that ends with its HOLD (end_with) is ended before it could hear that
-/// it was fenced. Drop neither the handle nor `job` before the answer.
+/// The answer comes when it is stored, also after an outage that the lease
+/// outlasts. Errors as checkpoint_request; without a handler for them an error
+/// ends the worker, with itself as the reason. A worker that ends with its HOLD
+/// (end_with) is ended before it could hear that it was fenced. Drop neither
+/// the handle nor `job` before the answer.
 template <class Self>
 auto checkpoint(Self* self, const assignment& job,
                 std::optional<std::string> state) {
-  return post(self, checkpoint_request{job.tok, std::move(state)})
-    .request(job.lease, checkpoint_answer_limit);
+  return post(self, checkpoint_request{job.tok, std::move(state),
+                                       internal::make_repeats()})
+    .request(job.lease, caf::infinite);
 }
 
 namespace detail {
@@ -70,7 +72,8 @@ caf::actor spawn_function(
 /// It looks at the window before it starts and before each handler,
 /// continuation and timeout. After a loss, none of these begins: requests to
 /// it fail, it gets the down message of its HOLD if it monitors that, and it
-/// quits with the reason of the loss.
+/// quits with the reason of the loss. The end of its grace period does the
+/// same, with the reason `cancelled`.
 ///
 /// A `final` class or a blocking actor has no place for that look. It is
 /// spawned as it is, and has to end with its HOLD by itself.

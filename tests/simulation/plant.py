@@ -17,7 +17,7 @@ BUGS = {
         "auto until = sent.window + lasts",
         "auto until = (BUG ? options_.clock->now() : sent.window) + lasts"),
     "renewal_survives_release": (
-        "actors/leasehold/lease/lease_actor.cpp",
+        "actors/leasehold/lease/token_calls.cpp",
         "post(this, drop_hold{x.hold_id, {}})",
         "if (!BUG) post(this, drop_hold{x.hold_id, {}})"),
     "waiter_is_forgotten": (
@@ -116,7 +116,7 @@ BUGS = {
         "op.due = x.request.due;",
         "op.due = BUG ? backend::due_rule{} : x.request.due;"),
     "stop_counts_as_success": (
-        "actors/leasehold/lease/lease_actor.cpp",
+        "actors/leasehold/lease/token_calls.cpp",
         "op.reason = request.reason;",
         "if (!BUG) op.reason = request.reason;"),
     "due_time_is_overslept": (
@@ -130,15 +130,15 @@ BUGS = {
         "x.problem.reset();"
         " if (BUG && won->found.exit == exit_mode::expired) won->found = {};"),
     "new_route_overtakes": (
-        "actors/leasehold/entities/region.cpp",
+        "actors/leasehold/entities/courier.cpp",
         "if (x.in_flight > 0 && x.epoch",
         "if (!BUG && x.in_flight > 0 && x.epoch"),
     "doubt_reads_as_not_delivered": (
-        "actors/leasehold/entities/region.cpp",
+        "actors/leasehold/entities/courier.cpp",
         "(via != nullptr ? perhaps",
         "(via != nullptr && !BUG ? perhaps"),
     "lost_connection_repeats": (
-        "actors/leasehold/entities/region.cpp",
+        "actors/leasehold/entities/courier.cpp",
         "drop_routes(pos->second, problem);",
         "drop_routes(pos->second, problem); for (auto& [n, x] : calls_)"
         " { if (BUG && x->via == &pos->second) land(*x); }"),
@@ -151,11 +151,11 @@ BUGS = {
         "if (!to->port)",
         "if (!to->port || (BUG && what.is_returned))"),
     "deadline_is_forgotten": (
-        "actors/leasehold/entities/region.cpp",
+        "actors/leasehold/entities/courier.cpp",
         "x.deadline = now + options_.timeout",
         "x.deadline = now + (BUG ? 100 : 1) * options_.timeout"),
     "request_is_answered_twice": (
-        "actors/leasehold/entities/region.cpp",
+        "actors/leasehold/entities/courier.cpp",
         "answer_once(x.what,",
         "auto copy = x.what; answer_once(BUG ? copy : x.what,"),
     "backoff_is_local": (

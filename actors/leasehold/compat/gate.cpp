@@ -62,6 +62,14 @@ void gate::close(const caf::error& reason) {
   hold_failed_.store(true, std::memory_order_release);
 }
 
+void gate::end_worker(const caf::error& reason) {
+  close(reason);
+  std::unique_lock guard{mtx_};
+  auto worker = worker_;
+  guard.unlock();
+  caf::anon_send_exit(worker, caf::exit_reason::kill);
+}
+
 gate::~gate() {
   leave();
 }

@@ -16,8 +16,8 @@
 namespace leasehold::detail {
 
 /// Stands between a worker and its mailbox. It closes for good when the window
-/// is lost or the HOLD fails. From then on only the HOLD's own down message
-/// passes, and the worker ends right after it.
+/// is lost, the HOLD fails or the grace period ends. From then on only the
+/// HOLD's own down message passes, and the worker ends right after it.
 class gate {
 public:
   enum class verdict : std::uint8_t {
@@ -89,6 +89,9 @@ public:
 
   /// From any thread. A kill then ends the worker with `reason`.
   void close(const caf::error& reason);
+
+  /// Closes it, and sends that kill.
+  void end_worker(const caf::error& reason);
 
   void leave() noexcept {
     busy_->store(false, std::memory_order_relaxed);

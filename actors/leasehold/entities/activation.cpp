@@ -5,6 +5,7 @@
 #include "leasehold/entities/host.hpp"
 #include "leasehold/retry.hpp"
 #include "leasehold/slot.hpp"
+#include "leasehold/worker/closer.hpp"
 #include "leasehold/worker/start.hpp"
 
 #include <algorithm>
@@ -62,6 +63,9 @@ void entity_host::advance(activation& x, time_point now) {
     return_waiting(x);
   else if (now >= x.first_deadline)
     expire_waiting(x);
+  // While its state waits for the store, the delay is not the entity's fault.
+  if (x.state == phase::busy && now >= x.due && is_promised(x))
+    x.due = now + options_.timeout;
   if (x.state == phase::busy && (now >= x.due || is_hurried_))
     on_overdue(x);
   if (x.end && x.end->down && !x.has_call)
@@ -76,7 +80,7 @@ void entity_host::advance(activation& x, time_point now) {
       break;
     case phase::acquiring:
       if (x.queue.empty())
-        post(this, cancel_acquire{first_ticket_ + x.serial, true})
+        post(this, cancel_acquire{first_ticket_ + x.serial, !is_hurried_})
           .send(options_.lease);
       break;
     case phase::idle:
@@ -104,7 +108,7 @@ void entity_host::advance(activation& x, time_point now) {
       break;
     case phase::releasing:
       if (is_due)
-        return clean_up(x);
+        return rest(x);
       break;
   }
   arm(x);
@@ -185,22 +189,6 @@ void entity_host::expire_waiting(activation& x) {
 
 // -- requests of the HOST -----------------------------------------------------
 
-template <class T>
-void entity_host::ask_lease(activation& x, T what) {
-  x.due = time_point::max();
-  deliver(caf::actor_cast<caf::strong_actor_ptr>(options_.lease),
-          {replies_, caf::make_message_id(x.serial << call_bits),
-           caf::make_message(std::move(what))},
-          context());
-}
-
-void entity_host::retry_later(activation& x) {
-  x.due
-    = clock().now()
-      + retry_wait(entity_retries, ++x.attempts, options_.random->fraction());
-  advance(x);
-}
-
 std::uint64_t entity_host::current_call(const activation& x) {
   return detail::gate::tracked | x.serial << call_bits | (x.calls & call_mask);
 }
@@ -224,8 +212,6 @@ void entity_host::on_reply(std::uint64_t number, caf::message content) {
       on_answer(x, std::move(content));
   } else if (x.state == phase::acquiring) {
     on_acquired(x, content);
-  } else {
-    on_cleaned_up(x, error_in(content));
   }
 }
 
@@ -239,7 +225,12 @@ void entity_host::acquire(activation& x) {
   what.poll = entity_poll;
   what.spread = entity_poll / 5;
   what.ticket = first_ticket_ + x.serial;
-  ask_lease(x, std::move(what));
+  what.repeats = acquire_repeats::in_doubt;
+  x.due = time_point::max();
+  deliver(caf::actor_cast<caf::strong_actor_ptr>(options_.lease),
+          {replies_, caf::make_message_id(x.serial << call_bits),
+           caf::make_message(std::move(what))},
+          context());
 }
 
 void entity_host::on_acquired(activation& x, caf::message& got) {
@@ -253,7 +244,10 @@ void entity_host::on_acquired(activation& x, caf::message& got) {
       x.problem = std::make_unique<std::string>(render(why));
     if (!is_outage(code) && !is_loss(code) && code != ec::cancelled)
       refuse_waiting(x, "it cannot start: " + *x.problem, code);
-    return retry_later(x);
+    x.due
+      = clock().now()
+        + retry_wait(entity_retries, ++x.attempts, options_.random->fraction());
+    return advance(x);
   }
   x.problem.reset();
   x.attempts = 0;
@@ -384,6 +378,7 @@ void entity_host::forget_worker(activation& x) {
 
 void entity_host::insist(activation& x) {
   if (x.end->stops == 1) {
+    x.control->end_grace(caf::exit_reason::kill);
     stop(x, caf::exit_reason::kill);
     return arm(x);
   }
@@ -392,9 +387,8 @@ void entity_host::insist(activation& x) {
   post(this, stop_request{x.tok}).send(options_.lease);
   x.window->lose(ec::lease_window_exhausted);
   forget_worker(x);
-  x.end->plan = {};
   scan_->add(x.home->index);
-  clean_up(x);
+  rest(x);
 }
 
 void entity_host::on_worker_down(activation& x, const caf::error& reason) {
@@ -451,52 +445,48 @@ void entity_host::end_singleton(activation& x,
 }
 
 void entity_host::release(activation& x, work_result result) {
-  x.state = phase::releasing;
-  x.end = std::make_unique<ending>();
-  x.end->plan = plan_end(
+  auto plan = plan_end(
     {result.code, x.window->why_lost(), result.state.has_value(), result.exit});
+  post(this, stop_request{x.tok}).send(options_.lease);
+  if (plan.release == exit_mode::none)
+    return rest(x);
   if (result.note.detail.empty())
     result.note.detail = result.detail;
-  x.end->result = std::move(result);
-  x.end->give_up_at = clock().now() + slot_timing{}.cleanup;
-  post(this, stop_request{x.tok}).send(options_.lease);
-  clean_up(x);
-}
-
-void entity_host::clean_up(activation& x) {
-  auto& end = *x.end;
-  if (end.plan.checkpoint) {
-    ask_lease(x, checkpoint_request{x.tok, end.result->state});
-  } else if (end.plan.release != exit_mode::none) {
-    ask_lease(x, release_request{x.tok, end.plan.release, end.result->reason,
-                                 end.result->note});
-  } else {
-    x.state = phase::waiting;
-    x.due = {};
-    x.attempts = 0;
-    x.end.reset();
-    x.tok = {};
-  }
+  x.state = phase::releasing;
+  x.end.reset();
+  // After that the LEASE goes on alone.
+  x.due = clock().now() + slot_timing{}.cleanup;
+  close_run(
+    this, options_.lease, plan, std::move(result.state),
+    {x.tok, plan.release, result.reason, std::move(result.note), repeats_},
+    [this, self = address(), serial = x.serial,
+     home = x.home](const run_report& got, const caf::error& of_state) {
+      run_on(self, [=, this] { on_released(serial, *home, got, of_state); });
+    });
   advance(x);
 }
 
-void entity_host::on_cleaned_up(activation& x, const caf::error& why) {
-  auto code = lease_code(why);
-  auto& plan = x.end->plan;
-  if (is_outage(code) && !is_hurried_ && clock().now() < x.end->give_up_at)
-    return retry_later(x);
-  if (plan.checkpoint) {
-    plan = after_checkpoint(plan, code);
-    if (why)
-      options_.observer->on_entity_failed(x.tok.work_id(), code,
-                                          "its final state was not stored: "
-                                            + describe_error(why));
-  } else {
-    plan.release = exit_mode::none;
-    if (why && code != ec::fenced && x.home->now)
-      scan_->add(x.home->index);
-  }
-  clean_up(x);
+void entity_host::on_released(std::uint64_t serial, const shard& home,
+                              const run_report& got,
+                              const caf::error& of_state) {
+  if (of_state)
+    options_.observer->on_entity_failed(got.tok.work_id(), lease_code(of_state),
+                                        "its final state was not stored: "
+                                          + describe_error(of_state));
+  if (got.recorded == exit_mode::none && got.code != ec::fenced && home.now)
+    scan_->add(home.index);
+  if (auto pos = entities_.find(serial);
+      pos != entities_.end() && pos->second.state == phase::releasing
+      && pos->second.tok.number() == got.tok.number())
+    rest(pos->second);
+}
+
+void entity_host::rest(activation& x) {
+  x.state = phase::waiting;
+  x.due = {};
+  x.end.reset();
+  x.tok = {};
+  advance(x);
 }
 
 } // namespace leasehold::internal

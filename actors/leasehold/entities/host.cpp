@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A HOST's shards, and the REGIONs that send to them.
+// A HOST's shards, and the COURIERs that send to them.
 #include "leasehold/entities/host.hpp"
 
 #include "leasehold/entities/delivery.hpp"
 #include "leasehold/entities/directory.hpp"
+#include "leasehold/lease_actor.hpp"
 #include "leasehold/pool/fixed_pool.hpp"
 
 #include <algorithm>
@@ -24,7 +25,7 @@ constexpr duration shard_poll = 200ms;
 // them, two that call each other could never move.
 constexpr duration drain_limit = 250ms;
 
-// An ending HOST waits this long until its REGIONs have read its last replies.
+// An ending HOST waits this long until its COURIERs have read its last replies.
 constexpr duration farewell_limit = 1s;
 
 constexpr duration report_interval = 2s;
@@ -129,6 +130,8 @@ entity_host::behavior_type entity_host::make_behavior() {
       post(this, stop_pool{std::max(x.how, stop_mode::stop)}).send(pool_);
       if (x.how != stop_mode::now || std::exchange(is_hurried_, true))
         return;
+      repeats_->is_given_up = true;
+      after_releases(this, options_.lease, own_releases(), [] {});
       for (auto& [serial, each] : entities_)
         alarms_.set(serial, each.alarm = clock().now());
       alarms_.arm(this, host_impl{this});
@@ -177,7 +180,7 @@ void entity_host::on_exit() {
     inbox::close(x.now->worker, fail(ec::work_threw, "its host actor failed"));
   }
   if (pool_)
-    caf::anon_send_exit(pool_, caf::exit_reason::user_shutdown);
+    caf::anon_send_exit(pool_, caf::exit_reason::kill);
   pool_ = nullptr;
   entities_.clear();
   shards_.clear();
@@ -350,7 +353,9 @@ void entity_host::tick() {
     end_if_drained(x);
   if (scan_)
     scan_->tick();
-  io_->wake_at(std::min(report_at_, leave_at_));
+  io_->wake_at(report_at_);
+  if (io_->now() < leave_at_)
+    io_->wake_at(leave_at_);
   end_if_done();
 }
 
@@ -364,12 +369,26 @@ void entity_host::end_if_done() {
     io_->wake_at(leave_at_);
     for (auto& [id, x] : clients_)
       send_outbox(*x, true);
+    if (!is_singleton())
+      after_releases(this, options_.lease, own_releases(), [this] {
+        are_releases_over_ = true;
+        end_if_done();
+      });
   }
-  if (clients_.empty() || io_->now() >= leave_at_)
+  if ((are_releases_over_ || is_singleton())
+      && (clients_.empty() || io_->now() >= leave_at_))
     quit(exit_reason_);
 }
 
-// -- REGIONs ------------------------------------------------------------------
+await_releases entity_host::own_releases() const {
+  return {[type = options_.type,
+           prefix = work_id_of(options_, "")](const std::string& id) {
+            return id.starts_with(prefix) || fleet::shard_index_in(id, type);
+          },
+          is_hurried_};
+}
+
+// -- COURIERs -----------------------------------------------------------------
 
 void entity_host::on_find(const find_host& question) {
   host_found found{question.work_id, question.number, 0, options_.shards};
@@ -413,7 +432,7 @@ void entity_host::on_requests(entity_requests& batch) {
   unanswered_ += batch.items.size();
   for (auto& x : batch.items)
     accept(from, x);
-  // A sign of life for a REGION that asks for one.
+  // A sign of life for a COURIER that asks for one.
   if (batch.items.empty())
     send_outbox(*from);
 }

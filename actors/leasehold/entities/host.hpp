@@ -23,7 +23,7 @@
 namespace leasehold::internal {
 
 using host_impl = slot_actor::extend_with<typed_actor<
-  // From REGIONs.
+  // From COURIERs.
   caf::result<void>(find_host), caf::result<void>(entity_requests),
   // From a singleton.
   caf::result<void>(slot_yields),
@@ -60,7 +60,7 @@ protected:
 private:
   using time_point = caf::actor_clock::time_point;
 
-  /// A REGION that has a route to this HOST.
+  /// A COURIER that has a route to this HOST.
   struct client {
     caf::strong_actor_ptr port;
     std::vector<entity_reply> outbox;
@@ -117,15 +117,13 @@ private:
     releasing,
   };
 
-  /// From the first sign that a run ends until its lease is released.
+  /// From the first sign that a run ends until its worker is down.
   struct ending {
     std::optional<work_result> result;
     /// The worker is down for this reason, but store_then will still answer.
     std::optional<caf::error> down;
     /// How often the worker was asked to stop.
     int stops = 0;
-    run_plan plan;
-    time_point give_up_at;
   };
 
   /// An entity that has a lease, a request, or both.
@@ -138,7 +136,7 @@ private:
     bool has_served = false;
     /// Its worker was given the first request of the queue.
     bool has_call = false;
-    /// Failed calls to the store in a row.
+    /// Failed acquires in a row.
     int attempts = 0;
     /// Counts its requests, to tell their replies apart.
     std::uint32_t calls = 0;
@@ -164,7 +162,7 @@ private:
     }
   };
 
-  // -- shards and REGIONs: host.cpp -------------------------------------------
+  // -- shards and COURIERs: host.cpp ------------------------------------------
 
   bool is_singleton() const noexcept {
     return options_.shards == 0;
@@ -211,6 +209,9 @@ private:
 
   void end_if_done();
 
+  /// Selects the releases of its shards and entities.
+  await_releases own_releases() const;
+
   // -- the life of an entity: activation.cpp ----------------------------------
 
   activation& add(shard& home, std::string id);
@@ -240,13 +241,6 @@ private:
                       time_point until = time_point::max());
 
   void expire_waiting(activation& x);
-
-  /// The reply goes to `on_reply`.
-  template <class T>
-  void ask_lease(activation& x, T what);
-
-  /// Repeats the call of its phase after a pause. May destroy `x`.
-  void retry_later(activation& x);
 
   /// The number of the request that `x` was given last.
   static std::uint64_t current_call(const activation& x);
@@ -288,10 +282,11 @@ private:
 
   void release(activation& x, work_result result);
 
-  /// Sends the final checkpoint or the release, whichever is next.
-  void clean_up(activation& x);
+  void on_released(std::uint64_t serial, const shard& home,
+                   const run_report& got, const caf::error& of_state);
 
-  void on_cleaned_up(activation& x, const caf::error& why);
+  /// Its run is over, and the next may begin. May destroy `x`.
+  void rest(activation& x);
 
   entity_options options_;
   /// Its workers, timers and clients refer to it only weakly.
@@ -326,6 +321,9 @@ private:
   bool is_ending_ = false;
   /// Set by stop_mode::now.
   bool is_hurried_ = false;
+  /// For the releases of all entities.
+  repeats_ptr repeats_ = make_repeats();
+  bool are_releases_over_ = false;
   /// Until when it waits for its clients' last words.
   fleet::moment leave_at_ = fleet::not_planned;
   caf::error exit_reason_;

@@ -27,10 +27,10 @@ std::string its_holder(const route& x) {
 
 } // namespace
 
-routes::routes(fleet::port& io, const fleet::lease_facts& facts,
-               std::string name, std::uint32_t shards, caf::actor_addr owner,
+routes::routes(fleet::port& io, fleet::lease_facts facts, std::string name,
+               std::uint32_t shards, caf::actor_addr owner,
                caf::strong_actor_ptr port)
-  : io_(io), facts_(facts), name_(std::move(name)), shards_(shards),
+  : io_(io), facts_(std::move(facts)), name_(std::move(name)), shards_(shards),
     owner_(std::move(owner)), port_(std::move(port)),
     all_(std::max(shards, 1u)) {
   // nop

@@ -30,13 +30,13 @@ struct route {
   fleet::moment asked_until = fleet::long_ago;
 };
 
-/// The part of a REGION that finds the HOST of each shard: it lists the shards
+/// The part of a COURIER that finds the HOST of each shard: it lists the shards
 /// in the store, connects to their holders, and asks those.
 class routes {
 public:
   /// `name` is a type with `shards`, or the work ID of a singleton with none.
   /// `owner` must accept tasks, and pass on each host_found that `port` gets.
-  routes(fleet::port& io, const fleet::lease_facts& facts, std::string name,
+  routes(fleet::port& io, fleet::lease_facts facts, std::string name,
          std::uint32_t shards, caf::actor_addr owner,
          caf::strong_actor_ptr port);
 
@@ -70,7 +70,7 @@ private:
                   const std::string& why);
 
   fleet::port& io_;
-  const fleet::lease_facts& facts_;
+  fleet::lease_facts facts_;
   std::string name_;
   std::uint32_t shards_;
   caf::actor_addr owner_;

@@ -55,7 +55,8 @@ void detail::store_then_reply(caf::local_actor* self, const assignment& job,
     });
   deliver(caf::actor_cast<caf::strong_actor_ptr>(job.lease),
           {std::move(relay), caf::make_message_id(1),
-           caf::make_message(checkpoint_request{job.tok, std::move(state)})},
+           caf::make_message(
+             checkpoint_request{job.tok, std::move(state), make_repeats()})},
           self->context());
 }
 

@@ -33,6 +33,7 @@ void each_key(member& x, F&& f) {
   f("schedule", x.schedule);
   f("schedule-id", x.schedule_id);
   f("semaphore", x.semaphore);
+  f("stopping", x.stopping);
   f("roster", x.roster);
 }
 

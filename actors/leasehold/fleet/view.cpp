@@ -97,7 +97,7 @@ std::string schedule_conflict(const view& all, const member& who) {
   };
   for (auto& x : all.members)
     if (x.schedule_id != who.schedule_id && are_peers(x, who) && is_known(x)
-        && is_known(who))
+        && is_known(who) && !x.stopping && !who.stopping)
       return "the members of pool " + printable(who.pool)
              + " have different schedules: " + words(who) + ", " + words(x)
              + "; give them all the same";

@@ -45,7 +45,7 @@ struct member {
   std::int64_t joined_us = 0;
   std::int64_t updated_us = 0;
 
-  /// A drain applies to it.
+  /// A drain applies to it, or it is stopping.
   bool drained = false;
 
   /// When its units are due: `rerun` after a success or, with a schedule, last
@@ -61,6 +61,9 @@ struct member {
   std::int64_t schedule_id = 0;
   /// The name of the semaphore that limits its pool, if one does.
   std::string semaphore{};
+  /// It takes nothing new, and leaves when its runs have ended. A FLEET tells
+  /// another process only that it is `drained`.
+  bool stopping = false;
 
   friend bool operator==(const member&, const member&) = default;
 };

@@ -22,10 +22,10 @@ bool are_peers(const member& x, const member& y) {
 }
 
 bool is_drained(const view& all, const member& who) {
-  return std::ranges::any_of(all.wishes, [&](const wish& x) {
-    return x.kind == wish_kind::drain && x.subject == who.holder_id
-           && who.started_us <= x.since_us;
-  });
+  return who.stopping || std::ranges::any_of(all.wishes, [&](const wish& x) {
+           return x.kind == wish_kind::drain && x.subject == who.holder_id
+                  && who.started_us <= x.since_us;
+         });
 }
 
 const wish* obstacle(const view& all, std::string_view work_id,

@@ -105,7 +105,7 @@ void acquirer::cancel(const cancel_acquire& request) {
     ids.push_back(first->second);
   for (auto id : ids) {
     auto& x = acquisitions_.at(id);
-    if (request.after_attempt && x.in_flight)
+    if (request.after_attempt && (x.in_flight || x.outage.is_in_doubt()))
       x.cancelled = true;
     else
       refuse(id, cancelled_error(x.request.work_id));
@@ -173,6 +173,10 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
   auto& x = pos->second;
   x.in_flight = false;
   auto local_handoff = std::exchange(x.local_handoff, false);
+  if (!is_outage(got.code))
+    x.outage.on_answer();
+  else if (waits_out(id, got))
+    return;
   if (got.ok()) {
     if (auto queue = queues_.find(work_id);
         queue != queues_.end() && !local_handoff)
@@ -207,6 +211,23 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
       x.freed_meanwhile = true;
     refuse(id, to_error(got));
   }
+}
+
+bool acquirer::waits_out(std::uint64_t id, const backend::outcome& got) {
+  auto& x = acquisitions_.at(id);
+  auto now = self_->clock().now();
+  // A call that was cancelled only makes sure that it leaves no grant behind.
+  auto rule = x.cancelled
+                ? std::min(x.request.repeats, acquire_repeats::in_doubt)
+                : x.request.repeats;
+  if (!x.outage.outlasts(to_error(got), rule, x.terms->ttl, now))
+    return false;
+  // At the same times for all calls, so that they share a request.
+  x.next_poll
+    = now + outage_wait::pause - now.time_since_epoch() % outage_wait::pause;
+  arm(id, x);
+  alarms_.arm(self_, lease_impl{self_});
+  return true;
 }
 
 bool acquirer::retries_without_rule(std::uint64_t id,
@@ -267,6 +288,8 @@ acquirer::acquisition acquirer::take(std::uint64_t id) {
   } else if (was_first) {
     auto next = *ids.begin();
     auto& x = acquisitions_.at(next);
+    // It has waited, and it takes over any grant that is in doubt.
+    x.outage = result.outage;
     // Inherit the poll time, so that waiters that give up early cannot postpone
     // the poll forever.
     x.next_poll = self_->clock().now() + x.request.poll;
@@ -372,7 +395,9 @@ void acquirer::on_wake() {
     if (x.deadline && *x.deadline <= now) {
       auto text = printable(x.request.work_id) + " was not free within "
                   + approximate(x.request.timeout);
-      refuse(*id, fail(ec::deadline_exceeded, std::move(text)));
+      auto& outage = x.outage.error();
+      refuse(*id,
+             outage ? outage : fail(ec::deadline_exceeded, std::move(text)));
     } else if (!x.in_flight && is_first(*id, x)) {
       attempt(*id);
     }

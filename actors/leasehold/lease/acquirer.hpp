@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/lease/outage_wait.hpp"
 #include "leasehold/lease/outbox.hpp"
 #include "leasehold/protocol/alarms.hpp"
 
@@ -78,6 +79,7 @@ private:
     bool local_handoff = false;
     /// Why its attempt has no due rule.
     ec due_ignored = ec::none;
+    outage_wait outage;
   };
 
   /// The waiters for one work ID. IDs increase, so they are in arrival order.
@@ -107,6 +109,9 @@ private:
 
   /// Repeats an attempt whose optional due rule the store cannot apply.
   bool retries_without_rule(std::uint64_t id, const backend::outcome& got);
+
+  /// Plans another attempt, if the call outlasts this failure.
+  bool waits_out(std::uint64_t id, const backend::outcome& got);
 
   /// Gives back a grant that nobody waits for.
   void give_back(backend::operation op, time_point until);

@@ -3,6 +3,7 @@
 
 #include "leasehold/backend/actor_port.hpp"
 #include "leasehold/fleet/places.hpp"
+#include "leasehold/lease/outage_wait.hpp"
 #include "leasehold/protocol/run_end.hpp"
 
 namespace leasehold::internal {
@@ -46,7 +47,10 @@ protected:
         return promise;
       },
       [this](const cancel_acquire&) {
-        is_cancelled_ = true;
+        // An attempt at a place gets the time of one call to the store.
+        if (!std::exchange(is_cancelled_, true) && is_busy_)
+          reminder_.send(this, lease_, fleet::facts_of(lease_)->store_timeout,
+                         cancel_acquire{ticket_});
         step();
       },
       [this](const freed& x) {
@@ -87,9 +91,10 @@ private:
       return answer(
         fail(ec::cancelled, "the wait for " + title + " was cancelled"));
     if (io_->now() >= deadline_)
-      return answer(
-        fail(ec::deadline_exceeded,
-             title + " was not free within " + approximate(call_.timeout)));
+      return answer(outage_.error() ? outage_.error()
+                                    : fail(ec::deadline_exceeded,
+                                           title + " was not free within "
+                                             + approximate(call_.timeout)));
     io_->list({.prefix = prefix()},
               [this](const backend::listing& got) { on_list(got); });
   }
@@ -99,9 +104,19 @@ private:
     step();
   }
 
+  void on_failure(const caf::error& why) {
+    if (!call_.wait
+        || !outage_.outlasts(why, call_.repeats, fleet::facts_of(lease_)->ttl,
+                             clock().now()))
+      return answer(why);
+    is_busy_ = false;
+    renew_at_ = fleet::long_ago;
+    io_->wake_at(std::min(io_->now() + outage_wait::pause, deadline_));
+  }
+
   void on_list(const backend::listing& got) {
     if (got.code != ec::none)
-      return answer(fail(got.code, got.detail, got.also));
+      return on_failure(fail(got.code, got.detail, got.also));
     auto choice = fleet::choose_place(call_.work_id, call_.places, turn_, got);
     skips_ = (static_cast<std::ptrdiff_t>(choice.ahead) - call_.places) / 2;
     std::vector<backend::operation> ops;
@@ -121,6 +136,7 @@ private:
                     : ", and a queue of " + std::to_string(choice.ahead))));
     if (turn_.empty() || io_->now() >= renew_at_)
       return keep_turn();
+    outage_.on_answer();
     if (has_news_)
       return step_again();
     is_busy_ = false;
@@ -143,7 +159,7 @@ private:
     io_->execute({op}, [this, id = op.work_id](auto& outcomes) {
       const backend::outcome& got = outcomes.front();
       if (!is_released(got.code))
-        return answer(to_error(got));
+        return on_failure(to_error(got));
       if (!got.ok())
         turn_ = {};
       else if (turn_.empty())
@@ -155,9 +171,12 @@ private:
   void try_place(const std::string& place) {
     post(this, acquire_request{.work_id = place,
                                .managed = call_.managed,
+                               .ticket = ticket_,
                                .ttl = call_.ttl,
                                .renew = call_.renew,
-                               .due = call_.due})
+                               .due = call_.due,
+                               .repeats = std::min(call_.repeats,
+                                                   acquire_repeats::in_doubt)})
       .request(lease_, caf::infinite)
       .then(
         [this](grant& won) {
@@ -168,7 +187,7 @@ private:
         },
         [this](caf::error& err) {
           if (err != ec::lease_held)
-            return answer(std::move(err));
+            return on_failure(err);
           // A transaction can keep a place that looks free.
           is_busy_ = false;
           io_->wake_at(io_->now() + 10ms);
@@ -192,6 +211,10 @@ private:
   std::unique_ptr<port> io_;
   watches watches_;
   acquire_request call_;
+  outage_wait outage_;
+  /// Names its attempts at a place.
+  std::uint64_t ticket_ = random_->next() | 1;
+  reminder reminder_;
   caf::typed_response_promise<grant> promise_;
   /// Its record among the waiters.
   token turn_;

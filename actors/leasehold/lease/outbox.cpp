@@ -39,6 +39,8 @@ outbox::outbox(lease_impl::base* self, backend_actor store,
 }
 
 void outbox::submit(backend::operation op, on_outcome then) {
+  if (is_closed_)
+    return;
   auto is_acquire = op.kind == backend::op_kind::acquire;
   // Before it is added, so that a release stays with the acquire that follows.
   if (!is_acquire && token_calls_.queue.size() >= statement_rows)

@@ -18,7 +18,9 @@ using lease_impl = lease_actor::extend_with<typed_actor<
   // To itself: flush the outbox; an alarm is due.
   caf::result<void>(flush), caf::result<void>(wake),
   // From BACKEND: other processes have released leases.
-  caf::result<void>(freed)>>;
+  caf::result<void>(freed),
+  // From those that stop.
+  caf::result<confirmation>(await_releases)>>;
 
 /// When an operation was sent, on both clocks.
 struct send_time {
@@ -45,7 +47,8 @@ public:
     return requests_.store();
   }
 
-  /// `then` is called once, even if the store does not answer.
+  /// `then` is called once, even if the store does not answer; but never after
+  /// `close`.
   void submit(backend::operation op, on_outcome then);
 
   /// Stores a note for the history. After an outage it is sent again, once the
@@ -64,6 +67,10 @@ public:
 
   /// Fails all outstanding operations and drops the handle to the store.
   void close();
+
+  bool is_closed() const noexcept {
+    return is_closed_;
+  }
 
   /// An outcome as observers see it.
   result_info info_of(const backend::outcome& got, const send_time& sent) const;

@@ -149,6 +149,7 @@ private:
     call.timeout = request.wait.value_or(settings_.acquire_timeout);
     call.wait
       = request.wait ? *request.wait > duration::zero() : !settings_.no_wait;
+    call.repeats = acquire_repeats::once_waiting;
     locking_ = make_response_promise<lock_grant>();
     auto promise = locking_;
     // No timeout: a LEASE answers each call.
@@ -239,6 +240,7 @@ private:
         on_released(err);
     };
     auto ask = [&](auto request) {
+      request.repeats = repeats_ = make_repeats();
       post(this, std::move(request))
         .request(lease_, caf::infinite)
         .then([answered](const confirmation&) { answered({}); }, answered);
@@ -281,9 +283,11 @@ private:
   void on_wake() {
     while (auto id = deadlines_.pop_due(clock().now()))
       if (phase_ == phase::releasing && *id == release_)
-        on_released(fail(ec::deadline_exceeded,
-                         "no answer within "
-                           + format_duration(settings_.release_timeout)));
+        on_released(repeats_->last_error()
+                      ? repeats_->last_error()
+                      : fail(ec::deadline_exceeded,
+                             "no answer within "
+                               + format_duration(settings_.release_timeout)));
     deadlines_.arm(this, lock_impl{this});
   }
 
@@ -313,6 +317,8 @@ private:
   /// why CAF does not count that.
   std::uint64_t release_ = 0;
   alarms<std::uint64_t> deadlines_;
+  /// The LEASE goes on with the release after that time.
+  repeats_ptr repeats_;
 
   /// The callers that wait for the release.
   std::vector<caf::typed_response_promise<unlocked>> releasing_;

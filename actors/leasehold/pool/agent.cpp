@@ -81,7 +81,6 @@ agent::agent(port& io, pool_side& pool, dispatcher& permits, settings how)
   self_.contact = how_.contact;
   self_.version = LEASEHOLD_VERSION;
   self_.weight = std::max(how_.wanted.weight, 1u);
-  self_.max_held = how_.max_held;
   self_.semaphore = how_.wanted.semaphore;
 }
 
@@ -94,20 +93,33 @@ void agent::start() {
   polled_us_.reset();
   plan_ = {};
   permits_.limit = 0;
-  planner_.is_stopping = false;
+  self_.stopping = planner_.is_stopping = false;
+  self_.max_held = how_.max_held;
   view_poller_.refresh();
 }
 
-void agent::leave() {
-  if (leave_until_ != not_planned)
+void agent::stop() {
+  if (std::exchange(self_.stopping, true))
     return;
-  leave_until_ = io_.now() + leave_limit;
   planner_.is_stopping = true;
-  membership_.leave();
+  count_remaining();
+  membership_.report_now(self_);
+}
+
+void agent::count_remaining() {
+  self_.held = static_cast<std::uint32_t>(std::ranges::count_if(
+    permits_.units, [](auto& x) { return x.state.has_grant(); }));
+  self_.room = 0;
+  // This makes earlier versions take over its share too.
+  self_.max_held = std::max(self_.held, 1u);
 }
 
 bool agent::finish() {
-  leave();
+  if (leave_until_ == not_planned) {
+    leave_until_ = io_.now() + leave_limit;
+    planner_.is_stopping = true;
+    membership_.leave();
+  }
   running_ = false;
   view_poller_.stop();
   if (!(membership_.is_busy() || planner_.is_busy())
@@ -292,14 +304,19 @@ void agent::on_read(const view_poller::news& what) {
       review(x);
     handovers_at_ = long_ago;
   }
-  auto is_member = leave_until_ == not_planned;
-  if (is_member && what.is_poll) {
+  if (self_.stopping) {
+    if (what.is_poll && polled_us_) {
+      count_remaining();
+      describe_work();
+      membership_.update(self_, what.got);
+    }
+  } else if (what.is_poll) {
     gather();
     replan();
     give_surplus();
     describe_work();
     membership_.update(self_, what.got);
-  } else if (is_member && polled_us_ && what.former != nullptr) {
+  } else if (polled_us_ && what.former != nullptr) {
     replan();
   }
   if (what.is_poll || what.former != nullptr)

@@ -40,8 +40,9 @@ public:
 
   void start();
 
-  /// Ends the membership. Running work still obeys wishes.
-  void leave();
+  /// Tells the others that it takes nothing new. Running work still obeys
+  /// wishes.
+  void stop();
 
   /// Leaves, and returns whether that is done or no longer worth waiting for.
   bool finish();
@@ -100,6 +101,9 @@ private:
 
   /// Counts the units, and sets the limit.
   void replan();
+
+  /// Counts the runs that a stopping pool still has.
+  void count_remaining();
 
   /// Adds the due times and the roster to the member record, for viewers.
   void describe_work();

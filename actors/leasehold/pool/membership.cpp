@@ -51,6 +51,12 @@ void membership::update(const member& self, const look& got) {
   preserve(got.records);
 }
 
+void membership::report_now(const member& self) {
+  self_ = self;
+  if (!record_.empty())
+    report();
+}
+
 void membership::join(const std::string& leftover) {
   auto is_new = leftover.empty();
   auto id = is_new ? std::string{member_prefix}

@@ -36,6 +36,9 @@ public:
   /// deletes lapsed records.
   void update(const member& self, const look& got);
 
+  /// Reports a change without waiting for a poll, if it is a member.
+  void report_now(const member& self);
+
   /// Ends the membership; the release notice tells the others.
   void leave();
 

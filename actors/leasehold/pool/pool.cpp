@@ -5,6 +5,7 @@
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/lease_actor.hpp"
 #include "leasehold/pool/agent.hpp"
 #include "leasehold/pool/fixed_pool.hpp"
 #include "leasehold/protocol/alarms.hpp"
@@ -102,8 +103,8 @@ using pool_impl = pool_actor::extend_with<typed_actor<
   caf::result<void>(wake)>>;
 
 /// See pool_actor. Hands out permits (max_held), keeps the pauses of all slots
-/// behind one timer, and counts how slots end. If it ends before them, they
-/// are stopped as by stop_pool and end by themselves.
+/// behind one timer, and counts how slots end. If it is killed before them,
+/// they are stopped as by stop_pool and end by themselves.
 class pool : public pool_impl::base, private fleet::pool_side {
 public:
   pool(caf::actor_config& cfg, pool_options options)
@@ -127,7 +128,8 @@ public:
                         .poll = shared_->timing.idle,
                         .ttl = std::min(2 * facts->ttl, max_duration),
                         .renew = facts->ttl / 2,
-                        .places = x.places};
+                        .places = x.places,
+                        .repeats = acquire_repeats::once_waiting};
     if (options.fleet.enabled && facts != nullptr
         && io_.emplace(this, *facts).store())
       agent_.emplace(
@@ -155,8 +157,11 @@ protected:
       if (running_)
         stop(stop_mode::stop);
     });
-    return {
+    return exit_aware(
+      this, [this](const caf::exit_msg& x) { wind_down(x.reason); },
       [this](const run_pool&) -> caf::result<pool_result> {
+        if (exit_reason_)
+          return fail(ec::cancelled, "the pool actor ended");
         if (running_)
           return fail(ec::pool_running);
         if (lease_is_gone_)
@@ -168,6 +173,8 @@ protected:
       [this](const stop_pool& request) {
         if (running_)
           stop(request.how);
+        else if (exit_reason_ && request.how == stop_mode::now)
+          quit(exit_reason_);
       },
       [this](const get_active_slots&) -> caf::result<active_slots> {
         active_slots result;
@@ -197,8 +204,7 @@ protected:
           else
             request_permit(permits_.units[*index]);
         alarms_.arm(this, pool_impl{this});
-      },
-    };
+      });
   }
 
   void on_exit() override {
@@ -253,6 +259,7 @@ private:
   void run(caf::typed_response_promise<pool_result> promise) {
     running_ = true;
     stopping_ = false;
+    place_repeats_ = make_repeats();
     alive_ = 0;
     alarms_.clear();
     promise_ = std::move(promise);
@@ -273,7 +280,9 @@ private:
     stopping_ = true;
     // First, so that the others make room for its units.
     if (agent_)
-      agent_->leave();
+      agent_->stop();
+    if (how == stop_mode::now)
+      place_repeats_->is_given_up = true;
     alarms_.clear();
     if (std::exchange(is_place_delayed_, false))
       place_request_.ticket = 0;
@@ -281,6 +290,30 @@ private:
       if (x.actor)
         post(this, slot_stop{how}).send(x.actor);
     finish_if_all_ended();
+  }
+
+  void wind_down(const caf::error& reason) {
+    if (!reason || exit_reason_)
+      return;
+    exit_reason_ = reason;
+    if (running_)
+      stop(stop_mode::stop);
+    else if (!place_repeats_ || place_repeats_->is_given_up)
+      quit(reason);
+    else
+      after_releases(this, shared_->lease, {}, [this] { quit(exit_reason_); });
+  }
+
+  /// Whether an exit still waits for releases that have outlasted their SLOTs.
+  bool awaits_releases() {
+    if (!exit_reason_ || place_repeats_->is_given_up)
+      return false;
+    if (!std::exchange(has_asked_for_releases_, true))
+      after_releases(this, shared_->lease, {}, [this] {
+        are_releases_over_ = true;
+        finish_if_all_ended();
+      });
+    return !are_releases_over_;
   }
 
   caf::error add(const std::vector<std::string>& work_ids) {
@@ -447,7 +480,9 @@ private:
       --vacating_;
       finish_if_all_ended();
     };
-    post(this, seat.take_release())
+    auto release = seat.take_release();
+    release.repeats = place_repeats_;
+    post(this, std::move(release))
       .request(shared_->lease, shared_->timing.cleanup)
       .then([go_on](const confirmation&) { go_on(); },
             [go_on](const caf::error&) { go_on(); });
@@ -561,9 +596,11 @@ private:
   void finish_if_all_ended() {
     if (!running_ || alive_ > 0 || (index_of_.empty() && !stopping_))
       return;
-    if ((agent_ && !agent_->finish()) || place_request_.ticket != 0
-        || vacating_ > 0)
+    if (place_request_.ticket != 0 || vacating_ > 0 || awaits_releases()
+        || (agent_ && !agent_->finish()))
       return;
+    if (exit_reason_)
+      return quit(exit_reason_);
     running_ = false;
     pool_result result;
     for (auto& x : permits_.units) {
@@ -589,6 +626,8 @@ private:
   acquire_request place_request_;
   bool is_place_delayed_ = false;
   std::size_t vacating_ = 0;
+  /// For the releases of places. stop_mode::now gives them up.
+  repeats_ptr place_repeats_;
   std::shared_ptr<const slot_options> shared_;
   watches watches_;
   std::vector<slot_entry> slots_;
@@ -599,6 +638,10 @@ private:
   bool running_ = false;
   bool stopping_ = false;
   bool lease_is_gone_ = false;
+  /// Set by an exit message.
+  caf::error exit_reason_;
+  bool has_asked_for_releases_ = false;
+  bool are_releases_over_ = false;
   caf::typed_response_promise<pool_result> promise_;
   alarms<std::uint32_t> alarms_;
 };

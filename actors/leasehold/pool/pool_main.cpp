@@ -57,7 +57,9 @@ caf::expected<pool_result> run_pool_here(caf::actor_system& sys,
   // NOLINTNEXTLINE(performance-move-const-arg): CAF 1.x needs an rvalue.
   std::move(answer).receive([&](const pool_result& got) { result = got; },
                             [&](const caf::error& why) { result = why; });
-  caf::anon_send_exit(*pool, caf::exit_reason::user_shutdown);
+  // It ends after the releases that an outage has delayed.
+  self->send_exit(*pool, caf::exit_reason::user_shutdown);
+  self->wait_for(*pool);
   return result;
 }
 
@@ -101,7 +103,8 @@ int pool_main(caf::actor_system& sys, const caf::expected<lease_actor>& lease,
         stop_it(how);
       })};
   });
-  caf::anon_send_exit(*lease, caf::exit_reason::user_shutdown);
+  caf::anon_send_exit(*lease, is_cut_short ? caf::exit_reason::kill
+                                           : caf::exit_reason::user_shutdown);
   if (!got)
     complain(render(got.error()));
   return got && got->dead == 0 && !is_cut_short && !*has_stuck_work ? 0 : 1;

@@ -349,7 +349,6 @@ namespace internal {
 
 LEASEHOLD_INSPECT(flush)
 LEASEHOLD_INSPECT(wake)
-LEASEHOLD_INSPECT(close_run)
 LEASEHOLD_INSPECT(slot_recall, field("code", x.code), field("detail", x.detail))
 LEASEHOLD_INSPECT(slot_is, field("index", x.index), field("phase", x.phase),
                   field("yielded", x.yielded))

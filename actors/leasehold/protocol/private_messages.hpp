@@ -117,8 +117,14 @@ struct slot_yields {
   std::int64_t number = 0;
 };
 
-/// SLOT to its closer: store the final state, then release.
-struct close_run {};
+/// To a LEASE: answer when the releases that have begun are over, their windows
+/// have ended, or they have been awaited for longest_release_wait.
+struct await_releases {
+  /// Selects them by work ID; null means all.
+  std::function<bool(const std::string&)> covers{};
+  /// Do not repeat them any more, and end all waits for them.
+  bool gives_up = false;
+};
 
 /// How a single run ended.
 struct run_report {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/protocol/run_end.hpp"
 
+#include "leasehold/run_history.hpp"
+
 namespace leasehold::internal {
 
 namespace {
@@ -93,6 +95,21 @@ backend::operation undo(const token& tok, exit_mode found) {
 
 bool is_released(ec got) {
   return got == ec::none || got == ec::fenced || got == ec::lease_expired;
+}
+
+bool shows_release(const backend::listing& found,
+                   const backend::operation& release) {
+  if (found.rows.empty())
+    return false;
+  auto& row = found.rows.front();
+  for (auto& run : runs_of(row, found.now_us))
+    if (run.number == release.number && run.holder_id == release.holder_id)
+      return run.ending != run_ending::crashed && run.ending != run_ending::lost
+             && run.ending != run_ending::broken;
+  // A fence keeps the holder, and the exit of the run before.
+  return row.holder_id != release.holder_id
+         && row.previous_holder_id == release.holder_id
+         && row.previous_exit == release.exit;
 }
 
 next_step after_run(ec result, exit_mode recorded) {

@@ -73,6 +73,11 @@ backend::operation undo(const token& tok, exit_mode found);
 /// be on its way and end the lease at any time.
 bool is_released(ec got);
 
+/// Whether a record that has passed to another grant shows that `release` had
+/// taken effect before.
+bool shows_release(const backend::listing& found,
+                   const backend::operation& release);
+
 enum class next_step {
   /// Success: pause for `rerun`, then run again.
   rerun,

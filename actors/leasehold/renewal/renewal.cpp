@@ -258,7 +258,7 @@ void renewal::settle(lease_id id, window_time sent, time_point began,
       = retry_wait(options_.retry, x.attempt, options_.random->fraction());
     // Never sleep through what is left of the window: a store that comes back
     // just before its end must be met by an attempt.
-    wait = std::max(std::min(wait, left / 2), options_.retry.first);
+    wait = std::max(std::min(wait, left / 4), options_.retry.first);
     x.due = now + wait;
     ++x.attempt;
   }

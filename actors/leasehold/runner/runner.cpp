@@ -5,6 +5,7 @@
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/view_poller.hpp"
 #include "leasehold/fleet/wishes.hpp"
+#include "leasehold/lease_actor.hpp"
 #include "leasehold/protocol/alarms.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/runner/runner.hpp"
@@ -31,7 +32,8 @@ caf::error check(const runner_options& options) {
 namespace internal {
 
 /// See runner_actor and leader_actor; README.md has the stages of a call. One
-/// SLOT per attempt. If it ends before them, they are stopped as by stop_runs.
+/// SLOT per attempt. If it is killed before them, they are stopped as by
+/// stop_runs.
 class runner : public runner_impl::base {
 public:
   runner(caf::actor_config& cfg, std::shared_ptr<const slot_options> options,
@@ -57,7 +59,8 @@ public:
 
 protected:
   behavior_type make_behavior() override {
-    return {
+    return exit_aware(
+      this, [this](const caf::exit_msg& x) { wind_down(x.reason); },
       [this](run_work& x) { return accept(std::move(x)); },
       [this](const stop_runs& x) { stop(x.ticket, x.how); },
       [this](elect& x) {
@@ -74,8 +77,7 @@ protected:
         while (auto id = alarms_.pop_due(clock().now()))
           on_alarm(calls_.at(*id));
         alarms_.arm(this, runner_impl{this});
-      },
-    };
+      });
   }
 
   void on_exit() override {
@@ -83,9 +85,7 @@ protected:
     for (auto& [id, x] : std::exchange(calls_, {})) {
       if (x.actor)
         post_anon(x.actor, slot_stop{});
-      x.promise.deliver(fail(ec::cancelled, is_leader_
-                                              ? "the leader actor ended"
-                                              : "the runner ended"));
+      x.promise.deliver(ended());
     }
     poller_.reset();
     io_.reset();
@@ -124,6 +124,7 @@ private:
     /// The fencing token of that SLOT, once its work is admitted.
     std::int64_t number = 0;
     time_point deadline{};
+    time_point began{};
     /// Of the last run.
     run_report report{};
     bool awaits_holder = false;
@@ -133,6 +134,9 @@ private:
   // -- calls ------------------------------------------------------------------
 
   caf::result<run_result> accept(run_work request) {
+    if (exit_reason_)
+      return ended();
+    is_hurried_ = false;
     do
       ++last_id_;
     while (calls_.contains(last_id_));
@@ -142,6 +146,10 @@ private:
   }
 
   void stop(std::uint64_t ticket, stop_mode how) {
+    if (ticket == 0 && how == stop_mode::now) {
+      is_hurried_ = true;
+      quit_if_done();
+    }
     for (auto* x : all_calls()) {
       if (ticket != 0 && ticket != x->request.ticket)
         continue;
@@ -157,11 +165,39 @@ private:
 
   void answer(call& x) {
     enter(x, call_stage::resting);
-    if (auto& got = x.report; got.code == ec::none)
+    if (exit_reason_)
+      x.promise.deliver(ended());
+    else if (auto& got = x.report; got.code == ec::none)
       x.promise.deliver(run_result{got.recorded, got.tok.number()});
     else
       x.promise.deliver(fail(got.code, std::move(got.detail), got.also));
     calls_.erase(calls_.find(x.id));
+    quit_if_done();
+  }
+
+  caf::error ended() const {
+    return fail(ec::cancelled,
+                is_leader_ ? "the leader actor ended" : "the runner ended");
+  }
+
+  void wind_down(const caf::error& reason) {
+    if (!reason || exit_reason_)
+      return;
+    exit_reason_ = reason;
+    // Whoever sent the exit message may be destroying what these refer to.
+    policy_ = {};
+    if (calls_.empty())
+      quit_if_done();
+    else if (!is_hurried_)
+      stop(0, stop_mode::stop);
+  }
+
+  void quit_if_done() {
+    if (!exit_reason_ || !calls_.empty())
+      return;
+    if (is_hurried_)
+      return quit(exit_reason_);
+    after_releases(this, options_->lease, {}, [this] { quit(exit_reason_); });
   }
 
   /// A copy, since a call may end while the others are visited.
@@ -203,6 +239,7 @@ private:
   void begin_run(call& x) {
     auto timeout = std::min(x.request.timeout, max_duration);
     x.awaits_holder = false;
+    x.began = clock().now();
     x.deadline = timeout > duration::zero() ? clock().now() + timeout
                                             : time_point::max();
     prepare(x, timeout);
@@ -264,11 +301,18 @@ private:
       decide(x);
     else if (code == ec::lease_held && is_probe(x) && waits_after(x, got))
       attempt(x, time_left(x));
-    else if (is_outage(code) && policy_.waits_out_outages
-             && waits_after(x, got))
+    else if (is_outage(code) && outlasts_outage(x) && waits_after(x, got))
       enter(x, call_stage::retrying, clock().now() + poll_interval);
     else
       end_run(x, std::move(got));
+  }
+
+  /// A waiting acquire outlasts an outage in the LEASE. The read and the probe
+  /// before it get the same time here.
+  bool outlasts_outage(const call& x) {
+    auto* facts = fleet::facts_of(options_->lease);
+    return policy_.waits_out_outages
+           || (facts != nullptr && clock().now() < x.began + facts->ttl);
   }
 
   /// Whether the call outlasts this refusal; if so, tells on_wait.
@@ -318,21 +362,24 @@ private:
     auto& x = pos->second;
     if (what.state == 0 || x.request.places != 0)
       return admit(x, {what.number});
-    io_->list(fleet::past_query(x.request.work_id),
-              [this, what, asker = x.actor.id()](const backend::listing& got) {
-                auto own = calls_.find(what.index);
-                if (own == calls_.end() || !own->second.actor
-                    || own->second.actor.id() != asker)
-                  return;
-                slot_start start{what.number};
-                for (auto& record : got.rows) {
-                  auto past = fleet::past_of(record, got.now_us);
-                  fleet::note_progress(past.standing, what.state);
-                  start.note.standing = std::move(past.standing);
-                  start.found = std::move(past.found);
-                }
-                admit(own->second, start);
-              });
+    io_->list(
+      fleet::past_query(x.request.work_id),
+      [this, what, asker = x.actor.id()](const backend::listing& got) {
+        auto own = calls_.find(what.index);
+        if (own == calls_.end() || !own->second.actor
+            || own->second.actor.id() != asker)
+          return;
+        slot_start start{what.number};
+        if (is_outage(got.code))
+          return answer_grant(own->second.actor, start, {got.code, got.detail});
+        for (auto& record : got.rows) {
+          auto past = fleet::past_of(record, got.now_us);
+          fleet::note_progress(past.standing, what.state);
+          start.note.standing = std::move(past.standing);
+          start.found = std::move(past.found);
+        }
+        admit(own->second, start);
+      });
   }
 
   void admit(call& whom, const slot_start& start) {
@@ -444,6 +491,10 @@ private:
   std::optional<fleet::view_poller> poller_;
   /// The error of the poller's last read, if any.
   run_report last_read_;
+  /// Set by an exit message.
+  caf::error exit_reason_;
+  /// All calls were stopped with stop_mode::now.
+  bool is_hurried_ = false;
 };
 
 runner_impl spawn_runner_impl(caf::actor_system& sys, runner_options options,
@@ -453,6 +504,7 @@ runner_impl spawn_runner_impl(caf::actor_system& sys, runner_options options,
   slot_options shared{
     std::move(options.lease), std::move(options.work),   timing,
     std::move(observer),      std::move(options.random), options.obeys_wishes};
+  shared.reports_outages = options.policy.waits_out_outages;
   if (!on_term)
     shared.failures = [limit = options.time_limit] {
       return failure_policy{.time_limit = limit};

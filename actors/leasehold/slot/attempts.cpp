@@ -93,8 +93,10 @@ void slot::end_attempt() {
   if (result.state && result.code != ec::work_threw)
     return compare(result.state);
   // The work may have stored its state in a transaction of its own.
-  post(this, read_request{x.held.tok})
-    .request(options_->lease, options_->timing.cleanup / 5)
+  if (!state_.stop)
+    x.repeats = make_repeats();
+  post(this, read_request{x.held.tok, {}, x.repeats})
+    .request(options_->lease, x.repeats ? max_duration : answer_limit() / 5)
     .then([compare](const prior& now) { compare(now.state); },
           [this](const caf::error&) { conclude(); });
 }

@@ -3,10 +3,10 @@
 // The end of a run in a SLOT: the final checkpoint and the release.
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/protocol/invariant.hpp"
-#include "leasehold/retry.hpp"
-#include "leasehold/slot/closer.hpp"
 #include "leasehold/slot/slot.hpp"
+#include "leasehold/worker/closer.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace leasehold::internal {
@@ -15,14 +15,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Retries of the final checkpoint and the release: a server restart or failover
-// must not cause finished work to run again.
-constexpr retry_policy cleanup_pauses{100ms, 500ms, 0.2};
-
-// A LEASE that has ended will not come back.
-bool has_ended(const caf::error& err) {
-  return err == caf::sec::request_receiver_down;
-}
+// Most releases are over by then, and a timer cannot be taken back.
+constexpr duration first_look = 250ms;
 
 } // namespace
 
@@ -47,57 +41,15 @@ void slot::conclude() {
     x.plan.release = unused_exit(x.held.found.exit);
   // Never renew after the work has ended; and a renewal in flight is ignored.
   post(this, stop_request{x.held.tok}).send(options_->lease);
-  x.cleanup_end = clock().now() + options_->timing.cleanup;
-  clean_up();
-}
-
-void slot::clean_up() {
-  run_->clean_up_at.reset();
-  if (run_->plan.checkpoint)
-    store_final_state();
-  else
-    release();
-}
-
-bool slot::tries_again(ec got) {
-  // Reserve time for the release in case the checkpoint keeps failing.
-  auto end = run_->cleanup_end;
-  if (run_->plan.checkpoint)
-    end -= options_->timing.cleanup / 5;
-  auto pause = retry_wait(cleanup_pauses, ++run_->attempts,
-                          options_->random->fraction());
-  auto when = clock().now() + pause;
-  if (!is_outage(got) || state_.stop == stop_mode::now || when >= end)
-    return false;
-  run_->clean_up_at = when;
-  post(this, wake{}).delay(pause).send(slot_impl{this});
-  return true;
-}
-
-void slot::store_final_state() {
-  auto both = spawn_closer(
-    system(), options_->lease,
-    checkpoint_request{run_->held.tok, run_->result->state}, to_release());
-  post(this, close_run{})
-    .request(both, run_->cleanup_end - clock().now())
-    .then(
-      [this](run_report& got) {
-        run_->plan = after_checkpoint(run_->plan, ec::none);
-        on_release(got.code, std::move(got.detail));
-      },
-      [this, both](const caf::error& err) {
-        send_exit(both, caf::exit_reason::user_shutdown);
-        auto code = cleanup_code(err);
-        if (!has_ended(err) && tries_again(code))
-          return;
-        run_->plan = after_checkpoint(run_->plan, code);
-        run_->detail = render(err);
-        release();
-      });
-}
-
-release_request slot::to_release() const {
-  return {run_->held.tok, run_->plan.release, run_->result->reason, note()};
+  if (x.plan.release != exit_mode::none)
+    return release();
+  // Its lease is left to lapse, though this process lives.
+  if (x.plan.result == ec::work_threw && !x.detail.empty()) {
+    auto failure = note();
+    failure.ending = std::max(failure.ending, run_ending::failed);
+    post_anon(options_->lease, note_request(x.held.tok, failure));
+  }
+  settle(x.plan.result);
 }
 
 run_note slot::note() const {
@@ -116,44 +68,51 @@ run_note slot::note() const {
 }
 
 void slot::release() {
-  auto left = run_->cleanup_end - clock().now();
-  if (run_->plan.release == exit_mode::none) {
-    // Its lease is left to lapse, though this process lives.
-    if (run_->plan.result == ec::work_threw && !run_->detail.empty()) {
-      auto failure = note();
-      failure.ending = std::max(failure.ending, run_ending::failed);
-      post_anon(options_->lease, note_request(run_->held.tok, failure));
-    }
-    settle(run_->plan.result);
-    return;
-  }
-  if (left <= time_point::duration::zero()) {
-    settle(after_release(run_->plan, ec::deadline_exceeded));
-    return;
-  }
-  post(this, to_release())
-    .request(options_->lease, left)
-    .then([this](const confirmation&) { on_release(ec::none, {}); },
-          [this](const caf::error& err) {
-            on_release(cleanup_code(err), render(err), has_ended(err));
-          });
+  auto& x = *run_;
+  x.ended_at = clock().now();
+  x.repeats = make_repeats();
+  x.repeats->is_given_up = state_.stop == stop_mode::now;
+  close_run(this, options_->lease, x.plan, std::move(x.result->state),
+            {x.held.tok, x.plan.release, x.result->reason, note(), x.repeats},
+            [self = slot_impl{this}](run_report got, const caf::error&) {
+              post_anon(self, std::move(got));
+            });
+  watch_release();
 }
 
-void slot::on_release(ec got, std::string detail, bool is_final) {
-  if (got == ec::none) {
-    run_->recorded = run_->plan.release;
-    // A grant that the wishes turned down was never reported as acquired, and a
-    // loss is reported as such.
-    auto is_vetoed
-      = state_.phase == unit_phase::returning && state_.veto != ec::none;
-    if (!is_vetoed && run_->lost == ec::none)
-      options_->observer->on_slot_released(run_->held.tok, run_->recorded);
-  } else if (!is_final && tries_again(got)) {
+void slot::watch_release() {
+  // A pool that goes on needs the real result more than a quick one.
+  if (!run_ || !run_->ended_at || (!single_ && !state_.stop))
     return;
-  } else {
-    run_->detail = std::move(detail);
-  }
-  settle(after_release(run_->plan, got));
+  auto& x = *run_;
+  x.repeats->is_awaited = true;
+  auto now = clock().now();
+  auto since = *x.ended_at;
+  auto end = since + answer_limit();
+  if (state_.stop != stop_mode::now)
+    end = std::clamp<time_point>(now + x.held.window->until_end(), end,
+                                 since + options_->timing.cleanup);
+  if (now < end)
+    return wake_at(now < since + first_look ? std::min(end, since + first_look)
+                                            : end);
+  // The LEASE goes on.
+  auto why = x.repeats->last_error();
+  if (!why)
+    why = fail(ec::deadline_exceeded, "the store did not answer in time");
+  on_release(failed_run(after_release(x.plan, code_of(why)), render(why)));
+}
+
+void slot::on_release(run_report got) {
+  run_->recorded = got.recorded;
+  if (!got.detail.empty())
+    run_->detail = std::move(got.detail);
+  // A grant that the wishes turned down was never reported as acquired, and a
+  // loss is reported as such.
+  auto is_vetoed
+    = state_.phase == unit_phase::returning && state_.veto != ec::none;
+  if (got.recorded != exit_mode::none && !is_vetoed && run_->lost == ec::none)
+    options_->observer->on_slot_released(run_->held.tok, got.recorded);
+  settle(got.code);
 }
 
 } // namespace leasehold::internal

@@ -17,6 +17,9 @@ using namespace std::chrono_literals;
 // Added to the grace period, so that a worker that stops on time is not killed.
 constexpr duration kill_slack = 500ms;
 
+// The pause after a read of the wishes that met an outage.
+constexpr duration wishes_retry = 500ms;
+
 } // namespace
 
 std::shared_ptr<const slot_options> share(slot_options options) {
@@ -96,7 +99,7 @@ slot::behavior_type slot::make_behavior() {
     },
     [this](const slot_give_back& x) {
       if (is_current(x.number))
-        step(unit_events::give_back{x.code}, failed_run(x.code, x.detail));
+        on_give_back(x);
     },
     [this](const slot_interrupt& x) {
       // Work that is already ending keeps its own reason.
@@ -104,6 +107,7 @@ slot::behavior_type slot::make_behavior() {
           && !run_->control->stop_requested())
         step(unit_events::interrupt{x.code}, failed_run(x.code, x.detail));
     },
+    [this](run_report& x) { on_release(std::move(x)); },
     [this](const wake&) { on_wake(); },
   };
 }
@@ -175,6 +179,7 @@ void slot::on_grant(grant& won) {
     run_ = std::make_unique<run>();
     run_->held = std::move(won);
     run_->control = std::make_shared<work_control>(run_->held.window);
+    run_->ask_until = clock().now() + run_->held.window->left();
   }
   step(unit_events::granted{});
 }
@@ -187,7 +192,11 @@ void slot::on_stop(stop_mode how) {
     watch_limits();
     how = stop_mode::drain;
   }
+  // A stop does not wait out an outage only to count a failure.
+  if (run_ && run_->repeats && !run_->ended_at)
+    run_->repeats->is_given_up = true;
   step(unit_events::stop{how});
+  watch_release();
 }
 
 void slot::on_wake() {
@@ -200,12 +209,28 @@ void slot::on_wake() {
     step(unit_events::overdue{});
   if (run_ && has_come(run_->stop_at))
     step(unit_events::stop{stop_mode::stop});
-  if (has_come(timer_at_) && run_)
+  if (run_ && has_come(run_->grace_end) && run_->worker)
+    run_->control->end_grace(
+      fail(ec::cancelled, "it did not stop within its grace period"));
+  if (run_ && has_come(run_->ask_at) && state_.phase == unit_phase::checking)
+    check_wishes();
+  // The LEASE gives back a later grant, if it is still alive.
+  if (has_come(cancel_at_))
+    post(this, cancel_acquire{ticket_, false}).send(options_->lease);
+  if (has_come(timer_at_))
     watch_limits();
   if (run_ && run_->escalate_at && now >= *run_->escalate_at)
     on_grace_over();
-  if (run_ && run_->clean_up_at && now >= *run_->clean_up_at)
-    clean_up();
+  watch_release();
+}
+
+void slot::on_give_back(const slot_give_back& why) {
+  // A pool tries again by itself, but a call has only this grant.
+  auto when = clock().now() + wishes_retry;
+  if (!single_ || !is_outage(why.code) || when >= run_->ask_until)
+    return step(unit_events::give_back{why.code},
+                failed_run(why.code, why.detail));
+  wake_at(run_->ask_at = when);
 }
 
 void slot::on_start() {
@@ -238,7 +263,7 @@ void slot::on_worker_down(const caf::error& reason) {
   run_->escalate_at.reset();
   if (!run_->result)
     run_->result
-      = state_.force >= escalation::killed
+      = state_.force >= escalation::killed && reason == caf::exit_reason::kill
           ? work_result{ec::work_threw, "the worker had to be killed", {}}
           : result_of_exit(reason);
   step(unit_events::worker_down{});
@@ -301,23 +326,12 @@ void slot::perform(unit_effect effect, const run_report& cause,
     case unit_effect::cancel_acquire:
     case unit_effect::cancel_acquire_soon:
       post(this, cancel_acquire{ticket_, true}).send(options_->lease);
-      // The LEASE gives back a later grant, if it is still alive.
       if (effect == unit_effect::cancel_acquire_soon)
-        post(this, cancel_acquire{ticket_, false})
-          .delay(timing.cleanup)
-          .send(options_->lease);
+        wake_at(cancel_at_
+                = std::min(cancel_at_, clock().now() + answer_limit()));
       return;
     case unit_effect::check_wishes:
-      if (!admission_)
-        return begin_attempt({});
-      post(this,
-           slot_asks{index_, run_->held.tok.number(), run_->held.due_ignored,
-                     options_->failures && !follows_success(run_->held.found)
-                       ? fleet::state_digest(run_->held.found.state)
-                       : 0,
-                     run_->held.found.exit == exit_mode::none})
-        .send(admission_);
-      return;
+      return check_wishes();
     case unit_effect::return_grant: {
       auto why = cause.code == ec::none ? stopped_before_start() : cause;
       run_->result = {why.code, why.detail, {}, release_reason::unused};
@@ -364,8 +378,8 @@ void slot::perform(unit_effect effect, const run_report& cause,
     case unit_effect::release:
       return end_attempt();
     case unit_effect::hurry_release:
-      if (run_->clean_up_at)
-        clean_up();
+      if (run_->repeats)
+        run_->repeats->is_given_up = true;
       return;
     case unit_effect::retry:
       return sleep(0s);
@@ -407,6 +421,9 @@ void slot::acquire() {
   request.work_id = work_id_;
   request.wait = state_.waits;
   request.ticket = ticket_;
+  request.repeats = !single_ || !request.wait   ? acquire_repeats::in_doubt
+                    : options_->reports_outages ? acquire_repeats::never
+                                                : acquire_repeats::always;
   if (single_) {
     request.poll = single_->call.poll;
     request.places = single_->call.places;
@@ -426,6 +443,17 @@ void slot::acquire() {
     .request(options_->lease, caf::infinite)
     .then([this](grant& won) { on_grant(won); },
           [this](const caf::error& err) { on_refusal(err); });
+}
+
+void slot::check_wishes() {
+  if (!admission_)
+    return begin_attempt({});
+  post(this, slot_asks{index_, run_->held.tok.number(), run_->held.due_ignored,
+                       options_->failures && !follows_success(run_->held.found)
+                         ? fleet::state_digest(run_->held.found.state)
+                         : 0,
+                       run_->held.found.exit == exit_mode::none})
+    .send(admission_);
 }
 
 void slot::start_worker() {
@@ -467,8 +495,13 @@ void slot::ask_worker(const caf::error& reason, duration grace) {
   run_->control->request_stop();
   send_exit(run_->worker, reason);
   // The timer of an endless grace would keep this object for ever.
-  if (grace < max_duration)
-    escalate_in(grace + kill_slack);
+  if (grace >= max_duration)
+    return;
+  // Without any grace, the worker may still handle the exit message.
+  run_->grace_end = std::min(run_->grace_end,
+                             clock().now() + (grace > 0s ? grace : kill_slack));
+  wake_at(run_->grace_end);
+  escalate_in(grace + kill_slack);
 }
 
 void slot::escalate_in(duration pause) {
@@ -480,7 +513,16 @@ void slot::escalate_in(duration pause) {
 }
 
 void slot::watch_limits() {
-  auto when = std::min(run_->overdue_at, run_->stop_at);
+  wake_at(run_ ? std::min(
+            {run_->overdue_at, run_->stop_at, run_->grace_end, run_->ask_at})
+               : cancel_at_);
+}
+
+duration slot::answer_limit() const {
+  return std::min(options_->timing.cleanup, slot_timing{}.cleanup);
+}
+
+void slot::wake_at(time_point when) {
   if (when >= timer_at_)
     return;
   timer_at_ = when;

@@ -31,6 +31,8 @@ struct slot_options {
   bool needs_place = false;
   /// Null if failures are not counted.
   std::function<failure_policy()> failures = {};
+  /// Its RUNNER repeats a waiting acquire after an outage, and says so.
+  bool reports_outages = false;
 };
 
 /// Fills in the defaults and caps all durations at max_duration.
@@ -47,6 +49,8 @@ using slot_impl = typed_actor<
   caf::result<void>(slot_stop), caf::result<void>(slot_recall),
   caf::result<void>(slot_start), caf::result<void>(slot_give_back),
   caf::result<void>(slot_interrupt),
+  // From close_run.
+  caf::result<void>(run_report),
   // To itself: a time of `run` has come.
   caf::result<void>(wake)>;
 
@@ -105,16 +109,20 @@ private:
     ec lost = ec::none;
     ec lost_also = ec::none;
     std::string lost_detail;
-    /// When the grace period ends.
+    /// When the grace period ends, and when to insist.
+    time_point grace_end = time_point::max();
     std::optional<time_point> escalate_at;
     run_plan plan;
     exit_mode recorded = exit_mode::none;
     /// A human-readable reason for the result.
     std::string detail;
-    time_point cleanup_end;
-    /// When to retry the cleanup.
-    std::optional<time_point> clean_up_at;
-    int attempts = 0;
+    /// Of the call to the LEASE that ends the run.
+    repeats_ptr repeats;
+    /// When its final checkpoint or release was sent.
+    std::optional<time_point> ended_at;
+    /// When to ask again whether its work may start, and until when.
+    time_point ask_at = time_point::max();
+    time_point ask_until;
     /// As they were at its start.
     failure_policy policy;
     run_note start;
@@ -146,6 +154,7 @@ private:
   void on_stop(stop_mode how);
   void on_wake();
   void on_start();
+  void on_give_back(const slot_give_back& why);
 
   void on_hold_down(const caf::error& reason);
 
@@ -160,6 +169,8 @@ private:
 
   void acquire();
 
+  void check_wishes();
+
   void start_worker();
 
   /// The worker is asked to stop; gives it `grace`.
@@ -169,8 +180,14 @@ private:
   /// loss.
   void escalate_in(duration pause);
 
-  /// Sets a timer for the limits of the run, unless an earlier one is set.
+  /// Sets a timer for the next of its limits.
   void watch_limits();
+
+  /// Sets a timer, unless an earlier one is set.
+  void wake_at(time_point when);
+
+  /// How long a stop waits for a call that is in flight.
+  duration answer_limit() const;
 
   /// Pauses until the unit is due again: after `time`, or else by its schedule.
   void rest(std::optional<duration> time);
@@ -191,24 +208,16 @@ private:
   /// Stops renewal, and plans the rest by the result of the run.
   void conclude();
 
-  /// Takes the next step of the plan.
-  void clean_up();
-
-  /// After an answer of the store: whether there will be another attempt.
-  bool tries_again(ec got);
-
-  /// And releases, if that succeeds.
-  void store_final_state();
-
-  release_request to_release() const;
-
   /// The history note for the run that has ended.
   run_note note() const;
 
   void release();
 
-  /// `is_final`: another attempt would be in vain.
-  void on_release(ec got, std::string detail, bool is_final = false);
+  /// Stops waiting for the release after `cleanup`, if anybody waits for this
+  /// SLOT.
+  void watch_release();
+
+  void on_release(run_report got);
 
   std::string work_id_;
   std::uint32_t index_;
@@ -226,11 +235,12 @@ private:
   std::unique_ptr<single_run> single_;
   /// Names the acquire in flight, to cancel it.
   std::uint64_t ticket_ = 0;
+  time_point cancel_at_ = time_point::max();
   /// From the permit to the end of the work, in a pool with a semaphore.
   std::shared_ptr<place> place_;
   /// After its last run, if that has failed.
   std::unique_ptr<unit_standing> failed_;
-  /// See watch_limits.
+  /// See wake_at.
   time_point timer_at_ = time_point::max();
 };
 

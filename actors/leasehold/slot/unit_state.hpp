@@ -234,7 +234,7 @@ enum class unit_effect : std::uint8_t {
   abandon_worker,
 
   release,
-  /// Do not pause before another attempt at the release.
+  /// Do not repeat the release.
   hurry_release,
 
   /// These hand the unit back to the POOL with a pause. No pause:

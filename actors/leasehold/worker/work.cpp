@@ -92,6 +92,29 @@ void work_control::request_stop(release_reason why) {
   request_stop();
 }
 
+void work_control::end_grace(const caf::error& reason) {
+  repeats()->is_given_up = true;
+  std::unique_lock guard{mtx_};
+  auto all = std::exchange(gates_, {});
+  guard.unlock();
+  for (auto& each : all)
+    if (auto gate = each.lock())
+      gate->end_worker(reason);
+}
+
+void work_control::add_gate(std::weak_ptr<detail::gate> gate) {
+  std::lock_guard guard{mtx_};
+  gates_.remove_if([](auto& x) { return x.expired(); });
+  gates_.push_front(std::move(gate));
+}
+
+internal::repeats_ptr work_control::repeats() {
+  std::lock_guard guard{mtx_};
+  if (!repeats_)
+    repeats_ = internal::make_repeats();
+  return repeats_;
+}
+
 work_context::work_context(caf::actor_system& sys, assignment job)
   : job_(std::move(job)), self_(sys) {
   // nop
@@ -99,8 +122,10 @@ work_context::work_context(caf::actor_system& sys, assignment job)
 
 caf::error work_context::checkpoint(std::optional<std::string> state) {
   caf::error result;
-  post(self_, checkpoint_request{job_.tok, std::move(state)})
-    .request(job_.lease, checkpoint_answer_limit)
+  auto repeats = job_.control ? job_.control->repeats() : nullptr;
+  post(self_,
+       checkpoint_request{job_.tok, std::move(state), std::move(repeats)})
+    .request(job_.lease, caf::infinite)
     .receive([](const confirmation&) {},
              [&](caf::error& err) { result = std::move(err); });
   return result;

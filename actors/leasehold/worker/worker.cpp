@@ -9,9 +9,12 @@ namespace leasehold::detail {
 std::shared_ptr<gate> gate_for(const assignment& job) {
   if (!job.hold || !job.window)
     return nullptr;
-  return gate::make(caf::actor_cast<caf::strong_actor_ptr>(job.hold),
-                    job.window, internal::hold::new_busy_flag(job.hold),
-                    [](ec why) { return fail(why); });
+  auto result = gate::make(caf::actor_cast<caf::strong_actor_ptr>(job.hold),
+                           job.window, internal::hold::new_busy_flag(job.hold),
+                           [](ec why) { return fail(why); });
+  if (job.control)
+    job.control->add_gate(result);
+  return result;
 }
 
 lease_actor failing_lease(caf::actor_system& sys, caf::error why) {

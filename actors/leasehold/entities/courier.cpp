@@ -1,0 +1,367 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/entities/courier.hpp"
+
+#include "leasehold/entities/delivery.hpp"
+#include "leasehold/fleet/shards.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace leasehold::internal {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+// A HOST that owes replies is asked for a sign of life after the first of
+// these, and gets no more requests after the second.
+constexpr duration probe_interval = 250ms;
+constexpr duration silence_limit = 1s;
+
+constexpr const char* region_is_ending = "the sender's entities were stopped";
+
+} // namespace
+
+courier::call::call(caf::strong_actor_ptr to, const std::string& id,
+                    envelope message)
+  : handle(std::move(to)), entity(id), what(std::move(message)) {
+  // nop
+}
+
+courier::call::~call() {
+  if (what.sender && what.id.is_request())
+    answer_once(what, handle, failure(entity, region_is_ending), nullptr);
+}
+
+caf::message courier::call::failure(std::string_view name,
+                                    const std::string& why) const {
+  return caf::make_message(via != nullptr ? perhaps_handled(name, why)
+                                          : undelivered(name, why));
+}
+
+courier::courier(caf::actor_config& cfg, entity_options options)
+  : courier_impl::base(cfg), lease_(options.lease.address()),
+    options_(std::move(options)), watches_(this),
+    // A restarted container may have the IDs of its predecessor, whose replies
+    // must not be taken for its own.
+    last_serial_(options_.random->next() >> 2) {
+  port_ = inbox::make(
+    system(), [owner = address()](inbox&, envelope& what, executor* from) {
+      if (what.content.match_elements<entity_replies>()
+          || what.content.match_elements<host_found>())
+        deliver(caf::actor_cast<caf::strong_actor_ptr>(owner), std::move(what),
+                from);
+    });
+  auto& facts = *fleet::facts_of(options_.lease);
+  routes_.emplace(io_.emplace(this, facts), facts, options_.type,
+                  options_.shards, address(), port_);
+  shards_.resize(routes_->size());
+  options_.lease = nullptr;
+  options_.make = nullptr;
+}
+
+const char* courier::name() const {
+  return "leasehold.courier";
+}
+
+caf::actor courier::make_handle(caf::actor_system& sys,
+                                caf::strong_actor_ptr owner,
+                                caf::strong_actor_ptr region, std::string id) {
+  auto* self = owner ? object_of<courier>(owner) : nullptr;
+  auto kept
+    = std::pair{std::move(region), caf::actor_cast<caf::strong_actor_ptr>(
+                                     owner ? self->lease_ : caf::actor_addr{})};
+  return caf::actor_cast<caf::actor>(
+    inbox::make(sys, [self, owner = std::move(owner), id = std::move(id),
+                      kept = std::move(kept)](inbox& handle, envelope& what,
+                                              executor* from) {
+      // A handle outlives its entity, so nothing ends with it.
+      if (what.id.is_response() || what.content.match_elements<caf::exit_msg>())
+        return;
+      auto x = std::make_unique<call>(handle.handle(), id, std::move(what));
+      if (self != nullptr)
+        self->arrivals_.push(owner, std::move(x), from, [self](auto& each) {
+          self->accept(std::move(each));
+        });
+    }));
+}
+
+courier::behavior_type courier::make_behavior() {
+  return {
+    [this](const stop_entities& x) {
+      auto lease = caf::actor_cast<caf::actor>(lease_);
+      if (!lease || x.how == stop_mode::now)
+        return close(x.how);
+      lease->attach_functor([this, self = address()] {
+        run_on(self, [this] { close(stop_mode::stop); });
+      });
+    },
+    [this](const host_found& x) { on_found(x); },
+    [this](entity_replies& x) { on_replies(x); },
+    [](const task& x) { x.run(); },
+    [this](const flush&) {
+      flushes_.on_flush(this);
+      for (auto& [address, x] : links_)
+        if (!x.outbox.empty())
+          send_outbox(x);
+    },
+    [this](const wake&) {
+      if (io_->on_wake())
+        tick();
+    },
+  };
+}
+
+void courier::on_exit() {
+  calls_.clear();
+  shards_.clear();
+  links_.clear();
+  inbox::close(std::exchange(port_, nullptr));
+  routes_.reset();
+  io_.reset();
+  options_ = {};
+}
+
+// -- requests -----------------------------------------------------------------
+
+void courier::accept(std::unique_ptr<call> fresh) {
+  auto& x = *fresh;
+  if (is_closing_)
+    return answer(x, failure(x, region_is_ending));
+  x.shard = fleet::shard_of(x.entity, routes_->size());
+  auto& shard = shards_[x.shard];
+  auto pos = shard.lanes.try_emplace(x.entity).first;
+  x.home = &pos->second;
+  if (auto why
+      = overload(shard.pending, x.home->calls.size(), options_.max_pending);
+      !why.empty()) {
+    if (x.home->calls.empty())
+      shard.lanes.erase(pos);
+    return answer(x, failure(x, why));
+  }
+  auto now = io_->now();
+  x.deadline = now + options_.timeout;
+  x.place = x.home->calls.insert(x.home->calls.end(), &x);
+  ++shard.pending;
+  x.entry = calls_.emplace_hint(calls_.end(), ++last_serial_, std::move(fresh));
+  io_->wake_at(std::min(x.deadline, now + probe_interval));
+  advance(x.shard, *x.home, now);
+}
+
+void courier::advance(std::uint32_t shard, lane& x, fleet::moment now) {
+  auto& way = (*routes_)[shard];
+  if (!way.host)
+    return seek_route(shard);
+  if (x.in_flight > 0 && x.epoch != way.epoch)
+    return;
+  x.epoch = way.epoch;
+  auto next = x.calls.end();
+  while (next != x.calls.begin() && (*std::prev(next))->via == nullptr)
+    --next;
+  if (next == x.calls.end())
+    return;
+  auto& to = links_.at(way.host.address());
+  for (; next != x.calls.end(); ++next) {
+    auto& each = **next;
+    each.via = &to;
+    each.number = way.holder.number;
+    ++x.in_flight;
+    if (to.in_flight++ == 0)
+      to.heard_at = now;
+    // The HOST gives up first, because it can tell that it has not delivered.
+    to.outbox.push_back({each.entry->first,
+                         way.session,
+                         each.entity,
+                         (each.deadline - now) / 10 * 9,
+                         {each.what.content}});
+    if (to.outbox.size() >= max_entity_batch)
+      send_outbox(to);
+    else
+      flushes_.add(this, calls_.size());
+  }
+}
+
+void courier::send_outbox(link& to) {
+  deliver(caf::actor_cast<caf::strong_actor_ptr>(to.host), port_,
+          entity_requests{take_items(to.outbox)}, context());
+}
+
+void courier::land(call& x) {
+  auto* via = std::exchange(x.via, nullptr);
+  if (via == nullptr)
+    return;
+  --via->in_flight;
+  if (--x.home->in_flight == 0 && x.home->calls.size() > 1)
+    unblocked_.emplace_back(x.shard, x.entity);
+}
+
+void courier::settle(call& x, caf::message content) {
+  auto own = std::move(calls_.extract(x.entry).mapped());
+  answer(x, std::move(content));
+  land(x);
+  x.home->calls.erase(x.place);
+  --shards_[x.shard].pending;
+  if (x.home->calls.empty())
+    shards_[x.shard].lanes.erase(x.entity);
+}
+
+void courier::answer(call& x, caf::message content) {
+  if (!x.what.id.is_request() && content.match_elements<caf::error>()) {
+    auto& why = content.get_as<caf::error>(0);
+    options_.observer->on_entity_failed(work_id_of(options_, x.entity),
+                                        code_of(why), describe_error(why));
+  }
+  answer_once(x.what, x.handle, std::move(content), context());
+}
+
+caf::message courier::failure(const call& x, const std::string& why) const {
+  return x.failure(entity_name(work_id_of(options_, x.entity)), why);
+}
+
+template <class Predicate>
+void courier::give_up(const std::string& why, Predicate is_hit) {
+  for (auto pos = calls_.begin(); pos != calls_.end();)
+    if (auto& x = *(pos++)->second; is_hit(x))
+      settle(x, failure(x, why));
+}
+
+void courier::proceed() {
+  for (auto& [shard, id] : std::exchange(unblocked_, {}))
+    if (auto pos = shards_[shard].lanes.find(id);
+        pos != shards_[shard].lanes.end())
+      advance(shard, pos->second, io_->now());
+  if (is_closing_ && calls_.empty())
+    quit();
+}
+
+// -- HOSTs --------------------------------------------------------------------
+
+void courier::seek_route(std::uint32_t shard) {
+  if (!std::exchange(shards_[shard].is_searching, true))
+    routes_->search(true);
+}
+
+void courier::on_found(const host_found& what) {
+  auto host = caf::actor_cast<caf::actor>(current_sender());
+  auto shard = routes_->on_found(what, host);
+  if (!shard)
+    return;
+  auto& to = links_[host.address()];
+  if (!std::exchange(to.host, host))
+    watch_host(host);
+  to.heard_at = io_->now();
+  shards_[*shard].is_searching = false;
+  for (auto& [id, x] : shards_[*shard].lanes)
+    advance(*shard, x, io_->now());
+}
+
+void courier::on_replies(entity_replies& batch) {
+  auto host = current_sender();
+  auto pos = links_.find(caf::actor_cast<caf::actor_addr>(host));
+  if (pos != links_.end()) {
+    auto& from = pos->second;
+    from.heard_at = io_->now();
+    for (auto& reply : batch.items)
+      if (auto x = calls_.find(reply.id);
+          x != calls_.end() && x->second->via == &from)
+        on_reply(*x->second, reply);
+    if (batch.is_last) {
+      from.is_leaving = true;
+      drop_routes(from, "its holder is ending");
+    }
+    batch.is_last = from.is_leaving && from.in_flight == 0;
+    if (batch.is_last)
+      links_.erase(pos);
+  }
+  if (batch.is_last)
+    deliver(host, port_, entity_requests{{}, true}, context());
+  proceed();
+}
+
+void courier::on_reply(call& x, entity_reply& reply) {
+  if (reply.body.is_damaged)
+    return settle(x, failure(x, "its reply cannot cross the network; register "
+                                "the same message types in all processes"));
+  if (!reply.is_returned)
+    return settle(x, std::move(reply.body.content));
+  if (auto& way = (*routes_)[x.shard]; way.host && way.epoch == x.home->epoch)
+    routes_->drop(x.shard, "it is moving to another holder");
+  unblocked_.emplace_back(x.shard, x.entity);
+  land(x);
+  if (is_closing_)
+    settle(x, failure(x, region_is_ending));
+}
+
+void courier::drop_routes(const link& to, const std::string& problem) {
+  for (std::uint32_t i = 0; i < routes_->size(); ++i) {
+    if ((*routes_)[i].host != to.host)
+      continue;
+    routes_->drop(i, problem);
+    if (shards_[i].pending > 0)
+      seek_route(i);
+  }
+}
+
+void courier::watch_host(const caf::actor& host) {
+  watches_.add(this, host, [this, id = host.address()](const caf::error&) {
+    if (auto pos = links_.find(id); pos != links_.end()) {
+      constexpr const char* problem = "the connection to its holder was lost";
+      drop_routes(pos->second, problem);
+      give_up(problem, [&](const call& x) { return x.via == &pos->second; });
+      links_.erase(pos);
+    }
+    proceed();
+  });
+}
+
+// -- time ---------------------------------------------------------------------
+
+void courier::tick() {
+  auto now = io_->now();
+  while (!calls_.empty() && calls_.begin()->second->deadline <= now) {
+    auto& x = *calls_.begin()->second;
+    auto& way = (*routes_)[x.shard];
+    settle(x, failure(x, "after " + format_duration(options_.timeout) + ", "
+                           + (x.via != nullptr ? "there is no answer"
+                              : way.host ? "an earlier one is still unanswered"
+                                         : way.problem)));
+  }
+  if (now >= probe_at_) {
+    probe_at_ = now + probe_interval;
+    for (auto& [id, x] : links_)
+      if (x.in_flight > 0 && now - x.heard_at >= probe_interval)
+        probe(x);
+  }
+  auto is_searching = false;
+  for (std::uint32_t i = 0; i < routes_->size(); ++i) {
+    shards_[i].is_searching = shards_[i].pending > 0 && !(*routes_)[i].host;
+    is_searching = is_searching || shards_[i].is_searching;
+  }
+  if (is_searching)
+    routes_->search(false);
+  if (!calls_.empty())
+    io_->wake_at(std::min(calls_.begin()->second->deadline, probe_at_));
+  proceed();
+}
+
+void courier::probe(link& to) {
+  send_outbox(to);
+  if (io_->now() - to.heard_at < silence_limit)
+    return;
+  drop_routes(to, "its holder does not answer");
+  // Later requests to the same entities need not wait for these.
+  give_up("its holder fell silent, and has lost the lease", [&](const call& x) {
+    return x.via == &to && x.number != (*routes_)[x.shard].holder.number;
+  });
+}
+
+void courier::close(stop_mode how) {
+  is_closing_ = true;
+  give_up(region_is_ending, [how](const call& x) {
+    return x.via == nullptr || how == stop_mode::now;
+  });
+  proceed();
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/backend/actor_port.hpp"
+#include "leasehold/lease/acquirer.hpp"
+#include "leasehold/lease/contender.hpp"
+#include "leasehold/lease/repeater.hpp"
+#include "leasehold/renewal/renewal.hpp"
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+namespace leasehold::internal {
+
+/// See lease_actor. Tracks the leases that this process holds and serves the
+/// calls that take a token; the acquirer handles everything before the grant.
+class lease : public lease_impl::base {
+public:
+  lease(caf::actor_config& cfg, backend_actor store, lease_options options)
+    : lease_impl::base(cfg), facts{store.address(), options.store_timeout,
+                                   options.ttl,     options.holder_id,
+                                   options.contact, options.peers},
+      options_(std::move(options)), outbox_(this, std::move(store), options_),
+      acquirer_(this, outbox_, options_,
+                std::bind_front(&lease::install, this)),
+      releases_(this, options_), repeater_(this, outbox_, releases_, options_),
+      watches_(this) {
+    // nop
+  }
+
+  const char* name() const override;
+
+  const fleet::lease_facts facts;
+
+  /// See internal::mark_fenced.
+  void mark_fenced(const token& tok);
+
+protected:
+  behavior_type make_behavior() override;
+
+  void on_exit() override;
+
+private:
+  using attempt = repeater::attempt;
+
+  /// Shared between the store callback and loss handling; the first one
+  /// answers.
+  using promise_ptr
+    = std::shared_ptr<caf::typed_response_promise<confirmation>>;
+
+  /// A granted lease. The entry survives a loss, so that late calls with its
+  /// token are refused locally, until the token is released or forgotten or the
+  /// work ID is granted again.
+  struct held {
+    token tok;
+    lease_window_ptr window;
+    lease_terms_ptr terms;
+    /// Null once it ended.
+    hold_actor hold;
+    /// What its RENEWAL knows it by.
+    caf::actor_id hold_id = 0;
+    bool managed = true;
+    /// Managed renewal was ended on purpose: windows no longer decide.
+    bool stopped = false;
+    /// The sequence number of the last checkpoint.
+    std::int64_t sequence = 0;
+    /// A release with this mode got no answer.
+    exit_mode unanswered_release = exit_mode::none;
+    /// That release has succeeded since its caller was told of the outage.
+    bool is_released_late = false;
+    /// The last that its holder has stored; mostly null.
+    std::unique_ptr<const run_note> note;
+    /// Replies deferred until the HOLD is down, so that a worker gets its down
+    /// message first.
+    std::vector<std::function<void()>> after_down;
+    /// Calls in flight. A loss fails them at once, so that their callers do not
+    /// keep working while the store is silent.
+    std::vector<promise_ptr> pending;
+  };
+
+  caf::result<grant> contend(acquire_request& request);
+
+  // -- held leases: lease_actor.cpp -------------------------------------------
+
+  /// See acquirer::installer.
+  std::optional<grant> install(const token& tok, const lease_terms_ptr& terms,
+                               bool managed, backend::outcome& got,
+                               const send_time& sent);
+
+  /// This is also how the LEASE learns of a loss that its RENEWAL found.
+  void on_hold_down(const token& tok, caf::actor_id id);
+
+  /// Tells the history, and the callers that wait for the store.
+  void report_loss(const held& x, ec why);
+
+  /// Ends all but the releases that have begun, and quits after those.
+  void wind_down(const caf::error& reason);
+
+  void await(const await_releases& which, std::function<void()> then);
+
+  void give_up(const pending_releases::selection& these);
+
+  /// Drops stale entries, which pile up if work IDs are used only once.
+  void prune();
+
+  // -- RENEWAL ----------------------------------------------------------------
+
+  void send_keep(const held& x);
+
+  void spawn_renewal();
+
+  /// Replaces a crashed RENEWAL and passes it all held leases.
+  void replace_renewal();
+
+  // -- calls with a token: token_calls.cpp ------------------------------------
+
+  static caf::error fenced_error(const token& tok);
+
+  static caf::error ended_error();
+
+  static void answer(caf::typed_response_promise<confirmation>& promise,
+                     const token& tok, const backend::outcome& got);
+
+  held* find(const token& tok);
+
+  /// Removes an entry and sends its deferred replies.
+  void erase(const std::string& work_id);
+
+  /// Why a call with `tok` must not reach the store; no error if it may.
+  caf::error loss_error(const token& tok);
+
+  /// Answers with `why`, after the HOLD is down.
+  caf::result<confirmation> refuse(const token& tok, caf::error why);
+
+  /// Repeats the calls of a run, and any release. `then` takes an outcome and a
+  /// repeater::attempt.
+  template <class F>
+  void submit(const held* entry, backend::operation op, repeats_ptr repeats,
+              F then);
+
+  caf::result<confirmation> checkpoint(checkpoint_request& request);
+
+  caf::result<confirmation> renew(renew_request& request);
+
+  caf::result<confirmation> release(release_request& request);
+
+  /// A lease whose release fails will lapse, which must not look like a crash.
+  void note_release(const token& tok, ec code, const std::string& sent);
+
+  caf::result<confirmation> forget(forget_request& request);
+
+  caf::result<prior> annotate(const token& tok, run_note note);
+
+  caf::result<prior> read(read_request& request);
+
+  /// Creates a promise that a loss of `x`, if not null, fails early.
+  promise_ptr make_promise(held* x);
+
+  /// Ends managed renewal and the HOLD, normally. A token that was lost before
+  /// stays dead.
+  void stop(held& x);
+
+  /// Marks the window, and has the RENEWAL end the HOLD: the lease is lost.
+  void lose(held& x, ec cause, ec also, const std::string& detail);
+
+  /// Applies what an answer says about the lease, then answers the caller.
+  void settle(const token& tok, std::string_view operation,
+              const backend::outcome& got, const attempt& how,
+              const promise_ptr& promise);
+
+  lease_options options_;
+  outbox outbox_;
+  acquirer acquirer_;
+  pending_releases releases_;
+  repeater repeater_;
+  renewal_impl renewal_;
+  watches watches_;
+  /// A key is the work ID in the token of its entry.
+  std::unordered_map<std::string_view, held> held_;
+  /// By the ticket of their call.
+  std::multimap<std::uint64_t, contender_actor> contenders_;
+  std::size_t prune_at_ = 1000;
+  /// It got an exit message.
+  bool is_ending_ = false;
+};
+
+} // namespace leasehold::internal

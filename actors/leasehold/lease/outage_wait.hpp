@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/duration.hpp"
+#include "leasehold/protocol/call_repeats.hpp"
+
+#include <optional>
+
+namespace leasehold::internal {
+
+/// Decides whether one acquire goes on after a failure of the store.
+class outage_wait {
+public:
+  /// The time between attempts during an outage.
+  static constexpr duration pause = std::chrono::milliseconds{500};
+
+  /// The store has answered, and the acquire has to wait.
+  void on_answer() {
+    *this = {};
+    is_waiting_ = true;
+  }
+
+  /// Notes a failure, and returns whether to try again.
+  bool outlasts(const caf::error& why, acquire_repeats rule, duration ttl,
+                caf::actor_clock::time_point now) {
+    if (!is_outage(code_of(why)) || rule == acquire_repeats::never)
+      return false;
+    error_ = why;
+    is_in_doubt_ = is_in_doubt_ || why == ec::unknown_outcome;
+    since_ = since_.value_or(now);
+    return now - *since_ < ttl
+           && (is_in_doubt_ || rule == acquire_repeats::always
+               || (is_waiting_ && rule == acquire_repeats::once_waiting));
+  }
+
+  /// Whether an attempt in this outage may have got the lease.
+  bool is_in_doubt() const noexcept {
+    return is_in_doubt_;
+  }
+
+  /// No error unless the store is away.
+  const caf::error& error() const noexcept {
+    return error_;
+  }
+
+private:
+  caf::error error_;
+  std::optional<caf::actor_clock::time_point> since_;
+  bool is_in_doubt_ = false;
+  bool is_waiting_ = false;
+};
+
+} // namespace leasehold::internal

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/lease/pending_releases.hpp"
+
+#include "leasehold/protocol/invariant.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace leasehold::internal {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+// A shorter wait is no news.
+constexpr duration silent_wait = 1s;
+
+} // namespace
+
+void pending_releases::add(const lease_window_ptr& window,
+                           const std::string& work_id) {
+  all_.try_emplace(window, entry{work_id});
+}
+
+void pending_releases::remove(const lease_window_ptr& window) {
+  all_.erase(window);
+  if (std::ranges::any_of(waiters_,
+                          [&](auto& x) { return x.open.back() == window; }))
+    review_in(0s);
+}
+
+pending_releases::selection
+pending_releases::select(const await_releases& which) const {
+  selection result;
+  for (auto& [window, x] : all_)
+    if (!which.covers || which.covers(x.work_id))
+      result.push_back(window);
+  // Addresses differ from run to run, and a simulation must not.
+  std::ranges::sort(result, {}, [this](auto& x) -> const std::string& {
+    return all_.at(x).work_id;
+  });
+  return result;
+}
+
+void pending_releases::await(selection these, std::function<void()> then) {
+  auto now = self_->clock().now();
+  for (auto& window : these)
+    if (auto& since = all_.at(window).awaited_since; !since)
+      since = now;
+  waiters_.push_back({std::move(these), std::move(then), now});
+  review();
+}
+
+void pending_releases::note_caller(const lease_window_ptr& window) {
+  auto pos = all_.find(window);
+  if (pos == all_.end() || !options_.on_release_wait)
+    return;
+  auto now = self_->clock().now();
+  if (auto& since = pos->second.awaited_since; !since)
+    since = now;
+  else if (now - *since >= silent_wait && time_left(window) > 0s)
+    announce(window);
+}
+
+duration pending_releases::time_left(const lease_window_ptr& window) const {
+  auto pos = all_.find(window);
+  if (pos == all_.end())
+    return 0s;
+  auto now = self_->clock().now();
+  auto waited = now - pos->second.awaited_since.value_or(now);
+  return std::chrono::ceil<duration>(std::min<std::chrono::nanoseconds>(
+    window->until_end(), longest_release_wait - waited));
+}
+
+void pending_releases::on_wake() {
+  if (alarm_.pop_due(self_->clock().now()))
+    review();
+  alarm_.arm(self_, lease_impl{self_});
+}
+
+void pending_releases::review() {
+  auto pause = silent_wait;
+  for (auto pos = waiters_.begin(); pos != waiters_.end();) {
+    auto& open = pos->open;
+    while (!open.empty() && time_left(open.back()) <= 0s)
+      open.pop_back();
+    if (open.empty()) {
+      pos->then();
+      pos = waiters_.erase(pos);
+      continue;
+    }
+    if (self_->clock().now() - (pos++)->since >= silent_wait)
+      announce(open.back());
+    pause = std::min(pause, time_left(open.back()));
+  }
+  if (!waiters_.empty())
+    review_in(pause);
+}
+
+void pending_releases::review_in(duration pause) {
+  alarm_.set(0, self_->clock().now() + pause);
+  alarm_.arm(self_, lease_impl{self_});
+}
+
+void pending_releases::announce(const lease_window_ptr& example) {
+  if (all_.at(example).is_announced)
+    return;
+  duration longest{0};
+  for (auto& [window, x] : all_) {
+    x.is_announced = true;
+    longest = std::max(longest, time_left(window));
+  }
+  auto text = "waiting up to " + approximate(longest)
+              + " for the store to confirm the release of "
+              + printable(all_.at(example).work_id);
+  if (all_.size() > 1)
+    text += " and " + std::to_string(all_.size() - 1) + " more";
+  if (options_.on_release_wait)
+    options_.on_release_wait(text);
+  else
+    log_line(text);
+}
+
+void pending_releases::close() {
+  all_.clear();
+  for (auto& x : std::exchange(waiters_, {}))
+    x.then();
+}
+
+} // namespace leasehold::internal

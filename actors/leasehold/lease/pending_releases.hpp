@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/lease/outbox.hpp"
+
+#include <functional>
+#include <list>
+#include <optional>
+#include <unordered_map>
+#include <vector>
+
+namespace leasehold::internal {
+
+/// The leases of a LEASE whose work has ended and whose last state or release
+/// is still unanswered, and those who wait for them. Its window names a lease.
+class pending_releases {
+public:
+  using selection = std::vector<lease_window_ptr>;
+
+  pending_releases(lease_impl::base* self, const lease_options& options)
+    : self_(self), options_(options) {
+    // nop
+  }
+
+  void add(const lease_window_ptr& window, const std::string& work_id);
+
+  void remove(const lease_window_ptr& window);
+
+  bool contains(const lease_window_ptr& window) const {
+    return all_.contains(window);
+  }
+
+  selection select(const await_releases& which) const;
+
+  /// Calls `then` once, perhaps at once; see await_releases.
+  void await(selection these, std::function<void()> then);
+
+  /// The caller of this release waits for it.
+  void note_caller(const lease_window_ptr& window);
+
+  void on_wake();
+
+  /// Ends all waits.
+  void close();
+
+private:
+  using time_point = caf::actor_clock::time_point;
+
+  struct entry {
+    std::string work_id;
+    /// Shared by all waits, so that one after another does not add up.
+    std::optional<time_point> awaited_since{};
+    bool is_announced = false;
+  };
+
+  struct waiter {
+    selection open;
+    std::function<void()> then;
+    time_point since;
+  };
+
+  /// How long this release is still worth waiting for.
+  duration time_left(const lease_window_ptr& window) const;
+
+  void review();
+
+  void review_in(duration pause);
+
+  /// Says what is being waited for, unless that has been said.
+  void announce(const lease_window_ptr& example);
+
+  lease_impl::base* self_;
+  const lease_options& options_;
+  std::unordered_map<lease_window_ptr, entry> all_;
+  std::list<waiter> waiters_;
+  alarms<int> alarm_;
+};
+
+} // namespace leasehold::internal

@@ -1,0 +1,316 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The calls of a LEASE that take a token.
+#include "leasehold/lease/lease.hpp"
+#include "leasehold/protocol/run_end.hpp"
+
+namespace leasehold::internal {
+
+using std::chrono::duration_cast;
+
+caf::error lease::fenced_error(const token& tok) {
+  return fail(ec::fenced, printable(tok.work_id()) + " is no longer held by "
+                            + printable(tok.holder_id()) + " with token "
+                            + std::to_string(tok.number()));
+}
+
+caf::error lease::ended_error() {
+  return fail(ec::cancelled, "the lease actor ended");
+}
+
+void lease::answer(caf::typed_response_promise<confirmation>& promise,
+                   const token& tok, const backend::outcome& got) {
+  if (!promise.pending())
+    return;
+  if (got.ok())
+    promise.deliver(confirmation{got.expires_us});
+  else if (got.code == ec::fenced)
+    promise.deliver(fenced_error(tok));
+  else
+    promise.deliver(to_error(got));
+}
+
+lease::held* lease::find(const token& tok) {
+  auto pos = held_.find(tok.work_id());
+  if (pos == held_.end() || pos->second.tok.number() != tok.number())
+    return nullptr;
+  return &pos->second;
+}
+
+void lease::erase(const std::string& work_id) {
+  auto node = held_.extract(work_id);
+  if (!node.empty())
+    for (auto& reply : node.mapped().after_down)
+      reply();
+}
+
+caf::error lease::loss_error(const token& tok) {
+  auto* entry = find(tok);
+  if (entry == nullptr && is_ending_)
+    return ended_error();
+  if (entry == nullptr || entry->stopped)
+    return {};
+  auto why = entry->window->why_lost();
+  if (why == ec::none)
+    return {};
+  if (why == ec::fenced)
+    return fenced_error(tok);
+  return fail(why,
+              printable(tok.work_id())
+                + " was lost by this process; its token is no longer valid");
+}
+
+caf::result<confirmation> lease::refuse(const token& tok, caf::error why) {
+  auto* entry = find(tok);
+  if (entry == nullptr || !entry->hold)
+    return why;
+  // A worker must get its down message first.
+  lose(*entry, entry->window->why_lost(), ec::none, {});
+  auto promise = make_response_promise<confirmation>();
+  entry->after_down.push_back(
+    [promise, why]() mutable { promise.deliver(std::move(why)); });
+  return promise;
+}
+
+template <class F>
+void lease::submit(const held* entry, backend::operation op,
+                   repeats_ptr repeats, F then) {
+  if (entry != nullptr && (repeats || op.kind == backend::op_kind::release))
+    repeater_.submit(std::move(op), entry->window, entry->terms,
+                     std::move(repeats), std::move(then));
+  else
+    outbox_.submit(std::move(op),
+                   [fn = std::move(then)](auto& got, auto& sent) mutable {
+                     fn(got, repeater::attempt{sent});
+                   });
+}
+
+caf::result<confirmation> lease::checkpoint(checkpoint_request& request) {
+  if (auto why = loss_error(request.tok))
+    return refuse(request.tok, std::move(why));
+  auto* entry = find(request.tok);
+  auto sequence = entry != nullptr ? ++entry->sequence : 0;
+  auto size = request.state ? request.state->size() : 0;
+  auto ttl = entry != nullptr ? entry->terms->ttl : options_.ttl;
+  auto op = backend::operation::checkpoint(request.tok, ttl,
+                                           std::move(request.state), sequence);
+  // The IDs of our own tokens were checked at acquisition. The size limit is
+  // ours to enforce: a user's store may have another one, or none.
+  if (entry == nullptr || size > options_.max_state_bytes)
+    if (auto bad = check(op, options_.max_state_bytes); !bad.ok())
+      return to_error(bad);
+  auto promise = make_promise(entry);
+  submit(entry, std::move(op), std::move(request.repeats),
+         [this, promise, size, tok = request.tok](backend::outcome& got,
+                                                  const attempt& how) {
+           if (how.was_sent)
+             options_.observer->on_checkpoint(tok, size,
+                                              outbox_.info_of(got, how.sent));
+           settle(tok, "Checkpoint", got, how, promise);
+         });
+  return *promise;
+}
+
+caf::result<confirmation> lease::renew(renew_request& request) {
+  // Look the entry up only once: among thousands, each lookup is a cache
+  // miss.
+  auto* known = find(request.tok);
+  if (known == nullptr || !known->window->held())
+    if (auto why = loss_error(request.tok))
+      return refuse(request.tok, std::move(why));
+  auto ttl = known != nullptr ? known->terms->ttl : options_.ttl;
+  auto promise = make_promise(known);
+  submit(
+    known, backend::operation::renew(request.tok, ttl),
+    std::move(request.repeats),
+    [this, promise, tok = request.tok,
+     window = known != nullptr ? known->window : nullptr](backend::outcome& got,
+                                                          const attempt& how) {
+      auto margin = window ? window->left() : std::chrono::nanoseconds::zero();
+      if (how.was_sent)
+        options_.observer->on_renew(tok, 1, duration_cast<duration>(margin),
+                                    outbox_.info_of(got, how.sent));
+      settle(tok, "Renew", got, how, promise);
+    });
+  return *promise;
+}
+
+caf::result<confirmation> lease::release(release_request& request) {
+  auto* known = find(request.tok);
+  auto valid = known != nullptr && is_declarable(request.exit);
+  auto repeat = valid && known->unanswered_release == request.exit;
+  if (repeat && known->is_released_late) {
+    erase(request.tok.work_id());
+    return confirmation{};
+  }
+  auto op = backend::operation::release(request.tok, request.exit, repeat);
+  op.reason = request.reason;
+  auto op_note = op.note = encode_note(request.note);
+  // Cannot be left to the store: an invalid mode must not stop the renewal.
+  if (!valid)
+    if (auto bad = check(op, options_.max_state_bytes); !bad.ok())
+      return to_error(bad);
+  if (known != nullptr)
+    stop(*known);
+  auto promise = make_promise(nullptr);
+  submit(
+    known, std::move(op), request.repeats,
+    [this, promise, tok = request.tok, mode = request.exit, note = op_note,
+     is_bare = !request.repeats](backend::outcome& got, const attempt& how) {
+      if (how.was_sent)
+        options_.observer->on_release(tok, mode,
+                                      outbox_.info_of(got, how.sent));
+      if (how.is_last)
+        note_release(tok, got.code, note);
+      if (auto* entry = find(tok)) {
+        if (is_outage(got.code))
+          entry->unanswered_release = mode;
+        else if (got.ok() && entry->unanswered_release == mode
+                 && !promise->pending())
+          entry->is_released_late = true;
+        else if (is_released(got.code))
+          erase(tok.work_id());
+      }
+      settle(tok, "Release", got, how, promise);
+      if (is_bare && !how.is_last)
+        answer(*promise, tok, got);
+      if (got.ok())
+        acquirer_.on_free(tok.work_id());
+    });
+  acquirer_.hand_off(request.tok.work_id());
+  return *promise;
+}
+
+void lease::note_release(const token& tok, ec code, const std::string& sent) {
+  if (code == ec::none)
+    return outbox_.forget_note(tok);
+  auto note = loss_note(code, decode_note(sent));
+  if (is_outage(code))
+    outbox_.annotate_later(tok, note);
+  else if (is_released(code))
+    outbox_.annotate(tok, note);
+}
+
+caf::result<confirmation> lease::forget(forget_request& request) {
+  auto* entry = find(request.tok);
+  if (entry != nullptr)
+    stop(*entry);
+  auto promise = make_promise(nullptr);
+  submit(entry, backend::operation::forget(request.tok),
+         std::move(request.repeats),
+         [this, promise, tok = request.tok](backend::outcome& got,
+                                            const attempt& how) {
+           if (how.was_sent)
+             options_.observer->on_forget(tok, outbox_.info_of(got, how.sent));
+           if (find(tok) != nullptr && (got.ok() || got.code == ec::fenced))
+             erase(tok.work_id());
+           settle(tok, "Forget", got, how, promise);
+           if (got.ok())
+             acquirer_.on_free(tok.work_id());
+         });
+  return *promise;
+}
+
+caf::result<prior> lease::annotate(const token& tok, run_note note) {
+  auto promise = make_response_promise<prior>();
+  if (auto* entry = find(tok)) {
+    if (!note.standing && entry->note && entry->note->standing)
+      note = with_start(std::move(note), *entry->note);
+    entry->note = std::make_unique<run_note>(note);
+  }
+  outbox_.annotate(tok, note,
+                   [promise](backend::outcome& got, const send_time&) mutable {
+                     // A store that knows no notes has read the record instead.
+                     if (got.ok() || got.code == ec::fenced)
+                       promise.deliver(prior{});
+                     else
+                       promise.deliver(to_error(got));
+                   });
+  return promise;
+}
+
+caf::result<prior> lease::read(read_request& request) {
+  auto promise = make_response_promise<prior>();
+  submit(find(request.tok), backend::operation::read(request.tok),
+         std::move(request.repeats),
+         [this, promise, tok = request.tok](backend::outcome& got,
+                                            const attempt& how) mutable {
+           if (how.was_sent)
+             options_.observer->on_read_checkpoint(
+               tok, got.previous, outbox_.info_of(got, how.sent));
+           if (!how.is_last)
+             return;
+           if (got.ok())
+             promise.deliver(std::move(got.previous));
+           else if (got.code == ec::fenced)
+             promise.deliver(fenced_error(tok));
+           else
+             promise.deliver(to_error(got));
+         });
+  return promise;
+}
+
+lease::promise_ptr lease::make_promise(held* x) {
+  auto result = std::make_shared<caf::typed_response_promise<confirmation>>(
+    make_response_promise<confirmation>());
+  if (x != nullptr && x->hold)
+    x->pending.push_back(result);
+  return result;
+}
+
+void lease::stop(held& x) {
+  if (x.stopped)
+    return;
+  if (auto why = x.window->why_lost(); why != ec::none) {
+    // Already lost: the HOLD must end with the loss, not normally.
+    if (x.hold)
+      lose(x, why, ec::none, {});
+    return;
+  }
+  x.stopped = true;
+  post(this, drop_hold{x.hold_id, {}}).send(renewal_);
+  if (x.hold)
+    send_exit(x.hold, caf::error{});
+}
+
+void lease::lose(held& x, ec cause, ec also, const std::string& detail) {
+  x.window->lose(cause);
+  post_anon(renewal_,
+            drop_hold{x.hold_id, {x.tok.number(), cause, also, detail}});
+}
+
+void lease::settle(const token& tok, std::string_view operation,
+                   const backend::outcome& got, const attempt& how,
+                   const promise_ptr& promise) {
+  if (!how.is_last)
+    return;
+  if (got.code == ec::fenced)
+    options_.observer->on_fenced(tok, operation);
+  auto* entry = find(tok);
+  // A loss has ended its repeats, and report_loss answers.
+  if (!how.was_sent && entry != nullptr && entry->hold && loss_error(tok))
+    return lose(*entry, entry->window->why_lost(), ec::none, got.detail);
+  if (entry != nullptr)
+    std::erase(entry->pending, promise);
+  if (entry == nullptr || entry->stopped) {
+    answer(*promise, tok, got);
+    return;
+  }
+  if (got.ok()) {
+    entry->window->extend(how.sent.window + entry->terms->window());
+  } else if (got.code == ec::fenced) {
+    lose(*entry, ec::fenced, ec::none, got.detail);
+  } else if (got.code == ec::lease_expired) {
+    lose(*entry, ec::lease_window_exhausted, ec::lease_expired, got.detail);
+  } else if (auto why = entry->window->why_lost(); why != ec::none) {
+    // The timer that watches the window may come late, after a suspend say.
+    lose(*entry, why, ec::none, got.detail);
+  }
+  if (!got.ok() && entry->window->why_lost() != ec::none && entry->hold)
+    entry->after_down.push_back(
+      [got, tok, promise] { answer(*promise, tok, got); });
+  else
+    answer(*promise, tok, got);
+}
+
+} // namespace leasehold::internal
