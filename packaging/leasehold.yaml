@@ -61,8 +61,9 @@ defaults:
   # There, {first: 10s, max: 10m} doubles it with each failure in a row. That
   # is the default with a schedule, up to its interval.
   backoff: 1s
-  # Time allowed for the final checkpoint and the release, including retries.
-  cleanup: 5s
+  # How long a stop waits for the release of a run while the store is away. It
+  # never waits beyond the lease window.
+  cleanup: 1m
   # The address at which this process can be reached. It is published with each
   # lease, and `leasehold where` prints it.
   # contact: http://node-a:8080

@@ -72,9 +72,8 @@ int main(int argc, char** argv) {
   using namespace leasehold::app;
   prepare_process();
   if (auto command = plain_command_of({argv, argv + argc}))
-    run_and_exit([&command] {
-      return command(checkpoint_client::from_environment(default_timeout));
-    });
+    run_and_exit(
+      [&command] { return command(checkpoint_client::from_environment()); });
   // Outside of any `try`: the module has a C++ runtime of its own.
   return load_module()(argc, argv);
 }

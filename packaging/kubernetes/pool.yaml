@@ -18,7 +18,7 @@ data:
         share: move
         # Raise terminationGracePeriodSeconds along with these three times.
         stop: {finish: 0s, grace: 20s}
-        cleanup: 5s
+        cleanup: 15s
         run: {command: [sh, /etc/leasehold/count]}
   count: |
     # Stands for your work. TERM goes to all of its processes; the shell then
@@ -55,7 +55,7 @@ spec:
       labels: *labels
     spec:
       # stop.finish + stop.grace + cleanup + 10 s
-      terminationGracePeriodSeconds: 35
+      terminationGracePeriodSeconds: 45
       automountServiceAccountToken: false
       # Keeps variables such as LEASEHOLD_NODE_PORT=tcp://... out.
       enableServiceLinks: false

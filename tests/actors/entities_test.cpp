@@ -231,6 +231,7 @@ BOOST_AUTO_TEST_CASE(a_shard_reports_its_entities_and_requests) {
 
 // contract 353
 BOOST_AUTO_TEST_CASE(a_state_that_is_not_confirmed_ends_its_entity) {
+  options.timeout = 1min;
   auto home = serve("a");
   value(home, "x", 1);
   script->only = backend::op_kind::checkpoint;
@@ -322,7 +323,7 @@ BOOST_AUTO_TEST_CASE(a_request_that_finds_nobody_is_told_why) {
   options.shards = 8;
   serve("a");
   BOOST_TEST(says(await(call(client, "x", 1)), ec::not_delivered, "8 shards"));
-  ask<entities_stopped>(client, stop_entities{});
+  ask<entities_stopped>(client, stop_entities{stop_mode::now});
   BOOST_TEST(says(call(client, "x", 1), ec::not_delivered, "stopped"));
   BOOST_TEST(starts == 0);
 }

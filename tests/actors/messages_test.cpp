@@ -51,9 +51,9 @@ auto members(const T& x) {
     auto& [a, b, c, d, e, f, g, h] = x;
     return std::tie(a, b, c, d, e, f, g, h);
   } else {
-    static_assert(N == 12);
-    auto& [a, b, c, d, e, f, g, h, i, j, k, l] = x;
-    return std::tie(a, b, c, d, e, f, g, h, i, j, k, l);
+    static_assert(N == 13);
+    auto& [a, b, c, d, e, f, g, h, i, j, k, l, m] = x;
+    return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m);
   }
 }
 
@@ -287,7 +287,7 @@ BOOST_AUTO_TEST_CASE(fields_of_fleets_travel_only_when_they_are_set) {
 BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   auto tok = some_token();
   check_wire<0>(get_token{});
-  check_wire<12>(acquire_request{"w",
+  check_wire<13>(acquire_request{"w",
                                  true,
                                  duration{1},
                                  duration{2},
@@ -305,14 +305,14 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   const run_note note{
     run_ending::lost, 1, 2, run_progress{3, 4}, "d", "b", "r", "p",
     duration{5},      6, 7, duration{8}};
-  check_wire<2>(read_request{tok, note});
-  check_wire<2>(checkpoint_request{tok, "state"});
-  check_wire<2>(checkpoint_request{tok, ""});
-  check_wire<2>(checkpoint_request{tok, std::nullopt});
-  check_wire<1>(renew_request{tok});
-  check_wire<4>(
+  check_wire<3>(read_request{tok, note});
+  check_wire<3>(checkpoint_request{tok, "state"});
+  check_wire<3>(checkpoint_request{tok, ""});
+  check_wire<3>(checkpoint_request{tok, std::nullopt});
+  check_wire<2>(renew_request{tok});
+  check_wire<5>(
     release_request{tok, exit_mode::retired, release_reason::stop, note});
-  check_wire<1>(forget_request{tok});
+  check_wire<2>(forget_request{tok});
   check_wire<1>(confirmation{-4});
   check_wire<4>(drop{5, ec::fenced, ec::lease_expired, "x"});
   for (auto exit : {exit_mode::none, exit_mode::retired})
@@ -347,7 +347,6 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   check_wire<2>(internal::slot_recall{ec::paused, "w"});
   check_wire<3>(internal::slot_is{11, internal::unit_phase::dead, true});
   check_wire<3>(internal::slot_sleeps{12, duration{13}, ec::not_due});
-  check_wire<0>(internal::close_run{});
   check_wire<1>(internal::slot_yields{14});
   check_wire<6>(internal::run_report{tok, ec::fenced, ec::lease_expired, "x",
                                      exit_mode::retired, ec::fenced});

@@ -90,6 +90,12 @@ private:
       reject(
         "holder " + printable(request_.to)
         + " runs no pool on this store; check its name, or name no successor");
+    if (among_members && !request_.to.empty()
+        && std::ranges::all_of(all.members, [this](const member& x) {
+             return x.holder_id != request_.to || x.stopping;
+           }))
+      reject("holder " + printable(request_.to)
+             + " is stopping; name another successor, or none");
     if (from.empty())
       return;
     // Drain the holder before listing its units, so that it starts none that

@@ -3,6 +3,7 @@
 
 #include "leasehold/backend/failed_with.hpp"
 #include "leasehold/protocol/run_end.hpp"
+#include "leasehold/support/full_store.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -119,7 +120,7 @@ void repeater::on_outcome(serial id, backend::outcome& got,
   if (x.is_in_doubt)
     got.code = ec::unknown_outcome;
   x.is_in_doubt = got.code == ec::unknown_outcome;
-  if (!may_repeat(x))
+  if (!may_repeat(x) || (!ends_lease(x.op) && says_store_is_full(got.detail)))
     return finish(id, std::move(got), {sent});
   x.op.repeat = x.op.kind == backend::op_kind::release;
   x.failure = std::make_unique<backend::outcome>(got);

@@ -28,7 +28,8 @@ void add_options(CLI::App& app, globals& flags) {
   app
     .add_option("--timeout", flags.timeout,
                 "Store timeout (default: from the file, or 5s); for "
-                "checkpoint, how long to wait for a reply (default: 30s)")
+                "checkpoint, how long to wait for a reply (default: while the "
+                "lease lasts)")
     ->envname("LEASEHOLD_TIMEOUT");
   app
     .add_option(

@@ -56,7 +56,8 @@ int show_stop_reason(const globals& flags, const checkpoint_client& runner) {
 
 checkpoint_client runner_of(const globals& flags) {
   return checkpoint_client::from_environment(
-    timeout_of(flags, in_run::default_timeout));
+    flags.timeout.empty() ? std::nullopt
+                          : std::optional{timeout_of(flags, {})});
 }
 
 // ---------------------------------------------------------------------------
@@ -169,8 +170,7 @@ void add_checkpoint(CLI::App& app, globals& flags, chosen& run) {
   leasehold checkpoint get shard-7 -c leasehold.yaml
 
 Inside a run, this talks to leasehold through LEASEHOLD_SOCKET. While the store
-is unavailable, put retries until --timeout (default: 30s) or the end of the
-lease window.
+is unavailable, put and get wait until --timeout or the end of the lease window.
 
 Exits with 0 on success, 79 if the lease is lost or the run is over, 69 if the
 store or leasehold is unavailable, 65 if the state is too large or empty, 74 if

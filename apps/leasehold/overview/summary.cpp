@@ -77,9 +77,11 @@ std::string load_text(const holder_load& x, std::int64_t now_us) {
     result
       += fmt::format("{}, weight {}",
                      each->pool.empty() ? "a pool" : each->pool, each->weight);
-    if (each->max_held != 0)
+    if (each->max_held != 0 && !each->stopping)
       result += fmt::format(", at most {}", each->max_held);
-    result += each->drained ? ", drained; " : "; ";
+    result += each->stopping  ? ", stopping; "
+              : each->drained ? ", drained; "
+                              : "; ";
   }
   auto& first = *x.pools.front();
   return fmt::format("{}version {}, up {}", result, first.version,

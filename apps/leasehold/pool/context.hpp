@@ -6,6 +6,7 @@
 #include "leasehold/metrics/monitor.hpp"
 #include "leasehold/process/supervisor.hpp"
 
+#include <atomic>
 #include <cstddef>
 #include <functional>
 
@@ -20,6 +21,8 @@ struct pool_context {
   outage_log& outages;
   monitor& watch;
   logger& log;
+  /// A stop signal has come.
+  const std::atomic<bool>& is_stopping;
   /// All pools and elections have ended. Called in any thread, maybe
   /// repeatedly.
   std::function<void()> ended;

@@ -123,9 +123,10 @@ public:
       monitor_(settings.node_holder.empty() ? default_holder()
                                             : settings.node_holder,
                source.display(), log, outages_),
-      pools_(settings, {source, children_, options_.max_state_bytes, outages_,
-                        monitor_, log, in_loop<&pool_program::on_ended>(),
-                        in_loop<&pool_program::on_listed>()}) {
+      pools_(settings,
+             {source, children_, options_.max_state_bytes, outages_, monitor_,
+              log, is_stopping_, in_loop<&pool_program::on_ended>(),
+              in_loop<&pool_program::on_listed>()}) {
     // nop
   }
 
@@ -208,6 +209,7 @@ private:
                  {{"signal", signal}, {"repeated", "yes"}});
       return;
     }
+    is_stopping_ = true;
     if (++stops_ == 1)
       first_stop_ = now;
     log_.write(log_level::info, stops_ == 1 ? "stopping" : "stopping_now",
@@ -245,6 +247,7 @@ private:
   logger& log_;
   duration longest_stop_ = longest_stop(settings_);
   int stops_ = 0;
+  std::atomic<bool> is_stopping_{false};
   steady_clock::time_point first_stop_;
   bool ended_ = false;
   hangup_watch terminal_;

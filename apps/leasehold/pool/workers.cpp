@@ -67,6 +67,7 @@ child_plan plan_of(const pool_context& context, const settings_ptr& settings) {
   result.progress_within = settings->progress_within;
   result.keeps_stderr = settings->run.keeps_stderr;
   result.has_tokens = has_fencing_tokens(context.source);
+  result.is_stopping = [&context] { return context.is_stopping.load(); };
   result.on_stalled = [&context, settings](const assignment& job) {
     context.log.write(log_level::error, "no_progress",
                       {{"pool", settings->name},

@@ -450,6 +450,7 @@ void child::set_result(const guard_message& message) {
   auto exited = message.code == CLD_EXITED;
   result_.how = exited ? child_exit::kind::exited : child_exit::kind::signalled;
   result_.code = message.number;
+  result_.is_guard_signalled = message.is_signalled;
   if (exited) {
     // It exited before our SIGKILL arrived.
     result_.killed = false;

@@ -109,6 +109,8 @@ struct child_exit {
   /// Nobody has seen the end of all that it was to end, so the lease has to
   /// lapse.
   bool is_uncertain = false;
+  /// Its guard got TERM, so somebody has signalled all processes of a service.
+  bool is_guard_signalled = false;
   /// For people. Names no values of variables and no state.
   std::string detail;
   /// See `capture_limit`; longer than that if it is not complete. May be null.

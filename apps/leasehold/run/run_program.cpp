@@ -133,8 +133,9 @@ public:
   }
 
   ~run_program() {
+    // Each release has had its time.
     for (; !actors_.empty(); actors_.pop_back())
-      caf::anon_send_exit(actors_.back(), caf::exit_reason::user_shutdown);
+      caf::anon_send_exit(actors_.back(), caf::exit_reason::kill);
     caller_ = nullptr;
     lease_ = nullptr;
     sys_.reset();
@@ -207,6 +208,7 @@ private:
     options.margin = settings_.margin;
     options.store_timeout = settings_.store_timeout;
     options.observer = stream_events_to({[this](auto& x) { on_event(x); }});
+    options.on_release_wait = [this](auto& text) { tell_of_wait(text); };
     return options;
   }
 
@@ -216,11 +218,16 @@ private:
     auto plan = command_.plan();
     plan.has_tokens = has_fencing_tokens(source_);
     plan.store = store;
+    plan.on_state_waits = [this] {
+      tell_of_wait("waiting for the store, to store --state-out and release "
+                   + printable(settings_.work_id));
+    };
     plan.events.on_stopped = [this](int number) {
       loop_.post([this, number] { terminal_.follow_child(number); });
     };
     Options options;
     options.lease = lease_;
+    options.cleanup = internal::longest_release_wait;
     options.work = [this, plan](caf::actor_system& sys, assignment job) {
       if (settings_.places != 0)
         job.info.place = job.tok;
@@ -242,6 +249,11 @@ private:
   }
 
   // -- in the actors' threads -------------------------------------------------
+
+  void tell_of_wait(const std::string& text) const {
+    if (!settings_.quiet)
+      complain(text + "; a second stop signal ends the wait");
+  }
 
   void on_event(const event_view& x) {
     // The wait display reports the outages that an acquire meets.

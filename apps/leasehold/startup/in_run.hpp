@@ -15,9 +15,6 @@ namespace leasehold::app::in_run {
 using process::checkpoint_client;
 using process::checkpoint_result;
 
-/// Bounds the retries of `put`, and the wait for a runner that hangs.
-inline constexpr duration default_timeout = std::chrono::seconds{30};
-
 /// More than any pool takes.
 inline constexpr auto max_input_bytes = std::size_t{512} * 1024 * 1024;
 

@@ -148,6 +148,7 @@ ordered_json to_json(const std::vector<fleet::member>& all) {
     item["units"] = x.units;
     item["held"] = x.held;
     item["drained"] = x.drained;
+    item["stopping"] = x.stopping;
     item["schedule"] = text_or_null(x.schedule);
     item["started_at"] = rfc3339(x.started_us);
   }

@@ -13,7 +13,9 @@
 #include "leasehold/worker/worker_state.hpp"
 
 #include <algorithm>
+#include <csignal>
 #include <cstring>
+#include <stop_token>
 #include <utility>
 
 namespace leasehold::app {
@@ -24,8 +26,8 @@ using std::chrono::steady_clock;
 using std::chrono::system_clock;
 using namespace std::chrono_literals;
 
-// How long a final state waits for a store that is down.
-constexpr auto final_check_limit = 4s;
+// One signal to many processes reaches all of them within this time.
+constexpr auto signal_spread = 250ms;
 
 // Between checks for a renewal, after a command was cut off.
 constexpr auto renewal_poll = 100ms;
@@ -39,6 +41,28 @@ process::child_reply refusal_of(const caf::error& err) {
   refusal.also = also_of(err);
   refusal.detail = render(err);
   return refusal;
+}
+
+/// Whether a stop signal that was not ours has ended it.
+bool was_stopped_by_others(const process::child_exit& how) {
+  auto signal = process::shell_exit_code(how) - 128;
+  return !how.stop_requested && !how.killed
+         && (how.is_guard_signalled || signal == SIGTERM || signal == SIGINT
+             || signal == SIGQUIT);
+}
+
+/// Has a call of the child repeated only for as long as the child waits for it.
+internal::repeats_ptr repeats_for(const process::child_request& request) {
+  struct until_hang_up : internal::call_repeats {
+    explicit until_hang_up(const std::stop_token& hang_up)
+      : on_hang_up(hang_up, [this] { is_given_up = true; }) {
+      // nop
+    }
+
+    std::stop_callback<std::function<void()>> on_hang_up;
+  };
+
+  return std::make_shared<until_hang_up>(request.hang_up);
 }
 
 /// Turns messages into the events of worker_state.hpp, carries out its effects,
@@ -77,9 +101,14 @@ protected:
                  ? event::stop_requested
                  : event::kill_requested);
       },
-      [this](child_ended& x) { on_child_end(x.how); },
+      [this](child_ended& x) { on_child_end(x); },
       [this](child_call& x) { answer(std::move(x)); },
-      [this](const final_check_due&) { check_final_state(); },
+      [this](const final_check_due& x) {
+        if (x.is_repeat)
+          check_final_state();
+        else
+          watch_final_check();
+      },
       [this](const window_poll_due&) { poll_window(); },
       [this](const checkpoint_due&) { flush_delayed(); },
       [this](const progress_due&) { store_progress(); },
@@ -154,8 +183,7 @@ private:
 
   template <class Request>
   auto ask_lease(Request request) {
-    return post(this, std::move(request))
-      .request(job_.lease, checkpoint_answer_limit);
+    return post(this, std::move(request)).request(job_.lease, caf::infinite);
   }
 
   // -- the child --------------------------------------------------------------
@@ -203,10 +231,19 @@ private:
     else if (has_read)
       handle(event::progress_overdue);
     else
-      read_state([this](auto&) { check_for_stall(true); });
+      read_state([this](auto&) { check_for_stall(true); },
+                 job_.control->repeats());
   }
 
-  void on_child_end(const process::child_exit& how) {
+  void on_child_end(child_ended& end) {
+    auto& how = end.how;
+    if (plan_.is_stopping && was_stopped_by_others(how)) {
+      how.stop_requested = plan_.is_stopping();
+      if (how.stop_requested)
+        job_.control->request_stop(release_reason::stop);
+      else if (!std::exchange(end.has_waited, true))
+        return remind(end, signal_spread);
+    }
     exit_ = how;
     ended_at_ = steady_clock::now();
     result_ = plan_.result(how);
@@ -225,24 +262,47 @@ private:
   void begin_check() {
     auto is_held = job_.window->held();
     if (is_held && result_.state)
-      check_final_state();
+      begin_final_check();
     else if (is_held && !delayed_.empty())
       read_state([this](auto&) { end_check(); });
     else
       end_check();
   }
 
+  void begin_final_check() {
+    is_checking_ = true;
+    remind(final_check_due{}, 1s);
+    check_final_state();
+  }
+
+  /// Says why the program does not end, and bounds that wait.
+  void watch_final_check() {
+    if (!is_checking_)
+      return;
+    auto left
+      = ended_at_ + internal::longest_release_wait - steady_clock::now();
+    if (left <= 0s) {
+      job_.control->repeats()->is_given_up = true;
+      return;
+    }
+    if (plan_.on_state_waits)
+      plan_.on_state_waits();
+    remind(final_check_due{}, left);
+  }
+
   /// Unlike a read, the renewal waits for a commit that is on its way.
   void check_final_state() {
-    ask_lease(renew_request{job_.tok})
+    ask_lease(renew_request{job_.tok, job_.control->repeats()})
       .then(
         [this](const confirmation&) {
-          read_state([this](auto& err) {
-            if (err || !plan_.store)
-              on_final_check(err);
-            else
-              compare_times();
-          });
+          read_state(
+            [this](auto& err) {
+              if (err || !plan_.store)
+                on_final_check(err);
+              else
+                compare_times();
+            },
+            job_.control->repeats());
         },
         [this](const caf::error& err) { on_final_check(err); });
   }
@@ -257,6 +317,8 @@ private:
       .request(plan_.store, checkpoint_answer_limit)
       .then(
         [this](const backend::listing& got) {
+          if (is_outage(got.code) && !job_.control->repeats()->is_given_up)
+            return remind(final_check_due{.is_repeat = true}, renewal_poll);
           if (is_outage(got.code))
             return on_final_check(leasehold::fail(got.code, got.detail));
           auto age = transaction_age(got, job_.tok.number());
@@ -274,8 +336,6 @@ private:
     if (!err || !job_.window->held())
       return end_check();
     auto code = code_of(err);
-    if (is_outage(code) && steady_clock::now() - ended_at_ < final_check_limit)
-      return remind(final_check_due{}, 100ms);
     result_.state.reset();
     if (result_.code == ec::none || result_.code == ec::retire)
       result_ = {code, render(err), {}, result_.reason};
@@ -284,6 +344,7 @@ private:
 
   /// `is_file_older` than the last transaction; absent if that is unknown.
   void end_check(std::optional<bool> is_file_older = std::nullopt) {
+    is_checking_ = false;
     store_delayed();
     if (result_.state && is_file_older.value_or(tracker_.by_transaction())) {
       result_.state.reset();
@@ -315,7 +376,8 @@ private:
   void save() {
     if (!result_.state)
       return handle(event::saved);
-    ask_lease(checkpoint_request{job_.tok, std::exchange(result_.state, {})})
+    ask_lease(checkpoint_request{job_.tok, std::exchange(result_.state, {}),
+                                 job_.control->repeats()})
       .then([this](const confirmation&) { handle(event::saved); },
             [this](const caf::error&) { handle(event::saved); });
   }
@@ -351,8 +413,9 @@ private:
   // -- checkpoints and progress -----------------------------------------------
 
   /// Detects a state that the command has stored in a transaction of its own.
-  void read_state(const std::function<void(const caf::error&)>& then) {
-    ask_lease(read_request{job_.tok})
+  void read_state(const std::function<void(const caf::error&)>& then,
+                  internal::repeats_ptr repeats = nullptr) {
+    ask_lease(read_request{job_.tok, {}, std::move(repeats)})
       .then(
         [this, then, begun = tracker_.begin_read()](const prior& x) {
           if (tracker_.end_read(begun, x.state))
@@ -384,7 +447,7 @@ private:
   void answer(child_call asked) {
     if (asked.request.op == process::checkpoint_op::put)
       return put(std::move(asked));
-    ask_lease(read_request{job_.tok})
+    ask_lease(read_request{job_.tok, {}, repeats_for(asked.request)})
       .then(
         [this, reply = asked.answer](prior& found) {
           auto got = success();
@@ -430,6 +493,7 @@ private:
       return;
     auto state = std::move(delayed_.back().request.state);
     auto progress = delayed_.back().request.progress;
+    auto repeats = repeats_for(delayed_.back().request);
     auto reply = [all = std::exchange(delayed_, {})](const auto& got) {
       for (auto& each : all)
         each.answer(got);
@@ -442,7 +506,8 @@ private:
       progress = progress_in(*state);
     auto digest = state_tracker::digest_of(state);
     tracker_.begin_put();
-    ask_lease(checkpoint_request{job_.tok, std::move(state)})
+    ask_lease(
+      checkpoint_request{job_.tok, std::move(state), std::move(repeats)})
       .then(
         [this, reply, digest, progress](const confirmation&) {
           note_progress(progress);
@@ -470,6 +535,7 @@ private:
   run_note note_;
   process::output_tail_ptr errors_;
   bool is_overdue_ = false;
+  bool is_checking_ = false;
   std::vector<child_call> delayed_;
   bool is_progress_due_ = false;
   duration stop_before_{0};

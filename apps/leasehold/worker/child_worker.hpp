@@ -14,6 +14,8 @@ namespace leasehold::app {
 /// From the supervisor's thread to a child worker.
 struct child_ended {
   process::child_exit how;
+  /// It has waited for a stop signal to reach this process too.
+  bool has_waited = false;
 };
 
 struct child_call {
@@ -28,7 +30,10 @@ struct checkpoint_due {};
 
 struct progress_due {};
 
-struct final_check_due {};
+struct final_check_due {
+  /// Otherwise the check is still under way.
+  bool is_repeat = false;
+};
 
 struct window_poll_due {};
 
@@ -56,8 +61,13 @@ struct child_plan {
   std::function<void(const assignment&)> on_stalled;
   /// The run ends, and its lease was lost.
   std::function<void(const assignment&)> on_lost;
+  /// The final state has waited a second for the store.
+  std::function<void()> on_state_waits;
   /// A checkpoint was not stored.
   std::function<void(const assignment&, const caf::error&)> on_refused;
+  /// Whether this process has got a stop signal. A service manager or a
+  /// terminal may send that to the command as well.
+  std::function<bool()> is_stopping;
   /// Whether the note of a failure has the end of its standard error.
   bool keeps_stderr = false;
   /// See run_note.

@@ -56,9 +56,9 @@ constexpr bool reloadable = false;
     "member. There, {first: 10s, max: 10m} doubles it with each failure in a " \
     "row. That is the default with a schedule, up to its interval.",           \
     "30s"},                                                                    \
-  option{prefix "cleanup", duration, "5s", positive_duration,                  \
-    "Time allowed for the final checkpoint and the release, including "        \
-    "retries.",                                                                \
+  option{prefix "cleanup", duration, "1m", positive_duration,                  \
+    "How long a stop waits for the release of a run while the store is away. " \
+    "It never waits beyond the lease window.",                                 \
     "3s"},                                                                     \
   option{prefix "contact", text, "", "",                                       \
     "The address at which this process can be reached. It is published with "  \

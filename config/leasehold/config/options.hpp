@@ -99,7 +99,7 @@ struct pool {
   duration idle = std::chrono::seconds{1};
   duration rerun = std::chrono::seconds{1};
   duration backoff = std::chrono::seconds{1};
-  duration cleanup = std::chrono::seconds{5};
+  duration cleanup = std::chrono::minutes{1};
   stop_options stop;
   command run;
   std::uint64_t max_state_bytes = 16u * 1024 * 1024;

@@ -4,6 +4,7 @@
 #include "leasehold/exit_code.hpp"
 #include "leasehold/process/descriptor.hpp"
 #include "leasehold/process/guard/descendants.hpp"
+#include "leasehold/support/full_store.hpp"
 
 #include <fmt/format.h>
 #include <poll.h>
@@ -139,20 +140,21 @@ bool receive_line(int fd, std::string& line, steady::time_point until) {
 /// A store that is out of space counts as unavailable too, but waiting does not
 /// help there. Only the database's own message tells the two apart.
 bool is_transient(const checkpoint_result& got) {
-  for (auto* text : {" is full", "No space left", "OOM "})
-    if (got.message.find(text) != std::string::npos)
-      return false;
-  return got.exit_code == checkpoint_exit_code(ec::unavailable);
+  return got.exit_code == checkpoint_exit_code(ec::unavailable)
+         && !internal::says_store_is_full(got.message);
 }
 
 } // namespace
 
-checkpoint_client::checkpoint_client(std::string socket_path, duration timeout)
-  : socket_path_(std::move(socket_path)), timeout_(timeout) {
+checkpoint_client::checkpoint_client(std::string socket_path,
+                                     std::optional<duration> timeout)
+  : socket_path_(std::move(socket_path)), timeout_(timeout.value_or(30s)),
+    follows_window_(!timeout) {
   // nop
 }
 
-checkpoint_client checkpoint_client::from_environment(duration timeout) {
+checkpoint_client
+checkpoint_client::from_environment(std::optional<duration> timeout) {
   return checkpoint_client{internal::environment_value("LEASEHOLD_SOCKET"),
                            timeout};
 }
@@ -218,22 +220,30 @@ checkpoint_result checkpoint_client::ask(const child_request& request) const {
   // A runner may refuse a request, and reply, before it has read all of it.
   auto sent = internal::send_all(fd.get(), format_request(request), until);
   auto code = errno;
-  if ((sent || code == EPIPE || code == ECONNRESET)
-      && receive_line(fd.get(), line, until)) {
+  auto is_answered = [&] {
+    while (!receive_line(fd.get(), line, until)) {
+      code = sent ? errno : code;
+      if (code != ETIMEDOUT || !follows_window_
+          || request.op == checkpoint_op::window
+          || checkpoint_client{socket_path_, 1s}.window().window_left <= 0s)
+        return false;
+      until = steady::now() + timeout_;
+    }
+    return true;
+  };
+  if ((sent || code == EPIPE || code == ECONNRESET) && is_answered()) {
     if (auto result = parse_reply(line))
       return std::move(*result);
     return failed_result(ec::unknown_outcome, "invalid reply from the runner");
   }
-  if (sent)
-    code = errno;
   auto outcome
     = request.op == checkpoint_op::put ? ec::unknown_outcome : ec::unavailable;
   if (code == ETIMEDOUT)
     return failed_result(
       outcome,
-      fmt::format(
-        "the runner has not answered within {}; use --timeout to wait longer",
-        format_duration(timeout_)));
+      fmt::format("the runner has not answered within {}, perhaps because the "
+                  "store is away; use --timeout to wait longer",
+                  format_duration(timeout_)));
   return failed_result(outcome, code == 0
                                   ? "the runner closed the connection"
                                   : fmt::format("no answer from the runner: {}",

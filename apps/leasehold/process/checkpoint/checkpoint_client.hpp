@@ -12,23 +12,25 @@ namespace leasehold::process {
 /// The child's side of the checkpoint socket. Blocks; every call opens a
 /// connection of its own, takes at most `timeout`, and reports all failures in
 /// its result. May be used by several threads.
+/// Without a `timeout`, a call waits 30 s, and longer while the runner says
+/// that the lease is still held.
 class checkpoint_client {
 public:
   explicit checkpoint_client(std::string socket_path,
-                             duration timeout = std::chrono::seconds{30});
+                             std::optional<duration> timeout = {});
 
   /// Takes the path from LEASEHOLD_SOCKET. Without that variable every call
   /// fails with exit code 64 and says why.
-  static checkpoint_client from_environment(duration timeout
-                                            = std::chrono::seconds{30});
+  static checkpoint_client from_environment(std::optional<duration> timeout
+                                            = {});
 
   /// A failure with exit code 69 and error `unknown_outcome` may have stored
   /// the state; put it again. An empty state clears what was stored.
   checkpoint_result put(std::string state,
                         std::optional<run_progress> progress = {}) const;
 
-  /// As `put`, but rides out an outage of the store for as long as the timeout
-  /// and the lease window allow.
+  /// As `put`, but also rides out an outage that the runner reports, as that of
+  /// an earlier version does, while the timeout and the lease window allow.
   checkpoint_result put_with_retry(const std::string& state,
                                    std::optional<run_progress> progress
                                    = {}) const;
@@ -42,6 +44,7 @@ private:
 
   std::string socket_path_;
   duration timeout_;
+  bool follows_window_;
 };
 
 } // namespace leasehold::process

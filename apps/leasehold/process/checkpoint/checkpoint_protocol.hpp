@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 
@@ -37,6 +38,8 @@ struct child_request {
   std::optional<std::string> state;
   /// For `list`, `top` and the status page; `put` only.
   std::optional<run_progress> progress = {};
+  /// In the runner: fires when the client has hung up.
+  std::stop_token hang_up = {};
 };
 
 struct child_reply {

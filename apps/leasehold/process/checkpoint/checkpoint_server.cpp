@@ -121,6 +121,11 @@ struct checkpoint_server::connection {
     // nop
   }
 
+  ~connection() {
+    hang_up.request_stop();
+  }
+
+  std::stop_source hang_up;
   admission_queue::load load;
   admission_queue::ticket ticket;
   std::size_t received = 0; // since the last check
@@ -404,6 +409,7 @@ void checkpoint_server::on_parsed(std::uint64_t id, parsed_request parsed) {
   }
   auto slot = std::make_shared<reply_slot>(weak_from_this(), loop_.inbox(), id,
                                            parsed.request->op);
+  parsed.request->hang_up = at->second->hang_up.get_token();
   on_request_(std::move(*parsed.request),
               [slot](const child_reply& what) { slot->answer(what); });
 }

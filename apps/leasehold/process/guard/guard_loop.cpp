@@ -166,6 +166,8 @@ private:
                  && is_from_command(static_cast<pid_t>(info.ssi_pid))) {
         // A command that signals its parent means leasehold.
         ::kill(task_.owner, number);
+      } else if (number == SIGTERM) {
+        is_signalled_ = true;
       }
     }
   }
@@ -320,6 +322,7 @@ private:
                  && info.si_status != 125 && info.si_status != 255;
       message.pid = find_left_behind();
       message.time = is_killing_ ? 1 : 0;
+      message.is_signalled = is_signalled_;
     }
     report(message);
   }
@@ -468,6 +471,7 @@ private:
   /// An owner that is dead or stalled cannot give a reason.
   char reason_[sizeof(guard_message::name)] = "lost";
   bool has_ended_ = false;
+  bool is_signalled_ = false;
   /// It has ended by itself, and so has its work elsewhere.
   bool is_done_ = false;
   /// The command has ended by itself and has left something behind.

@@ -48,6 +48,8 @@ struct guard_message {
   std::int32_t code = 0;
   kind what = kill_now;
   char name[16] = {};
+  /// `ended`: the guard has got TERM from another process.
+  bool is_signalled = false;
 };
 
 /// A user as the kernel knows it.
