@@ -30,6 +30,7 @@ leasehold_add_test(fleet
   SOURCES fleet_overview_test.cpp fleet_rules_test.cpp fleet_shares_test.cpp
           fleet_time_test.cpp fleet_wishes_test.cpp fleet_failures_test.cpp
           lookout_test.cpp semaphore_test.cpp
+          short_outage_test.cpp stop_order_test.cpp
   LINK leasehold::testing
   LABELS unit)
 
@@ -55,7 +56,7 @@ leasehold_add_test(actors_threads
 
 # Each test file has its own namespace, so they can share a translation unit.
 set_target_properties(actors_test actors_threads_test entities_test fleet_test
-  PROPERTIES UNITY_BUILD ${LEASEHOLD_UNITY} UNITY_BUILD_BATCH_SIZE 8)
+  PROPERTIES UNITY_BUILD ${LEASEHOLD_UNITY} UNITY_BUILD_BATCH_SIZE 10)
 set_source_files_properties("${PROJECT_SOURCE_DIR}/tests/support/main.cpp"
   PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 

@@ -823,7 +823,8 @@ BOOST_AUTO_TEST_CASE(every_call_is_answered_when_the_lease_actor_ends) {
   run();
   BOOST_TEST(answers->empty());
   self->send_exit(a, caf::exit_reason::user_shutdown);
-  run();
+  // It waits for the release, and all three run into the store timeout.
+  advance(6s);
   BOOST_TEST(answers->size() == 3u);
   for (auto code : *answers)
     BOOST_TEST((code == ec::unknown_outcome));

@@ -350,6 +350,7 @@ BOOST_AUTO_TEST_CASE(a_release_that_failed_may_be_tried_again) {
   auto lock = lock_on(a);
   auto view = take(lock);
   script->refuse = ec::unavailable;
+  error_delay = 5s;
   auto err = ask_error<unlocked>(lock, unlock_request{});
   BOOST_TEST((code_of(err) == ec::unavailable));
   BOOST_TEST(!view->locked());
@@ -382,10 +383,11 @@ BOOST_AUTO_TEST_CASE(locks_again_after_a_release_that_failed) {
   auto lock = lock_on(a);
   take(lock);
   script->refuse = ec::unavailable;
+  error_delay = 5s;
   ask_error<unlocked>(lock, unlock_request{});
   script->refuse = ec::none;
   auto again = start_lock(lock);
-  advance(61s);
+  advance(1s);
   BOOST_TEST_REQUIRE(again->got.has_value());
   advance(5min);
   BOOST_TEST(again->got->view->locked());

@@ -432,7 +432,7 @@ BOOST_AUTO_TEST_CASE(whoever_waits_for_a_removal_is_told_when_the_pool_ends) {
   auto pool = pool_of({"w"});
   run_it(pool);
   auto out = remove(pool, {"w"});
-  self->send_exit(pool, caf::exit_reason::user_shutdown);
+  self->send_exit(pool, caf::exit_reason::kill);
   run();
   BOOST_TEST(matches(out->failed, ec::cancelled));
 }

@@ -198,9 +198,9 @@ BOOST_AUTO_TEST_CASE(a_worker_that_is_fenced_ends_before_it_is_answered) {
 
 BOOST_AUTO_TEST_CASE(a_refused_checkpoint_is_an_answer_and_no_end) {
   auto out = start(worker_of<poked>(log));
-  script->refuse = ec::unavailable;
+  script->refuse = ec::store_failed;
   poke("one");
-  check_log({"unavailable"});
+  check_log({"store_failed"});
   BOOST_TEST(!out->ended);
 }
 

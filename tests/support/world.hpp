@@ -85,6 +85,8 @@ public:
     caf::error result;
     auto hdl = post(self, std::move(xs)...).request(to, caf::infinite);
     run();
+    if (error_delay.count() > 0)
+      this->advance(error_delay);
     std::move(hdl).receive(
       [&](R& x) {
         BOOST_FAIL("unexpected result: " << caf::deep_to_string(x));
@@ -94,6 +96,9 @@ public:
   }
 
   caf::scoped_actor self;
+
+  /// The time that ask_error lets pass.
+  duration error_delay{0};
 
 private:
   std::vector<caf::actor_addr> spawned_;

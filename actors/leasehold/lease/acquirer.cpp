@@ -54,9 +54,10 @@ caf::error cancelled_error(const std::string& work_id) {
 
 } // namespace
 
-acquirer::acquirer(lease_impl::base* self, outbox& out,
+acquirer::acquirer(lease_impl::base* self, outbox& out, repeater& again,
                    const lease_options& options, installer install)
-  : self_(self), outbox_(out), options_(options), install_(std::move(install)),
+  : self_(self), outbox_(out), repeater_(again), options_(options),
+    install_(std::move(install)),
     terms_(std::make_shared<lease_terms>(default_terms(options))) {
   // nop
 }
@@ -116,11 +117,8 @@ void acquirer::attempt(std::uint64_t id) {
   auto& x = acquisitions_.at(id);
   x.in_flight = true;
   arm(id, x);
-  if (auto node = unreleased_.extract(x.request.work_id)) {
-    auto& old = node.mapped();
-    old.op.repeat = true;
-    give_back(std::move(old.op), old.until);
-  }
+  // Otherwise this process would find the lease held by itself.
+  repeater_.hurry_release(x.request.work_id);
   std::int64_t request = 0;
   if (auto node = unanswered_.extract(x.request.work_id))
     request = node.mapped().request;
@@ -138,11 +136,14 @@ void acquirer::attempt(std::uint64_t id) {
   }
   if (x.due_ignored == ec::none)
     op.due = x.request.due;
+  ++in_flight_;
   outbox_.submit(std::move(op), [this, id, request, work_id = x.request.work_id,
                                  ttl = x.terms->ttl](backend::outcome& got,
                                                      const send_time& sent) {
     // A grant whose reply was lost lapses within one ttl.
     on_attempt(id, work_id, {request, self_->clock().now() + ttl}, got, sent);
+    if (--in_flight_ == 0 && after_attempts_)
+      std::exchange(after_attempts_, nullptr)();
   });
 }
 
@@ -175,7 +176,7 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
   auto local_handoff = std::exchange(x.local_handoff, false);
   if (!is_outage(got.code))
     x.outage.on_answer();
-  else if (waits_out(id, got))
+  else if (waits_out(id, got, sent))
     return;
   if (got.ok()) {
     if (auto queue = queues_.find(work_id);
@@ -213,14 +214,15 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
   }
 }
 
-bool acquirer::waits_out(std::uint64_t id, const backend::outcome& got) {
+bool acquirer::waits_out(std::uint64_t id, const backend::outcome& got,
+                         const send_time& sent) {
   auto& x = acquisitions_.at(id);
   auto now = self_->clock().now();
   // A call that was cancelled only makes sure that it leaves no grant behind.
   auto rule = x.cancelled
                 ? std::min(x.request.repeats, acquire_repeats::in_doubt)
                 : x.request.repeats;
-  if (!x.outage.outlasts(to_error(got), rule, x.terms->ttl, now))
+  if (!x.outage.outlasts(to_error(got), rule, x.terms->ttl, sent.actor, now))
     return false;
   // At the same times for all calls, so that they share a request.
   x.next_poll
@@ -246,17 +248,21 @@ bool acquirer::retries_without_rule(std::uint64_t id,
 }
 
 void acquirer::give_back(backend::operation op, time_point until) {
+  auto window = std::make_shared<lease_window>(
+    *options_.clock, options_.clock->now() + (until - self_->clock().now()));
   auto copy = op;
-  outbox_.submit(
-    std::move(copy), [this, op = std::move(op), until](backend::outcome& got,
-                                                       const send_time& sent) {
-      auto tok = token_access::make(op.work_id, op.holder_id, op.number, 0);
-      options_.observer->on_release(tok, op.exit, outbox_.info_of(got, sent));
-      if (is_released(got.code))
-        on_free(op.work_id);
-      else
-        unreleased_[op.work_id] = {op, until};
-    });
+  repeater_.submit(std::move(copy), std::move(window), terms_, nullptr,
+                   [this, op = std::move(op)](backend::outcome& got,
+                                              const repeater::attempt& how) {
+                     if (!how.was_sent)
+                       return;
+                     auto tok = token_access::make(op.work_id, op.holder_id,
+                                                   op.number, 0);
+                     options_.observer->on_release(
+                       tok, op.exit, outbox_.info_of(got, how.sent));
+                     if (is_released(got.code))
+                       on_free(op.work_id);
+                   });
 }
 
 void acquirer::refuse(std::uint64_t id, caf::error why) {
@@ -391,6 +397,11 @@ void acquirer::arm(std::uint64_t id, const acquisition& x) {
 void acquirer::on_wake() {
   auto now = self_->clock().now();
   while (auto id = alarms_.pop_due(now)) {
+    if (*id == 0) {
+      if (after_attempts_)
+        std::exchange(after_attempts_, nullptr)();
+      continue;
+    }
     auto& x = acquisitions_.at(*id);
     if (x.deadline && *x.deadline <= now) {
       auto text = printable(x.request.work_id) + " was not free within "
@@ -412,16 +423,24 @@ void acquirer::close() {
   queues_.clear();
   tickets_.clear();
   alarms_.clear();
+  after_attempts_ = nullptr;
+}
+
+void acquirer::after_attempts(std::function<void()> then) {
+  if (in_flight_ == 0)
+    return then();
+  after_attempts_ = std::move(then);
+  alarms_.set(0, self_->clock().now() + 1s);
+  alarms_.arm(self_, lease_impl{self_});
 }
 
 std::size_t acquirer::unresolved() const {
-  return unreleased_.size() + unanswered_.size();
+  return unanswered_.size();
 }
 
 void acquirer::prune() {
   auto now = self_->clock().now();
   auto is_over = [now](const auto& x) { return x.second.until < now; };
-  std::erase_if(unreleased_, is_over);
   std::erase_if(unanswered_, is_over);
 }
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "leasehold/lease/outage_wait.hpp"
-#include "leasehold/lease/outbox.hpp"
+#include "leasehold/lease/repeater.hpp"
 #include "leasehold/protocol/alarms.hpp"
 
 #include <cstdint>
@@ -27,9 +27,9 @@ public:
     const token&, const lease_terms_ptr&, bool managed, backend::outcome&,
     const send_time&)>;
 
-  /// `out` and `options` must outlive it.
-  acquirer(lease_impl::base* self, outbox& out, const lease_options& options,
-           installer install);
+  /// `out`, `again` and `options` must outlive it.
+  acquirer(lease_impl::base* self, outbox& out, repeater& again,
+           const lease_options& options, installer install);
 
   caf::result<grant> start(acquire_request& request);
 
@@ -51,6 +51,10 @@ public:
 
   /// Fails all calls with `cancelled`.
   void close();
+
+  /// After `close`: calls `then` when no attempt is in flight, so that any late
+  /// grant is being given back; or after a second.
+  void after_attempts(std::function<void()> then);
 
   /// The number of operations that are remembered for a retry.
   std::size_t unresolved() const;
@@ -89,12 +93,6 @@ private:
     time_point turn_began = time_point::min();
   };
 
-  /// The operation that undoes a grant, and when that grant lapses anyway.
-  struct unreleased {
-    backend::operation op;
-    time_point until;
-  };
-
   /// The request ID of an attempt, and when its possible grant lapses.
   struct unanswered {
     std::int64_t request = 0;
@@ -111,7 +109,8 @@ private:
   bool retries_without_rule(std::uint64_t id, const backend::outcome& got);
 
   /// Plans another attempt, if the call outlasts this failure.
-  bool waits_out(std::uint64_t id, const backend::outcome& got);
+  bool waits_out(std::uint64_t id, const backend::outcome& got,
+                 const send_time& sent);
 
   /// Gives back a grant that nobody waits for.
   void give_back(backend::operation op, time_point until);
@@ -130,6 +129,7 @@ private:
 
   lease_impl::base* self_;
   outbox& outbox_;
+  repeater& repeater_;
   const lease_options& options_;
   installer install_;
   lease_terms_ptr terms_;
@@ -142,16 +142,16 @@ private:
   std::unordered_multimap<std::uint64_t, std::uint64_t> tickets_;
   /// Scheduled poll times, which waiters with a `spread` may join.
   std::set<time_point> shared_polls_;
-  /// Unwanted grants whose release failed, by work ID. That release may still
-  /// take effect, so they cannot be reused: the next attempt repeats it first.
-  std::unordered_map<std::string, unreleased> unreleased_;
   /// Attempts with an unknown outcome. The next attempt for the work ID reuses
   /// the request ID, which recovers a grant whose reply was lost.
   std::unordered_map<std::string, unanswered> unanswered_;
   /// Why optional due rules are left out, and when to try them again.
   ec no_rules_ = ec::none;
   time_point no_rules_until_;
+  std::size_t in_flight_ = 0;
+  std::function<void()> after_attempts_;
   std::uint64_t last_id_ = 0;
+  /// 0 is the limit of after_attempts.
   alarms<std::uint64_t> alarms_;
 };
 

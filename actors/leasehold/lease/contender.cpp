@@ -107,7 +107,7 @@ private:
   void on_failure(const caf::error& why) {
     if (!call_.wait
         || !outage_.outlasts(why, call_.repeats, fleet::facts_of(lease_)->ttl,
-                             clock().now()))
+                             clock().now(), clock().now()))
       return answer(why);
     is_busy_ = false;
     renew_at_ = fleet::long_ago;

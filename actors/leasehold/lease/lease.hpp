@@ -25,9 +25,9 @@ public:
                                    options.ttl,     options.holder_id,
                                    options.contact, options.peers},
       options_(std::move(options)), outbox_(this, std::move(store), options_),
-      acquirer_(this, outbox_, options_,
-                std::bind_front(&lease::install, this)),
       releases_(this, options_), repeater_(this, outbox_, releases_, options_),
+      acquirer_(this, outbox_, repeater_, options_,
+                std::bind_front(&lease::install, this)),
       watches_(this) {
     // nop
   }
@@ -174,9 +174,9 @@ private:
 
   lease_options options_;
   outbox outbox_;
-  acquirer acquirer_;
   pending_releases releases_;
   repeater repeater_;
+  acquirer acquirer_;
   renewal_impl renewal_;
   watches watches_;
   /// A key is the work ID in the token of its entry.

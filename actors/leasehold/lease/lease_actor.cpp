@@ -196,7 +196,9 @@ void lease::wind_down(const caf::error& reason) {
   for (auto& each : contenders_)
     send_exit(each.second, caf::exit_reason::user_shutdown);
   acquirer_.close();
-  await({}, [this, reason, alive = lease_impl{this}] { quit(reason); });
+  acquirer_.after_attempts([this, reason, alive = lease_impl{this}] {
+    await({}, [this, reason, alive] { quit(reason); });
+  });
 }
 
 void lease::await(const await_releases& which, std::function<void()> then) {

@@ -4,6 +4,7 @@
 #include "leasehold/duration.hpp"
 #include "leasehold/protocol/call_repeats.hpp"
 
+#include <algorithm>
 #include <optional>
 
 namespace leasehold::internal {
@@ -20,17 +21,22 @@ public:
     is_waiting_ = true;
   }
 
-  /// Notes a failure, and returns whether to try again.
+  /// Notes the failure of a call that was `sent` then, and returns whether to
+  /// try again.
   bool outlasts(const caf::error& why, acquire_repeats rule, duration ttl,
+                caf::actor_clock::time_point sent,
                 caf::actor_clock::time_point now) {
     if (!is_outage(code_of(why)) || rule == acquire_repeats::never)
       return false;
     error_ = why;
     is_in_doubt_ = is_in_doubt_ || why == ec::unknown_outcome;
-    since_ = since_.value_or(now);
-    return now - *since_ < ttl
-           && (is_in_doubt_ || rule == acquire_repeats::always
-               || (is_waiting_ && rule == acquire_repeats::once_waiting));
+    since_ = since_.value_or(sent);
+    if (rule == acquire_repeats::always
+        || (is_waiting_ && rule == acquire_repeats::once_waiting))
+      return now - *since_ < ttl;
+    // Its caller has not asked to wait.
+    auto limit = std::min<duration>(ttl / 3, std::chrono::seconds{20});
+    return is_in_doubt_ && now - *since_ < limit + 2 * pause;
   }
 
   /// Whether an attempt in this outage may have got the lease.

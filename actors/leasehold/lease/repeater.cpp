@@ -126,6 +126,8 @@ void repeater::on_outcome(serial id, backend::outcome& got,
   x.failure = std::make_unique<backend::outcome>(got);
   if (x.repeats)
     x.repeats->note_error(to_error(got));
+  if (ends_lease(x.op))
+    failed_ends_[x.op.work_id] = id;
   pause(id);
   x.then(got, {.sent = sent, .is_last = false});
 }
@@ -160,6 +162,8 @@ void repeater::finish(serial id, backend::outcome got, const attempt& how) {
   }
   if (is_over)
     releases_.remove(x.window);
+  if (x.failure && ends_lease(x.op))
+    failed_ends_.erase(x.op.work_id);
   calls_.erase(id);
   if (how.was_sent && got.ok() && paused_.empty())
     rounds_ = 0;
@@ -217,6 +221,14 @@ void repeater::resume(std::size_t most) {
       send(id);
     }
   }
+}
+
+void repeater::hurry_release(const std::string& work_id) {
+  if (failed_ends_.empty())
+    return;
+  if (auto pos = failed_ends_.find(work_id);
+      pos != failed_ends_.end() && paused_.erase(pos->second) > 0)
+    send(pos->second);
 }
 
 void repeater::give_up(

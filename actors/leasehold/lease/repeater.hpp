@@ -35,6 +35,9 @@ public:
               const lease_terms_ptr& terms, repeats_ptr repeats,
               on_attempt then);
 
+  /// Sends a paused release or forget of this unit now.
+  void hurry_release(const std::string& work_id);
+
   /// Gives up the calls of the leases that `is_hit` selects.
   void give_up(const std::function<bool(const lease_window_ptr&)>& is_hit);
 
@@ -101,6 +104,8 @@ private:
   std::unordered_map<lease_window_ptr, writes> writes_;
   /// The calls that are not in flight.
   std::set<serial> paused_;
+  /// The releases and forgets that have failed, by work ID.
+  std::unordered_map<std::string, serial> failed_ends_;
   serial last_serial_ = 0;
   /// Rounds take the paused calls in turn, from here on.
   serial next_turn_ = 0;

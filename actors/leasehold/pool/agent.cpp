@@ -116,7 +116,7 @@ void agent::count_remaining() {
 
 bool agent::finish() {
   if (leave_until_ == not_planned) {
-    leave_until_ = io_.now() + leave_limit;
+    leave_until_ = membership_.silent_since() + leave_limit;
     planner_.is_stopping = true;
     membership_.leave();
   }

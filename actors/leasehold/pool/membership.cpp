@@ -57,12 +57,17 @@ void membership::report_now(const member& self) {
     report();
 }
 
+void membership::count_request() {
+  if (in_flight_++ == 0)
+    asked_at_ = io_.now();
+}
+
 void membership::join(const std::string& leftover) {
   auto is_new = leftover.empty();
   auto id = is_new ? std::string{member_prefix}
                        + internal::hex_digits(random_->next())
                    : leftover;
-  ++in_flight_;
+  count_request();
   io_.execute({operation::acquire(id, self_.holder_id, ttl_)},
               [this, id, is_new](auto& outcomes) {
                 --in_flight_;
@@ -87,7 +92,7 @@ void membership::join(const std::string& leftover) {
 void membership::report() {
   self_.id = record_.work_id();
   self_.number = record_.number();
-  ++in_flight_;
+  count_request();
   io_.execute(
     {operation::checkpoint(record_, ttl_, encode(self_))},
     [this, sent = self_](auto& outcomes) {
@@ -153,7 +158,7 @@ void membership::leave() {
   auto ops = leave_operations();
   if (ops.empty())
     return;
-  ++in_flight_;
+  count_request();
   io_.execute({ops.front()}, [this, deletion = ops.back()](auto&) {
     io_.execute({deletion}, [this](auto&) {
       --in_flight_;

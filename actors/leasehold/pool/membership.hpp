@@ -50,10 +50,17 @@ public:
     return in_flight_ > 0;
   }
 
+  /// Since when the store has owed it an answer; now if it owes none.
+  moment silent_since() const {
+    return is_busy() ? asked_at_ : io_.now();
+  }
+
 private:
   /// Reuses a lapsed record if there is one, so that records do not pile up
   /// where nobody may delete them.
   void join(const std::string& leftover);
+
+  void count_request();
 
   void report();
 
@@ -75,6 +82,7 @@ private:
   moment tidy_at_ = long_ago;
   moment preserve_at_ = long_ago;
   int in_flight_ = 0;
+  moment asked_at_{0};
   bool leaving_ = false;
   bool is_refused_ = false;
 };

@@ -20,6 +20,7 @@ constexpr duration longest_watch_pause = 30s;
 // A smaller step back of the store's clock may be a slow answer.
 constexpr duration least_clock_step = 10s;
 constexpr std::size_t marks_at_once = 200;
+constexpr duration mark_retry = 500ms;
 
 } // namespace
 
@@ -134,6 +135,12 @@ void planner::note_time(std::int64_t now_us) {
 }
 
 void planner::tick() {
+  if (io_.now() >= repeat_at_) {
+    repeat_at_ = not_planned;
+    for (auto& repeat : std::exchange(repeats_, {}))
+      repeat();
+  }
+  io_.wake_at(repeat_at_);
   while (!alarms_.empty() && alarms_.begin()->first <= store_now())
     look(std::string{alarms_.begin()->second});
   if (!is_reading_ && !watched_.empty() && io_.now() >= watch_at_) {
@@ -293,6 +300,26 @@ void planner::end_probe() {
   pool_.proceed();
 }
 
+void planner::insist(std::vector<backend::operation> ops, moment until,
+                     const port::on_outcomes& then) {
+  auto sent = ops;
+  io_.execute(std::move(sent), [this, ops = std::move(ops), until,
+                                then](auto& outcomes) mutable {
+    auto code = &backend::outcome::code;
+    if (until == not_planned
+        && std::ranges::count(outcomes, ec::unknown_outcome, code) > 0)
+      until = io_.now() + how_.ttl;
+    if (until == not_planned || io_.now() >= until
+        || std::ranges::none_of(outcomes, is_outage, code))
+      return then(outcomes);
+    for (auto& op : ops)
+      op.repeat = op.kind == backend::op_kind::release;
+    repeats_.emplace_back(
+      [this, ops, until, then] { insist(ops, until, then); });
+    io_.wake_at(repeat_at_ = std::min(repeat_at_, io_.now() + mark_retry));
+  });
+}
+
 void planner::acquire_for_marks() {
   if (is_stopping)
     unmarked_.clear();
@@ -305,33 +332,35 @@ void planner::acquire_for_marks() {
        unmarked_.pop_back()) {
     auto& op = ops.emplace_back(
       backend::operation::acquire(unmarked_.back(), how_.holder_id, how_.ttl));
+    op.request = static_cast<std::int64_t>(how_.random->next() >> 1) | 1;
     if (auto pos = entries_.find(op.work_id);
         pos != entries_.end() && pos->second.asks_store)
       op.due = pos->second.rule;
   }
   writing_ = ops.size();
-  io_.execute(ops, [this, ops](std::vector<backend::outcome>& outcomes) {
-    for (std::size_t i = 0; i < ops.size(); ++i) {
-      auto& id = ops[i].work_id;
-      if (auto& got = outcomes[i]; got.ok()) {
-        write_mark(
-          internal::token_access::make(id, how_.holder_id, got.number, 0),
-          got.previous);
-        continue;
-      }
-      --writing_;
-      if (!entries_.contains(id))
-        continue;
-      auto is_over
-        = outcomes[i].code == ec::not_due && outcomes[i].expires_us == 0;
-      if (is_over)
-        entries_[id].refused_us = ops[i].due.at_us;
-      enter(id, stage::waiting, is_over ? 0 : never_us, true);
-    }
-    read_next();
-    tick();
-    pool_.proceed();
-  });
+  insist(ops, not_planned,
+         [this, ops](std::vector<backend::outcome>& outcomes) {
+           for (std::size_t i = 0; i < ops.size(); ++i) {
+             auto& id = ops[i].work_id;
+             if (auto& got = outcomes[i]; got.ok()) {
+               write_mark(internal::token_access::make(id, how_.holder_id,
+                                                       got.number, 0),
+                          got.previous);
+               continue;
+             }
+             --writing_;
+             if (!entries_.contains(id))
+               continue;
+             auto is_over
+               = outcomes[i].code == ec::not_due && outcomes[i].expires_us == 0;
+             if (is_over)
+               entries_[id].refused_us = ops[i].due.at_us;
+             enter(id, stage::waiting, is_over ? 0 : never_us, true);
+           }
+           read_next();
+           tick();
+           pool_.proceed();
+         });
 }
 
 void planner::write_mark(const token& tok, const prior& found) {
@@ -344,8 +373,9 @@ void planner::write_mark(const token& tok, const prior& found) {
     if (auto* x = pool_.find_unit(tok.work_id()); x && record != nullptr)
       plan = plan_run(how_.rules(), facts_of(*x, record, &grant));
     auto is_needed = plan.act == next_run::action::mark;
-    io_.execute(
+    insist(
       {is_needed ? mark(tok, exit, plan.note) : internal::undo(tok, exit)},
+      io_.now() + how_.ttl,
       [this, tok, note = plan.note](auto& outcomes) mutable {
         --writing_;
         auto is_written = outcomes.front().ok();

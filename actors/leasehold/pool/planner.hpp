@@ -128,9 +128,16 @@ private:
   void read_page(const std::shared_ptr<read_queue>& batch,
                  const std::shared_ptr<row_finder>& finder);
 
+  /// A mark holds its unit without a LEASE, so this repeats its calls in an
+  /// outage `until` then. For not_planned, only once an outcome is unknown.
+  void insist(std::vector<backend::operation> ops, moment until,
+              const port::on_outcomes& then);
+
   port& io_;
   pool_side& pool_;
   settings how_;
+  std::vector<std::function<void()>> repeats_;
+  moment repeat_at_ = not_planned;
   std::map<std::string, entry> entries_;
   /// The waiting units by `until_us`, and those that are polled meanwhile.
   std::set<std::pair<std::int64_t, std::string>> alarms_;

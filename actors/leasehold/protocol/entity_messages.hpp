@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Messages between a REGION and a HOST. They cross the network.
+// Messages between a COURIER and a HOST. They cross the network.
 #pragma once
 
 #include "leasehold/compat/parcel.hpp"
@@ -46,7 +46,7 @@ struct entity_request {
 struct entity_requests {
   std::vector<entity_request> items;
 
-  /// The REGION has all its replies, and will send no more.
+  /// The COURIER has all its replies, and will send no more.
   bool is_last = false;
 };
 

@@ -89,14 +89,16 @@ void slot::watch_release() {
   auto now = clock().now();
   auto since = *x.ended_at;
   auto end = since + answer_limit();
+  auto why = x.repeats->last_error();
   if (state_.stop != stop_mode::now)
     end = std::clamp<time_point>(now + x.held.window->until_end(), end,
                                  since + options_->timing.cleanup);
+  else if (why)
+    end = now;
   if (now < end)
     return wake_at(now < since + first_look ? std::min(end, since + first_look)
                                             : end);
-  // The LEASE goes on.
-  auto why = x.repeats->last_error();
+  // The LEASE goes on, unless the stop was `now`.
   if (!why)
     why = fail(ec::deadline_exceeded, "the store did not answer in time");
   on_release(failed_run(after_release(x.plan, code_of(why)), render(why)));

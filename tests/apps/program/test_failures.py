@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Attempts, triggers, time limits, runs that finish, and semaphores."""
 
+import contextlib
 import json
+import os
 import signal
 
 import fleets
@@ -148,12 +150,34 @@ class OnOneStore(fleets.FleetTest):
         pool.await_event("wish", count=2)
         pool.send(signal.SIGTERM)
         self.assertEqual(pool.await_event("finishing")["within"], "1h")
-        self.await_members()
+        wait_for(lambda: self.document("members")["members"][0]["stopping"],
+                 10, self.told)
+        self.assertIn(" stopping ", self.call("members").out)
+        self.assertNotIn("died", self.call("top", "--once").out)
         self.world.write("go", "")
         for process in *calls, pool.process:
             self.assert_ends(process, 0)
         self.assertEqual(self.world.lines("signals"), [])
         self.assertEqual(self.world.show()["last_run"]["ending"], "succeeded")
+
+    def test_commands_that_get_the_term_of_their_pool_are_stopped(self):
+        job = self.world.script("""
+[ "$LEASEHOLD_WORK_ID" = dies ] || trap "exit $LEASEHOLD_WORK_ID" TERM
+sleep 600 &
+echo $PPID $$ $! >>"$OUT/began"
+wait
+""")
+        pool = self.pool("a", [job], work=["dies", "0", "1"], rerun="1h",
+                         pool={"stop": {"finish": "1h"}, "attempts": 1})
+        wait_for(lambda: len(self.world.lines("began")) == 3, 10, self.told)
+        pool.send(signal.SIGTERM)
+        pool.await_event("stopping")
+        for pid in self.world.read("began").split():
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(int(pid), signal.SIGTERM)
+        self.assert_ends(pool.process, 0)
+        runs = self.document("history")["runs"]
+        self.assertEqual([x["ending"] for x in runs], ["stopped"] * 3)
 
     def test_a_command_can_complete_while_it_is_being_stopped(self):
         job = self.world.script(PATIENT)

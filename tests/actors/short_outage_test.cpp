@@ -1,0 +1,216 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The rules by which a LEASE repeats calls, and waits for releases.
+#include "leasehold/worker.hpp"
+
+#include "support/fleet_world.hpp"
+
+namespace short_outage_test {
+
+using namespace leasehold;
+using namespace std::chrono_literals;
+using backend::op_kind;
+
+struct fixture : test::fleet_world {
+  std::vector<std::string> said;
+
+  lease_actor talking_node(duration ttl) {
+    auto options = options_for("talks");
+    options.ttl = ttl;
+    options.on_release_wait = [this](auto& text) { said.push_back(text); };
+    return spawn_lease(options);
+  }
+
+  auto put(const token& tok, const std::string& state,
+           const internal::repeats_ptr& repeats = internal::make_repeats()) {
+    return call<confirmation>(a, checkpoint_request{tok, state, repeats});
+  }
+
+  void outage(duration time) {
+    script->refuse = ec::unavailable;
+    advance(time);
+    script->refuse = ec::none;
+    advance(500ms);
+  }
+
+  backend::row row() {
+    return row_of("w").value_or(backend::row{});
+  }
+
+  std::string state() {
+    return row().state.value_or("");
+  }
+};
+
+BOOST_FIXTURE_TEST_SUITE(short_outage_suite, fixture)
+
+// contract 382
+BOOST_AUTO_TEST_CASE(a_repeat_keeps_its_sequence_number) {
+  auto held = acquire(a, "w");
+  script->lose_replies = true;
+  auto out = put(held.tok, "first");
+  script->lose_replies = false;
+  auto transaction = backend::operation::checkpoint(held.tok, 30s, "later");
+  data.execute({&transaction, 1});
+  outage(8s);
+  BOOST_TEST(out->result.has_value());
+  BOOST_TEST(state() == "later");
+}
+
+// contract 383
+BOOST_AUTO_TEST_CASE(no_checkpoint_is_sent_after_its_caller_has_heard) {
+  auto held = acquire(a, "w");
+  script->refuse = ec::unavailable;
+  BOOST_TEST((put(held.tok, "bare", nullptr)->failed == ec::unavailable));
+  auto repeats = internal::make_repeats();
+  auto out = put(held.tok, "given up", repeats);
+  repeats->is_given_up = true;
+  script->refuse = ec::none;
+  advance(1min);
+  BOOST_TEST((out->failed == ec::unavailable));
+  BOOST_TEST(script->count(op_kind::checkpoint) == 2u);
+}
+
+// contract 382
+BOOST_AUTO_TEST_CASE(repeats_end_with_the_window) {
+  auto held = acquire(a, "w");
+  script->refuse = ec::unavailable;
+  auto out = put(held.tok, "late");
+  outage(30s);
+  BOOST_TEST((out->failed == ec::lease_window_exhausted));
+  BOOST_TEST(state() == "");
+}
+
+BOOST_AUTO_TEST_CASE(a_later_checkpoint_confirms_those_that_wait) {
+  auto held = acquire(a, "w");
+  script->refuse = ec::unavailable;
+  auto first = put(held.tok, "1");
+  script->refuse = ec::none;
+  put(held.tok, "2");
+  BOOST_TEST(first->result.has_value());
+  BOOST_TEST(state() == "2");
+}
+
+BOOST_AUTO_TEST_CASE(a_release_does_not_overtake_a_checkpoint) {
+  join("b");
+  a = leases["b"];
+  script->refuse = ec::unavailable;
+  put(jobs["w"].tok, "not awaited");
+  script->refuse = ec::none;
+  tell("w", retired());
+  advance(1s);
+  BOOST_TEST(state() == "not awaited");
+  BOOST_TEST(logged("retired w"));
+}
+
+// contract 138, 384
+BOOST_AUTO_TEST_CASE(the_lease_goes_on_after_its_runner_has_answered) {
+  auto out = call<run_result>(runner_of("b"), run_work{"w"});
+  script->refuse = ec::unavailable;
+  tell("w", succeeded("all"));
+  advance(5s);
+  BOOST_TEST((out->failed == ec::unavailable));
+  outage(20s);
+  BOOST_TEST(state() == "all");
+  BOOST_TEST((row().exit == exit_mode::finished));
+  BOOST_TEST(script->count(op_kind::renew) == 0u);
+}
+
+// contract 384
+BOOST_AUTO_TEST_CASE(a_bare_release_fails_at_once_and_is_completed) {
+  release_request release{acquire(a, "w").tok, exit_mode::finished};
+  script->refuse = ec::unavailable;
+  BOOST_TEST((ask_error<confirmation>(a, release) == ec::unavailable));
+  outage(8s);
+  BOOST_TEST((acquire(node("b"), "w").found.exit == exit_mode::finished));
+  BOOST_TEST(call<confirmation>(a, release)->result.has_value());
+}
+
+// contract 384
+BOOST_AUTO_TEST_CASE(a_quick_successor_is_told_from_a_fence) {
+  auto out = call<run_result>(runner_of("b"), run_work{"w"});
+  script->lose_replies = true;
+  tell("w", succeeded());
+  script->lose_replies = false;
+  auto successor = acquire(a, "w");
+  advance(1s);
+  BOOST_TEST(out->result.has_value());
+  out = call<run_result>(runner_of("b"), run_work{"v"});
+  script->refuse = ec::unknown_outcome;
+  tell("v", succeeded());
+  auto fence = backend::operation::fence(jobs["v"].tok);
+  data.execute({&fence, 1});
+  outage(1s);
+  BOOST_TEST((out->failed == ec::fenced));
+}
+
+BOOST_AUTO_TEST_CASE(many_releases_probe_with_a_few_and_follow_at_once) {
+  std::vector<token> all(500);
+  for (std::size_t i = 0; i < all.size(); ++i)
+    all[i] = acquire(a, std::to_string(i)).tok;
+  script->refuse = ec::unavailable;
+  for (auto& tok : all)
+    post_anon(a, release_request{tok, exit_mode::finished});
+  outage(8s);
+  auto rows = data.list({}).rows;
+  BOOST_TEST(std::ranges::count(rows, exit_mode::finished, &backend::row::exit)
+             == 500);
+  BOOST_TEST(script->count(op_kind::release) < 2500u);
+}
+
+// contract 385
+BOOST_AUTO_TEST_CASE(a_wait_outlasts_an_outage_but_not_a_ttl) {
+  script->refuse = ec::unavailable;
+  auto out = call<run_result>(runner_of("b"), run_work{"w", true});
+  outage(10s);
+  BOOST_TEST(starts == 1);
+  script->refuse = ec::unavailable;
+  out = call<run_result>(runner_of("c"), run_work{"v", true});
+  advance(31s);
+  BOOST_TEST((out->failed == ec::unavailable));
+}
+
+// contract 385
+BOOST_AUTO_TEST_CASE(a_run_recovers_a_grant_whose_reply_was_lost) {
+  script->lose_replies = true;
+  call<run_result>(runner_of("b"), run_work{"w"});
+  script->lose_replies = false;
+  outage(8s);
+  BOOST_TEST(starts == 1);
+}
+
+// contract 386
+BOOST_AUTO_TEST_CASE(an_exit_waits_for_the_window_or_a_minute_and_says_so) {
+  for (duration ttl : {30s, 3600s}) {
+    script->refuse = ec::none;
+    auto lease = talking_node(ttl);
+    auto tok = acquire(lease, "w" + format_duration(ttl)).tok;
+    auto down = watch(lease);
+    script->refuse = ec::unavailable;
+    post_anon(lease, release_request{tok, exit_mode::finished});
+    caf::anon_send_exit(lease, caf::exit_reason::user_shutdown);
+    advance(std::min<duration>(ttl, 1min) - 1ms);
+    BOOST_TEST(!down->reason);
+    BOOST_TEST((acquire_error(lease, "other") == ec::cancelled));
+    advance(1ms);
+    BOOST_TEST(down->reason.has_value());
+  }
+  BOOST_TEST_REQUIRE(said.size() == 2u);
+  BOOST_TEST(said[0].ends_with("to confirm the release of \"w30s\""));
+}
+
+// contract 386
+BOOST_AUTO_TEST_CASE(an_exit_does_not_wait_for_a_store_actor_that_has_ended) {
+  auto tok = acquire(a, "w").tok;
+  auto down = watch(a);
+  script->refuse = ec::unavailable;
+  post_anon(a, release_request{tok, exit_mode::finished});
+  caf::anon_send_exit(a, caf::exit_reason::user_shutdown);
+  caf::anon_send_exit(store, caf::exit_reason::user_shutdown);
+  run();
+  BOOST_TEST(down->reason.has_value());
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace short_outage_test
