@@ -184,4 +184,29 @@ foreach(server mariadb mysql)
     LABELS sql TIMEOUT 600 SKIP_RETURN_CODE 77)
 endforeach()
 
+# Runs a class of busy.py. The other arguments are its wrapper.
+function(leasehold_test_busy name class)
+  add_test(NAME busy.${name}
+    COMMAND ${ARGN} "${Python3_EXECUTABLE}" -B
+            "${CMAKE_CURRENT_SOURCE_DIR}/busy.py" $<TARGET_FILE:leasehold> ${class})
+  set_tests_properties(busy.${name} PROPERTIES
+    LABELS "program;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
+endfunction()
+
+if(TARGET leasehold)
+  find_package(Python3 REQUIRED COMPONENTS Interpreter)
+  set(support "${PROJECT_SOURCE_DIR}/tests/support")
+  set(group "${support}/redis_group" run --steady)
+  leasehold_test_busy(sqlite Sqlite)
+  leasehold_test_busy(postgres Postgres "${support}/postgres_server" run)
+  leasehold_test_busy(pooler Pooler "${support}/postgres_server" run
+    "${support}/transaction_pooler")
+  leasehold_test_busy(mariadb Mysql ${mariadb})
+  leasehold_test_busy(mysql84 Mysql ${mysql})
+  leasehold_test_busy(etcd Etcd ${etcd})
+  leasehold_test_busy(redis Redis "${support}/redis_server" run)
+  leasehold_test_busy(redis_cluster AnyRedis ${group} cluster)
+  leasehold_test_busy(redis_tls_sentinel AnyRedis ${group} --tls sentinel)
+endif()
+
 add_subdirectory(../transactions transactions)

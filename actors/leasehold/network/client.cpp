@@ -75,7 +75,7 @@ deadline client::connect(std::size_t which, deadline end) {
       + (nodes_->options.tls.empty()
            ? "whether it needs TLS (ssl-ca, ssl-cert and ssl-key)"
            : "that it uses TLS")
-      + ", and see its log"};
+      + ", and see its log: it may have too many connections"};
   }
   is_proven_ = false;
   return end;

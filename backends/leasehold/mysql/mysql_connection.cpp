@@ -310,7 +310,8 @@ mysql_reply mysql_connection::inspect_server(limit_clock::time_point end,
                         "?durability=none in the URL");
     }
   }
-  if (result.state == mysql_reply::status::refused)
+  if (result.state == mysql_reply::status::refused
+      && !is_passing_refusal(result.number))
     result.state = mysql_reply::status::ok;
   return result;
 }

@@ -88,6 +88,9 @@ inline constexpr unsigned unfit_number = 1;
 /// Whether the error is a rejected login, which a retry cannot fix.
 bool is_refused_login(unsigned number) noexcept;
 
+/// Whether the server is only full, busy, starting or shutting down.
+bool is_passing_refusal(unsigned number);
+
 struct mysql_connection_options {
   /// libmariadb has defaults for those that are empty or 0.
   std::string host;

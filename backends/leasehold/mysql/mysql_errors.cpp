@@ -20,6 +20,7 @@ statement_fault classify(unsigned number, bool& shows_values) {
         = "look for an open transaction in information_schema.innodb_trx";
       [[fallthrough]];
     case 1020: // the record has changed since it was read
+    case 1412: // the table was rebuilt meanwhile
     case 1213: // deadlock; on a Galera cluster also a lost certification
     case 3101: // the same, of Group Replication
       result.code = ec::unavailable;
@@ -27,27 +28,44 @@ statement_fault classify(unsigned number, bool& shows_values) {
       break;
     case 1047: // a cluster node that is not ready
     case 1053: // shutdown
+    case 1152: // connection aborted
+    case 1158: // the server could not read or write in time
+    case 1159:
+    case 1160:
+    case 1161:
+    case 1184: // connection aborted
     case 1290: // read-only server
     case 1792: // read-only transaction
     case 1836: // read-only mode
     case 1927: // connection killed
+    case 3032: // offline mode
+    case 3168: // not available
+    case 3169: // session killed
     case 4031: // idle for too long
+    case 4081: // the memory of all connections, MySQL
+    case 9001: // ProxySQL has found no server in time
       result.code = ec::unavailable;
       fault.reconnect = true;
       break;
+    case 5:    // memory
     case 1021: // disk full
+    case 1028: // killed while sorting
     case 1037: // memory
     case 1038:
     case 1040: // connections
     case 1041:
     case 1114: // table full
-    case 1203:
+    case 1135: // threads
+    case 1203: // connections of the user
     case 1206: // lock table full
     case 1226: // a limit of the user
     case 1317: // query killed
+    case 1461: // prepared statements
     case 1637: // transactions
+    case 1689: // a wait for a lock was aborted
     case 1969: // time limit, MariaDB
     case 3024: // time limit, MySQL
+    case 3044: // memory
       result.code = ec::unavailable;
       break;
     case unfit_number:
@@ -111,6 +129,11 @@ statement_fault classify(unsigned number, bool& shows_values) {
 }
 
 } // namespace
+
+bool is_passing_refusal(unsigned number) {
+  auto shows_values = false;
+  return classify(number, shows_values).why.code == ec::unavailable;
+}
 
 statement_fault explain_fault(const mysql_reply& res,
                               const mysql_options& options, bool uncertain) {

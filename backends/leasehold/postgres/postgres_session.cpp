@@ -121,6 +121,7 @@ PGconn* start_connecting(const std::string& uri, int others) {
 /// the SQLSTATE follows two spaces. Empty for other errors, which may pass.
 refusal refusal_in(std::string_view text) {
   constexpr std::size_t code_size = 5;
+  auto was_full = false;
   while (!text.empty()) {
     auto line = text.substr(0, text.find('\n'));
     text.remove_prefix(std::min(line.size() + 1, text.size()));
@@ -131,6 +132,11 @@ refusal refusal_in(std::string_view text) {
     // PgBouncer has this code for all of its errors.
     if (code == "08P01" && line.ends_with("authentication failed"))
       code = "28P01";
+    // libpq asks a full server again without TLS. If it has room by then,
+    // pg_hba.conf may reject what the first attempt would have been granted.
+    if (was_full && code == "28000")
+      continue;
+    was_full = code.starts_with("53");
     if (code.starts_with("28") || code == "42501" || code == "3D000")
       return {std::string{code},
               std::string{line.substr(pos + 3 + code_size + 2)}};

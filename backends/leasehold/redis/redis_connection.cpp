@@ -22,13 +22,15 @@ std::string guess_cause(const redis_group& group, std::string_view problem) {
     return says(primary->text())
              ? ""
              : "; the primary was announced as " + primary->text();
-  // A server that expects the other protocol hangs up, or waits for more.
+  // A server that expects the other protocol hangs up, or waits for more. One
+  // with TLS also hangs up on a client too many.
   if (group.has_worked()
       || !(says("time limit") || says("closed") || says("reset") || says("TLS")
            || says("Protocol error")))
     return {};
   return group.settings.tls
-           ? "; if the server has no TLS on this port, write redis://"
+           ? "; if the server has no TLS on this port, write redis://; if it "
+             "has, it may have reached its maxclients"
            : "; if the server expects TLS, write rediss://";
 }
 

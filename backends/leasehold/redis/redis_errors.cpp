@@ -6,7 +6,9 @@ namespace leasehold::internal {
 namespace {
 
 bool passes(const redis_answer& got) {
+  // Only a script that has written nothing can be killed.
   return is_moving(got)
+         || got.message.find("Script killed by user") != std::string::npos
          || is_one_of(got.code, {"LOADING", "BUSY", "MASTERDOWN", "NOREPLICAS",
                                  "MISCONF", "OOM", "READONLY", "UNKILLABLE",
                                  "MOVED", "CLUSTERDOWN"});

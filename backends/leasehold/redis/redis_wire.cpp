@@ -124,6 +124,10 @@ redis_answer redis_wire::receive(limit_clock::time_point end, int stop) {
   result.value.reset(static_cast<redisReply*>(found));
   if (result.value->type == REDIS_REPLY_ERROR)
     result = redis_refusal(result.view().text());
+  // This answers no command: the server has read none, and hangs up.
+  if (result.message.starts_with("ERR max number of clients"))
+    return redis_loss(result.message
+                      + "; if that lasts, raise the server's maxclients");
   result.sent = true;
   return result;
 }

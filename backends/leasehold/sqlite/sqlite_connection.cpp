@@ -42,6 +42,8 @@ failure classify(int code, std::string_view message, bool in_commit,
   switch (code & 0xFF) {
     case SQLITE_BUSY:
     case SQLITE_LOCKED:
+    case SQLITE_PROTOCOL: // it has lost the race for a lock many times
+    case SQLITE_SCHEMA:   // others keep changing tables
     case SQLITE_FULL:
       result.code = ec::unavailable;
       return result;
