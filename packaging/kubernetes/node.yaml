@@ -70,7 +70,7 @@ spec:
         # leasehold exits if the store is away at its start, and Kubernetes
         # would then wait up to five minutes between attempts.
         - name: wait-for-store
-          image: &image leasehold:0.2
+          image: &image leasehold:0.3
           command:
             - sh
             - -c

@@ -23,6 +23,14 @@ PROGRAMS = {}
 WORK = [f"a-{x}" for x in range(4)]
 BOTH_WAYS = ("old", "new"), ("new", "old")
 
+#: As the relay, but it also ends when the file `end-WORK-HOLDER` is there.
+ENDING_RELAY = fleets.RELAY.removesuffix("wait\n") + """
+until [ -e "$OUT/end-$LEASEHOLD_WORK_ID-$LEASEHOLD_HOLDER_ID" ]; do
+  sleep 0.1 9>&-
+done
+stop
+"""
+
 
 class Beside(fleets.FleetTest):
     def create_table(self):
@@ -106,6 +114,27 @@ class Beside(fleets.FleetTest):
         self.start("old", "pool", "-c", path, program=PROGRAMS["old"])
         self.await_running(behind=2, old=2)
         self.ask("new", "handover", "--from", "behind")
+        self.await_running(old=4)
+
+    def test_old_members_take_the_units_of_a_new_one_that_is_finishing(self):
+        path = self.config([self.world.script(ENDING_RELAY)], work=WORK,
+                           pool={"share": "even", "stop": {"finish": "1h"}})
+        new = self.start("new", "pool", "-c", path)
+        self.await_running(new=4)
+        path = self.config(work=WORK, pool={"share": "even"})
+        self.start("old", "pool", "-c", path, program=PROGRAMS["old"])
+        self.await_members("new", "old")
+        new.terminate()
+        self.await_text("new", "finishing")
+        for work in WORK[1:]:
+            self.world.write(f"end-{work}-new", "")
+        # That is more than half, although there are still two members.
+        self.await_running(new=1, old=3)
+        for who in PROGRAMS:
+            self.assertEqual(self.ask(who, "members", "-o", "name").split(),
+                             ["new", "old"])
+        self.world.write(f"end-{WORK[0]}-new", "")
+        self.assert_ends(new, 0)
         self.await_running(old=4)
 
 

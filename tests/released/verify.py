@@ -11,6 +11,8 @@ import json
 import subprocess
 import sys
 
+import verify_jobs
+
 #: Work ID: last exit, state.
 RECORDS = {
     "done": ("finished", b"line 80\n"),
@@ -25,6 +27,7 @@ RECORDS = {
 #: Later versions also left a history, a period and a pause.
 WITHOUT_FLEET = ("c1ef09b", "5a1b991")
 FLEET = {"fleet/nightly", "fleet/paused"}
+WITHOUT_JOBS = (*WITHOUT_FLEET, "bc6e999")
 
 ENDINGS = {"finished": "succeeded", "abandoned": "failed",
            "retired": "retired", "expired": "crashed"}
@@ -53,6 +56,8 @@ def verify_fleet(program, call):
 def main():
     program, commit = sys.argv[1:]
     names = set(RECORDS) | (set() if commit in WITHOUT_FLEET else FLEET)
+    if commit not in WITHOUT_JOBS:
+        names |= verify_jobs.NAMES
 
     def call(*arguments):
         return subprocess.run([program, *arguments], check=True,
@@ -61,7 +66,7 @@ def main():
     # It is usable before the upgrade, too.
     call("schema", "check", "-q")
     listed = json.loads(call("list", "-o", "json"))["leases"]
-    assert len(listed) == len(names)
+    assert len(listed) == len(names), [x["work_id"] for x in listed]
     call("schema", "apply", "-q")
     said = subprocess.run([program, "schema", "check"], check=True,
                           capture_output=True).stderr
@@ -87,6 +92,8 @@ def main():
         ending = "failed" if runs[-1]["signal"] else ENDINGS[wanted_exit]
         assert [(x["token"], x["ending"]) for x in runs] == [
             (int(token), "succeeded"), (listed[work], ending)], runs
+    if commit not in WITHOUT_JOBS:
+        verify_jobs.verify(program)
     print(f"{len(names)} records are whole")
 
 

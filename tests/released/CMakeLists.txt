@@ -1,0 +1,65 @@
+# What earlier versions stored, and programs that were written against them.
+set(LEASEHOLD_TEST_BESIDE 93212f4 CACHE STRING
+  "The released commits whose program runs beside this one: 93212f4, bc6e999")
+set(here "${CMAKE_CURRENT_SOURCE_DIR}")
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+
+function(leasehold_stores_of result commit)
+  file(GLOB stores RELATIVE "${here}/${commit}/data" "${commit}/data/*")
+  if(NOT stores)
+    message(FATAL_ERROR "${commit} is no released commit; see ${here}")
+  endif()
+  list(TRANSFORM stores REPLACE "\\..*" "")
+  set(${result} ${stores} PARENT_SCOPE)
+endfunction()
+
+foreach(commit c1ef09b 5a1b991 bc6e999 93212f4)
+  leasehold_stores_of(stores ${commit})
+  foreach(store IN LISTS stores)
+    add_test(NAME released.${commit}.${store}
+      COMMAND "${here}/check_data" ${commit} ${store} $<TARGET_FILE:leasehold>)
+    set_tests_properties(released.${commit}.${store} PROPERTIES
+      LABELS released TIMEOUT 600 SKIP_RETURN_CODE 77)
+  endforeach()
+  if(EXISTS "${here}/${commit}/programs")
+    add_test(NAME released.${commit}.programs
+      COMMAND "${here}/check_programs" ${commit} "${PROJECT_BINARY_DIR}")
+    set_tests_properties(released.${commit}.programs PROPERTIES
+      LABELS "released;realtime" TIMEOUT 1800)
+  endif()
+endforeach()
+
+# A released program beside this one. Nodes need the same CAF.
+find_program(LEASEHOLD_QUICK_COMPILER NAMES clang++ c++)
+foreach(commit IN LISTS LEASEHOLD_TEST_BESIDE)
+  set(old "${CMAKE_CURRENT_BINARY_DIR}/${commit}")
+  add_test(NAME released.${commit}.build
+    COMMAND "${here}/build_program" ${commit} "${old}"
+            "-DCMAKE_CXX_COMPILER=${LEASEHOLD_QUICK_COMPILER}"
+            "-DCMAKE_PREFIX_PATH=${CMAKE_PREFIX_PATH}" "-DCAF_ROOT=${CAF_ROOT}"
+            "-DCAF_DIR=${CAF_DIR}")
+  set_tests_properties(released.${commit}.build PROPERTIES
+    LABELS released FIXTURES_SETUP program_${commit} COST 300
+    TIMEOUT 1800 SKIP_RETURN_CODE 77)
+  leasehold_stores_of(stores ${commit})
+  foreach(store IN LISTS stores)
+    set(server "${PROJECT_SOURCE_DIR}/tests/support/${store}_server" run)
+    if(store STREQUAL sqlite)
+      set(server)
+    endif()
+    add_test(NAME released.${commit}.beside.${store}
+      COMMAND ${server} "${Python3_EXECUTABLE}" -B "${here}/beside.py"
+              "${old}/bin/leasehold" $<TARGET_FILE:leasehold> ${store})
+    set_tests_properties(released.${commit}.beside.${store} PROPERTIES
+      LABELS "released;realtime" FIXTURES_REQUIRED program_${commit}
+      TIMEOUT 900 SKIP_RETURN_CODE 77)
+  endforeach()
+endforeach()
+
+get_property(headers GLOBAL PROPERTY leasehold_components)
+list(TRANSFORM headers REPLACE ".+" "$<TARGET_PROPERTY:leasehold_\\0,HEADER_SET>")
+add_test(NAME released.enums
+  COMMAND "${Python3_EXECUTABLE}" "${here}/enums.py" ${headers}
+          "${PROJECT_SOURCE_DIR}/apps/c/leasehold.h"
+  COMMAND_EXPAND_LISTS)
+set_tests_properties(released.enums PROPERTIES LABELS released TIMEOUT 600)
