@@ -8,6 +8,7 @@
 #include "leasehold/pool/pool_program.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/config_file.hpp"
+#include "leasehold/store/first_contact.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/support/socket.hpp"
@@ -89,7 +90,9 @@ int run_service(const globals& flags,
   auto policy = policy_of(settings.store.schema);
   std::string clock_problem;
   auto ready = run_interruptibly([&] {
-    auto result = source.prepare_schema(policy);
+    auto result = prepare_within(
+      restart_allowance(source, settings.store.timeout), flags.quiet,
+      [&] { return source.prepare_schema(policy); });
     // Only ask a store that has just responded.
     if (result.ok() && policy != backend::schema_policy::off)
       clock_problem = clock_warning(source);

@@ -8,6 +8,7 @@
 #include "leasehold/run/wait_display.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/config_file.hpp"
+#include "leasehold/store/first_contact.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/support/text.hpp"
@@ -25,7 +26,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -292,21 +292,17 @@ backend::failure prepare(const backend::store_source& source,
 /// As `prepare`, but waits out an outage; that time counts against `--wait`.
 backend::failure prepare_in_time(const backend::store_source& source,
                                  std::optional<config::schema_policy> policy,
-                                 run_settings& settings) {
+                                 run_settings& settings, bool has_wait_option) {
   using std::chrono::steady_clock;
   auto begin = steady_clock::now();
   auto limit = settings.wait.value_or(max_duration);
-  for (auto is_told = settings.quiet;; is_told = true) {
-    auto ready = prepare(source, policy);
-    settings.waited
-      = std::chrono::duration_cast<duration>(steady_clock::now() - begin);
-    auto left = limit - settings.waited;
-    if (!is_outage(ready.code) || left <= 0ms)
-      return ready;
-    if (!is_told)
-      complain("waiting: " + explain_outage(ready.detail));
-    std::this_thread::sleep_for(std::min<duration>(left, 1s));
-  }
+  if (!has_wait_option)
+    limit = std::min(limit, restart_allowance(source, settings.store_timeout));
+  auto ready = prepare_within(limit, settings.quiet,
+                              [&] { return prepare(source, policy); });
+  settings.waited
+    = std::chrono::duration_cast<duration>(steady_clock::now() - begin);
+  return ready;
 }
 
 int run_words_of(const globals& flags, const run_words& words) {
@@ -332,9 +328,8 @@ int run_words_of(const globals& flags, const run_words& words) {
   // While an unused session exists, the check leaves a SQLite file open for the
   // one that takes the lease.
   auto unused = source.single_writer() ? source.open() : nullptr;
-  auto ready = words.wait_option->count() > 0 || is_timed
-                 ? prepare_in_time(source, policy, settings)
-                 : prepare(source, policy);
+  auto ready = prepare_in_time(source, policy, settings,
+                               words.wait_option->count() > 0 || is_timed);
   require_ok(source, ready);
   if (is_timed)
     require_new_table(source, ready, "--at-most-every");

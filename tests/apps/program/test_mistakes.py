@@ -527,7 +527,11 @@ class Stores(worlds.ProgramTest):
                     self.assertEqual((got.code, got.out), (69, ""), got.err)
                     self.assertIn(f"leasehold: store {closed}: ", got.err)
                     self.assertIn("PostgreSQL: ", got.err)
-                    self.measured(f"{command[0]} gives up", got.took, limit)
+                    # A pool first waits for a server that may be restarting.
+                    wait = 3 if command[0] == "pool" else 0
+                    self.assertGreaterEqual(got.took, wait)
+                    self.measured(f"{command[0]} gives up", got.took,
+                                  limit + wait)
                 s.listen()
 
 

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/store/first_contact.hpp"
+
+#include "leasehold/run/wait_display.hpp"
+#include "leasehold/text/output.hpp"
+
+#include <algorithm>
+#include <thread>
+
+namespace leasehold::app {
+
+using namespace std::chrono_literals;
+
+duration restart_allowance(const backend::store_source& source,
+                           duration store_timeout) {
+  return source.kind() == "sqlite" ? 0s : 2 * store_timeout + 1s;
+}
+
+backend::failure
+prepare_within(duration limit, bool is_quiet,
+               const std::function<backend::failure()>& prepare) {
+  auto begin = std::chrono::steady_clock::now();
+  for (auto is_told = is_quiet;; is_told = true) {
+    auto ready = prepare();
+    auto left = limit
+                - std::chrono::duration_cast<duration>(
+                  std::chrono::steady_clock::now() - begin);
+    if (!is_outage(ready.code) || left <= 0s)
+      return ready;
+    if (!is_told)
+      complain("waiting: " + explain_outage(ready.detail));
+    std::this_thread::sleep_for(std::min<duration>(left, 1s));
+  }
+}
+
+} // namespace leasehold::app
