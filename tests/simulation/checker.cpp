@@ -208,13 +208,16 @@ private:
   /// As seen by a reader between `from` and `to`.
   static possible states(const era& x, instant from, instant to) {
     possible result{{x.won->state}, !x.won->knows_state};
-    for (auto* w : x.calls) {
-      auto when = effect_of(*w);
-      if (w->op != op_kind::checkpoint || w->got == answer::refused
-          || when.low > to)
-        continue;
-      // In the order of the calls, since a delayed one does not undo a later.
-      if (w->got == answer::ok && when.high <= from)
+    std::vector<const call*> writes;
+    for (auto* w : x.calls)
+      if (w->op == op_kind::checkpoint && w->got != answer::refused
+          && effect_of(*w).low <= to)
+        writes.push_back(w);
+    // A delayed or repeated one does not undo a later one.
+    if (std::ranges::count(writes, 0, &call::sequence) == 0)
+      std::ranges::stable_sort(writes, {}, &call::sequence);
+    for (auto* w : writes) {
+      if (w->got == answer::ok && effect_of(*w).high <= from)
         result = {};
       result.states.insert(w->state);
     }

@@ -120,6 +120,16 @@ BOOST_AUTO_TEST_CASE(an_acknowledged_write_must_be_found) {
   BOOST_TEST(broken() == "state");
 }
 
+BOOST_AUTO_TEST_CASE(a_repeated_write_does_not_undo_a_later_one) {
+  store("a", 3, 2020 * ms, "later").sequence = 2;
+  store("a", 3, 2040 * ms, "repeated").sequence = 1;
+  release("a", 3, 2060 * ms);
+  auto& taken = acquire("b", 4, 2080 * ms, "later", exit_mode::finished);
+  BOOST_TEST(broken() == "");
+  taken.state = "repeated";
+  BOOST_TEST(broken() == "state");
+}
+
 BOOST_AUTO_TEST_CASE(tokens_must_grow) {
   // On another unit of work, since a store has one row of numbers.
   auto& late = add(op_kind::acquire, "c", 2, 3000 * ms);

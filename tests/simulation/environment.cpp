@@ -140,6 +140,7 @@ void environment::send(std::size_t who, std::vector<backend::operation> ops,
       c.state = *op.state;
     if (op.kind == op_kind::release)
       c.exit = op.exit;
+    c.sequence = op.sequence;
     c.reason = op.reason;
     story_.calls.push_back(std::move(c));
   }

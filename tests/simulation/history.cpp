@@ -121,6 +121,7 @@ std::string history_reader::add(std::string_view line) {
     if (!is_acquire)
       x.token = in.number("token", true);
     x.ttl = in.number("ttl");
+    x.sequence = in.number("sequence");
     x.state = in.text("state");
     if (x.op == backend::op_kind::release)
       in.word("exit", x.exit.emplace());
@@ -200,6 +201,8 @@ void write(std::ostream& out, const history& what) {
       begin["token"] = x.token;
     if (x.ttl != 0)
       begin["ttl"] = x.ttl;
+    if (x.sequence != 0)
+      begin["sequence"] = x.sequence;
     if (!reads && !x.state.empty())
       begin["state"] = x.state;
     if (x.op == backend::op_kind::release && x.exit)

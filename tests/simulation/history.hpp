@@ -72,6 +72,10 @@ struct call {
   /// between `begin` and `end`.
   instant effect = 0;
 
+  /// checkpoint: its place among those of its token, which a repeat keeps;
+  /// 0 = the order of the calls.
+  std::int64_t sequence = 0;
+
   /// release: with `unused`, the successor finds what this holder found.
   release_reason reason = release_reason::none;
 };

@@ -407,6 +407,7 @@ private:
     if (planted == bug::no_margin)
       how.margin = duration::zero();
     how.observer = std::make_shared<note_losses>(site_);
+    how.on_release_wait = [](const std::string&) {};
     how.clock = &clock_;
     how.random = randomness();
     if (plan_.program)
