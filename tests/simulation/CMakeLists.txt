@@ -20,7 +20,7 @@ leasehold_add_test(checker
 add_library(simulator STATIC
   environment.cpp buggy_store.cpp entity_scene.cpp fleet_scenes.cpp
   fleet_users.cpp load_scene.cpp node.cpp peer_network.cpp simulation.cpp
-  due_scene.cpp places_scene.cpp users.cpp)
+  due_scene.cpp places_scene.cpp users.cpp day.cpp day_scenes.cpp ways.cpp)
 target_link_libraries(simulator
   PUBLIC proof_checker leasehold::testing
   PRIVATE leasehold_warnings)
@@ -70,3 +70,5 @@ add_simulation(entities simulate --scene entities --seeds 1-200)
 add_simulation(nights simulate --scene nights --seeds 1)
 add_simulation(due simulate --scene due --seeds 1-25)
 add_simulation(places simulate --scene places --seeds 1-4)
+add_simulation(table simulate --scene table --seeds 1-2)
+add_simulation(ordinary simulate --scene ordinary --seeds 1-100)

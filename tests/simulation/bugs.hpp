@@ -82,7 +82,10 @@
   X(wrong_clock_is_final, "a clock that was ahead cancels later nights")       \
   X(clock_repeats_a_night, "what is done is due again after a step back")      \
   X(queue_is_jumped, "a free place goes to whoever asks first")                \
-  X(place_is_freed_early, "a pool releases a place when its work starts")
+  X(place_is_freed_early, "a pool releases a place when its work starts")      \
+  X(release_gives_up, "the end of a run is repeated for only 5 s")             \
+  X(failed_checkpoint_ends_work, "a checkpoint reports its first failure")     \
+  X(pool_ends_before_its_work, "an exit message ends a pool at once")
 
 namespace leasehold::proof {
 
@@ -105,8 +108,11 @@ inline constexpr bug first_entity_bug = bug::reply_comes_before_the_store;
 /// This and the next ones show in the scene "due".
 inline constexpr bug first_due_bug = bug::backoff_is_local;
 
-/// This and all later ones show in the scene "places".
+/// This and the next ones show in the scene "places".
 inline constexpr bug first_places_bug = bug::queue_is_jumped;
+
+/// This and all later ones show in the scene "ordinary".
+inline constexpr bug first_ordinary_bug = bug::release_gives_up;
 
 /// The one that is planted in this run.
 inline bug planted = bug::none;

@@ -16,11 +16,12 @@ using backend::op_kind;
 
 namespace {
 
-constexpr std::array<std::string_view, 20> fault_names{
+constexpr std::array<std::string_view, 24> fault_names{
   "cut",           "slow",    "lose-requests", "lose-replies",  "deliver-late",
   "deliver-twice", "down",    "read-only",     "clock-forward", "clock-back",
   "sweep",         "fence",   "forget",        "pause",         "suspend",
   "crash",         "restart", "starve",        "failover",      "split",
+  "stall",         "stop",    "exit",          "handover",
 };
 
 std::string time_text(ticks x) {
@@ -119,6 +120,19 @@ ticks environment::latency(std::size_t place) {
   return luck_.between(100 * microsecond, most);
 }
 
+void environment::reach_store(ticks pause, std::function<void()> give_up,
+                              std::function<void()> what) {
+  after(pause, [this, late = std::move(give_up), then = std::move(what)] {
+    auto stall = std::ranges::find(active_, fault_kind::stall, &fault::kind);
+    if (stall == active_.end())
+      return then();
+    auto left = stall->at + stall->lasts - now_;
+    if (left > how_.limit)
+      after(how_.limit, late);
+    after(left, then);
+  });
+}
+
 void environment::send(std::size_t who, std::vector<backend::operation> ops,
                        on_reply then) {
   auto& from = members_.at(who);
@@ -129,6 +143,8 @@ void environment::send(std::size_t who, std::vector<backend::operation> ops,
   x->first_call = story_.calls.size();
   x->then = std::move(then);
   for (auto& op : ops) {
+    if (on_call)
+      on_call(from.place, &op, op.work_id);
     call c;
     c.by = from.name;
     c.work = op.work_id;
@@ -186,7 +202,7 @@ void environment::send(std::size_t who, std::vector<backend::operation> ops,
     from.arrived[session] = arrival;
   else
     after(how_.limit, give_up);
-  after(arrival - now_, [this, x, place, session, give_up] {
+  reach_store(arrival - now_, give_up, [this, x, place, session, give_up] {
     if (is(fault_kind::down, place)) {
       answer_all(x, ec::unavailable, "the server is down");
       return;
@@ -228,7 +244,19 @@ void environment::send(std::size_t who, std::vector<backend::operation> ops,
 void environment::list(std::size_t who, const backend::list_query& query,
                        std::function<void(backend::listing&)> then) {
   auto place = members_.at(who).place;
-  after(latency(place), [this, place, query, reply = std::move(then)] {
+  if (on_call)
+    on_call(place, nullptr, query.prefix + query.work_id);
+  auto once = std::make_shared<decltype(then)>(std::move(then));
+  auto reply = [once](backend::listing& got) {
+    if (*once)
+      std::exchange(*once, nullptr)(got);
+  };
+  auto give_up = [reply] {
+    backend::listing none;
+    none.code = ec::unknown_outcome;
+    reply(none);
+  };
+  reach_store(latency(place), give_up, [this, place, query, reply] {
     backend::listing got;
     auto back = latency(place);
     if (is(fault_kind::cut, place)

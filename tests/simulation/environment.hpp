@@ -54,6 +54,14 @@ enum class fault_kind : std::uint8_t {
   failover,
   // Only in the scene "entities". A process reaches the store, but no peer.
   split,
+  // Only on an ordinary day. The store takes its calls up when this is over.
+  stall,
+  // A process ends in good order, by stop messages or by exit messages, and
+  // then stays away for as long as this lasts.
+  stop,
+  exit,
+  // An operator hands all work over.
+  handover,
 };
 
 /// The last that all scenes have.
@@ -147,6 +155,11 @@ public:
   /// Sees each operation that took effect.
   std::function<void(const backend::operation&, const backend::outcome&)> audit;
 
+  /// Sees each call as it leaves its process. A listing has no operation.
+  std::function<void(std::size_t place, const backend::operation* op,
+                     const std::string& subject)>
+    on_call;
+
   /// How many operations and listed rows the processes have cost the store.
   std::uint64_t operations = 0;
   std::uint64_t rows_listed = 0;
@@ -232,6 +245,11 @@ private:
               instant effect);
 
   void answer_all(const flight_ptr& x, ec code, const char* detail);
+
+  /// As `after`, but not before the end of a stall that is in force by then.
+  /// Calls `give_up` too if that exceeds the limit of a driver.
+  void reach_store(ticks pause, std::function<void()> give_up,
+                   std::function<void()> what);
 
   void tell_freed(const std::string& work_id);
 

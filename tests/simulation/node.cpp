@@ -149,7 +149,9 @@ protected:
     mail_->owner = nullptr;
     listeners_.clear();
     waiting_.clear();
-    listing_.clear();
+    // Whoever shares a listing among actors lives until it is answered.
+    for (auto& [id, promise] : std::exchange(listing_, {}))
+      promise.deliver(fail(ec::unavailable, "the store's actor ended"));
   }
 
 private:

@@ -188,6 +188,21 @@ BUGS = {
         "  if (BUG) if (place_) {"
         " post_anon(options_->lease, place_->take_release());"
         " place_.reset(); } if (place_) {"),
+    "release_gives_up": (
+        "actors/leasehold/lease/repeater.cpp",
+        "if (follows_checkpoints(x) &&",
+        "if (BUG && (ends_lease(x.op) || x.repeats->ends_run))"
+        " { x.until = self_->clock().now() + 5s; }"
+        " if (follows_checkpoints(x) &&"),
+    "failed_checkpoint_ends_work": (
+        "actors/leasehold/lease/repeater.cpp",
+        "x.is_in_doubt = got.code",
+        "if (BUG && !ends_lease(x.op) && !x.repeats->ends_run)"
+        " { x.until = time_point::min(); } x.is_in_doubt = got.code"),
+    "pool_ends_before_its_work": (
+        "actors/leasehold/pool/pool.cpp",
+        "exit_reason_ = reason;",
+        "if (BUG) { return quit(reason); } exit_reason_ = reason;"),
 }
 
 

@@ -43,6 +43,10 @@ constexpr const char* usage
     "                entities: requests across a network that splits\n"
     "                due: 100 nights of failures, edits and wrong clocks\n"
     "                places: 50 contenders for a semaphore of 3\n"
+    "                table: each way of holding a lease, with each ordinary\n"
+    "                       event at each of its moments\n"
+    "                ordinary: several ways and ordinary events at once\n"
+    "  --only TEXT   of the table, only the runs whose name contains this\n"
     "  --store       sqlite: the real one, which has to do what memory does\n"
     "  --times N     run each seed so often, and compare what happened\n"
     "  --save FILE   write the history of the last seed, for leasehold-check\n"
@@ -57,6 +61,7 @@ struct settings {
   int times = 1;
   bool sqlite = false;
   std::string scene = "leases";
+  std::string only;
   std::string save;
   std::string bug_name;
 };
@@ -97,7 +102,9 @@ backend::store_ptr open_sqlite(const store_clock& clock) {
 run_options options_for(const settings& how, std::uint64_t seed) {
   run_options result;
   result.seed = seed;
-  result.scene = planted >= first_places_bug   ? "places"
+  result.only = how.only;
+  result.scene = planted >= first_ordinary_bug ? "ordinary"
+                 : planted >= first_places_bug ? "places"
                  : planted >= first_due_bug    ? "due"
                  : planted >= first_entity_bug ? "entities"
                  : planted >= first_fleet_bug  ? "fleet"
@@ -279,8 +286,11 @@ int main(int argc, char** argv) {
                && (value == "leases" || value == "load" || value == "fleet"
                    || value == "rolling" || value == "nights"
                    || value == "crowd" || value == "entities" || value == "due"
-                   || value == "places")) {
+                   || value == "places" || value == "table"
+                   || value == "ordinary")) {
       how.scene = value;
+    } else if (name == "--only" && !value.empty()) {
+      how.only = value;
     } else if (name == "--save" && !value.empty()) {
       how.save = value;
     } else if (name == "--bug" && !value.empty()) {

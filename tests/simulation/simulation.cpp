@@ -116,6 +116,10 @@ run_report simulate(const run_options& how) {
     return simulate_due(how);
   if (how.scene == "places")
     return simulate_places(how);
+  if (how.scene == "table")
+    return simulate_table(how);
+  if (how.scene == "ordinary")
+    return simulate_ordinary(how);
   if (how.scene != "leases")
     return simulate_fleet(how);
   plan what{how.seed, how.length};
@@ -154,6 +158,8 @@ std::string describe(const run_options& how, const run_report& failed) {
     auto& x = failed.violations[i];
     result += "  " + x.rule + " " + x.work + ": " + x.text + "\n";
   }
+  if (failed.faults.empty())
+    return result;
   auto faults = shrink(how, failed);
   result += "with " + std::to_string(faults.size()) + " of "
             + std::to_string(failed.faults.size()) + " faults\n";

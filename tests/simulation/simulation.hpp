@@ -27,6 +27,9 @@ struct run_options {
 
   /// See the usage of `simulate`. All others decide their own length.
   std::string scene = "leases";
+
+  /// The scene "table" plays only the runs whose name contains this.
+  std::string only;
 };
 
 struct run_report {
@@ -51,6 +54,10 @@ run_report simulate_entities(run_options how);
 run_report simulate_due(const run_options& how);
 
 run_report simulate_places(const run_options& how);
+
+run_report simulate_table(const run_options& how);
+
+run_report simulate_ordinary(const run_options& how);
 
 /// The scenes other than these and "leases".
 run_report simulate_fleet(const run_options& how);

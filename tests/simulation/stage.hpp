@@ -109,8 +109,9 @@ public:
     return plan_;
   }
 
-  /// Stops a process in good order, and starts it again.
-  void restart(std::size_t i) {
+  /// Stops a process in good order, and starts it again `pause` after its end.
+  void restart(std::size_t i, ticks pause = 0) {
+    places_[i].pause = pause;
     places_[i].again = true;
     stop(i);
   }
@@ -199,6 +200,7 @@ private:
     bool stopping = false;
     /// To be started again when it has ended.
     bool again = false;
+    ticks pause = 0;
     std::size_t who = 0;
   };
 
@@ -273,7 +275,9 @@ private:
         continue;
       if (x.now->ended()) {
         end(x);
-        if (std::exchange(x.again, false))
+        if (auto again = std::exchange(x.again, false); again && x.pause > 0)
+          outside_.after(x.pause, [this, i] { start(i); });
+        else if (again)
           start(i);
       }
       result = result || (x.now && x.now->can_run());

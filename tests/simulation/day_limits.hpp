@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What cannot hold on an ordinary day, and why. The manual names each of these.
+#pragma once
+
+#include <string_view>
+
+namespace leasehold::proof {
+
+struct day_limit {
+  /// The one rule of the judge that may be broken. All others still apply.
+  std::string_view rule;
+  /// The ways that may break it, each followed by a space; empty = all.
+  std::string_view ways;
+  /// It applies only if a stop or a handover falls into an outage.
+  bool needs_overlap;
+  std::string_view reason;
+};
+
+inline constexpr day_limit day_limits[] = {
+  {"cleanup", "runner leader semaphore lock ", false,
+   "the caller hears of an outage 5 s after its work has ended, while the "
+   "lease actor goes on with the release"},
+  {"first-attempt", "lock ", false,
+   "a lock fails at once if the store refuses its first attempt"},
+  {"no-checkpoint", "lock ", false, "a lock has no state"},
+  {"handover", "lock semaphore ", false,
+   "locks and places are not handed over"},
+  {"unclaimed", "", false,
+   "a unit that nobody could take for 10 s is uncovered until the first "
+   "attempt after the outage"},
+  {"record", "", true,
+   "a process that stops in an outage leaves its record as a member or a "
+   "waiter to lapse, since that guards no work"},
+};
+
+} // namespace leasehold::proof

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The ways of holding a lease, each used as the guides say.
+#pragma once
+
+#include "simulation/users.hpp"
+
+#include <span>
+#include <string_view>
+
+namespace leasehold::proof {
+
+/// Where a process is with its lease.
+enum class moment : std::uint8_t { waiting, start, work, checkpoint, end };
+
+struct way;
+
+/// What the processes have done in one way on one day.
+struct logbook {
+  const way* how = nullptr;
+  /// By place.
+  std::map<std::size_t, moment> moments{};
+  /// The last step that was confirmed, or handed in as a last state.
+  std::int64_t safe_step = 0;
+  bool is_finished = false;
+  /// Requests: how many were sent, which were handled, and how many are open.
+  std::int64_t sent = 0;
+  std::set<std::int64_t> handled{};
+  int open = 0;
+  ticks slowest_answer = 0;
+};
+
+/// What the users in one process share. Outlives them.
+struct household {
+  site& at;
+  std::size_t place = 0;
+  std::string holder_id;
+  bool stops_by_exit = false;
+  /// The last user to stop ends the LEASE.
+  std::size_t users = 0;
+};
+
+enum class way_kind : std::uint8_t {
+  /// No run may begin after the one that has finished the work.
+  once,
+  /// Each process gets the lease, even if nothing is left to do.
+  in_turn,
+  /// It answers requests, and keeps its lease when all is done.
+  server,
+};
+
+struct way {
+  /// Also the name of its unit, election, lock, semaphore or type of entities.
+  std::string_view name;
+  way_kind kind;
+  /// Spawns its user, which ends after the message "stop".
+  caf::actor (*spawn)(caf::actor_system&, household&, logbook&,
+                      const lease_actor&);
+  /// What an operator names in a handover.
+  std::string unit;
+  /// A stranger holds these at first, and soon releases the first of them.
+  std::vector<std::string> occupied;
+};
+
+std::span<const way> all_ways();
+
+/// How far the store's clock must be set forward for scheduled work to be due
+/// 20 s into the day.
+inline constexpr ticks clock_lead = 40 * second;
+
+/// Whether a record guards no work: that of a member, a wish or a waiter.
+bool is_bookkeeping(std::string_view work_id);
+
+/// The leases of a way that are held now.
+std::vector<backend::row> held_leases(environment& outside, const way& how);
+
+} // namespace leasehold::proof
