@@ -108,9 +108,9 @@ public:
   bool wait_for(duration pause);
 
   /// Stores progress and extends the lease, both or neither; returns when it is
-  /// stored. Absent or empty state clears what is stored. Errors: fenced,
-  /// lease_expired, lease_window_exhausted (return from the function),
-  /// state_too_large, and store errors.
+  /// stored, also after an outage. Absent or empty state clears what is stored.
+  /// Errors: fenced, lease_expired, lease_window_exhausted (return from the
+  /// function), state_too_large, and store errors.
   result<void> checkpoint(std::optional<std::string> state);
 
 private:
@@ -185,7 +185,8 @@ struct client_options {
 
 struct acquire_options {
   /// Wait until the lease is free instead of failing with lease_held. Waiters
-  /// of one client for one work ID are served in order.
+  /// of one client for one work ID are served in order. Once it has found the
+  /// lease held, the wait outlasts an outage that is shorter than the ttl.
   bool wait = false;
 
   /// The poll interval while waiting. Zero or less means 2 s. If the lease
@@ -227,8 +228,8 @@ struct run_options {
   /// what the function returns decides.
   std::stop_token stop{};
 
-  /// Timeout for the final checkpoint and the release together. Zero or less
-  /// means 5 s.
+  /// How long the call waits for the final checkpoint and the release together.
+  /// The client then goes on with them. Zero or less means 5 s.
   duration cleanup = std::chrono::seconds{5};
 
   /// How long the lease is kept alive for work that continues after a stop,
@@ -298,7 +299,7 @@ struct pool_options {
   /// After a failure of the unit, in any process; and after a store error.
   duration backoff = std::chrono::seconds{1};
 
-  /// Timeout for the final checkpoint and the release together.
+  /// How long a stop waits for the final checkpoint and the release together.
   duration cleanup = std::chrono::seconds{5};
 
   /// As in run_options.
@@ -413,8 +414,9 @@ public:
 
   /// Ends managed renewal, then declares this holder's exit mode: finished,
   /// abandoned or retired; any other mode fails with invalid_exit_mode and does
-  /// nothing. After unknown_outcome repeat the call. Other errors: fenced,
-  /// lease_expired, and store errors.
+  /// nothing. It reports an outage at once, and the client goes on trying until
+  /// the window ends; repeat the call to learn the result. Other errors:
+  /// fenced, lease_expired, and store errors.
   result<void> release(exit_mode mode);
 
   /// Ends managed renewal, then deletes the lease's record with its state.
@@ -433,8 +435,8 @@ private:
 
 /// A lease that is released at the end of its scope, if it is still held: as
 /// finished, or as abandoned if an exception leaves the scope or a stop was
-/// asked for. Call `release` yourself for another mode, or to see the result:
-/// if the destructor's release fails, the lease lapses.
+/// asked for. Call `release` yourself for another mode, or to see the result.
+/// During an outage the client goes on with the destructor's release.
 ///
 ///     scoped_lease lease{leases.acquire("nightly").value()};
 class scoped_lease : public held_lease {
@@ -468,13 +470,16 @@ using store_factory = std::function<backend::store_ptr()>;
 /// way to the store is undone in the background. With the store down or silent
 /// every call fails, within store_timeout and 2 s for one that asks the store
 /// once. Only a caller can make a call last longer: by `wait` without a
-/// timeout, by a function that does not return, by a pool.
+/// timeout, by a function that does not return, by a pool. The checkpoints of a
+/// work function wait for the store while the window lasts.
 ///
 /// Calls must not be made from observers and on_lost callbacks.
 ///
 /// The destructor stops all renewal; leases that were not released lapse, and
 /// calls that are still running fail with `cancelled`. It waits for the store
-/// call that is being made, if any.
+/// call that is being made, if any, and for releases that have begun: until
+/// their windows end, its thread handles INT or TERM, or a minute has passed.
+/// After a second it says so on standard error.
 class client {
 public:
   /// Opens what a URL names (see backend::store_source) and ends each of its
@@ -581,6 +586,7 @@ public:
 
 private:
   friend class held_lease;
+  friend class open_call;
   friend class open_run;
 
   class impl;

@@ -64,7 +64,7 @@ struct lock_options {
 
 /// Keeps the locks of a process on one store. Thread-safe; copies are the same
 /// manager. Locks keep it alive. The end of the last copy waits until what was
-/// locked to the last is released, for up to the release timeout.
+/// locked to the last is released, as the end of a blocking::client does.
 class lock_manager {
 public:
   /// Keeps locks in this process only. Two such managers share nothing.
@@ -89,8 +89,8 @@ public:
                         lock_options defaults = {});
 
   /// Ends all waits, and releases what is held, each within `limit` (the
-  /// release timeout of the lock if absent). Locks that could not be released
-  /// expire; the first such problem is returned. From here on locks fail with
+  /// release timeout of the lock if absent). The first problem is returned, and
+  /// the manager goes on with such releases. From here on locks fail with
   /// `closed`. Does nothing the second time. The store stays as it is.
   blocking::result<void> close(std::optional<duration> limit = std::nullopt);
 
@@ -153,8 +153,9 @@ public:
 
   /// Gives the lock back, or ends an `acquire` that waits: that one fails with
   /// `released`. Succeeds if there is nothing to release. After an error the
-  /// lock is no longer held, but others may have to wait until it expires; call
-  /// it again to try again. Errors: deadline_exceeded, the store's.
+  /// lock is no longer held, and after an outage the manager goes on trying
+  /// until it expires; call it again to learn the result. Errors:
+  /// deadline_exceeded, the store's.
   blocking::result<void> release();
 
   /// Whether the lock is held at this very moment. Compares a clock: never
@@ -185,7 +186,7 @@ public:
     return try_lock_for(limit - Clock::now());
   }
 
-  /// As `release`; what could not be released expires.
+  /// As `release`; reports no error.
   void unlock() noexcept;
 
 private:

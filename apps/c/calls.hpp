@@ -5,11 +5,15 @@
 
 #include "leasehold/blocking.hpp"
 
+#include <atomic>
 #include <cstdio>
 #include <cstring>
 #include <string>
 
 namespace leasehold::c {
+
+/// How often leasehold_stop was called.
+using stop_count = std::atomic<std::uint64_t>;
 
 struct client_state {
   static constexpr std::uintptr_t tag = 1;
@@ -20,6 +24,7 @@ struct client_state {
   std::string table;
   std::size_t max_state_bytes;
   std::stop_source stop{};
+  std::shared_ptr<stop_count> stops = std::make_shared<stop_count>(0);
 };
 
 // An array, so that a report needs no memory, and works during `exit`.

@@ -6,8 +6,9 @@
 #include "leasehold/support/threads.hpp"
 #include "leasehold/tls/foreign_host.hpp"
 
-#include "handles.hpp"
+#include "steps.hpp"
 
+#include <cstdlib>
 #include <future>
 
 using namespace leasehold;
@@ -53,6 +54,52 @@ client_state open_client(const char* url, const leasehold_options& given) {
           source.table(), options.max_state_bytes};
 }
 
+/// Closed clients that may still have releases to complete.
+using closings = handles<struct closing, call_state>;
+
+void drop_finished_closings() {
+  for (auto& x : closings::own())
+    if (x->call->wait_for({}))
+      closings::remove(x);
+}
+
+call_state begin_close(leasehold_client* client) {
+  drop_finished_closings();
+  auto x = clients::take(client);
+  x->stop.request_stop();
+  call_state result{x, open_call::for_close(x->leases)};
+  auto entry = std::make_shared<call_state>(result);
+  closings::add(entry);
+  result.after_step = [entry](auto& got) {
+    if (got) {
+      closings::remove(entry);
+      got = prior{}; // It is closed, whatever became of its releases.
+    }
+  };
+  return result;
+}
+
+void await_all_releases() {
+  // All begin before the first wait, so that their limits do not add up.
+  std::vector<call_state> all;
+  for (auto& x : clients::own())
+    all.push_back({x, open_call::for_releases(x->leases)});
+  for (auto& x : closings::own())
+    all.push_back(*x);
+  for (auto& x : all)
+    if (!x.call->wait().ok())
+      return;
+}
+
+/// Call it after a store is open, so that the wait precedes the exit handlers
+/// of that store's libraries.
+void await_releases_at_exit() {
+  internal::no_fork scope;
+  static std::once_flag once;
+  std::call_once(once,
+                 [] { std::atexit([] { guarded(await_all_releases); }); });
+}
+
 } // namespace
 
 const char* leasehold_code_name(int code) {
@@ -76,15 +123,24 @@ int leasehold_open(const char* url, const leasehold_options* options,
     internal::start_thread(std::move(open), url, sized("options", options))
       .join();
     handle = clients::add(std::make_shared<client_state>(got.get()));
+    await_releases_at_exit();
   });
 }
 
 int leasehold_stop(leasehold_client* client) {
-  return guarded([&] { clients::get(client)->stop.request_stop(); });
+  return guarded([&] {
+    auto x = clients::get(client);
+    ++*x->stops;
+    x->stop.request_stop();
+  });
 }
 
 int leasehold_close(leasehold_client* client) {
-  return guarded([&] { clients::take(client)->stop.request_stop(); });
+  return at_one_go(begin_close, client);
+}
+
+int leasehold_begin_close(leasehold_client* client, leasehold_call** call) {
+  return in_steps(call, begin_close, client);
 }
 
 int leasehold_find_holder(leasehold_client* client, const char* work_id,

@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <vector>
 
 namespace leasehold::c {
 
@@ -39,8 +40,26 @@ public:
     return all_->objects.extract(find(handle)).mapped();
   }
 
+  /// Those of this process.
+  static auto own() {
+    internal::no_fork scope;
+    std::lock_guard guard{all_->mtx};
+    std::vector<std::shared_ptr<T>> result;
+    for (auto& [id, object] : all_->objects)
+      if (id > all_->inherited)
+        result.push_back(object);
+    return result;
+  }
+
+  /// Does nothing if it is gone.
+  static void remove(const std::shared_ptr<T>& object) {
+    internal::no_fork scope;
+    std::lock_guard guard{all_->mtx};
+    std::erase_if(all_->objects, [&](auto& x) { return x.second == object; });
+  }
+
 private:
-  static constexpr std::uintptr_t step = 4;
+  static constexpr std::uintptr_t step = 8;
   static constexpr std::uintptr_t origin = 0x1EA5'E000 + T::tag;
 
   struct table {

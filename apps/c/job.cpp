@@ -2,7 +2,7 @@
 #include "leasehold/blocking/open_run.hpp"
 
 #include "event_socket.hpp"
-#include "handles.hpp"
+#include "steps.hpp"
 
 #include <array>
 
@@ -31,7 +31,8 @@ struct job_state {
   job_state(client_state& owner, const std::string& work_id,
             const leasehold_terms& terms)
     : run(owner.leases, work_id, run_options_of(terms, owner)),
-      table(owner.table), max_state_bytes(owner.max_state_bytes) {
+      table(owner.table), max_state_bytes(owner.max_state_bytes),
+      stops(owner.stops) {
     // nop
   }
 
@@ -51,6 +52,7 @@ struct job_state {
   blocking::open_run run;
   std::string table;
   std::size_t max_state_bytes;
+  std::shared_ptr<stop_count> stops;
   /// By the number of their event.
   std::array<event_socket, 3> sockets{event_socket{run.decided()},
                                       event_socket{run.stopping()},
@@ -71,6 +73,60 @@ work_result outcome_of(int mode, const std::string& failure) {
              + " is unknown; use LEASEHOLD_FINISHED, _ABANDONED or _RETIRED",
            ec::invalid_exit_mode);
   return failure.empty() ? blocking::stopped() : blocking::failed(failure);
+}
+
+call_state begin_checkpoint(leasehold_job* job, const void* state,
+                            size_t size) {
+  auto x = jobs::get(job);
+  // Before the copy, which would read that many bytes.
+  if (size > x->max_state_bytes)
+    refuse("the state has " + std::to_string(size)
+             + " bytes, but max_state_bytes is "
+             + std::to_string(x->max_state_bytes)
+             + "; store less, or a reference to it",
+           ec::state_too_large);
+  if (state == nullptr && size != 0)
+    refuse("state is NULL, but has a size; pass 0 to clear the checkpoint");
+  auto* bytes = static_cast<const char*>(state);
+  return {x, x->run.checkpoint({bytes, bytes + size})};
+}
+
+call_state begin_renew(leasehold_job* job) {
+  auto x = jobs::get(job);
+  return {x, x->run.renew(), [run = &x->run](auto& got) {
+            if (got)
+              run->check().value();
+          }};
+}
+
+call_state begin_read(leasehold_job* job, const char** state, size_t* size) {
+  output("state", state);
+  output("size", size);
+  auto show = [state, size](std::optional<open_call::answer>& got) {
+    thread_local std::optional<std::string> last;
+    if (!got)
+      return;
+    last = std::move(got->value().state);
+    *state = last ? last->c_str() : nullptr;
+    *size = last ? last->size() : 0;
+  };
+  auto x = jobs::get(job);
+  return {x, x->run.read(), show};
+}
+
+call_state begin_release(leasehold_job* job, int mode, const char* failure) {
+  using clock = std::chrono::steady_clock;
+  auto outcome = outcome_of(mode, text("failure", failure));
+  auto x = jobs::take(job);
+  auto call = x->run.finish(std::move(outcome));
+  auto heed_second_stop = [call, stops = x->stops, seen = x->stops->load(),
+                           from = clock::now()
+                                  + open_call::signal_echo](auto&) mutable {
+    auto count = stops->load();
+    if (std::exchange(seen, count) != count && count > 1 && clock::now() > from)
+      call->give_up();
+  };
+  return {x, call, heed_second_stop};
 }
 
 } // namespace
@@ -138,40 +194,36 @@ int leasehold_window(leasehold_job* job, double* left,
 }
 
 int leasehold_checkpoint(leasehold_job* job, const void* state, size_t size) {
-  return guarded([&] {
-    auto x = jobs::get(job);
-    // Before the copy, which would read that many bytes.
-    if (size > x->max_state_bytes)
-      refuse("the state has " + std::to_string(size)
-               + " bytes, but max_state_bytes is "
-               + std::to_string(x->max_state_bytes)
-               + "; store less, or a reference to it",
-             ec::state_too_large);
-    if (state == nullptr && size != 0)
-      refuse("state is NULL, but has a size; pass 0 to clear the checkpoint");
-    auto* bytes = static_cast<const char*>(state);
-    x->run.checkpoint({bytes, bytes + size}).value();
-  });
+  return at_one_go(begin_checkpoint, job, state, size);
+}
+
+int leasehold_begin_checkpoint(leasehold_job* job, const void* state,
+                               size_t size, leasehold_call** call) {
+  return in_steps(call, begin_checkpoint, job, state, size);
 }
 
 int leasehold_renew(leasehold_job* job) {
-  return guarded([&] { jobs::get(job)->run.renew().value(); });
+  return at_one_go(begin_renew, job);
+}
+
+int leasehold_begin_renew(leasehold_job* job, leasehold_call** call) {
+  return in_steps(call, begin_renew, job);
 }
 
 int leasehold_read(leasehold_job* job, const char** state, size_t* size) {
-  return guarded([&] {
-    thread_local std::optional<std::string> last;
-    auto& bytes = output("state", state);
-    auto& count = output("size", size);
-    last = jobs::get(job)->run.read().value().state;
-    bytes = last ? last->c_str() : nullptr;
-    count = last ? last->size() : 0;
-  });
+  return at_one_go(begin_read, job, state, size);
+}
+
+int leasehold_begin_read(leasehold_job* job, const char** state, size_t* size,
+                         leasehold_call** call) {
+  return in_steps(call, begin_read, job, state, size);
 }
 
 int leasehold_release(leasehold_job* job, int exit_mode, const char* failure) {
-  return guarded([&] {
-    auto outcome = outcome_of(exit_mode, text("failure", failure));
-    jobs::take(job)->run.finish(std::move(outcome)).value();
-  });
+  return at_one_go(begin_release, job, exit_mode, failure);
+}
+
+int leasehold_begin_release(leasehold_job* job, int exit_mode,
+                            const char* failure, leasehold_call** call) {
+  return in_steps(call, begin_release, job, exit_mode, failure);
 }

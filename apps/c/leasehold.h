@@ -70,10 +70,13 @@ typedef struct leasehold_options {
 int leasehold_open(const char* url, const leasehold_options* options,
                    leasehold_client** client);
 
-/** Asks its jobs to stop, and cancels present and future requests. */
+/** Asks its jobs to stop, and cancels present and future requests. A second
+ * stop, as for a second signal, gives up the releases that are waiting. */
 int leasehold_stop(leasehold_client* client);
 
-/** Its jobs lose their leases, which lapse. They must still be released. */
+/** Its jobs lose their leases, which lapse. They must still be released.
+ * Waits for releases that have begun, as `exit` does: until their windows end,
+ * this thread handles INT or TERM, or a minute has passed. */
 int leasehold_close(leasehold_client* client);
 
 /** All empty or zero while nobody holds the lease. */
@@ -148,10 +151,11 @@ int leasehold_watch(leasehold_job* job, int event, int* descriptor);
 int leasehold_window(leasehold_job* job, double* left,
                      const char** stop_reason);
 
-/** Stores progress and extends the lease, both or neither. Size 0 clears it. */
+/** Stores progress and extends the lease, both or neither. Size 0 clears it.
+ * This and the next two wait out an outage for as long as the lease lasts. */
 int leasehold_checkpoint(leasehold_job* job, const void* state, size_t size);
 
-/** Extends the lease now. Fails while a transaction locks its record. */
+/** Extends the lease now. Waits while a transaction locks its record. */
 int leasehold_renew(leasehold_job* job);
 
 /** The checkpoint that is stored now. Valid until this thread's next call. */
@@ -165,8 +169,37 @@ enum {
 
 /** Releases the lease, or ends the wait for it. `failure` is for the history,
  * and may be NULL. Unless an argument is invalid, the job is gone afterwards,
- * also if its lease was lost or the store did not answer. */
+ * also if its lease was lost or the store did not answer. Waits out an outage
+ * until the window ends, for a minute at most. */
 int leasehold_release(leasehold_job* job, int exit_mode, const char* failure);
+
+/* -- waiting in steps, since 0.3.0 ----------------------------------------- */
+
+/** A call that still waits for the store. */
+typedef struct leasehold_call leasehold_call;
+
+/** As the functions without "begin", but they wait for about 20 ms at most.
+ * With a result by then, they return it and set `*call` to NULL. Otherwise they
+ * return 0 and a call. The outputs of a read must last as long as that call. */
+int leasehold_begin_checkpoint(leasehold_job* job, const void* state,
+                               size_t size, leasehold_call** call);
+int leasehold_begin_renew(leasehold_job* job, leasehold_call** call);
+int leasehold_begin_read(leasehold_job* job, const char** state, size_t* size,
+                         leasehold_call** call);
+int leasehold_begin_release(leasehold_job* job, int exit_mode,
+                            const char* failure, leasehold_call** call);
+int leasehold_begin_close(leasehold_client* client, leasehold_call** call);
+
+/** Waits again, and returns in the same way. For one thread at a time. */
+int leasehold_continue(leasehold_call** call);
+
+/** Nothing is sent again. Never blocks. An attempt in flight may still take
+ * effect; continue the call to wait for that. */
+int leasehold_give_up(leasehold_call* call);
+
+/** Ends a call without its result. A checkpoint, renewal or read is given up.
+ * Releases go on, and a close or `exit` waits for them. */
+int leasehold_leave(leasehold_call* call);
 
 #ifdef __cplusplus
 }

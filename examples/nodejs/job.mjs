@@ -6,31 +6,16 @@
 //   grant()                 {workId, token, state, prior}
 //   watch(notify)           calls `notify` when a stop or a loss may have come
 //   stopReason()            a string if the work should end; throws after a loss
-//   checkpoint(state)       stores a string
+//   checkpoint(state)       stores a string, also after an outage
 //   release(exit, failure)  also ends the watch
-import { setTimeout as sleep } from 'node:timers/promises';
 
 const LOSSES = ['fenced', 'lease_expired', 'lease_window_exhausted'];
 const OUTAGES = ['unavailable', 'unknown_outcome', 'deadline_exceeded'];
-const RETRY_MS = 30_000;
 
 export const isLoss = error => LOSSES.includes(error?.code);
 export const isOutage = error => OUTAGES.includes(error?.code);
 export const failure = (code, message) => Object.assign(new Error(message), { code });
 const ignore = () => {};
-
-/** Outlasts an outage as `leasehold checkpoint put` does. */
-export async function withRetries(call) {
-  const end = performance.now() + RETRY_MS;
-  for (let pause = 100; ; pause = Math.min(2 * pause, 1000)) {
-    try {
-      return await call();
-    } catch (error) {
-      if (!isOutage(error) || performance.now() + pause > end) throw error;
-    }
-    await sleep(pause);
-  }
-}
 
 export class Job {
   #run;
@@ -128,10 +113,8 @@ export class Job {
 
   async #whileHeld(call) {
     try {
-      return await withRetries(() => {
-        this.lost.throwIfAborted();
-        return call();
-      });
+      this.lost.throwIfAborted();
+      return await call();
     } catch (error) {
       if (isLoss(error)) this.#lose(error);
       throw error;

@@ -60,9 +60,9 @@ export async function open(url, settings = {}) {
       const job = addon.request({ ...options, wait: options.wait ? 1 : 0, handle, name });
       return Job.perform(runOf(job), work);
     },
-    /** Asks all jobs to stop, and cancels present and future waits. */
+    /** Asks all jobs to stop, and cancels present and future waits. A second stop gives up releases. */
     stop: () => addon.stop({ handle }),
-    /** Jobs that still run lose their leases. */
+    /** Waits for releases that have begun. Jobs that still run lose their leases. */
     async close() {
       await addon.close({ handle });
     },

@@ -4,11 +4,12 @@
 import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Job, failure, withRetries } from './job.mjs';
+import { Job, failure, isOutage } from './job.mjs';
 
 const STOP_SIGNALS = ['SIGTERM', 'SIGINT'];
 const SOCKET_RETURN_MS = 3000; // A pool recreates one that a cleaner has removed.
 const OUTAGE_EXIT_CODE = 69;
+const RETRY_MS = 30_000;
 
 const variable = name => process.env[`LEASEHOLD_${name}`] ?? '';
 
@@ -35,6 +36,19 @@ async function ask(request) {
   if (reply.ok) return reply;
   const code = reply.exit_code === OUTAGE_EXIT_CODE ? 'unknown_outcome' : reply.error;
   throw failure(code, reply.message);
+}
+
+/** The pool waits out an outage, but one before 0.3.0 reports it. */
+async function withRetries(call) {
+  const end = performance.now() + RETRY_MS;
+  for (let pause = 100; ; pause = Math.min(2 * pause, 1000)) {
+    try {
+      return await call();
+    } catch (error) {
+      if (!isOutage(error) || performance.now() + pause > end) throw error;
+    }
+    await sleep(pause);
+  }
 }
 
 /** The `run` of job.mjs behind the checkpoint socket. */
@@ -72,7 +86,7 @@ class PoolRun {
   }
 
   async stopReason() {
-    const reply = await ask({ op: 'window' });
+    const reply = await withRetries(() => ask({ op: 'window' }));
     if (reply.window_left_seconds <= 0 || reply.stop_reason === 'lost') {
       throw failure('lease_window_exhausted',
         `the lease of "${variable('WORK_ID')}" is lost; stop working`);
@@ -81,7 +95,10 @@ class PoolRun {
   }
 
   checkpoint(state) {
-    return ask({ op: 'put', state });
+    return withRetries(async () => {
+      if (this.#isSignalled) await this.stopReason(); // Throws if it was stopped as lost.
+      return ask({ op: 'put', state });
+    });
   }
 
   /** The pool does that, by the exit code of the process. */

@@ -5,6 +5,7 @@
 // run out.
 #include "leasehold/backend/memory.hpp"
 #include "leasehold/blocking.hpp"
+#include "leasehold/lock.hpp"
 
 #include "support/temporary_folder.hpp"
 
@@ -447,6 +448,57 @@ BOOST_AUTO_TEST_CASE(a_store_that_is_down_is_the_answer) {
   BOOST_TEST(a.run("w", never()).matches(ec::unavailable));
   BOOST_TEST(calls == 0);
   BOOST_TEST(held->held());
+}
+
+BOOST_AUTO_TEST_CASE(a_wait_that_has_seen_the_holder_outlasts_an_outage) {
+  constexpr auto kind = backend::op_kind::acquire;
+  auto first = b.acquire("w").value();
+  auto second = std::async(std::launch::async, [&] {
+    return a.acquire("w", {.wait = true, .poll = 10ms, .timeout = patience});
+  });
+  how->wait_for(kind, 2);
+  how->set_refuse(ec::unavailable);
+  how->wait_for(kind, how->count(kind) + 2);
+  how->set_refuse(ec::none);
+  BOOST_TEST(first.release(exit_mode::finished).ok());
+  BOOST_TEST(get(second).ok());
+}
+
+/// Destroys `owner`, and ends the outage once it has tried a few more times.
+template <class T>
+void destroy_in_outage(std::optional<T>& owner, faults& how,
+                       backend::op_kind kind) {
+  auto ended = std::async(std::launch::async, [&] { owner.reset(); });
+  how.wait_for(kind, how.count(kind) + 4);
+  how.set_refuse(ec::none);
+}
+
+BOOST_AUTO_TEST_CASE(the_end_of_a_client_completes_its_releases) {
+  std::optional c{brief(10min)};
+  {
+    blocking::scoped_lease scoped{c->acquire("v").value()};
+    auto work = [&](blocking::work_context&) {
+      how->set_refuse(ec::unavailable);
+      return succeeded("last");
+    };
+    BOOST_TEST(!c->run("w", work, {.cleanup = 50ms}).ok());
+  }
+  destroy_in_outage(c, *how, backend::op_kind::release);
+  BOOST_TEST((exit_of("v") == exit_mode::finished));
+  BOOST_TEST((exit_of("w") == exit_mode::finished));
+  BOOST_TEST(b.acquire("w").value().found().state.value() == "last");
+}
+
+BOOST_AUTO_TEST_CASE(the_end_of_a_lock_manager_completes_what_close_could_not) {
+  std::optional locks{lock_manager{store(), {.release_timeout = 50ms}}};
+  {
+    named_lock l{*locks, "l"};
+    l.lock();
+    how->set_refuse(ec::unavailable);
+    BOOST_TEST(!locks->close().ok());
+  }
+  destroy_in_outage(locks, *how, backend::op_kind::forget);
+  BOOST_TEST(!row("l").has_value());
 }
 
 BOOST_AUTO_TEST_CASE(a_silent_store_hangs_no_call_for_ever) {

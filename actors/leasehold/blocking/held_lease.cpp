@@ -303,6 +303,8 @@ result<held_lease> client::acquire(std::string_view work_id,
   request.timeout = options.timeout;
   request.managed = options.managed;
   request.places = options.places;
+  if (options.wait)
+    request.repeats = leasehold::internal::acquire_repeats::once_waiting;
   request.ticket = owner->new_ticket();
   auto ticket = request.ticket;
   caf_scope scope;

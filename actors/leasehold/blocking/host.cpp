@@ -2,6 +2,8 @@
 #include "leasehold/blocking/host.hpp"
 
 #include "leasehold/backend_actor.hpp"
+#include "leasehold/blocking/open_call.hpp"
+#include "leasehold/compat/inbox.hpp"
 #include "leasehold/lease_actor.hpp"
 
 namespace leasehold::blocking {
@@ -60,11 +62,39 @@ host::~host() {
   end();
 }
 
-void host::end() {
+bool host::begin_end() {
+  if (closed_.exchange(true))
+    return false;
   caf_scope scope;
-  closed_.store(true, std::memory_order_release);
+  lease_->attach_functor([store = store_](const caf::error&) {
+    caf::anon_send_exit(store, caf::exit_reason::user_shutdown);
+  });
   caf::anon_send_exit(lease_, caf::exit_reason::user_shutdown);
-  caf::anon_send_exit(store_, caf::exit_reason::user_shutdown);
+  return true;
+}
+
+void host::end() {
+  if (begin_end())
+    (void)open_call::for_releases(*this)->wait();
+}
+
+host::later host::send_message(caf::message request) {
+  using namespace leasehold::internal;
+  caf_scope scope;
+  auto promise = std::make_shared<std::promise<result<prior>>>();
+  auto answer = promise->get_future().share();
+  auto receive = [promise](inbox&, envelope& got, executor*) {
+    if (auto* err = content_as<caf::error>(got.content))
+      promise->set_value(to_failure(*err));
+    else if (auto* found = content_as<prior>(got.content))
+      promise->set_value(std::move(*found));
+    else
+      promise->set_value(prior{});
+  };
+  deliver(caf::actor_cast<caf::strong_actor_ptr>(lease_),
+          {inbox::make(sys_, std::move(receive)), caf::make_message_id(1),
+           std::move(request)});
+  return answer;
 }
 
 failure host::stop_renewal(const token& tok) {

@@ -63,7 +63,11 @@ public:
 
   virtual ~host();
 
-  /// Leases lapse from here on, and all calls are answered.
+  /// Leases lapse from here on, and all calls are answered. The LEASE completes
+  /// its releases, and then the store ends. Returns false the second time.
+  bool begin_end();
+
+  /// Also waits for those releases, unless the end had begun before.
   void end();
 
   bool closed() const noexcept {
@@ -106,6 +110,14 @@ public:
     return ask<confirmation>(std::move(request)).why();
   }
 
+  using later = std::shared_future<result<prior>>;
+
+  /// A request without a timeout, for which the caller need not wait.
+  template <class Request>
+  later send(Request request) {
+    return send_message(caf::make_message(std::move(request)));
+  }
+
   /// After `end`, any error means that the client is gone.
   failure translate(const caf::error& err) const {
     return closed() ? client_is_gone() : to_failure(err);
@@ -126,6 +138,8 @@ private:
   struct config : config_base<caf::id_block::leasehold> {
     config();
   };
+
+  later send_message(caf::message request);
 
   duration answer_limit_;
   std::atomic<bool> closed_{false};

@@ -3,9 +3,12 @@
 
 #include "leasehold/backend/memory.hpp"
 #include "leasehold/blocking/host.hpp"
+#include "leasehold/blocking/open_call.hpp"
 #include "leasehold/lock_actor.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/support/text.hpp"
+
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -72,7 +75,7 @@ std::string random_holder_id(random_source& random) {
 class lock_manager::impl : public blocking::host {
 public:
   ~impl() override {
-    await_releases();
+    flush_releases();
   }
 
   impl(lease_options options, std::vector<backend::store_ptr> sessions,
@@ -113,9 +116,9 @@ public:
     leaving_.push_back(what.address());
   }
 
-  /// Waits for background releases. Without this, other processes would have to
-  /// wait for those locks to expire.
-  void await_releases() {
+  /// Returns once the LEASE has been asked for the releases of all destroyed
+  /// locks, so that a wait for its releases covers them.
+  void flush_releases() {
     blocking::caf_scope scope;
     std::vector<lock_actor> all;
     {
@@ -124,8 +127,12 @@ public:
         if (auto still_there = caf::actor_cast<lock_actor>(x))
           all.push_back(std::move(still_there));
     }
-    failure ignored;
-    close_all(all, {true, false}, std::nullopt, ignored);
+    // A closed LOCK refuses this at once, even while it waits for the store.
+    caf::scoped_actor self{system()};
+    for (auto& x : all)
+      post(self, lock_request{})
+        .request(x, caf::infinite)
+        .receive([](const lock_grant&) {}, [](const caf::error&) {});
   }
 
   result<void> close(std::optional<duration> limit) {
@@ -245,7 +252,14 @@ result<void> set_default_lock_manager(lock_manager manager) {
                    "the default lock manager was already set or used; set it "
                    "first thing in main"};
   place.manager.emplace(std::move(manager));
-  std::atexit([] { the_default().manager->impl_->await_releases(); });
+  static const auto process = ::getpid();
+  std::atexit([] {
+    // A forked child lacks the threads that would answer.
+    if (auto& own = the_default().manager; own && ::getpid() == process) {
+      own->impl_->flush_releases();
+      (void)blocking::open_call::for_releases(*own->impl_)->wait();
+    }
+  });
   return {};
 }
 

@@ -43,10 +43,9 @@ struct open_run::impl {
   runner_actor runner;
   std::stop_source finishing;
   std::once_flag beginning;
-  /// Serves one thread at a time, until `finishing`.
-  leasehold::work_context* job = nullptr;
-  std::mutex job_mtx;
-  /// Publishes `job`, `tok`, `found` and the pointers in `signals`.
+  /// Keeps the release from overtaking a call that has passed `check`.
+  std::mutex order;
+  /// Publishes `tok`, `found` and the pointers in `signals`.
   std::atomic<bool> has_begun{false};
   leasehold::token tok;
   prior found;
@@ -62,7 +61,9 @@ open_run::open_run(client& leases, std::string_view work_id,
   run_policy policy{.reads_wishes_first = true,
                     .waits_out_outages = true,
                     .explains_losses = true};
-  x.runner = x.handoff->start(*x.owner, work_id, options, std::move(policy),
+  auto patient = options;
+  patient.cleanup = leasehold::internal::longest_release_wait;
+  x.runner = x.handoff->start(*x.owner, work_id, patient, std::move(policy),
                               std::bind_front(&run_signals::follow, x.signals));
   if (options.stop.stop_requested())
     x.finishing.request_stop();
@@ -77,7 +78,7 @@ open_run::open_run(client& leases, std::string_view work_id,
 open_run::~open_run() {
   caf_scope scope;
   impl_->handoff->leave();
-  caf::anon_send_exit(impl_->runner, caf::exit_reason::user_shutdown);
+  caf::anon_send_exit(impl_->runner, caf::exit_reason::kill);
 }
 
 std::stop_token open_run::decided() const noexcept {
@@ -95,10 +96,9 @@ std::stop_token open_run::ended() const noexcept {
 result<void> open_run::begin() {
   auto& x = *impl_;
   std::call_once(x.beginning, [&x] {
-    x.job = x.handoff->wait_for_job(x.finishing.get_token());
-    if (x.job != nullptr) {
-      x.tok = x.job->token();
-      x.found = x.job->found();
+    if (auto* job = x.handoff->wait_for_job(x.finishing.get_token())) {
+      x.tok = job->token();
+      x.found = job->found();
       x.has_begun = true;
     }
   });
@@ -150,56 +150,121 @@ failure open_run::loss_or(const failure& other) const {
   return held.ok() ? other : held.why();
 }
 
-result<prior> open_run::read() {
-  if (auto held = check(); !held.ok())
-    return held.why();
-  auto got = impl_->owner->ask<prior>(read_request{impl_->tok});
-  return got.ok() ? std::move(got) : loss_or(got.why());
+class open_run::token_call : public open_call {
+public:
+  template <class Request>
+  token_call(open_run& run, Request request) : run_(run) {
+    std::lock_guard guard{run.impl_->order};
+    run.check().value();
+    request.tok = run.token();
+    request.repeats = repeats_;
+    answer_ = run.impl_->owner->send(std::move(request));
+  }
+
+  ~token_call() override {
+    repeats_->is_given_up = true;
+  }
+
+  std::optional<answer> wait_for(duration limit) override {
+    if (answer_.wait_for(limit) != std::future_status::ready)
+      return std::nullopt;
+    const auto& got = answer_.get();
+    return got.ok() ? got : answer{run_.loss_or(got.why())};
+  }
+
+  void give_up() override {
+    repeats_->is_given_up = true;
+  }
+
+private:
+  open_run& run_;
+  leasehold::internal::repeats_ptr repeats_
+    = leasehold::internal::make_repeats();
+  host::later answer_;
+};
+
+open_call_ptr open_run::read() {
+  return std::make_shared<token_call>(*this, read_request{});
 }
 
-result<void> open_run::renew() {
-  if (auto held = check(); !held.ok())
-    return held.why();
-  return loss_or(impl_->owner->confirm(renew_request{impl_->tok}).why());
+open_call_ptr open_run::renew() {
+  return std::make_shared<token_call>(*this, renew_request{});
 }
 
-result<void> open_run::checkpoint(std::string state) {
-  std::lock_guard guard{impl_->job_mtx};
-  if (auto held = check(); !held.ok())
-    return held.why();
-  caf_scope scope;
-  auto err = impl_->job->checkpoint(std::move(state));
-  return err ? loss_or(to_failure(err)) : failure{};
+open_call_ptr open_run::checkpoint(std::string state) {
+  return std::make_shared<token_call>(*this,
+                                      checkpoint_request{{}, std::move(state)});
 }
 
-result<void> open_run::finish(work_result outcome) {
+class open_run::release_call : public open_call {
+public:
+  explicit release_call(open_run& run) : run_(run), x_(*run.impl_) {
+    // nop
+  }
+
+  std::optional<answer> wait_for(duration limit) override {
+    auto got = x_.handoff->wait_for_answer(limit);
+    // Until the HOLD has ended the LEASE may not know of the release, and a
+    // close would overtake it. That does not depend on the store.
+    while (!got && !run_.ended().stop_requested())
+      got = x_.handoff->wait_for_answer(step);
+    if (got) {
+      x_.signals->end();
+      return judge(*got);
+    }
+    // So that the LEASE says what the caller is waiting for.
+    if (!is_awaited_.exchange(true))
+      tell_lease(false);
+    return std::nullopt;
+  }
+
+  void give_up() override {
+    tell_lease(true);
+  }
+
+private:
+  void tell_lease(bool gives_up) {
+    x_.owner->send(leasehold::internal::await_releases{
+      std::bind_front(std::equal_to{}, x_.tok.work_id()), gives_up});
+  }
+
+  answer judge(const run_report& got) const {
+    if (!x_.has_begun
+        || (got.lost == ec::none && got.recorded != exit_mode::none))
+      return prior{};
+    if (x_.owner->closed())
+      return run_.check().why();
+    auto is_lost = got.lost != ec::none;
+    auto why = is_lost ? loss_of(got) : to_result(got).why();
+    // The report has the work's own failure in place of the release's.
+    if (why.code == ec::work_failed || why.code == ec::cancelled)
+      why.code = ec::unknown_outcome;
+    why.detail
+      = printable(x_.tok.work_id())
+        + (is_lost ? " was lost: "
+                   : " may lapse, since its release was not confirmed: ")
+        + why.detail;
+    return why;
+  }
+
+  open_run& run_;
+  impl& x_;
+  std::atomic<bool> is_awaited_{false};
+};
+
+open_call_ptr open_run::finish(work_result outcome) {
   auto& x = *impl_;
   x.finishing.request_stop();
-  scope_exit end{[&x] { x.signals->end(); }};
-  if (!begin().ok()) {
+  if (begin().ok()) {
+    // Work that has stopped by its own choice has not failed.
+    if (outcome.code == ec::cancelled)
+      x.signals->control->request_stop(release_reason::stop);
+    std::lock_guard guard{x.order};
+    x.handoff->finish(std::move(outcome));
+  } else {
     x.handoff->answer(x.handoff->refusal());
-    return {};
   }
-  // Work that has stopped by its own choice has not failed.
-  if (outcome.code == ec::cancelled)
-    x.signals->control->request_stop(release_reason::stop);
-  std::lock_guard guard{x.job_mtx};
-  x.handoff->finish(std::move(outcome));
-  auto got = x.handoff->wait_for_answer();
-  if (got.lost == ec::none && got.recorded != exit_mode::none)
-    return {};
-  if (x.owner->closed())
-    return check();
-  auto is_lost = got.lost != ec::none;
-  auto why = is_lost ? loss_of(got) : to_result(got).why();
-  // The report has the work's own failure in place of the release's.
-  if (why.code == ec::work_failed || why.code == ec::cancelled)
-    why.code = ec::unknown_outcome;
-  why.detail = printable(x.tok.work_id())
-               + (is_lost ? " was lost: "
-                          : " may lapse, since its release was not confirmed: ")
-               + why.detail;
-  return why;
+  return std::make_shared<release_call>(*this);
 }
 
 } // namespace leasehold::blocking

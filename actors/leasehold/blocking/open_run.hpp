@@ -3,7 +3,7 @@
 // client::run in steps, for the C interface. Not installed; includes no CAF.
 #pragma once
 
-#include "leasehold/blocking.hpp"
+#include "leasehold/blocking/open_call.hpp"
 
 #include <memory>
 #include <stop_token>
@@ -14,7 +14,7 @@ namespace leasehold::blocking {
 /// With `wait` it also waits out outages. Thread-safe.
 class open_run {
 public:
-  /// Asks for the lease, and returns at once.
+  /// Asks for the lease, and returns at once. Ignores `options.cleanup`.
   open_run(client& leases, std::string_view work_id,
            const run_options& options);
 
@@ -43,17 +43,21 @@ public:
   /// Fails unless the work may go on at this very moment.
   result<void> check() const;
 
-  /// As in held_lease, and they fail as `check`.
-  result<prior> read();
-  result<void> renew();
-  result<void> checkpoint(std::string state);
+  /// As in held_lease, but they outlast what the lease outlasts. They throw
+  /// what `check` fails with. The run must outlive all its calls.
+  open_call_ptr read();
+  open_call_ptr renew();
+  open_call_ptr checkpoint(std::string state);
 
-  /// Ends the wait, or releases as `outcome` says. Fails if the lease was lost,
-  /// or its release is not recorded. Call it once.
-  result<void> finish(work_result outcome);
+  /// Ends the wait, or releases as `outcome` says, after the checkpoints that
+  /// have begun. Fails if the lease was lost, or its release is not recorded.
+  /// Call it once.
+  open_call_ptr finish(work_result outcome);
 
 private:
   struct impl;
+  class token_call;
+  class release_call;
 
   /// A loss explains more than the error of a request that it has overtaken.
   failure loss_or(const failure& other) const;

@@ -95,6 +95,12 @@ run_report rendezvous::wait_for_answer() {
   return *answer_;
 }
 
+std::optional<run_report> rendezvous::wait_for_answer(duration limit) {
+  std::unique_lock lock{mtx_};
+  changed_.wait_for(lock, limit, [this] { return answer_.has_value(); });
+  return answer_;
+}
+
 work_result unused_result(const prior& found) {
   work_result result{ec::cancelled, "stopped before it began", std::nullopt};
   if (found.exit == exit_mode::finished || found.exit == exit_mode::retired)

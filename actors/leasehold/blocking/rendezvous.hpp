@@ -45,6 +45,8 @@ public:
 
   run_report wait_for_answer();
 
+  std::optional<run_report> wait_for_answer(duration limit);
+
 private:
   /// Hands `job` to the thread that waits; returns when it has used it.
   work_result offer(leasehold::work_context& job);

@@ -55,9 +55,10 @@ run_report run_here(host& owner, std::string_view work_id,
     return handoff->refusal();
   caf_scope scope;
   auto runner = handoff->start(owner, work_id, options);
-  // Ends the run, too, if it is still going on.
+  // Ends the run, too, if it is still going on. After an exit message it would
+  // wait for releases, which is left to the end of the client.
   scope_exit end_runner{
-    [runner] { caf::anon_send_exit(runner, caf::exit_reason::user_shutdown); }};
+    [runner] { caf::anon_send_exit(runner, caf::exit_reason::kill); }};
   auto* job = handoff->wait_for_job(stop);
   if (job == nullptr)
     return handoff->refusal();
@@ -188,7 +189,7 @@ result<pool_outcome> client::run_pool(std::vector<std::string> work_ids,
   caf_scope scope;
   auto pool = *spawn_pool(owner->system(), std::move(real));
   scope_exit end_pool{[&] {
-    caf::anon_send_exit(pool, caf::exit_reason::user_shutdown);
+    caf::anon_send_exit(pool, caf::exit_reason::kill);
     shared->close();
   }};
   caf::scoped_actor self{owner->system()};

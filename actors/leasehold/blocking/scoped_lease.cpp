@@ -35,8 +35,7 @@ void scoped_lease::end() noexcept {
     = std::uncaught_exceptions() > exceptions_ || stop_requested();
   auto mode = is_cut_short ? exit_mode::abandoned : exit_mode::finished;
   try {
-    if (release(mode).matches(ec::unknown_outcome))
-      (void)release(mode);
+    (void)release(mode);
   } catch (const std::exception&) {
     // Out of memory: the lease lapses.
   }

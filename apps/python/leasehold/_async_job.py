@@ -10,7 +10,7 @@ from typing import Any, AsyncIterator, Callable, Iterator
 
 from ._errors import LeaseLost, error
 from ._job import ENDED, BaseJob, encode
-from ._run import ON_ANSWER, ON_LOSS, ON_STOP, Request, Run, with_retries
+from ._run import ON_ANSWER, ON_LOSS, ON_STOP, Patience, Request, Run
 from ._transaction import execute
 
 #: A task is cancelled this long before its window ends, since timers are late.
@@ -55,16 +55,20 @@ class AsyncJob(BaseJob):
         # One thread, so that no call overtakes one whose caller was cancelled.
         # An executor would refuse the release once the main thread has ended.
         self._calls: queue.SimpleQueue[Any] = queue.SimpleQueue()
+        self._unanswered: set[Patience] = set()
         threading.Thread(target=self._serve, daemon=True).start()
 
     async def checkpoint(self, state: object) -> None:
         data = encode(state)
         async with self._cancelling_first():
-            await self._ask(with_retries, self._run, self._store, data)
+            await self._ask(self._store_unless_cancelled, data)
 
     async def checkpoint_in(self, connection: Any, state: object, *,
                             table: str | None = None) -> None:
         async with self._cancelling_first():
+            if any(x.is_over for x in self._unanswered) and not self._loss:
+                # A cancelled checkpoint in flight could overwrite this one.
+                await self._ask(lambda _: None)
             with self._call_in(connection, state, table) as call:
                 if hasattr(connection, "__aenter__"):
                     await connection.execute(*call)
@@ -126,28 +130,43 @@ class AsyncJob(BaseJob):
             self._task = None
             self._timer.cancel()
 
+    def _store_unless_cancelled(self, data: bytes, patience: Patience) -> None:
+        if self._loss or not patience.is_over:  # A loss raises.
+            self._store(data, patience)
+
     def _serve(self) -> None:
         while asked := self._calls.get():
-            problems, is_done, call, *arguments = asked
+            problems, on_done, call, *arguments = asked
             try:
                 call(*arguments)
             except Exception as problem:
                 problems.append(problem)
-            self._loop.call_soon_threadsafe(is_done.set)
+            self._loop.call_soon_threadsafe(on_done)
 
     async def _ask(self, *call: Any, is_last: bool = False) -> None:
-        """Makes a call on the thread. The last one outlasts cancellations."""
+        """Makes a call on the thread. A cancellation ends its patience, and
+        waits only for the last one."""
         if self._loss is ENDED:
             raise error(*ENDED)
         problems: list[BaseException] = []
-        self._calls.put((problems, is_done := asyncio.Event(), *call))
+        is_done, patience = asyncio.Event(), Patience()
+
+        def on_done() -> None:
+            self._unanswered.discard(patience)
+            is_done.set()
+
+        self._calls.put((problems, on_done, *call, patience))
         if is_last:
             self._loss = ENDED
             self._calls.put(None)
+            for earlier in self._unanswered:
+                earlier.end()
+        self._unanswered.add(patience)
         while not is_done.is_set() and (is_last or not problems):
             try:
                 await is_done.wait()
             except asyncio.CancelledError as cancelled:
+                patience.end()
                 problems.insert(0, cancelled)
         if problems:
             raise problems[0]

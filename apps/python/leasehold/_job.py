@@ -8,8 +8,9 @@ from typing import Any, Iterator
 
 from ._errors import Error, LeaseLost, Unavailable, error
 from ._run import (ABANDONED, FINISHED, ON_ANSWER, ON_LOSS, ON_STOP, RETIRED,
-                   Request, Run, wait_for, with_retries)
-from ._transaction import FENCED, Call, checkpoint_call, execute, refusal_in
+                   Patience, Request, Run, wait_for)
+from ._transaction import (FENCED, Call, checkpoint_call, execute,
+                           is_in_transaction, refusal_in)
 
 ENDED = "lease_expired", "the block of this job has ended; stop working"
 
@@ -36,6 +37,8 @@ class BaseJob:
         self._run = run
         self._table = grant.table
         self._stored: bytes | None = grant.state  # None: only the store knows.
+        self._newest: bytes | None = None  # The last state that was sent.
+        self._connection: Any = None  # That of the last checkpoint_in.
         self._loss: tuple[str, str] | None = None
         self._exit = FINISHED
 
@@ -43,7 +46,7 @@ class BaseJob:
     def raw_state(self) -> bytes:
         """The last checkpoint as it is stored; empty if there is none."""
         if self._stored is None:
-            return with_retries(self._run, self._run.read)
+            return self._run.read(None)
         return self._stored
 
     @property
@@ -89,19 +92,20 @@ class BaseJob:
     def _status(self, asks_store: bool = False) -> tuple[float, str | None]:
         try:
             if asks_store:
-                self._run.read()
+                self._run.read(Patience(is_over=True))
             if not self._loss:
                 return self._run.window()
         except LeaseLost as why:
             self._loss = self._loss or (why.code, str(why))
         return 0, "lost"
 
-    def _store(self, state: bytes) -> bytes:
+    def _store(self, state: bytes, patience: Patience | None) -> None:
         if self._loss:
             raise error(*self._loss)
-        self._run.checkpoint(state)
-        self._stored = state
-        return state
+        self._newest = state
+        self._run.checkpoint(state, patience)
+        # Another thread or a signal handler may have overtaken it.
+        self._stored = state if self._newest is state else None
 
     @contextmanager
     def _call_in(self, connection: Any, state: object,
@@ -110,7 +114,7 @@ class BaseJob:
         # After a loss, a token that no lease has undoes the transaction.
         call = checkpoint_call(connection, table or self._table, self.work_id,
                                -1 if self._loss else self.token, encode(state))
-        self._stored = None
+        self._stored, self._newest, self._connection = None, None, connection
         try:
             yield call
         except Exception as problem:
@@ -125,21 +129,26 @@ class BaseJob:
                         "leases, check table=, or run `leasehold schema apply`"
                         ) from None
 
-    def _check_end(self) -> None:
+    def _check_end(self, patience: Patience) -> None:
         """A success must not be recorded for work that may be rolled back."""
         self.check()
         try:
             if self._stored is None:
-                self._run.renew()
+                # Our own lock looks like an outage, but would never end.
+                if self._connection and is_in_transaction(self._connection):
+                    patience.end()
+                self._run.renew(patience)
         except Unavailable as why:
             raise error(why.code, f"{self.work_id!r} is locked, or its store "
                         "is down; commit checkpoint_in before the block ends")
 
-    def _end(self, cause: BaseException | None) -> None:
+    def _end(self, cause: BaseException | None, patience: Patience) -> None:
         """Releases the lease after its block."""
-        self._loss = ENDED
+        self._loss, self._connection = ENDED, None
         if cause is None:
-            return self._run.release(self._exit, None)
+            return self._run.release(self._exit, None, patience)
+        if not isinstance(cause, Exception):
+            patience.end()
         # Only the type: every reader of the history would see the message.
         failure = f"its block raised {type(cause).__name__}"
         has_failed = isinstance(cause, Exception) or (
@@ -147,7 +156,8 @@ class BaseJob:
         with suppress(Error):
             if isinstance(cause, LeaseLost):  # We may be the first to know.
                 wait_for(self._run, ON_LOSS, 0.05)
-            self._run.release(ABANDONED, failure if has_failed else None)
+            self._run.release(ABANDONED, failure if has_failed else None,
+                              patience)
 
 
 class Job(BaseJob):
@@ -155,8 +165,8 @@ class Job(BaseJob):
 
     def checkpoint(self, state: object) -> None:
         """Stores progress as JSON, or bytes as they are, and extends the
-        lease. None clears it. Retries for 30 s while the store is down."""
-        with_retries(self._run, self._store, encode(state))
+        lease. None clears it. Waits out an outage while the lease lasts."""
+        self._store(encode(state), None)
 
     def checkpoint_in(self, connection: Any, state: object, *,
                       table: str | None = None) -> None:
@@ -182,8 +192,8 @@ def block(request: Request) -> Iterator[Job]:
             job.check()
             yield job
             if os.getpid() == process:
-                job._check_end()
-                job._end(None)
+                job._check_end(Patience())
+                job._end(None, Patience())
         except BaseException as cause:
-            job._end(cause)
+            job._end(cause, Patience())
             raise

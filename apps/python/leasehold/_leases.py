@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Leases that this process holds itself, through the C library."""
 
-from contextlib import contextmanager
+import time
+from contextlib import contextmanager, suppress
 from ctypes import (POINTER, byref, c_char_p, c_double, c_int, c_size_t,
                     c_void_p, sizeof, string_at)
 from datetime import timedelta
@@ -11,7 +12,10 @@ from typing import Iterator, NamedTuple
 from . import _library as c
 from ._errors import Error, error
 from ._hold import Hold
-from ._run import ABANDONED, Grant, Prior, Run
+from ._run import ABANDONED, Grant, Patience, Prior, Run
+
+#: How long an interrupted block waits for its release, which then goes on.
+CLEANUP_SECONDS = 5
 
 
 class Holder(NamedTuple):
@@ -40,7 +44,8 @@ class Leases:
             c.positive("max_state_bytes", max_state_bytes, "bytes"))
         self._handle = c_void_p()
         # Bound now, since modules are gone when the interpreter ends.
-        self._close = partial(c.library().leasehold_close, self._handle)
+        self._library = c.library()
+        self._new_call = lambda to=POINTER(c_void_p), new=c_void_p: to(new())
         c.call("leasehold_open", c.text("url", url), byref(options),
                byref(self._handle))
 
@@ -70,7 +75,8 @@ class Leases:
             yield run
         finally:
             if not run.has_ended:
-                c.library().leasehold_release(job, ABANDONED, None)
+                with suppress(Error):
+                    run.release(ABANDONED, None, Patience(is_over=True))
 
     def lead(self, name: str) -> Hold:
         """Waits for a term as the leader of an election."""
@@ -86,12 +92,22 @@ class Leases:
 
     def stop(self) -> None:
         """Asks all jobs to stop. Holds that wait, and later ones, raise
-        Stopped. A signal handler may call this."""
+        Stopped. A signal handler may call this; a second call gives up the
+        releases that are waiting for the store."""
         c.library().leasehold_stop(self._handle)
 
     def close(self) -> None:
-        """Ends the connections. Blocks that still run lose their leases."""
-        self._close()
+        """Waits for releases that have begun, and ends the connections.
+        Blocks that still run lose their leases."""
+        call = self._new_call()
+        try:
+            self._library.leasehold_begin_close(self._handle, call)
+            while call.contents:
+                self._library.leasehold_continue(call)
+        finally:
+            if call.contents:
+                self._library.leasehold_give_up(call.contents)
+                self._library.leasehold_leave(call.contents)
 
     def __enter__(self) -> "Leases":
         return self
@@ -100,8 +116,22 @@ class Leases:
         self.close()
 
     def __del__(self) -> None:
-        if hasattr(self, "_close"):
-            self.close()
+        # This may run anywhere, so the wait for releases is left to the exit.
+        if hasattr(self, "_new_call"):
+            call = self._new_call()
+            self._library.leasehold_begin_close(self._handle, call)
+            if call.contents:
+                self._library.leasehold_leave(call.contents)
+
+
+def give_up(call: c_void_p) -> None:
+    """Waits for the attempt in flight, which could overwrite what follows."""
+    try:
+        c.library().leasehold_give_up(call)
+        while call:
+            c.library().leasehold_continue(byref(call))
+    finally:
+        c.library().leasehold_leave(call)
 
 
 class OwnRun:
@@ -116,6 +146,23 @@ class OwnRun:
             c.call(name, self._handle, *arguments, **recoded)
         except Error as why:
             if self._is_released:  # By another thread, meanwhile.
+                raise error("lease_expired", str(why)) from None
+            raise
+
+    def _outlast(self, patience: Patience | None, name: str,
+                 *arguments: object) -> None:
+        """Waits in steps, so that signal handlers run meanwhile."""
+        call = c_void_p()
+        try:
+            c.call(name, self._handle, *arguments, byref(call))
+            if call and patience:
+                patience.at_end(partial(c.library().leasehold_give_up, call))
+            while call:
+                c.call("leasehold_continue", byref(call))
+        except BaseException as why:
+            if call:
+                give_up(call)
+            elif self._is_released and isinstance(why, Error):
                 raise error("lease_expired", str(why)) from None
             raise
 
@@ -139,19 +186,33 @@ class OwnRun:
         self._call("leasehold_window", byref(left), byref(reason))
         return left.value, reason.value.decode() if reason.value else None
 
-    def read(self) -> bytes:
+    def read(self, patience: Patience | None) -> bytes:
         state, size = c_void_p(), c_size_t()
-        self._call("leasehold_read", byref(state), byref(size))
+        self._outlast(patience, "leasehold_begin_read", byref(state),
+                      byref(size))
         return string_at(state, size.value)
 
-    def checkpoint(self, state: bytes) -> None:
-        self._call("leasehold_checkpoint", state, c_size_t(len(state)))
+    def checkpoint(self, state: bytes, patience: Patience | None) -> None:
+        self._outlast(patience, "leasehold_begin_checkpoint", state,
+                      c_size_t(len(state)))
 
-    def renew(self) -> None:
-        self._call("leasehold_renew")
+    def renew(self, patience: Patience) -> None:
+        self._outlast(patience, "leasehold_begin_renew")
 
-    def release(self, mode: int, failure: str | None) -> None:
+    def release(self, mode: int, failure: str | None,
+                patience: Patience) -> None:
         self._is_released = True
-        c.call("leasehold_release", self._handle, mode,
-               c.text("failure", failure))
-        self.has_ended = True
+        call, end = c_void_p(), time.monotonic() + CLEANUP_SECONDS
+        try:
+            c.call("leasehold_begin_release", self._handle, mode,
+                   c.text("failure", failure), byref(call))
+            self.has_ended = True
+            while call and not (patience.is_over and time.monotonic() > end):
+                c.call("leasehold_continue", byref(call))
+        except (KeyboardInterrupt, SystemExit):
+            if patience.is_over:  # A second signal.
+                c.library().leasehold_give_up(call)
+            raise
+        finally:
+            if call:
+                c.library().leasehold_leave(call)

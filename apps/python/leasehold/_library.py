@@ -59,13 +59,14 @@ def library() -> CDLL:
             found = CDLL(path)
             found.leasehold_code_name.restype = c_char_p
             found.leasehold_message.restype = c_char_p
+            found.leasehold_continue.restype = c_int  # Not before 0.3.0.
             return found
         except (OSError, AttributeError) as problem:
             why = problem
     raise error("config_invalid",
                 f"cannot load leasehold's C library: {why}; install the "
-                "Debian package libleasehold-c0, or set LEASEHOLD_LIBRARY to "
-                f"the path of {FILE}")
+                "Debian package libleasehold-c0, 0.3.0 or later, or set "
+                f"LEASEHOLD_LIBRARY to the path of {FILE}")
 
 
 def call(name: str, *arguments: object, **recoded: str) -> None:

@@ -4,6 +4,7 @@
 import binascii
 import json
 import os
+import select
 import signal
 import socket
 import struct
@@ -13,13 +14,15 @@ from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from typing import Any, Iterable, Iterator
 
-from ._errors import LeaseLost, error
+from ._errors import LeaseLost, Unavailable, error
 from ._hold import Hold
 from ._run import (ABANDONED, ON_ANSWER, ON_LOSS, ON_STOP, RETIRED, Grant,
-                   Prior, with_retries)
+                   Patience, Prior, wait_for)
 
 SOCKET_RETURN_SECONDS = 3  # A pool recreates one that a cleaner has removed.
 OUTAGE_EXIT_CODE = 69
+RESEND_SECONDS = 30
+INTAKE_MILLISECONDS = 100
 
 # A forked child, as of multiprocessing, gets back the handlers that ours have
 # replaced. Its signals wait for that, since Python would drop them.
@@ -90,7 +93,13 @@ def is_foreign(link: socket.socket) -> bool:
     return bool(process != peer)
 
 
-def exchange(path: str, request: bytes) -> bytes:
+def hang_up(link: socket.socket) -> None:
+    """The pool then stops repeating the request."""
+    with suppress(OSError):
+        link.shutdown(socket.SHUT_RDWR)
+
+
+def exchange(path: str, request: bytes, patience: Patience | None) -> bytes:
     """On a new connection, so that threads and signal handlers share none."""
     end = time.monotonic() + SOCKET_RETURN_SECONDS
     while not os.path.exists(path) and time.monotonic() < end:
@@ -102,6 +111,12 @@ def exchange(path: str, request: bytes) -> bytes:
             raise ConnectionRefusedError("it now belongs to another user")
         with suppress(ConnectionError):  # A pool may refuse it half read.
             link.sendall(request, socket.MSG_NOSIGNAL)
+        if patience:
+            # Not at once, or the pool might read the next request first.
+            poller = select.poll()
+            poller.register(link, select.POLLIN)
+            if not poller.poll(INTAKE_MILLISECONDS):
+                patience.at_end(partial(hang_up, link))
         return replies.readline()
 
 
@@ -135,11 +150,11 @@ class PoolRun:
         if callable(former) and former is not signal.default_int_handler:
             former(number, frame)
 
-    def _ask(self, **request: str) -> Any:
+    def _ask(self, patience: Patience | None, **request: str) -> Any:
         where = f"LEASEHOLD_SOCKET {self._path!r}"
         try:
-            reply = json.loads(
-                exchange(self._path, json.dumps(request).encode() + b"\n"))
+            reply = json.loads(exchange(
+                self._path, json.dumps(request).encode() + b"\n", patience))
         except (FileNotFoundError, ConnectionRefusedError) as why:
             raise error("lease_expired", f"this run is over: {where}: {why}; "
                         "stop working") from None
@@ -151,6 +166,20 @@ class PoolRun:
         raise error("unknown_outcome" if is_outage else reply["error"],
                     reply["message"])
 
+    def _ask_store(self, patience: Patience | None, **request: str) -> Any:
+        """The pool waits out an outage, but one before 0.3.0 reports it."""
+        end, pause = time.monotonic() + RESEND_SECONDS, 0.1
+        while True:
+            try:
+                return self._ask(patience, **request)
+            except Unavailable:
+                if not (patience and patience.is_over):
+                    wait_for(self, ON_LOSS, pause)
+                self.window()  # Raises after a loss.
+                if time.monotonic() > end or (patience and patience.is_over):
+                    raise
+            pause = min(2 * pause, 1)
+
     def watch(self, event: int) -> int:
         return os.dup(self._pipes[event][0])
 
@@ -159,10 +188,10 @@ class PoolRun:
                       variable("PRIOR_HOLDER"))
         return Grant(variable("WORK_ID"), variable("HOLDER_ID"),
                      int(variable("TOKEN") or 0),
-                     with_retries(self, self.read), prior, "leasehold_leases")
+                     self.read(None), prior, "leasehold_leases")
 
     def window(self) -> tuple[float, str | None]:
-        reply = self._ask(op="window")
+        reply = self._ask(None, op="window")
         left, reason = reply["window_left_seconds"], reply.get("stop_reason")
         if left <= 0 or reason == "lost":
             raise error("lease_window_exhausted", "the lease of "
@@ -172,19 +201,22 @@ class PoolRun:
             self._announce(ON_STOP)
         return left, reason or ("stop" if ON_STOP in self._passed else None)
 
-    def read(self) -> bytes:
-        return binascii.a2b_base64(self._ask(op="get")["state_base64"] or "")
+    def read(self, patience: Patience | None) -> bytes:
+        # Unlike a write, it needs no hang-up, which would cost the answer.
+        ask = self._ask if patience and patience.is_over else self._ask_store
+        return binascii.a2b_base64(ask(None, op="get")["state_base64"] or "")
 
-    def checkpoint(self, state: bytes) -> None:
+    def checkpoint(self, state: bytes, patience: Patience | None) -> None:
         if ON_STOP in self._passed:
             self.window()  # Raises if it was stopped as lost.
         text = binascii.b2a_base64(state, newline=False).decode()
-        self._ask(op="put", state_base64=text)
+        self._ask_store(patience, op="put", state_base64=text)
 
-    def renew(self) -> None:
+    def renew(self, patience: Patience) -> None:
         """No transaction of the script lasts until the pool's release."""
 
-    def release(self, mode: int, failure: str | None) -> None:
+    def release(self, mode: int, failure: str | None,
+                patience: Patience) -> None:
         """The pool does that, by the exit code of the script."""
         self.exit = mode
         self._announce(ON_STOP, ON_LOSS)

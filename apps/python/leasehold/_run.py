@@ -3,16 +3,12 @@
 
 import os
 import select
-import time
 from typing import Callable, ContextManager, Literal, NamedTuple, Protocol
-
-from ._errors import Unavailable
 
 # As in leasehold.h.
 ON_ANSWER, ON_STOP, ON_LOSS = 0, 1, 2
 FINISHED, ABANDONED, RETIRED = 1, 2, 3
 
-RETRY_SECONDS = 30
 LONGEST_POLL_SECONDS = 86400
 
 
@@ -38,16 +34,36 @@ class Grant(NamedTuple):
     table: str
 
 
+class Patience:
+    """Lets any thread cut short one call's wait for an outage to end."""
+
+    def __init__(self, is_over: bool = False) -> None:
+        self.is_over = is_over
+        self._give_up: Callable[[], object] = lambda: None
+
+    def end(self) -> None:
+        self.is_over = True
+        self._give_up()
+
+    def at_end(self, give_up: Callable[[], object]) -> None:
+        """`give_up` may be called twice, and after the call has ended."""
+        self._give_up = give_up
+        if self.is_over:
+            give_up()
+
+
 class Run(Protocol):
     """The calls of leasehold.h on a job."""
 
     def watch(self, event: int) -> int: ...
     def grant(self) -> Grant: ...
     def window(self) -> tuple[float, str | None]: ...
-    def read(self) -> bytes: ...
-    def checkpoint(self, state: bytes) -> None: ...
-    def renew(self) -> None: ...
-    def release(self, mode: int, failure: str | None) -> None: ...
+    def read(self, patience: Patience | None) -> bytes: ...
+    def checkpoint(self, state: bytes, patience: Patience | None) -> None: ...
+    def renew(self, patience: Patience) -> None: ...
+
+    def release(self, mode: int, failure: str | None,
+                patience: Patience) -> None: ...
 
 
 #: Asks for a lease. Its exit ends a run that no job has released.
@@ -65,18 +81,3 @@ def wait_for(run: Run, event: int, seconds: float = float("inf")) -> None:
             seconds -= LONGEST_POLL_SECONDS
     finally:
         os.close(descriptor)
-
-
-def with_retries(run: Run, call: Callable[..., bytes], *state: bytes) -> bytes:
-    """Outlasts an outage as `leasehold checkpoint put` does."""
-    end = time.monotonic() + RETRY_SECONDS
-    pause = 0.1
-    while True:
-        try:
-            return call(*state)
-        except Unavailable:
-            if time.monotonic() + pause > end:
-                raise
-            wait_for(run, ON_LOSS, pause)
-            run.window()  # Raises after a loss.
-        pause = min(2 * pause, 1)

@@ -44,6 +44,20 @@ def commits_by_itself(driver: str, connection: Any) -> bool:
     return not connection.server_status & in_transaction
 
 
+def is_in_transaction(connection: Any) -> bool:
+    """As far as the driver knows without asking its server."""
+    driver = driver_of(connection)
+    if driver == "pymysql":
+        return bool(connection.open and connection.server_status & 1)
+    if driver != "sqlite3":
+        return bool(not connection.closed
+                    and connection.info.transaction_status)
+    try:
+        return bool(connection.in_transaction)
+    except connection.ProgrammingError:  # It is closed.
+        return False
+
+
 @functools.cache
 def has_two_sqlites() -> bool:
     pythons = ctypes.CDLL(getattr(sys.modules["_sqlite3"], "__file__", None))

@@ -50,6 +50,19 @@ BOOST_AUTO_TEST_CASE(the_codes_in_the_header_match_their_names) {
     BOOST_TEST(leasehold_code_name(code) == "unknown");
 }
 
+BOOST_AUTO_TEST_CASE(a_call_in_steps_needs_a_handle_of_its_own) {
+  BOOST_TEST(invalid(leasehold_begin_close(client, nullptr), "call is NULL"));
+  BOOST_TEST(invalid(
+    leasehold_begin_release(job, LEASEHOLD_FINISHED, nullptr, nullptr)));
+  BOOST_TEST(invalid(leasehold_continue(nullptr)));
+  auto* call = reinterpret_cast<leasehold_call*>(job);
+  BOOST_TEST(invalid(leasehold_give_up(call), "no such handle"));
+  BOOST_TEST(invalid(leasehold_leave(call)));
+  BOOST_TEST(invalid(leasehold_continue(&call)));
+  BOOST_TEST(call == nullptr);
+  BOOST_TEST(ok(window()));
+}
+
 BOOST_AUTO_TEST_CASE(each_thread_has_its_own_message) {
   auto code = leasehold_stop(nullptr);
   std::thread{leasehold_checkpoint, nullptr, "", 0U}.join();

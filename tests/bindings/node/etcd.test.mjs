@@ -15,6 +15,22 @@ test('a lease is held over TLS and HTTP/2', async t => {
   assert.deepEqual(await found(leases, 'tls'), ['finished', 'none', 1]);
 });
 
+test('a checkpoint and a release outlast an outage', async t => {
+  const leases = await client(t, { ttl: 120, storeTimeout: 2 }, url);
+  let back;
+  const outage = async milliseconds => {
+    await back;
+    await server('stop');
+    back = sleep(milliseconds).then(() => server('start'));
+  };
+  await leases.hold('own', {}, async job => {
+    await outage(2500);
+    await job.checkpoint(7);
+    await outage(6000);
+  }).finally(() => back);
+  assert.deepEqual(await found(leases, 'own', { wait: true }), ['finished', 'none', 7]);
+});
+
 test("a worker's checkpoint outlasts an outage", async t => {
   const run = start(t, 'leasehold', '-s', url, '--timeout', '2s', 'run', 'outage',
     '--ttl', '2m', '--', 'node', '--input-type=module', '-e', `

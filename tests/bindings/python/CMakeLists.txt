@@ -17,6 +17,7 @@ endfunction()
 
 leasehold_test_python(sqlite sqlite test_arguments test_asyncio test_blocks
   test_forks test_guide test_pool test_transactions)
+leasehold_test_python(outages sqlite test_outages)
 leasehold_test_python(relay sqlite test_relay)
 foreach(server postgres mariadb mysql)
   leasehold_test_python(${server} ${server} test_blocks test_forks test_transactions)

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/blocking/open_call.hpp"
+
+#include "leasehold/blocking/host.hpp"
+
+#include <poll.h>
+
+#include <cerrno>
+#include <csignal>
+
+namespace leasehold::blocking {
+
+namespace {
+
+/// Sleeps, and returns whether this thread has handled INT or TERM meanwhile.
+/// That needs no handler of our own. Other signals are handled afterwards.
+bool meets_stop_signal(std::chrono::nanoseconds pause) {
+  sigset_t own;
+  sigset_t mask;
+  ::pthread_sigmask(SIG_BLOCK, nullptr, &own);
+  ::sigfillset(&mask);
+  for (auto number : {SIGINT, SIGTERM})
+    if (::sigismember(&own, number) == 0)
+      ::sigdelset(&mask, number);
+  timespec time{pause.count() / std::nano::den, pause.count() % std::nano::den};
+  return ::ppoll(nullptr, 0, &time, &mask) < 0 && errno == EINTR;
+}
+
+class releases_call : public open_call {
+public:
+  explicit releases_call(host& owner)
+    : owner_(owner), over_(owner.send(leasehold::internal::await_releases{})) {
+    // nop
+  }
+
+  std::optional<answer> wait_for(duration limit) override {
+    auto is_early = clock::now() < began_ + signal_echo;
+    if (over_.wait_for(is_early ? limit : duration::zero())
+        == std::future_status::ready)
+      return prior{};
+    if (is_early || !meets_stop_signal(limit))
+      return std::nullopt;
+    give_up();
+    return cancelled("a signal has ended the wait for releases");
+  }
+
+  void give_up() override {
+    owner_.send(leasehold::internal::await_releases{.gives_up = true});
+  }
+
+private:
+  using clock = std::chrono::steady_clock;
+
+  host& owner_;
+  const host::later over_;
+  const clock::time_point began_ = clock::now();
+};
+
+} // namespace
+
+open_call_ptr open_call::for_releases(host& owner) {
+  return std::make_shared<releases_call>(owner);
+}
+
+open_call_ptr open_call::for_releases(client& owner) {
+  return for_releases(*owner.impl_);
+}
+
+open_call_ptr open_call::for_close(client& owner) {
+  owner.impl_->begin_end();
+  return for_releases(owner);
+}
+
+open_call::answer open_call::wait() {
+  for (;;)
+    if (auto got = wait_for(step))
+      return std::move(*got);
+}
+
+} // namespace leasehold::blocking

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "steps.hpp"
+
+using namespace leasehold::c;
+
+bool call_state::step() const {
+  auto got = call->wait_for(open_call::step);
+  if (after_step)
+    after_step(got);
+  if (got && !got->ok())
+    throw blocking::error{got->why()};
+  return got.has_value();
+}
+
+int leasehold_continue(leasehold_call** call) {
+  auto is_over = true;
+  auto* handle = call != nullptr ? *call : nullptr;
+  std::shared_ptr<call_state> own;
+  auto code = guarded([&] {
+    own = calls::get(handle);
+    is_over = own->step();
+  });
+  if (is_over && own)
+    leasehold_leave(handle);
+  if (is_over && call != nullptr)
+    *call = nullptr;
+  return code;
+}
+
+int leasehold_give_up(leasehold_call* call) {
+  return guarded([&] { calls::get(call)->call->give_up(); });
+}
+
+int leasehold_leave(leasehold_call* call) {
+  return guarded([&] { calls::take(call); });
+}

@@ -1,0 +1,181 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Blocks, closes and exits while the store is away."""
+
+import asyncio
+import signal
+import sqlite3
+import time
+import unittest
+from contextlib import closing, suppress
+
+from holders import LONG, HolderTest, meanwhile
+
+#: No window ends during a test.
+OPTIONS = {"ttl": 600, "store_timeout": 1}
+
+#: Well below the minute that a release is awaited.
+SOON = 30
+
+
+class Processes(HolderTest):
+    def holder(self, before="", inside="", after=""):
+        """A process whose block waits for a line."""
+        process = self.start(f"""
+            signal.signal(signal.SIGINT, signal.default_int_handler)
+            leases = leasehold.open(**{OPTIONS})
+            {before}
+            try:
+                with leases.lead("w") as job:
+                    print("holding")
+                    input()
+                    {inside}
+            except (KeyboardInterrupt, leasehold.Error) as why:
+                print(type(why).__name__)
+            {after}
+            """)
+        self.expect(process, "holding")
+        return process
+
+    def expect(self, process, text):
+        self.assertIn(text, meanwhile(process.stdout.readline).result(SOON))
+
+    def end_block(self, process):
+        print(file=process.stdin, flush=True)
+        self.expect(process, "to confirm the release of")
+
+    def interrupt(self, process):
+        process.send_signal(signal.SIGINT)
+        self.expect(process, "KeyboardInterrupt")
+
+    def signal_until_exit(self, process, number):
+        end = time.monotonic() + SOON
+        while process.poll() is None:
+            self.assertLess(time.monotonic(), end)
+            process.send_signal(number)
+            time.sleep(0.2)
+
+    def assert_success(self, process):
+        self.assertEqual((process.wait(LONG), process.stdout.read()), (0, ""))
+        self.assertEqual(self.last_run()["ending"], "succeeded")
+
+    def test_a_block_waits_for_its_release_and_says_so(self):
+        process = self.holder()
+        with self.outage():
+            self.end_block(process)
+            time.sleep(7)
+        self.assert_success(process)
+
+    def test_a_close_or_an_exit_completes_an_interrupted_release(self):
+        for ending in ("leases.close(); os._exit(0)", "del job, leases", "",
+                       "import ctypes; ctypes.CDLL(None).exit(0)"):
+            process = self.holder(after=ending)
+            with self.outage():
+                self.end_block(process)
+                self.interrupt(process)
+                time.sleep(2)
+                self.assertIsNone(process.poll(), ending)
+            self.assert_success(process)
+
+    def test_a_forked_child_does_not_wait_for_the_parents_release(self):
+        process = self.holder(after="os.fork() and print(os.wait()[1], 'end')")
+        with self.outage():
+            self.end_block(process)
+            self.interrupt(process)
+            self.expect(process, "0 end")
+        self.assert_success(process)
+
+    def test_a_handled_signal_ends_the_wait_of_a_close(self):
+        process = self.holder("signal.signal(signal.SIGTERM, lambda *_: 0)",
+                              after="leases.close(); os._exit(0)")
+        with self.outage():
+            self.end_block(process)
+            self.interrupt(process)
+            self.signal_until_exit(process, signal.SIGTERM)
+        self.assertEqual(process.returncode, 0)
+
+    def test_a_second_interrupt_ends_all_waits(self):
+        process = self.holder("leasehold._leases.CLEANUP_SECONDS = 60",
+                              inside="raise KeyboardInterrupt")
+        with self.outage():
+            self.end_block(process)
+            self.interrupt(process)
+            self.assertEqual(process.wait(SOON), 0)
+
+    def test_only_a_second_stop_gives_the_release_up(self):
+        process = self.holder(
+            "signal.signal(signal.SIGTERM, lambda *_: print(leases.stop()))")
+        with self.outage():
+            self.end_block(process)
+            for pause in 0, 2:
+                time.sleep(pause)
+                process.terminate()
+                self.expect(process, "None")
+            self.expect(process, "Unavailable")
+            self.assertEqual(process.wait(SOON), 0)
+
+    def test_a_release_behind_another_threads_checkpoint_says_so(self):
+        process = self.holder("import threading", inside=(
+            "threading.Thread(target=job.checkpoint, args=[1]).start(); "
+            "time.sleep(2)"))
+        with self.outage():
+            self.end_block(process)
+        self.assert_success(process)
+        self.assertEqual(self.successor().state, 1)
+
+
+class Calls(HolderTest):
+    def test_an_interrupted_checkpoint_is_not_sent_again(self):
+        self.addCleanup(signal.signal, signal.SIGALRM, signal.signal(
+            signal.SIGALRM, signal.default_int_handler))
+        with self.open(**OPTIONS).lead("w") as job:
+            job.checkpoint(1)
+            with self.outage():
+                with self.assertRaises(KeyboardInterrupt):
+                    signal.alarm(1)
+                    job.checkpoint(2)
+                time.sleep(2)  # The store may answer later than its timeout.
+        self.assertEqual(self.successor().state, 1)
+
+    def test_a_block_whose_transaction_is_over_outlasts_an_outage(self):
+        hold = self.open(**OPTIONS).lead("w")
+        job = hold.__enter__()
+        with closing(sqlite3.connect(self.world.path("leases.db"))) as db, db:
+            job.checkpoint_in(db, 1)
+        with self.outage():
+            ended = meanwhile(hold.__exit__, None, None, None)
+            self.assertRaises(TimeoutError, ended.result, 3)
+        ended.result(LONG)
+        self.assertTrue(self.successor().prior.completed)
+
+
+class Tasks(HolderTest, unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self):
+        asyncio.get_running_loop().slow_callback_duration = LONG
+
+    async def test_a_cancelled_checkpoint_is_not_sent_again(self):
+        async with self.open(**OPTIONS).lead("w") as job:
+            await job.checkpoint(1)
+            with self.outage():
+                with suppress(TimeoutError):
+                    await asyncio.wait_for(asyncio.gather(
+                        job.checkpoint(2), job.checkpoint(3)), 1)
+                await asyncio.sleep(4)  # For the attempt in flight.
+        self.assertEqual(self.successor().state, 1)
+
+    async def test_a_cancelled_task_leaves_its_release_to_the_library(self):
+        leases, is_holding = self.open(**OPTIONS), asyncio.Event()
+
+        async def work():
+            async with leases.lead("w") as job:
+                is_holding.set()
+                await job.sleep()
+
+        task = asyncio.create_task(work())
+        await is_holding.wait()
+        with self.outage():
+            task.cancel()
+            await asyncio.wait([task], timeout=SOON)
+            self.assertTrue(task.cancelled())
+            await asyncio.sleep(2)
+        leases.close()
+        self.assertEqual(self.last_run()["ending"], "stopped")
