@@ -134,8 +134,7 @@ class BaseJob:
         self.check()
         try:
             if self._stored is None:
-                # Our own lock looks like an outage, but would never end.
-                if self._connection and is_in_transaction(self._connection):
+                if is_in_transaction(self._connection):
                     patience.end()
                 self._run.renew(patience)
         except Unavailable as why:
@@ -144,10 +143,11 @@ class BaseJob:
 
     def _end(self, cause: BaseException | None, patience: Patience) -> None:
         """Releases the lease after its block."""
-        self._loss, self._connection = ENDED, None
+        self._loss = ENDED
+        connection, self._connection = self._connection, None
         if cause is None:
             return self._run.release(self._exit, None, patience)
-        if not isinstance(cause, Exception):
+        if not isinstance(cause, Exception) or is_in_transaction(connection):
             patience.end()
         # Only the type: every reader of the history would see the message.
         failure = f"its block raised {type(cause).__name__}"

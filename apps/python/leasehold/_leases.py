@@ -44,8 +44,7 @@ class Leases:
             c.positive("max_state_bytes", max_state_bytes, "bytes"))
         self._handle = c_void_p()
         # Bound now, since modules are gone when the interpreter ends.
-        self._library = c.library()
-        self._new_call = lambda to=POINTER(c_void_p), new=c_void_p: to(new())
+        self._library, self._byref = c.library(), byref
         c.call("leasehold_open", c.text("url", url), byref(options),
                byref(self._handle))
 
@@ -99,15 +98,16 @@ class Leases:
     def close(self) -> None:
         """Waits for releases that have begun, and ends the connections.
         Blocks that still run lose their leases."""
-        call = self._new_call()
+        call = type(self._handle)()
         try:
-            self._library.leasehold_begin_close(self._handle, call)
-            while call.contents:
-                self._library.leasehold_continue(call)
+            self._library.leasehold_begin_close(
+                self._handle, self._byref(call))
+            while call:
+                self._library.leasehold_continue(self._byref(call))
         finally:
-            if call.contents:
-                self._library.leasehold_give_up(call.contents)
-                self._library.leasehold_leave(call.contents)
+            if call:
+                self._library.leasehold_give_up(call)
+                self._library.leasehold_leave(call)
 
     def __enter__(self) -> "Leases":
         return self
@@ -117,11 +117,12 @@ class Leases:
 
     def __del__(self) -> None:
         # This may run anywhere, so the wait for releases is left to the exit.
-        if hasattr(self, "_new_call"):
-            call = self._new_call()
-            self._library.leasehold_begin_close(self._handle, call)
-            if call.contents:
-                self._library.leasehold_leave(call.contents)
+        if hasattr(self, "_byref"):
+            call = type(self._handle)()
+            self._library.leasehold_begin_close(
+                self._handle, self._byref(call))
+            if call:
+                self._library.leasehold_leave(call)
 
 
 def give_up(call: c_void_p) -> None:

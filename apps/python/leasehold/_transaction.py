@@ -45,7 +45,10 @@ def commits_by_itself(driver: str, connection: Any) -> bool:
 
 
 def is_in_transaction(connection: Any) -> bool:
-    """As far as the driver knows without asking its server."""
+    """As far as the driver knows without asking its server. The lock of that
+    transaction would look like an outage, but no wait would end it."""
+    if connection is None:
+        return False
     driver = driver_of(connection)
     if driver == "pymysql":
         return bool(connection.open and connection.server_status & 1)

@@ -65,6 +65,34 @@ class Scripts(HolderTest):
             time.sleep(2)
         pool.await_line("p/w | stored after none")
 
+    def test_a_cancelled_checkpoint_is_not_sent_again(self):
+        pool = self.pool("""
+            async def file(name):
+                while not os.path.exists(os.environ["OUT"] + name):
+                    await asyncio.sleep(0.01)
+            async def main():
+                async with leasehold.current_job() as job:
+                    await job.checkpoint(1)
+                    print("holding")
+                    await file("/down")
+                    try:
+                        await asyncio.wait_for(job.checkpoint(2), 1)
+                    except TimeoutError:
+                        print("cancelled")
+                    await file("/up")
+                with leasehold.current_job() as job:
+                    print("state", job.state)
+            asyncio.run(main())
+            """, timeout="500ms")
+        pool.await_line("p/w | holding")
+        with self.outage():
+            self.world.write("down", "")
+            pool.await_line("p/w | cancelled")
+            time.sleep(3)  # For the attempt in flight.
+        time.sleep(1)  # A repeat would come by now.
+        self.world.write("up", "")
+        pool.await_line("p/w | state 1")
+
     def test_the_job_has_the_calls_of_any_other(self):
         self.command("run", "w", "--", "sh", "-c",
                      "echo 40 | leasehold checkpoint put")

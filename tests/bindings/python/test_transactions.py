@@ -72,10 +72,12 @@ class AnyDriver:
 
     def test_a_block_that_ends_before_its_commit_is_no_success(self):
         with self.assertRaisesRegex(leasehold.Error, "before the block ends"):
-            with self.open(store_timeout=2).hold("w") as job:
+            with self.open(store_timeout=2, ttl=50).hold("w") as job:
                 self.step(self.db, job, 1)
         self.db.rollback()
-        self.assertNotEqual(self.last_run()["ending"], "succeeded")
+        self.assertEqual(self.successor().prior.exit, "abandoned")
+        runs = self.command("history", "w", "-o", "json").json()["runs"]
+        self.assertEqual(runs[1]["ending"], "failed")
 
     def test_a_rollback_also_undoes_changes_to_the_state_object(self):
         with self.leases.hold("w") as job:
