@@ -34,7 +34,7 @@ public:
   }
 
   std::optional<answer> wait_for(duration limit) override {
-    auto is_early = clock::now() < began_ + signal_echo;
+    auto is_early = owner_.system().clock().now() < began_ + signal_echo;
     if (over_.wait_for(is_early ? limit : duration::zero())
         == std::future_status::ready)
       return prior{};
@@ -49,11 +49,9 @@ public:
   }
 
 private:
-  using clock = std::chrono::steady_clock;
-
   host& owner_;
   const host::later over_;
-  const clock::time_point began_ = clock::now();
+  const caf::actor_clock::time_point began_ = owner_.system().clock().now();
 };
 
 } // namespace
