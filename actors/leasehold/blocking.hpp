@@ -202,7 +202,8 @@ struct acquire_options {
   bool managed = true;
 
   /// Ends the wait at once with `cancelled`, and makes
-  /// held_lease::stop_requested true. It does not end the lease.
+  /// held_lease::stop_requested true. It does not end the lease, but a later
+  /// release as abandoned counts as stopped, not as failed.
   std::stop_token stop{};
 
   /// Called once when the lease is lost: fenced, or lease_window_exhausted.

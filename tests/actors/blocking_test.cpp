@@ -464,6 +464,15 @@ BOOST_AUTO_TEST_CASE(a_wait_that_has_seen_the_holder_outlasts_an_outage) {
   BOOST_TEST(get(second).ok());
 }
 
+BOOST_AUTO_TEST_CASE(a_scope_that_is_left_after_a_stop_has_not_failed) {
+  {
+    blocking::scoped_lease scoped{
+      a.acquire("w", {.stop = stop.get_token()}).value()};
+    stop.request_stop();
+  }
+  BOOST_TEST((b.acquire("w").value().found().reason == release_reason::stop));
+}
+
 /// Destroys `owner`, and ends the outage once it has tried a few more times.
 template <class T>
 void destroy_in_outage(std::optional<T>& owner, faults& how,

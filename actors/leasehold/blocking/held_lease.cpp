@@ -281,7 +281,11 @@ result<void> held_lease::release(exit_mode mode) {
     return no_lease();
   if (is_declarable(mode))
     impl_->give_up();
-  return impl_->confirm(release_request{impl_->tok, mode});
+  release_request request{impl_->tok, mode};
+  // Work that was asked to stop has not failed.
+  if (mode == exit_mode::abandoned && impl_->stop.stop_requested())
+    request.reason = release_reason::stop;
+  return impl_->confirm(std::move(request));
 }
 
 result<void> held_lease::forget() {
