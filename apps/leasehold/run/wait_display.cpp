@@ -2,6 +2,7 @@
 #include "leasehold/run/wait_display.hpp"
 
 #include "leasehold/identifier.hpp"
+#include "leasehold/store/first_contact.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/records.hpp"
@@ -22,10 +23,6 @@ void put(const std::string& text) {
 }
 
 } // namespace
-
-std::string explain_outage(const std::string& detail) {
-  return "the store is unavailable, retrying: " + detail;
-}
 
 wait_display::wait_display(std::string work_id, bool quiet)
   : work_id_(std::move(work_id)), quiet_(quiet),

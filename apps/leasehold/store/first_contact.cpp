@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/store/first_contact.hpp"
 
-#include "leasehold/run/wait_display.hpp"
 #include "leasehold/text/output.hpp"
 
 #include <algorithm>
@@ -10,6 +9,10 @@
 namespace leasehold::app {
 
 using namespace std::chrono_literals;
+
+std::string explain_outage(const std::string& detail) {
+  return "the store is unavailable, retrying: " + detail;
+}
 
 duration restart_allowance(const backend::store_source& source,
                            duration store_timeout) {

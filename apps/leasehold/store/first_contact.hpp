@@ -9,6 +9,8 @@
 
 namespace leasehold::app {
 
+std::string explain_outage(const std::string& detail);
+
 /// How long a service waits at its start for a server that does not answer.
 /// After that, a wrong URL is more likely than a restart.
 duration restart_allowance(const backend::store_source& source,
