@@ -144,6 +144,23 @@ BOOST_AUTO_TEST_CASE(a_quick_successor_is_told_from_a_fence) {
   BOOST_TEST((out->failed == ec::fenced));
 }
 
+BOOST_AUTO_TEST_CASE(a_failure_in_an_outage_is_counted_but_delays_no_stop) {
+  next.work_ids = {"v", "w"};
+  next.failures.attempts = 1;
+  next.timing.rerun = 1h;
+  auto pool = make(next);
+  auto out = run_it(pool);
+  script->refuse = ec::unavailable;
+  tell("v", failed("no table"));
+  outage(8s);
+  BOOST_TEST(log->given_up.size() == 1u);
+  *line_is_up = false;
+  tell("w", failed("no table"));
+  post_anon(pool, stop_pool{});
+  advance(7s);
+  BOOST_TEST(out->ended);
+}
+
 BOOST_AUTO_TEST_CASE(many_releases_probe_with_a_few_and_follow_at_once) {
   std::vector<token> all(500);
   for (std::size_t i = 0; i < all.size(); ++i)

@@ -95,9 +95,12 @@ lease::behavior_type lease::make_behavior() {
 
 void lease::on_exit() {
   // It has HOLDs only if it failed, or was killed or abandoned.
-  for (auto& [work_id, entry] : held_)
+  for (auto& [work_id, entry] : held_) {
     if (entry.hold)
       caf::anon_send_exit(entry.hold, caf::exit_reason::user_shutdown);
+    for (auto& reply : entry.after_down)
+      reply();
+  }
   held_.clear();
   caf::anon_send_exit(renewal_, caf::exit_reason::user_shutdown);
   contenders_.clear();

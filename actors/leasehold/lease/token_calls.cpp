@@ -287,10 +287,8 @@ void lease::settle(const token& tok, std::string_view operation,
   if (got.code == ec::fenced)
     options_.observer->on_fenced(tok, operation);
   auto* entry = find(tok);
-  // A loss has ended its repeats, and report_loss answers.
-  if (!how.was_sent && entry != nullptr && entry->hold && loss_error(tok))
-    return lose(*entry, entry->window->why_lost(), ec::none, got.detail);
-  if (entry != nullptr)
+  // If a loss has ended its repeats, report_loss has the better answer.
+  if (entry != nullptr && (how.was_sent || got.ok() || !loss_error(tok)))
     std::erase(entry->pending, promise);
   if (entry == nullptr || entry->stopped) {
     answer(*promise, tok, got);

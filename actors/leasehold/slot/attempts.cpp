@@ -93,12 +93,27 @@ void slot::end_attempt() {
   if (result.state && result.code != ec::work_threw)
     return compare(result.state);
   // The work may have stored its state in a transaction of its own.
-  if (!state_.stop)
-    x.repeats = make_repeats();
-  post(this, read_request{x.held.tok, {}, x.repeats})
-    .request(options_->lease, x.repeats ? max_duration : answer_limit() / 5)
-    .then([compare](const prior& now) { compare(now.state); },
-          [this](const caf::error&) { conclude(); });
+  auto repeats = x.repeats = make_repeats();
+  auto is_awaited
+    = [this, repeats] { return run_ && run_->repeats == repeats; };
+  post(this, read_request{x.held.tok, {}, repeats})
+    .request(options_->lease, caf::infinite)
+    .then(
+      [is_awaited, compare](const prior& now) {
+        if (is_awaited())
+          compare(now.state);
+      },
+      [this, is_awaited](const caf::error&) {
+        if (is_awaited())
+          conclude();
+      });
+  limit_count();
+}
+
+void slot::limit_count() {
+  if (state_.stop && run_ && run_->repeats && !run_->ended_at)
+    wake_at(run_->count_by
+            = std::min(run_->count_by, clock().now() + answer_limit() / 5));
 }
 
 void slot::count_failure(bool has_progress) {

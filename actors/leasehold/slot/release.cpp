@@ -22,6 +22,8 @@ constexpr duration first_look = 250ms;
 
 void slot::conclude() {
   auto& x = *run_;
+  if (x.repeats)
+    x.repeats->is_given_up = true;
   if (x.worker) {
     x.lost = ec::lease_window_exhausted;
     x.lost_detail

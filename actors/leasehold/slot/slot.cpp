@@ -192,10 +192,8 @@ void slot::on_stop(stop_mode how) {
     watch_limits();
     how = stop_mode::drain;
   }
-  // A stop does not wait out an outage only to count a failure.
-  if (run_ && run_->repeats && !run_->ended_at)
-    run_->repeats->is_given_up = true;
   step(unit_events::stop{how});
+  limit_count();
   watch_release();
 }
 
@@ -214,6 +212,8 @@ void slot::on_wake() {
       fail(ec::cancelled, "it did not stop within its grace period"));
   if (run_ && has_come(run_->ask_at) && state_.phase == unit_phase::checking)
     check_wishes();
+  if (run_ && has_come(run_->count_by) && !run_->ended_at)
+    conclude();
   // The LEASE gives back a later grant, if it is still alive.
   if (has_come(cancel_at_))
     post(this, cancel_acquire{ticket_, false}).send(options_->lease);
@@ -513,8 +513,8 @@ void slot::escalate_in(duration pause) {
 }
 
 void slot::watch_limits() {
-  wake_at(run_ ? std::min(
-            {run_->overdue_at, run_->stop_at, run_->grace_end, run_->ask_at})
+  wake_at(run_ ? std::min({run_->overdue_at, run_->stop_at, run_->grace_end,
+                           run_->ask_at, run_->count_by})
                : cancel_at_);
 }
 

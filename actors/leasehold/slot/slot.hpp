@@ -123,6 +123,8 @@ private:
     /// When to ask again whether its work may start, and until when.
     time_point ask_at = time_point::max();
     time_point ask_until;
+    /// See limit_count.
+    time_point count_by = time_point::max();
     /// As they were at its start.
     failure_policy policy;
     run_note start;
@@ -202,6 +204,9 @@ private:
   /// Finds out whether failed work has made progress, and concludes.
   void end_attempt();
   void count_failure(bool has_progress);
+
+  /// A stop does not wait out an outage only to count a failure.
+  void limit_count();
 
   // -- the final checkpoint and the release: release.cpp ----------------------
 

@@ -10,7 +10,6 @@
 
 namespace leasehold::app {
 
-/// The text for an outage that is being waited out.
 /// Shows on standard error why the command has not started: on a terminal one
 /// line that changes, elsewhere a line per cause and one at the end.
 /// Thread-safe.

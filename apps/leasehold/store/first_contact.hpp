@@ -9,6 +9,7 @@
 
 namespace leasehold::app {
 
+/// The text for an outage that is being waited out.
 std::string explain_outage(const std::string& detail);
 
 /// How long a service waits at its start for a server that does not answer.
