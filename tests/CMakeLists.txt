@@ -10,7 +10,7 @@ if(CAF_VERSION VERSION_LESS 1)
 endif()
 
 foreach(folder backends conformance actors config apps network lint simulation
-  chaos fuzz)
+  chaos ordinary fuzz)
   add_subdirectory(${folder})
 endforeach()
 

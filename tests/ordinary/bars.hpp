@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The processes of bars.py. They use the default settings.
+#pragma once
+
+#include "ordinary/actor_ways.hpp"
+
+#include <mutex>
+
+namespace leasehold::ordinary {
+
+/// On the clock of Python's time.monotonic.
+inline std::string seconds_now() {
+  std::chrono::duration<double> now
+    = std::chrono::steady_clock::now().time_since_epoch();
+  return std::to_string(now.count());
+}
+
+inline caf::behavior counter(caf::event_based_actor* self,
+                             const assignment& job) {
+  return {[=, n = std::stoi(job.found.state.value_or("0"))](int add) mutable {
+    n += add;
+    return store_then(self, job, std::to_string(n), n);
+  }};
+}
+
+inline void counters(const orders& todo) {
+  host here;
+  auto region
+    = *spawn_entities(here.sys, {.type = "counter",
+                                 .lease = here.lease,
+                                 .make = worker_from(counter),
+                                 .observer = std::make_shared<alerts>()});
+  todo.await_stop();
+  here.end(region);
+}
+
+/// A unit whose name begins with "new" asks another entity each time.
+inline void counter_callers(const orders& todo) {
+  host here;
+  auto region
+    = *spawn_entities(here.sys, {.type = "counter", .lease = here.lease});
+  todo.for_each_unit([&](const std::string& unit) {
+    for (auto i = 0; !todo.stop.stop_requested(); ++i) {
+      auto id = unit.starts_with("new") ? unit + '-' + std::to_string(i) : unit;
+      auto sent = seconds_now();
+      if (auto count = ask(here, unit, entity(region, id), 1))
+        note(unit, "reply " + seconds_now() + ' ' + std::to_string(count));
+      else
+        note(unit, "unanswered " + sent + ' ' + seconds_now());
+      std::this_thread::sleep_for(2 * look_interval);
+    }
+  });
+}
+
+/// Keeps its notes until the end, so that they cost the LEASE little time.
+class lease_notes : public lease_observer {
+public:
+  void on_renew(const token& tok, int, duration,
+                const result_info& info) override {
+    add(tok, info.code == ec::none ? "renewed " : "not_renewed ");
+  }
+
+  void on_release(const token& tok, exit_mode,
+                  const result_info& info) override {
+    if (info.code == ec::none)
+      add(tok, "released ");
+  }
+
+  void write() {
+    std::lock_guard guard{mtx_};
+    for (const auto& [unit, what] : notes_)
+      note(unit, what);
+  }
+
+private:
+  void add(const token& tok, const char* what) {
+    std::lock_guard guard{mtx_};
+    notes_.emplace_back(tok.work_id(), what + seconds_now());
+  }
+
+  std::mutex mtx_;
+  std::vector<std::pair<std::string, std::string>> notes_;
+};
+
+/// One pool. Its units "ends-..." end when the gate `end` opens.
+inline void crowd(const orders& todo) {
+  std::mutex mtx;
+  std::vector<caf::actor> ending;
+  auto notes = std::make_shared<lease_notes>();
+  host here{notes};
+  auto work = [&](caf::event_based_actor* self, const assignment& job) {
+    std::lock_guard guard{mtx};
+    if (job.tok.work_id().starts_with("ends"))
+      ending.emplace_back(self);
+    note(job.tok.work_id(), "began " + seconds_now());
+    return caf::behavior{[=](int) { finish(self, job, succeeded("last")); }};
+  };
+  auto options = pool_for(here, "crowd", worker_from(work));
+  options.work_ids = todo.units;
+  std::jthread ender{[&] {
+    await_gate("crowd", "end", todo.stop);
+    std::lock_guard guard{mtx};
+    for (const auto& worker : ending)
+      post_anon(worker, 0);
+  }};
+  here.call<pool_result>(todo, "crowd", *spawn_pool(here.sys, options),
+                         run_pool{});
+  ender.join();
+  ending.clear();
+  notes->write();
+}
+
+} // namespace leasehold::ordinary

@@ -1,0 +1,88 @@
+# SPDX-License-Identifier: Apache-2.0
+"""How each kind of event is played. The caller then lets the work finish."""
+
+import contextlib
+
+from stage import TTL, await_none, sleep_until, worlds
+from table import MOMENTS
+
+
+@contextlib.contextmanager
+def store_away(scene):
+    """The block runs at the start of the event's outage, if it has one."""
+    if not scene.event.outage:
+        yield
+        return
+    if scene.event.meets_renewal:
+        sleep_until(scene.began + TTL / 2 - scene.outage_seconds * 2 / 3)
+    end = worlds.now() + scene.outage_seconds
+    with getattr(scene, scene.event.outage)():
+        scene.store_is_away = True
+        yield
+        sleep_until(end)
+    scene.store_is_away = False
+
+
+def nothing(scene):
+    scene.open_gates("ask")
+    scene.set_up()
+
+
+def outage(scene):
+    # A command asks for its lease by being started.
+    later = [x for x in scene.cells
+             if x.way.is_command and x.moment == "start"]
+    scene.set_up(later)
+    with store_away(scene):
+        scene.open_gates("ask", "start", "checkpoint", "end")
+        scene.start_holder("a", later)
+    # As a service manager would, for those that have given up.
+    scene.await_ready()
+    scene.start_holder("b", [x.cells[0] for x in scene.started
+                             if x.cells[0] in later and x.popen.poll()])
+    # A server that returns is busy with all who connect. The cells that only
+    # have to last through the outage go on after that.
+    scene.await_gates([x for x in scene.cells if x.moment == "checkpoint"])
+
+
+def await_stop(scene, holder):
+    """A holder whose processes have exited has left nothing behind."""
+    scene.await_exit(holder)
+    held = {x["work_id"] for x in scene.records() if x["holder_id"] == holder}
+    scene.remarks += [(x, f"{holder} has exited without a release")
+                      for x in scene.cells if x.lease in held]
+    if not scene.event.outage:
+        left = [x for x in scene.members() if x["holder_id"] == holder]
+        assert not left, f"{holder} has exited, but is a member: {left}"
+
+
+def stop(scene):
+    nothing(scene)
+    with store_away(scene):
+        scene.terminate("a")
+    await_stop(scene, "a")
+    scene.start_holder("b")
+
+
+def handover(scene):
+    nothing(scene)
+    scene.start_holder("b")
+    command = scene.start("the", "handover", [
+        worlds.PROGRAM, "handover", *(x.lease for x in scene.cells)])
+    # An entity or a singleton first answers its request, which is at a gate.
+    scene.await_gates([x for x in scene.cells if not x.way.serves], "b")
+    scene.open_gates(*MOMENTS)
+    served = {x.lease for x in scene.cells
+              if x.way.serves and x.moment != "waiting"}
+    await_none(lambda: served - {x["work_id"] for x in scene.history()
+                                 if x["holder_id"] == "b"}, "b serves")
+    assert command.wait(3 * TTL) == 0, scene.read("the.handover.log").decode()
+
+
+def rolling_restart(scene):
+    nothing(scene)
+    for old, new in "ab", "bc":
+        scene.start_holder(new)
+        scene.terminate(old)
+        await_stop(scene, old)
+        scene.await_gates(scene.cells, new, "rival")

@@ -1,0 +1,178 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A store, its outages, processes, and the journal that these write."""
+
+import collections
+import contextlib
+import os
+import re
+import signal
+import sqlite3
+import subprocess
+import sys
+import threading
+import time
+from pathlib import Path
+
+from relay import Relay
+
+HERE = Path(__file__).resolve().parent
+sys.path.append(str(HERE.parent / "apps/program"))
+
+import worlds  # noqa: E402
+
+STORES = ("postgres", "mariadb", "mysql", "redis", "etcd", "sqlite")
+
+#: The default, in seconds.
+TTL = 30
+
+Note = collections.namedtuple("Note", "holder unit what words")
+
+
+def use(build, store):
+    """Starts this script anew under a server of its own, if it needs one."""
+    worlds.PROGRAM = str(build / "apps/leasehold")
+    worlds.STORE = store.replace("mariadb", "mysql")
+    if store != "sqlite" and "ORDINARY_HAS_SERVER" not in os.environ:
+        wrapper = HERE.parent / f"support/{store}_server"
+        # All holders connect at once, and a login is costly.
+        options = ["--open"] if store == "etcd" else []
+        command = [wrapper, "run", *options, sys.executable, "-B", *sys.argv]
+        os.execve(wrapper, command, {
+            **os.environ, "ORDINARY_HAS_SERVER": "1",
+            "LEASEHOLD_TEST_POSTGRES_CONNECTIONS": "600",
+            "LEASEHOLD_TEST_POSTGRES_LOGIN": "trust",
+            "LEASEHOLD_TEST_MYSQL_OPTIONS": "--max-connections=600"})
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    # The relays need a share of the machine as the holders have it.
+    if not os.isatty(0) and os.getpgrp() != os.getpid():
+        os.setsid()
+
+
+def sleep_until(moment):
+    time.sleep(max(0, moment - worlds.now()))
+
+
+def await_none(missing, what, limit=2 * TTL):
+    """Waits until `missing` returns nothing."""
+    end = worlds.now() + limit
+    pause = 0.01
+    while left := missing():
+        if worlds.now() > end:
+            raise TimeoutError(f"waited in vain until {what}: {left}")
+        time.sleep(pause)
+        pause = min(0.3, pause * 1.3)
+
+
+class Stage(worlds.World):
+    def __init__(self, build):
+        super().__init__()
+        self.build = build
+        self.holder_program = build / "tests/ordinary/ordinary_holder"
+        self.relays = []
+        self.dropping = threading.Event()
+        self.node = None
+        if worlds.STORE == "mysql":
+            self.url = self.url.replace("pool:pool", "lease:lease")
+        #: Of the store, or of its node.
+        self.holders_url = self.url
+        self.ask("schema", "apply")
+
+    def close(self):
+        super().close()
+        for relay in self.relays:
+            relay.close()
+
+    def ask(self, *words):
+        got = self.run(*words)
+        if got.code != 0:
+            raise AssertionError(f"{words[0]}: {got.code} {got.out}{got.err}")
+        return got
+
+    def records(self, *prefix):
+        return self.ask("list", *prefix, "-o", "json").json()["leases"]
+
+    def members(self):
+        return self.ask("members", "-o", "json").json()["members"]
+
+    def history(self, *words):
+        return self.ask("history", *words, "-n", "0", "-o",
+                        "json").json()["runs"]
+
+    def start(self, holder, name, argv, url=None):
+        """Its output goes to the file HOLDER.NAME.log. As a service, it has a
+        session of its own, and so its own share of a busy machine."""
+        environment = self.environment({
+            "HOLDER": holder, "LEASEHOLD_STORE": url or self.url,
+            "LEASEHOLD_LOG_FORMAT": "json",
+            "PYTHONPATH": str(HERE.parents[1] / "apps/python"),
+            "LEASEHOLD_LIBRARY": f"{self.build}/apps/c/libleasehold_c.so.0"})
+        with open(self.path(f"{holder}.{name}.log"), "w") as log:
+            return self.spawn(argv, env=environment, stdin=subprocess.DEVNULL,
+                              stdout=log, stderr=log, start_new_session=True)
+
+    def open_gates(self, *names):
+        for name in names:
+            self.write(f"gate.{name}", "")
+
+    def journal(self):
+        return [Note(*x[:3], x[3:])
+                for x in map(str.split, self.lines("journal"))]
+
+    def relayed_url(self, look):
+        self.relays.append(Relay(self.holders_url, look, self.dropping))
+        return self.relays[-1].url
+
+    def start_node(self):
+        def address():
+            return re.search(r'node_listening.*?(127\.0\.0\.1):(\d+)\D',
+                             self.read("the.node.log").decode())
+
+        self.node = self.start("the", "node", [worlds.PROGRAM, "node",
+                                               "--listen", "127.0.0.1:0"])
+        host, port = worlds.wait_for(address, 5, "the node listens").groups()
+        self.holders_url = f"leasehold://{host}:{port}"
+        for relay in self.relays:
+            relay.server = host, int(port)
+
+    # -- outages, each for as long as its block lasts -------------------------
+
+    @contextlib.contextmanager
+    def server_between(self, first, last):
+        script = os.environ[f"LEASEHOLD_TEST_{worlds.STORE.upper()}_SERVER"]
+        subprocess.run([script, first], check=True, cwd="/")
+        try:
+            yield
+        finally:
+            subprocess.run([script, last], check=True, cwd="/")
+
+    def store_stopped(self):
+        return self.server_between("stop", "start")
+
+    def store_frozen(self):
+        if worlds.STORE != "sqlite":
+            return self.server_between("freeze", "thaw")
+        db = sqlite3.connect(self.path("leases.db"), timeout=60)
+        db.execute("begin exclusive")
+        return contextlib.closing(db)
+
+    @contextlib.contextmanager
+    def connections_dropped(self):
+        """Each ends in place of its next answer, so a request takes effect
+        without its sender's knowledge."""
+        self.dropping.set()
+        yield
+        self.dropping.clear()
+
+    @contextlib.contextmanager
+    def node_stopped(self):
+        self.node.terminate()
+        self.node.wait(TTL)
+        yield
+        self.start_node()
+
+    @contextlib.contextmanager
+    def node_frozen(self):
+        self.node.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.node.pid, os.WSTOPPED | os.WNOWAIT)
+        yield
+        self.node.send_signal(signal.SIGCONT)

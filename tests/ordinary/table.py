@@ -1,0 +1,143 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The table: its ways, events and moments, and the cells that cannot hold."""
+
+from dataclasses import dataclass
+
+MOMENTS = ("waiting", "start", "work", "checkpoint", "end")
+
+
+@dataclass(frozen=True)
+class Way:
+    name: str
+    #: "c++" for holder.cpp, "python" for holder.py, or the program's command.
+    process: str = "c++"
+    #: The work ID that a holder waits for.
+    lease: str = "{}"
+    #: It decides itself when a unit runs, so no run may follow the success.
+    is_pool: bool = False
+    #: It answers the requests of another process, and keeps its lease.
+    serves: bool = False
+    is_lock: bool = False
+    obeys_handovers: bool = True
+
+    @property
+    def is_command(self):
+        return self.process not in ("c++", "python")
+
+
+WAYS = (
+    Way("pool-function", is_pool=True),
+    Way("pool-actor", is_pool=True),
+    Way("runner-function"),
+    Way("runner-actor"),
+    Way("leader-function"),
+    Way("leader-actor"),
+    Way("entity", lease="{}#0", serves=True),
+    Way("singleton", serves=True),
+    Way("named-lock", is_lock=True, obeys_handovers=False),
+    Way("semaphore", lease="{}#1", obeys_handovers=False),
+    Way("blocking-run"),
+    Way("blocking-pool", is_pool=True),
+    Way("blocking-lease", obeys_handovers=False),
+    Way("c"),
+    Way("python", "python"),
+    Way("python-asyncio", "python"),
+    Way("program-pool", "pool", is_pool=True),
+    Way("program-run", "run"),
+    Way("program-lead", "lead"),
+    Way("program-lock", "lock", is_lock=True),
+)
+
+
+@dataclass(frozen=True)
+class Event:
+    name: str
+    #: The function of events.py that plays it.
+    play: str
+    #: The method of a Stage that takes the store away.
+    outage: str = ""
+    through_node: bool = False
+    #: The outage begins so late that it covers a renewal.
+    meets_renewal: bool = False
+
+    @property
+    def moves_work(self):
+        return self.play not in ("nothing", "outage")
+
+
+NO_EVENT = Event("none", "nothing")
+
+EVENTS = (
+    Event("store-restarts", "outage", "store_stopped", meets_renewal=True),
+    Event("store-stalls", "outage", "store_frozen", meets_renewal=True),
+    Event("store-drops", "outage", "connections_dropped"),
+    Event("node-restarts", "outage", "node_stopped", through_node=True),
+    Event("node-stalls", "outage", "node_frozen", through_node=True,
+          meets_renewal=True),
+    Event("node-drops", "outage", "connections_dropped", through_node=True),
+    Event("restart-behind-node", "outage", "store_stopped", through_node=True),
+    Event("stop", "stop"),
+    Event("stop-in-restart", "stop", "store_stopped"),
+    Event("handover", "handover"),
+    Event("rolling-restart", "rolling_restart"),
+)
+
+
+@dataclass(frozen=True)
+class Cell:
+    way: Way
+    moment: str
+
+    @property
+    def unit(self):
+        return f"{self.way.name}.{self.moment}"
+
+    @property
+    def lease(self):
+        return self.way.lease.format(self.unit)
+
+
+def cells_of(event, ways):
+    return [Cell(way, moment) for way in ways for moment in MOMENTS
+            if not (way.is_lock and moment == "checkpoint")
+            and (way.obeys_handovers or event.play != "handover")]
+
+
+@dataclass(frozen=True)
+class Limit:
+    """Calls that may report an outage. The rest of their cells must hold."""
+
+    ways: tuple
+    moments: tuple
+    calls: tuple
+    reason: str
+
+
+LIMITS = (
+    Limit(("runner-function", "runner-actor", "leader-function",
+           "leader-actor", "semaphore", "blocking-run"), ("end",), ("run",),
+          "`cleanup`, 5 s by default, bounds the answer. The last state and "
+          "the release follow when the store is back."),
+    Limit(("named-lock",), ("end",), ("release",),
+          "`release_timeout`, 5 s by default, bounds the answer. The release "
+          "follows when the store is back."),
+    Limit(("named-lock", "blocking-lease"), ("start",), ("acquire",),
+          "The wait outlasts an outage only once it has seen the holder."),
+    Limit(("blocking-lease",), MOMENTS, ("checkpoint", "release"),
+          "A call with a bare token reports an outage at once, until its "
+          "session has connected again. The release follows by itself."),
+    Limit(("program-pool", "program-lead", "program-lock"), ("start",),
+          ("exit",),
+          "A process that starts during an outage cannot tell it from a wrong "
+          "URL, and exits with 69 before it has taken anything. With an "
+          "explicit `--wait`, `lead` and `lock` wait as `run` does."),
+)
+
+
+def limits_of(event, cell):
+    if not event.outage:
+        return []
+    # A stop ends the work, wherever that is.
+    moment = "end" if event.moves_work else cell.moment
+    return [x for x in LIMITS
+            if cell.way.name in x.ways and moment in x.moments]
