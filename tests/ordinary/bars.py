@@ -37,8 +37,8 @@ sleep $((1 + LEASEHOLD_TOKEN % 4))
 echo "$HOLDER $LEASEHOLD_WORK_ID done $n" >>"$OUT/journal"
 """
 
-#: A request has 10 s, of which the last tenth is kept for its answer's way.
-REQUEST_TIME = 9
+#: A request has 10 s, of which the last 0.25 s are kept for its answer's way.
+REQUEST_TIME = 9.7
 
 CALLERS = [f"old{n}" for n in range(24)] + ["new0", "new1"]
 

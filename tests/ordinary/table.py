@@ -126,11 +126,6 @@ LIMITS = (
     Limit(("blocking-lease",), MOMENTS, ("checkpoint", "release"),
           "A call with a bare token reports an outage at once, until its "
           "session has connected again. The release follows by itself."),
-    Limit(("program-pool", "program-lead", "program-lock"), ("start",),
-          ("exit",),
-          "A process that starts during an outage cannot tell it from a wrong "
-          "URL, and exits with 69 before it has taken anything. With an "
-          "explicit `--wait`, `lead` and `lock` wait as `run` does."),
 )
 
 

@@ -222,7 +222,8 @@ private:
       return;
     auto got = list(fleet::overview_query());
     for (auto& x : fleet::to_overview(got, fleet::to_view(got)).units) {
-      auto is_unclaimed = x.condition == fleet::unit_condition::uncovered
+      auto is_unclaimed = (x.condition == fleet::unit_condition::uncovered
+                           || x.condition == fleet::unit_condition::late)
                           && was_away_within(event_cost);
       if (is_trouble(x.condition))
         stage_->complain(is_unclaimed ? "unclaimed" : "alert", x.work_id,

@@ -27,8 +27,8 @@ inline constexpr day_limit day_limits[] = {
   {"handover", "lock semaphore ", false,
    "locks and places are not handed over"},
   {"unclaimed", "", false,
-   "a unit that nobody could take for 10 s is uncovered until the first "
-   "attempt after the outage"},
+   "a unit that nobody could take for 10 s is uncovered or late until the "
+   "first attempt after the outage"},
   {"record", "", true,
    "a process that stops in an outage leaves its record as a member or a "
    "waiter to lapse, since that guards no work"},

@@ -46,9 +46,10 @@ std::vector<ordinary_event> table_events() {
     {"stop", {{fault_kind::stop, 0, for_good}}},
     {"exit", {{fault_kind::exit, 0, for_good}}},
     {"handover", {{fault_kind::handover}}},
+    // The first process is back before the second stops.
     {"rolling",
      {{fault_kind::stop, 0, second},
-      {fault_kind::exit, 3 * second, second, 1}}},
+      {fault_kind::exit, 6 * second, second, 1}}},
     {"stop-in-restart", {restart, {fault_kind::stop, second, for_good}}},
     {"exit-in-restart", {restart, {fault_kind::exit, second, for_good}}},
   };

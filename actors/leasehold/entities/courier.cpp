@@ -19,6 +19,9 @@ using namespace std::chrono_literals;
 constexpr duration probe_interval = 250ms;
 constexpr duration silence_limit = 1s;
 
+// The most of a request's time that is kept for the way back of its refusal.
+constexpr duration refusal_time = 250ms;
+
 constexpr const char* region_is_ending = "the sender's entities were stopped";
 
 } // namespace
@@ -170,10 +173,11 @@ void courier::advance(std::uint32_t shard, lane& x, fleet::moment now) {
     if (to.in_flight++ == 0)
       to.heard_at = now;
     // The HOST gives up first, because it can tell that it has not delivered.
+    auto left = each.deadline - now;
     to.outbox.push_back({each.entry->first,
                          way.session,
                          each.entity,
-                         (each.deadline - now) / 10 * 9,
+                         left - std::min(left / 10, refusal_time),
                          {each.what.content}});
     if (to.outbox.size() >= max_entity_batch)
       send_outbox(to);
