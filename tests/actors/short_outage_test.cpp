@@ -196,6 +196,17 @@ BOOST_AUTO_TEST_CASE(a_run_recovers_a_grant_whose_reply_was_lost) {
   BOOST_TEST(starts == 1);
 }
 
+BOOST_AUTO_TEST_CASE(a_grant_in_doubt_is_given_back_after_its_run_has_left) {
+  script->lose_replies = true;
+  auto runner = runner_of("b");
+  auto out = call<run_result>(runner, run_work{"w", true, 1s, 2s});
+  script->lose_replies = false;
+  outage(8s);
+  BOOST_TEST(out->ended);
+  advance(3s);
+  BOOST_TEST(!row_of("w"));
+}
+
 // contract 386
 BOOST_AUTO_TEST_CASE(an_exit_waits_for_the_window_or_a_minute_and_says_so) {
   for (duration ttl : {30s, 3600s}) {

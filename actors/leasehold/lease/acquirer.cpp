@@ -17,6 +17,9 @@ using namespace std::chrono_literals;
 
 constexpr duration default_poll = 2s;
 
+// A caller that tries again within this time recovers its own grant.
+constexpr duration comeback_time = 2s;
+
 // Polls at an expiry are rounded up to this, so that they share a statement.
 constexpr caf::actor_clock::duration_type expiry_granularity = 4ms;
 
@@ -119,13 +122,15 @@ void acquirer::attempt(std::uint64_t id) {
   arm(id, x);
   // Otherwise this process would find the lease held by itself.
   repeater_.hurry_release(x.request.work_id);
-  std::int64_t request = 0;
+  unanswered attempted;
   if (auto node = unanswered_.extract(x.request.work_id))
-    request = node.mapped().request;
+    attempted = node.mapped();
   else
-    request = static_cast<std::int64_t>(options_.random->next() >> 1) | 1;
+    attempted.request
+      = static_cast<std::int64_t>(options_.random->next() >> 1) | 1;
+  attempted.ttl = x.terms->ttl;
   auto op = backend::operation::acquire(x.request.work_id, options_.holder_id,
-                                        x.terms->ttl, request);
+                                        x.terms->ttl, attempted.request);
   op.contact = options_.contact;
   x.due_ignored = ec::none;
   if (x.request.due_is_optional) {
@@ -136,15 +141,69 @@ void acquirer::attempt(std::uint64_t id) {
   }
   if (x.due_ignored == ec::none)
     op.due = x.request.due;
+  submit(id, std::move(op), attempted,
+         x.request.repeats != acquire_repeats::never);
+}
+
+void acquirer::submit(std::uint64_t id, backend::operation op,
+                      unanswered attempted, bool clears_doubts) {
   ++in_flight_;
-  outbox_.submit(std::move(op), [this, id, request, work_id = x.request.work_id,
-                                 ttl = x.terms->ttl](backend::outcome& got,
-                                                     const send_time& sent) {
+  auto then = [this, id, attempted, clears_doubts, work_id = op.work_id](
+                backend::outcome& got, const send_time& sent) mutable {
+    --in_flight_;
     // A grant whose reply was lost lapses within one ttl.
-    on_attempt(id, work_id, {request, self_->clock().now() + ttl}, got, sent);
-    if (--in_flight_ == 0 && after_attempts_)
-      std::exchange(after_attempts_, nullptr)();
-  });
+    attempted.until = self_->clock().now() + attempted.ttl;
+    if (clears_doubts && got.code == ec::unknown_outcome
+        && !attempted.doubt_since) {
+      attempted.doubt_since = sent.actor;
+      settle_by_ = std::max(
+        settle_by_, sent.actor + outage_wait::doubt_limit(attempted.ttl));
+    }
+    on_attempt(id, work_id, attempted, got, sent);
+    if (attempted.doubt_since && is_outage(got.code) && !outbox_.is_closed())
+      plan_clearing();
+    end_if_settled();
+  };
+  outbox_.submit(std::move(op), std::move(then));
+}
+
+void acquirer::plan_clearing() {
+  if (!alarms_.contains(0))
+    alarms_.set(0, self_->clock().now() + outage_wait::pause);
+  alarms_.arm(self_, lease_impl{self_});
+}
+
+void acquirer::clear_doubts() {
+  auto now = self_->clock().now();
+  for (auto pos = unanswered_.begin(); pos != unanswered_.end();) {
+    auto own = pos++;
+    auto& [work_id, x] = *own;
+    if (x.doubt_since && now >= *x.doubt_since + x.ttl)
+      x.doubt_since.reset();
+    if (!x.doubt_since)
+      continue;
+    if (!after_attempts_ && now < x.until - x.ttl + comeback_time) {
+      plan_clearing();
+      continue;
+    }
+    // No caller may use this request ID meanwhile, or it would share the grant.
+    submit(0,
+           backend::operation::acquire(work_id, options_.holder_id, x.ttl,
+                                       x.request),
+           x, true);
+    unanswered_.erase(own);
+  }
+}
+
+void acquirer::end_if_settled() {
+  if (!after_attempts_)
+    return;
+  auto is_in_doubt = [](auto& x) { return x.second.doubt_since.has_value(); };
+  if (self_->clock().now() < settle_by_
+      && (in_flight_ > 0 || std::ranges::any_of(unanswered_, is_in_doubt)))
+    plan_clearing();
+  else
+    std::exchange(after_attempts_, nullptr)();
 }
 
 void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
@@ -164,7 +223,8 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
   // Even an attempt that never reached the store may be the retry of one that
   // did, so keep its request ID until the store answers.
   if (is_outage(got.code))
-    unanswered_[work_id] = attempted;
+    if (auto& known = unanswered_[work_id]; id == 0 || !known.doubt_since)
+      known = attempted;
   if (pos == acquisitions_.end()) {
     // Timed out or cancelled meanwhile.
     if (got.ok())
@@ -398,8 +458,8 @@ void acquirer::on_wake() {
   auto now = self_->clock().now();
   while (auto id = alarms_.pop_due(now)) {
     if (*id == 0) {
-      if (after_attempts_)
-        std::exchange(after_attempts_, nullptr)();
+      end_if_settled();
+      clear_doubts();
       continue;
     }
     auto& x = acquisitions_.at(*id);
@@ -427,11 +487,9 @@ void acquirer::close() {
 }
 
 void acquirer::after_attempts(std::function<void()> then) {
-  if (in_flight_ == 0)
-    return then();
   after_attempts_ = std::move(then);
-  alarms_.set(0, self_->clock().now() + 1s);
-  alarms_.arm(self_, lease_impl{self_});
+  settle_by_ = std::max(settle_by_, self_->clock().now() + 1s);
+  end_if_settled();
 }
 
 std::size_t acquirer::unresolved() const {

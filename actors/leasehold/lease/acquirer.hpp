@@ -52,8 +52,8 @@ public:
   /// Fails all calls with `cancelled`.
   void close();
 
-  /// After `close`: calls `then` when no attempt is in flight, so that any late
-  /// grant is being given back; or after a second.
+  /// After `close`: calls `then` when any grant that was in flight or in doubt
+  /// is being given back, or is no longer worth waiting for.
   void after_attempts(std::function<void()> then);
 
   /// The number of operations that are remembered for a retry.
@@ -96,10 +96,24 @@ private:
   /// The request ID of an attempt, and when its possible grant lapses.
   struct unanswered {
     std::int64_t request = 0;
-    time_point until;
+    time_point until{};
+    duration ttl{0};
+    /// Since when a run or a lock may have a grant that it does not know of.
+    std::optional<time_point> doubt_since{};
   };
 
   void attempt(std::uint64_t id);
+
+  /// `id` 0 is nobody's: a grant is given back.
+  void submit(std::uint64_t id, backend::operation op, unanswered attempted,
+              bool clears_doubts);
+
+  /// Repeats the attempts in doubt that no caller has come back for.
+  void clear_doubts();
+
+  void plan_clearing();
+
+  void end_if_settled();
 
   void on_attempt(std::uint64_t id, const std::string& work_id,
                   unanswered attempted, backend::outcome& got,
@@ -150,8 +164,10 @@ private:
   time_point no_rules_until_;
   std::size_t in_flight_ = 0;
   std::function<void()> after_attempts_;
+  /// How long an ending LEASE waits for attempts.
+  time_point settle_by_;
   std::uint64_t last_id_ = 0;
-  /// 0 is the limit of after_attempts.
+  /// 0 is for clear_doubts.
   alarms<std::uint64_t> alarms_;
 };
 

@@ -15,6 +15,11 @@ public:
   /// The time between attempts during an outage.
   static constexpr duration pause = std::chrono::milliseconds{500};
 
+  /// How long somebody who has not asked to wait does so for a grant in doubt.
+  static duration doubt_limit(duration ttl) {
+    return std::min<duration>(ttl / 3, std::chrono::seconds{20}) + 2 * pause;
+  }
+
   /// The store has answered, and the acquire has to wait.
   void on_answer() {
     *this = {};
@@ -34,9 +39,9 @@ public:
     if (rule == acquire_repeats::always
         || (is_waiting_ && rule == acquire_repeats::once_waiting))
       return now - *since_ < ttl;
-    // Its caller has not asked to wait.
-    auto limit = std::min<duration>(ttl / 3, std::chrono::seconds{20});
-    return is_in_doubt_ && now - *since_ < limit + 2 * pause;
+    // An attempt may take long to fail, and the store be back by then.
+    return is_in_doubt_
+           && std::min(now, sent + 2 * pause) - *since_ < doubt_limit(ttl);
   }
 
   /// Whether an attempt in this outage may have got the lease.

@@ -2,6 +2,7 @@
 #include "leasehold/pool/agent.hpp"
 
 #include "leasehold/fleet/roster.hpp"
+#include "leasehold/protocol/call_repeats.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -102,6 +103,7 @@ void agent::stop() {
   if (std::exchange(self_.stopping, true))
     return;
   planner_.is_stopping = true;
+  stopped_at_ = io_.now();
   count_remaining();
   membership_.report_now(self_);
 }
@@ -114,7 +116,7 @@ void agent::count_remaining() {
   self_.max_held = std::max(self_.held, 1u);
 }
 
-bool agent::finish() {
+bool agent::finish(bool is_hurried) {
   if (leave_until_ == not_planned) {
     leave_until_ = membership_.silent_since() + leave_limit;
     planner_.is_stopping = true;
@@ -122,14 +124,18 @@ bool agent::finish() {
   }
   running_ = false;
   view_poller_.stop();
-  if (!(membership_.is_busy() || planner_.is_busy())
-      || io_.now() >= leave_until_)
+  auto mark_limit = std::min(how_.ttl / 2, internal::longest_release_wait);
+  auto until = planner_.is_busy() && !is_hurried
+                 ? std::max(leave_until_, stopped_at_ + mark_limit)
+                 : leave_until_;
+  if (!(membership_.is_busy() || planner_.is_busy()) || io_.now() >= until)
     return true;
-  io_.wake_at(leave_until_);
+  io_.wake_at(until);
   return false;
 }
 
 void agent::tick() {
+  planner_.repeat_calls();
   if (running_) {
     if (io_.now() >= gather_until_) {
       gather_until_ = not_planned;

@@ -45,7 +45,8 @@ public:
   void stop();
 
   /// Leaves, and returns whether that is done or no longer worth waiting for.
-  bool finish();
+  /// A mark that is being written outlasts an outage, unless `is_hurried`.
+  bool finish(bool is_hurried);
 
   bool has_finished() const {
     return !running_;
@@ -148,6 +149,7 @@ private:
   moment gather_until_ = not_planned;
   moment handovers_at_ = not_planned;
   moment leave_until_ = not_planned;
+  moment stopped_at_ = long_ago;
   bool running_ = false;
   bool gathering_ = false;
   /// The store refuses its member record, so other members do not see it.

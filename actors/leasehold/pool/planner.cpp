@@ -3,6 +3,7 @@
 
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/row_finder.hpp"
+#include "leasehold/protocol/call_repeats.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/support/text.hpp"
 
@@ -134,13 +135,16 @@ void planner::note_time(std::int64_t now_us) {
     look(std::string{alarms_.begin()->second});
 }
 
-void planner::tick() {
+void planner::repeat_calls() {
   if (io_.now() >= repeat_at_) {
     repeat_at_ = not_planned;
     for (auto& repeat : std::exchange(repeats_, {}))
       repeat();
   }
   io_.wake_at(repeat_at_);
+}
+
+void planner::tick() {
   while (!alarms_.empty() && alarms_.begin()->first <= store_now())
     look(std::string{alarms_.begin()->second});
   if (!is_reading_ && !watched_.empty() && io_.now() >= watch_at_) {
@@ -308,7 +312,7 @@ void planner::insist(std::vector<backend::operation> ops, moment until,
     auto code = &backend::outcome::code;
     if (until == not_planned
         && std::ranges::count(outcomes, ec::unknown_outcome, code) > 0)
-      until = io_.now() + how_.ttl;
+      until = io_.now() + std::min(how_.ttl, internal::longest_release_wait);
     if (until == not_planned || io_.now() >= until
         || std::ranges::none_of(outcomes, is_outage, code))
       return then(outcomes);
@@ -375,7 +379,7 @@ void planner::write_mark(const token& tok, const prior& found) {
     auto is_needed = plan.act == next_run::action::mark;
     insist(
       {is_needed ? mark(tok, exit, plan.note) : internal::undo(tok, exit)},
-      io_.now() + how_.ttl,
+      io_.now() + std::min(how_.ttl, internal::longest_release_wait),
       [this, tok, note = plan.note](auto& outcomes) mutable {
         --writing_;
         auto is_written = outcomes.front().ok();

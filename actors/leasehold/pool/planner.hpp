@@ -68,6 +68,9 @@ public:
 
   void tick();
 
+  /// On each tick, also after the pool has stopped: see `insist`.
+  void repeat_calls();
+
   /// A pool that stops writes no more marks.
   bool is_stopping = false;
 

@@ -298,15 +298,19 @@ private:
     exit_reason_ = reason;
     if (running_)
       stop(stop_mode::stop);
-    else if (!place_repeats_ || place_repeats_->is_given_up)
-      quit(reason);
+    else if (!place_repeats_)
+      quit(reason); // It has never run.
     else
-      after_releases(this, shared_->lease, {}, [this] { quit(exit_reason_); });
+      finish_if_all_ended();
+  }
+
+  bool is_hurried() const {
+    return place_repeats_->is_given_up;
   }
 
   /// Whether an exit still waits for releases that have outlasted their SLOTs.
   bool awaits_releases() {
-    if (!exit_reason_ || place_repeats_->is_given_up)
+    if (!exit_reason_ || is_hurried())
       return false;
     if (!std::exchange(has_asked_for_releases_, true))
       after_releases(this, shared_->lease, {}, [this] {
@@ -594,10 +598,12 @@ private:
   }
 
   void finish_if_all_ended() {
+    if (!running_ && exit_reason_ && !awaits_releases())
+      return quit(exit_reason_);
     if (!running_ || alive_ > 0 || (index_of_.empty() && !stopping_))
       return;
     if (place_request_.ticket != 0 || vacating_ > 0 || awaits_releases()
-        || (agent_ && !agent_->finish()))
+        || (agent_ && !agent_->finish(is_hurried())))
       return;
     if (exit_reason_)
       return quit(exit_reason_);
