@@ -227,6 +227,17 @@ BOOST_AUTO_TEST_CASE(an_exit_waits_for_the_window_or_a_minute_and_says_so) {
   BOOST_TEST(said[0].ends_with("to confirm the release of \"w30s\""));
 }
 
+BOOST_AUTO_TEST_CASE(a_run_that_ends_on_a_silent_store_says_that_it_waits) {
+  runner_options options;
+  options.lease = talking_node(30s);
+  options.work = puppets();
+  call<run_result>(track(*spawn_runner(sys, options)), run_work{"w"});
+  *line_is_up = false;
+  tell("w", succeeded());
+  advance(2s);
+  BOOST_TEST(said.size() == 1u);
+}
+
 // contract 386
 BOOST_AUTO_TEST_CASE(an_exit_does_not_wait_for_a_store_actor_that_has_ended) {
   auto tok = acquire(a, "w").tok;

@@ -18,8 +18,13 @@ constexpr duration silent_wait = 1s;
 } // namespace
 
 void pending_releases::add(const lease_window_ptr& window,
-                           const std::string& work_id) {
-  all_.try_emplace(window, entry{work_id});
+                           const std::string& work_id, repeats_ptr repeats) {
+  auto now = self_->clock().now();
+  all_.try_emplace(window, entry{work_id, std::move(repeats), now});
+  if (options_.on_release_wait && callers_alarm_.size() == 0) {
+    callers_alarm_.set(0, now + silent_wait);
+    callers_alarm_.arm(self_, lease_impl{self_});
+  }
 }
 
 void pending_releases::remove(const lease_window_ptr& window) {
@@ -51,15 +56,14 @@ void pending_releases::await(selection these, std::function<void()> then) {
   review();
 }
 
-void pending_releases::note_caller(const lease_window_ptr& window) {
-  auto pos = all_.find(window);
-  if (pos == all_.end() || !options_.on_release_wait)
-    return;
+void pending_releases::look_at_callers() {
   auto now = self_->clock().now();
-  if (auto& since = pos->second.awaited_since; !since)
-    since = now;
-  else if (now - *since >= silent_wait && time_left(window) > 0s)
-    announce(window);
+  for (auto& [window, x] : all_)
+    if (x.repeats && x.repeats->is_awaited && now - x.began >= silent_wait
+        && time_left(window) > 0s)
+      announce(window);
+  if (!all_.empty())
+    callers_alarm_.set(0, now + silent_wait);
 }
 
 duration pending_releases::time_left(const lease_window_ptr& window) const {
@@ -73,6 +77,9 @@ duration pending_releases::time_left(const lease_window_ptr& window) const {
 }
 
 void pending_releases::on_wake() {
+  if (callers_alarm_.pop_due(self_->clock().now()))
+    look_at_callers();
+  callers_alarm_.arm(self_, lease_impl{self_});
   if (alarm_.pop_due(self_->clock().now()))
     review();
   alarm_.arm(self_, lease_impl{self_});

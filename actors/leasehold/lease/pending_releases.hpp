@@ -22,7 +22,8 @@ public:
     // nop
   }
 
-  void add(const lease_window_ptr& window, const std::string& work_id);
+  void add(const lease_window_ptr& window, const std::string& work_id,
+           repeats_ptr repeats);
 
   void remove(const lease_window_ptr& window);
 
@@ -35,9 +36,6 @@ public:
   /// Calls `then` once, perhaps at once; see await_releases.
   void await(selection these, std::function<void()> then);
 
-  /// The caller of this release waits for it.
-  void note_caller(const lease_window_ptr& window);
-
   void on_wake();
 
   /// Ends all waits.
@@ -48,6 +46,9 @@ private:
 
   struct entry {
     std::string work_id;
+    /// Null for a bare token.
+    repeats_ptr repeats;
+    time_point began;
     /// Shared by all waits, so that one after another does not add up.
     std::optional<time_point> awaited_since{};
     bool is_announced = false;
@@ -62,6 +63,9 @@ private:
   /// How long this release is still worth waiting for.
   duration time_left(const lease_window_ptr& window) const;
 
+  /// Announces the releases for which their own callers have waited a while.
+  void look_at_callers();
+
   void review();
 
   void review_in(duration pause);
@@ -74,6 +78,7 @@ private:
   std::unordered_map<lease_window_ptr, entry> all_;
   std::list<waiter> waiters_;
   alarms<int> alarm_;
+  alarms<int> callers_alarm_;
 };
 
 } // namespace leasehold::internal

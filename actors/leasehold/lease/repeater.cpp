@@ -42,7 +42,7 @@ void repeater::submit(backend::operation op, lease_window_ptr window,
       calls_.at(former).until = time_point::min();
   }
   if (ends_lease(op) || repeats->ends_run)
-    releases_.add(window, op.work_id);
+    releases_.add(window, op.work_id, repeats);
   auto& x = calls_[id] = {std::move(op),   std::move(window),
                           terms,           std::move(repeats),
                           std::move(then), self_->clock().now() + terms->ttl};
@@ -204,8 +204,6 @@ void repeater::resume(std::size_t most) {
     if (!paused_.contains(id))
       continue;
     auto& x = calls_.at(id);
-    if (x.repeats && x.repeats->is_awaited)
-      releases_.note_caller(x.window);
     if (!may_repeat(x)) {
       paused_.erase(id);
       if (x.failure)

@@ -19,6 +19,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <csignal>
 #include <cstdlib>
 #include <future>
@@ -47,6 +48,15 @@ log_format format_of(const config::file& settings) {
     return isatty(STDERR_FILENO) != 0 ? log_format::text : log_format::json;
   return settings.log.format == config::log_format::json ? log_format::json
                                                          : log_format::text;
+}
+
+/// For a node without pools, the default.
+duration longest_ttl(const config::file& settings) {
+  std::optional<duration> result;
+  for (auto* group : {&settings.pools, &settings.elections})
+    for (auto& x : *group)
+      result = std::max(result.value_or(x.ttl), x.ttl);
+  return result.value_or(config::pool{}.ttl);
 }
 
 /// Runs `call`, which may wait long for the store. No lease is held yet, so a
@@ -91,7 +101,7 @@ int run_service(const globals& flags,
   std::string clock_problem;
   auto ready = run_interruptibly([&] {
     auto result = prepare_within(
-      restart_allowance(source, settings.store.timeout), flags.quiet,
+      restart_allowance(source, longest_ttl(settings)), flags.quiet,
       [&] { return source.prepare_schema(policy); });
     // Only ask a store that has just responded.
     if (result.ok() && policy != backend::schema_policy::off)

@@ -297,7 +297,7 @@ backend::failure prepare_in_time(const backend::store_source& source,
   auto begin = steady_clock::now();
   auto limit = settings.wait.value_or(max_duration);
   if (!has_wait_option)
-    limit = std::min(limit, restart_allowance(source, settings.store_timeout));
+    limit = std::min(limit, restart_allowance(source, settings.ttl));
   auto ready = prepare_within(limit, settings.quiet,
                               [&] { return prepare(source, policy); });
   settings.waited

@@ -252,12 +252,15 @@ private:
 
   void tell_of_wait(const std::string& text) const {
     if (!settings_.quiet)
-      complain(text + "; a second stop signal ends the wait");
+      complain(text
+               + (stop_signal_ == 0 ? "; two stop signals end"
+                                    : "; a second stop signal ends")
+               + " the wait");
   }
 
   void on_event(const event_view& x) {
     // The wait display reports the outages that an acquire meets.
-    if (x.kind != event_kind::acquire)
+    if (x.kind != event_kind::acquire && !done_)
       outages_.read(x);
     if (x.kind == event_kind::acquire && x.result.code == ec::none) {
       granted_at_ = steady_clock::now();
@@ -421,7 +424,7 @@ private:
   /// The last term sets these two; the main thread reads them after the reply.
   int exit_code_ = 0;
   token new_lock_;
-  bool done_ = false;
+  std::atomic<bool> done_{false};
 
   // These start threads, which use everything above.
   process::supervisor children_;

@@ -14,9 +14,9 @@ std::string explain_outage(const std::string& detail) {
   return "the store is unavailable, retrying: " + detail;
 }
 
-duration restart_allowance(const backend::store_source& source,
-                           duration store_timeout) {
-  return source.kind() == "sqlite" ? 0s : 2 * store_timeout + 1s;
+duration restart_allowance(const backend::store_source& source, duration ttl) {
+  return source.kind() == "sqlite" ? 0s
+                                   : std::min<duration>(ttl / 3 + 1s, 1min);
 }
 
 backend::failure

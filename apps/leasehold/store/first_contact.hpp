@@ -14,8 +14,7 @@ std::string explain_outage(const std::string& detail);
 
 /// How long a service waits at its start for a server that does not answer.
 /// After that, a wrong URL is more likely than a restart.
-duration restart_allowance(const backend::store_source& source,
-                           duration store_timeout);
+duration restart_allowance(const backend::store_source& source, duration ttl);
 
 /// Repeats `prepare` during an outage, for up to `limit`, and says so once.
 backend::failure
