@@ -47,6 +47,10 @@ struct run_policy {
   std::function<std::optional<duration>(const std::string& work_id,
                                         const run_report&, bool is_stopped)>
     repeat{};
+
+  /// Whether a run waits for the real result of its release, as that of a pool
+  /// does. `cleanup` then applies only after a stop.
+  bool waits_for_release = false;
 };
 
 /// The options of a RUNNER.

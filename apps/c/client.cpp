@@ -86,9 +86,17 @@ void await_all_releases() {
     all.push_back({x, open_call::for_releases(x->leases)});
   for (auto& x : closings::own())
     all.push_back(*x);
+  auto goes_on = true;
   for (auto& x : all)
-    if (!x.call->wait().ok())
-      return;
+    if (goes_on)
+      goes_on = x.call->wait().ok();
+    else
+      x.call->give_up();
+  // The sessions of a closed client must not connect while `exit` frees
+  // OpenSSL. This thread may have lost its thread-local objects by now.
+  all.clear();
+  if (goes_on && !closings::own().empty())
+    internal::start_thread(drop_finished_closings).join();
 }
 
 /// Call it after a store is open, so that the wait precedes the exit handlers
@@ -141,6 +149,10 @@ int leasehold_close(leasehold_client* client) {
 
 int leasehold_begin_close(leasehold_client* client, leasehold_call** call) {
   return in_steps(call, begin_close, client);
+}
+
+int leasehold_await_releases() {
+  return guarded(await_all_releases);
 }
 
 int leasehold_find_holder(leasehold_client* client, const char* work_id,

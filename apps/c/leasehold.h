@@ -79,6 +79,10 @@ int leasehold_stop(leasehold_client* client);
  * this thread handles INT or TERM, or a minute has passed. */
 int leasehold_close(leasehold_client* client);
 
+/** The same wait for all clients, for a process that ends without `exit`. Since
+ * 0.3.0. */
+int leasehold_await_releases(void);
+
 /** All empty or zero while nobody holds the lease. */
 typedef struct leasehold_holder {
   int64_t token;

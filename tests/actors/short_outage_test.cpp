@@ -227,15 +227,20 @@ BOOST_AUTO_TEST_CASE(an_exit_waits_for_the_window_or_a_minute_and_says_so) {
   BOOST_TEST(said[0].ends_with("to confirm the release of \"w30s\""));
 }
 
-BOOST_AUTO_TEST_CASE(a_run_that_ends_on_a_silent_store_says_that_it_waits) {
+BOOST_AUTO_TEST_CASE(a_run_that_ends_on_a_silent_store_can_wait_and_say_so) {
   runner_options options;
   options.lease = talking_node(30s);
   options.work = puppets();
-  call<run_result>(track(*spawn_runner(sys, options)), run_work{"w"});
+  options.policy.waits_for_release = true;
+  auto out
+    = call<run_result>(track(*spawn_runner(sys, options)), run_work{"w"});
   *line_is_up = false;
   tell("w", succeeded());
   advance(2s);
   BOOST_TEST(said.size() == 1u);
+  *line_is_up = true;
+  advance(6s);
+  BOOST_TEST(out->result.has_value());
 }
 
 // contract 386

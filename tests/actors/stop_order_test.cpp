@@ -91,6 +91,24 @@ BOOST_AUTO_TEST_CASE(nothing_begins_after_the_grace_and_the_run_is_stopped) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_singleton_whose_state_waits_for_the_store_is_released) {
+  next.timing.grace = 1s;
+  next.work = reachable(worker_from([](caf::event_based_actor* me,
+                                       const assignment& job) {
+    return caf::behavior{[=](int n) { return store_then(me, job, "last", n); }};
+  }));
+  join("b");
+  script->refuse = ec::unavailable;
+  auto out = call<int>(*reach(sys, a, "w"), 1);
+  advance(1s);
+  leave("b");
+  advance(7s);
+  script->refuse = ec::none;
+  advance(3s);
+  BOOST_TEST(out->result.has_value());
+  BOOST_TEST((row().exit == exit_mode::abandoned));
+}
+
 // contract 317
 BOOST_AUTO_TEST_CASE(a_stopping_pool_is_a_member_that_takes_nothing_new) {
   use_units(4, fleet::share_mode::even);

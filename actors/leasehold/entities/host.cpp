@@ -270,11 +270,15 @@ void entity_host::on_shard_exit(caf::actor_id worker,
     return;
   }
   // Its SLOT keeps the time, and insists when the grace period is over.
-  for (auto& [serial, only] : entities_)
+  for (auto& [serial, only] : entities_) {
+    if (is_repeated && only.end && only.end->down)
+      // Only its state waits for the store, and the release will follow that.
+      return end_session(x, only.end->result, *only.end->down);
     if (is_repeated
         || (only.state == phase::busy
             && reason != caf::exit_reason::user_shutdown))
       stop(only, reason);
+  }
   if (x.now && reason == caf::exit_reason::kill)
     end_session(x, {}, reason);
 }

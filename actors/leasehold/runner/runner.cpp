@@ -505,6 +505,7 @@ runner_impl spawn_runner_impl(caf::actor_system& sys, runner_options options,
     std::move(options.lease), std::move(options.work),   timing,
     std::move(observer),      std::move(options.random), options.obeys_wishes};
   shared.reports_outages = options.policy.waits_out_outages;
+  shared.waits_for_release = options.policy.waits_for_release;
   if (!on_term)
     shared.failures = [limit = options.time_limit] {
       return failure_policy{.time_limit = limit};

@@ -83,11 +83,12 @@ void slot::release() {
 }
 
 void slot::watch_release() {
-  // A pool that goes on needs the real result more than a quick one.
-  if (!run_ || !run_->ended_at || (!single_ && !state_.stop))
+  if (!run_ || !run_->ended_at)
     return;
   auto& x = *run_;
-  x.repeats->is_awaited = true;
+  x.repeats->is_awaited = single_ || state_.stop;
+  if (options_->waits_for_release && !state_.stop)
+    return;
   auto now = clock().now();
   auto since = *x.ended_at;
   auto end = since + answer_limit();

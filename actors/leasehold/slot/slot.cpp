@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/slot/slot.hpp"
 
+#include "leasehold/protocol/invariant.hpp"
 #include "leasehold/retry.hpp"
 #include "leasehold/worker/start.hpp"
 
 #include <algorithm>
+#include <typeinfo>
 #include <utility>
 
 namespace leasehold::internal {
@@ -373,6 +375,11 @@ void slot::perform(unit_effect effect, const run_report& cause,
       return ask_worker(caf::exit_reason::kill, 0s);
     case unit_effect::abandon_worker:
       observer.on_slot_stuck(run_->held.tok, timing.grace);
+      // Nobody else would name it.
+      if (single_ || typeid(observer) == typeid(pool_observer))
+        log_line("the work on " + printable(work_id_)
+                 + " has not stopped within its grace period, so its lease "
+                   "will lapse; make it end when it is asked to stop");
       post(this, stop_request{run_->held.tok}).send(options_->lease);
       return;
     case unit_effect::release:

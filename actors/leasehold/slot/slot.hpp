@@ -33,6 +33,8 @@ struct slot_options {
   std::function<failure_policy()> failures = {};
   /// Its RUNNER repeats a waiting acquire after an outage, and says so.
   bool reports_outages = false;
+  /// See run_policy.
+  bool waits_for_release = true;
 };
 
 /// Fills in the defaults and caps all durations at max_duration.

@@ -195,6 +195,7 @@ private:
 
 run_policy election_policy(duration rerun, duration backoff, logger& log) {
   run_policy policy;
+  policy.waits_for_release = true;
   policy.repeat = [=, &log](const std::string& name, const run_report& got,
                             bool is_stopped) -> std::optional<duration> {
     if (is_stopped || got.code == ec::work_permanent

@@ -95,6 +95,8 @@ protected:
       this,
       [this](caf::exit_msg& msg) {
         is_overdue_ |= also_of(msg.reason) == ec::deadline_exceeded;
+        if (is_checking_ && msg.reason != caf::exit_reason::user_shutdown)
+          job_.control->repeats()->is_given_up = true;
         // A delayed checkpoint may be the last one.
         flush_delayed();
         handle(msg.reason == caf::exit_reason::user_shutdown
@@ -270,6 +272,8 @@ private:
   }
 
   void begin_final_check() {
+    // The command has ended, so no time limit or wish applies to this wait.
+    job_.control->request_stop();
     is_checking_ = true;
     remind(final_check_due{}, 1s);
     check_final_state();
@@ -282,8 +286,8 @@ private:
     auto left
       = ended_at_ + internal::longest_release_wait - steady_clock::now();
     if (left <= 0s) {
-      job_.control->repeats()->is_given_up = true;
-      return;
+      // The release must not get another minute.
+      return post_anon(job_.slot, slot_stop{stop_mode::now});
     }
     if (plan_.on_state_waits)
       plan_.on_state_waits();

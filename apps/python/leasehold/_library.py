@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Finds the C library, and mirrors the types of leasehold.h."""
 
+import atexit
 import functools
 import os
 from ctypes import (CDLL, Structure, c_char, c_char_p, c_double, c_int,
@@ -59,7 +60,8 @@ def library() -> CDLL:
             found = CDLL(path)
             found.leasehold_code_name.restype = c_char_p
             found.leasehold_message.restype = c_char_p
-            found.leasehold_continue.restype = c_int  # Not before 0.3.0.
+            # After a KeyboardInterrupt, Python skips C's exit handlers.
+            atexit.register(found.leasehold_await_releases)
             return found
         except (OSError, AttributeError) as problem:
             why = problem

@@ -185,6 +185,26 @@ class Outage(worlds.ProgramTest):
         self.assertIn(self.world.show()["exit"], (None, "abandoned")
                       if worlds.STORE == "postgres" else (None,))
 
+    def test_a_last_state_waits_beyond_the_time_limit(self):
+        self.assertEqual(self.world.run("schema", "apply").code, 0)
+        state = self.world.path("state")
+        with open(self.world.path("said"), "w") as said:
+            process = self.world.spawn(
+                [worlds.PROGRAM, "run", "w", "-s", self.world.url, "--ttl",
+                 "5m", "--time-limit", "6s", "--state-out", state, "--", "sh",
+                 "-c", 'echo all >"$0"; cat', state],
+                env=self.world.environment({}), stdin=subprocess.PIPE,
+                stderr=said)
+        wait_for(lambda: self.world.read("state"), 10, "its start")
+        limit = now() + 6
+        self.silence()
+        process.stdin.close()
+        wait_for(lambda: b"waiting for the store" in self.world.read("said")
+                 and now() > limit, 10, "the time limit")
+        self.end_silence()
+        self.assertEqual(process.wait(100), 0, self.world.read("said"))
+        self.assertEqual(self.world.run("checkpoint", "get", "w").out, "all\n")
+
     def test_term_does_not_wait_for_calls_to_a_silent_store(self):
         config = self.world.config(
             command=self.worker("heartbeat", "put"), ttl="1000s",

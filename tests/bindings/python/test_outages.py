@@ -76,6 +76,15 @@ class Processes(HolderTest):
                 self.assertIsNone(process.poll(), ending)
             self.assert_success(process)
 
+    def test_an_uncaught_interrupt_completes_the_release(self):
+        process = self.holder(after="raise KeyboardInterrupt")
+        with self.outage():
+            self.end_block(process)
+            self.interrupt(process)
+            time.sleep(2)
+        process.wait(LONG)
+        self.assertEqual(self.last_run()["ending"], "succeeded")
+
     def test_a_forked_child_does_not_wait_for_the_parents_release(self):
         process = self.holder(after="os.fork() and print(os.wait()[1], 'end')")
         with self.outage():
