@@ -40,8 +40,9 @@ public:
         || (is_waiting_ && rule == acquire_repeats::once_waiting))
       return now - *since_ < ttl;
     // An attempt may take long to fail, and the store be back by then.
-    return is_in_doubt_
-           && std::min(now, sent + 2 * pause) - *since_ < doubt_limit(ttl);
+    if (rule == acquire_repeats::once_waiting)
+      now = std::min(now, sent + 2 * pause);
+    return is_in_doubt_ && now - *since_ < doubt_limit(ttl);
   }
 
   /// Whether an attempt in this outage may have got the lease.
