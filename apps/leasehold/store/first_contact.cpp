@@ -15,8 +15,9 @@ std::string explain_outage(const std::string& detail) {
 }
 
 duration restart_allowance(const backend::store_source& source, duration ttl) {
-  return source.kind() == "sqlite" ? 0s
-                                   : std::min<duration>(ttl / 3 + 1s, 1min);
+  // Twice an ordinary outage: a server that returns is busy with all who log
+  // in.
+  return source.kind() == "sqlite" ? 0s : std::min<duration>(ttl * 2 / 3, 1min);
 }
 
 backend::failure

@@ -528,7 +528,7 @@ class Stores(worlds.ProgramTest):
                     self.assertIn(f"leasehold: store {closed}: ", got.err)
                     self.assertIn("PostgreSQL: ", got.err)
                     # A pool first waits for a server that may be restarting.
-                    wait = 3 if command[0] == "pool" else 0
+                    wait = 8 * 2 / 3 if command[0] == "pool" else 0
                     self.assertGreaterEqual(got.took, wait)
                     self.measured(f"{command[0]} gives up", got.took,
                                   limit + wait)
