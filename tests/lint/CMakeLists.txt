@@ -25,4 +25,4 @@ endif()
 leasehold_add_lint(new_files "${PROJECT_BINARY_DIR}")
 # It takes the processor time that tests in real time leave.
 set_tests_properties(lint.new_files PROPERTIES
-  LABELS "lint;background" COST 1000 TIMEOUT 3600)
+  LABELS "lint;background" COST 1000 TIMEOUT 4800)

@@ -24,17 +24,12 @@ from judge import ENTITIES, GOOD_ENDINGS  # noqa: E402
 from stage import (STORES, TTL, Stage, await_none, sleep_until,  # noqa: E402
                    use, worlds)
 
-#: Counts the successes of its unit, so a second run repeats a number.
+#: A run that is done and not recorded as a success would be done again.
 JOB = """
-n=$(cat "${LEASEHOLD_STATE:-/dev/null}")
-n=${n:-1}
-[ "$LEASEHOLD_PRIOR_EXIT/$LEASEHOLD_PRIOR_REASON" = finished/none ] ||
-  n=$((n - 1))
 trap '' TERM
-n=$((n + 1))
-printf %s $n | leasehold checkpoint put || exit
+echo "$LEASEHOLD_TOKEN" | leasehold checkpoint put || exit
 sleep $((1 + LEASEHOLD_TOKEN % 4))
-echo "$HOLDER $LEASEHOLD_WORK_ID done $n" >>"$OUT/journal"
+echo "$HOLDER $LEASEHOLD_WORK_ID done $LEASEHOLD_TOKEN" >>"$OUT/journal"
 """
 
 #: A request has 10 s, of which the last 0.25 s are kept for its answer's way.
@@ -150,12 +145,15 @@ def fleet(stage, how):
     bad = [x for x in stage.history() + stage.history("--prefix", ENTITIES)
            if x["ending"] not in GOOD_ENDINGS]
     troubles = [x for x in stage.journal() if x.what == "alert"]
+    recorded = {(x["work_id"], str(x["token"])) for x in stage.history()
+                if x["ending"] == "succeeded"}
+    again = sorted(set(done) - recorded)
     assert done, "no job has run"
-    print(*bad[:5], *troubles[:5], f"{len(done)} runs, "
+    print(*again[:5], *bad[:5], *troubles[:5], f"{len(done)} runs, "
           f"{sum(map(len, replies.values()))} replies, {len(failures)} "
           f"failed requests, the soonest in {min(failures, default=0):.1f} s",
           sep="\n")
-    return [report("runs twice", len(done) - len(set(done)), 0),
+    return [report("runs twice", len(again), 0),
             report("runs lost, crashed or failed", len(bad), 0),
             report("alerts", len(troubles), 0),
             report("requests that failed with time left",

@@ -384,9 +384,11 @@ public:
 
 private:
   void open() override {
-    keep_holder(*spawn_runner(system(), {.lease = lease_,
-                                         .work = worker_of<job_worker>(desk_),
-                                         .random = random()}));
+    runner_options options;
+    options.lease = lease_;
+    options.work = worker_of<job_worker>(desk_);
+    options.random = random();
+    keep_holder(*spawn_runner(system(), std::move(options)));
   }
 
   void act() override {
@@ -414,10 +416,12 @@ public:
 
 private:
   void open() override {
-    keep_holder(*spawn_leader(system(), {.lease = lease_,
-                                         .work = worker_of<job_worker>(desk_),
-                                         .observer = nullptr,
-                                         .random = random()}));
+    leader_options options;
+    options.lease = lease_;
+    options.work = worker_of<job_worker>(desk_);
+    options.observer = nullptr;
+    options.random = random();
+    keep_holder(*spawn_leader(system(), std::move(options)));
   }
 
   void act() override {
@@ -550,15 +554,16 @@ public:
 
 private:
   void open() override {
-    auto region = *spawn_entities(
-      system(), {.type = desk_->name(),
-                 .lease = lease_,
-                 .make = worker_of<serving_worker>(desk_),
-                 .shards = 1,
-                 .timeout = timeout,
-                 .idle = server_idle,
-                 .observer = std::make_shared<alert_observer>(desk_),
-                 .random = random()});
+    entity_options options;
+    options.type = desk_->name();
+    options.lease = lease_;
+    options.make = worker_of<serving_worker>(desk_);
+    options.shards = 1;
+    options.timeout = timeout;
+    options.idle = server_idle;
+    options.observer = std::make_shared<alert_observer>(desk_);
+    options.random = random();
+    auto region = *spawn_entities(system(), std::move(options));
     keep_holder(region);
     target_ = entity(region, "1");
   }
