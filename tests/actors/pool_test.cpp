@@ -487,6 +487,8 @@ BOOST_AUTO_TEST_CASE(a_grace_may_last_for_ever) {
   on_stop = [](puppet*) {};
   auto options = options_for_pool({"w"});
   options.timing.grace = options.timing.cleanup = duration::max();
+  // A stopping member keeps polling and reporting, for a whole day here.
+  options.fleet.poll = 1h;
   auto pool = make(options);
   auto out = run_it(pool);
   auto down = watch(workers.at("w"));
