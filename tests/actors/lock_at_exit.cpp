@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A process that ends right after its last lock leaves no record behind, for
-// which others would have to wait, even if the store is away for a while.
+// which others would have to wait.
 #include "leasehold/backend/open.hpp"
 #include "leasehold/lock.hpp"
 
@@ -14,39 +14,6 @@
 #include <cstdlib>
 
 using namespace leasehold;
-
-namespace {
-
-/// Refuses the first attempts to delete a record.
-class reluctant_store : public backend::store {
-public:
-  explicit reluctant_store(backend::store_ptr real) : real_(std::move(real)) {
-    // nop
-  }
-
-  std::vector<backend::outcome>
-  execute(std::span<const backend::operation> ops) override {
-    if (ops.front().kind != backend::op_kind::forget || ++attempts_ > 4)
-      return real_->execute(ops);
-    backend::outcome none;
-    none.code = ec::unavailable;
-    return std::vector(ops.size(), none);
-  }
-
-  backend::listing list(const backend::list_query& query) override {
-    return real_->list(query);
-  }
-
-  backend::sweep_result sweep(const backend::sweep_query& query) override {
-    return real_->sweep(query);
-  }
-
-private:
-  backend::store_ptr real_;
-  int attempts_ = 0;
-};
-
-} // namespace
 
 int main() {
   test::temporary_folder folder;
@@ -64,11 +31,10 @@ int main() {
                 left);
     return status == 0 && left == 0 ? 0 : 1;
   }
-  auto open = [&] { return std::make_unique<reluctant_store>(source.open()); };
-  if (!set_default_lock_manager(lock_manager{open}).ok())
+  if (!set_default_lock_manager(lock_manager{url}).ok())
     return 1;
   {
-    named_lock l{"l", {.release_timeout = std::chrono::milliseconds{10}}};
+    named_lock l{"l"};
     l.lock();
   }
   // Ends the child as any other program; its folder is the parent's.

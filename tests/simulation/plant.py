@@ -113,8 +113,8 @@ BUGS = {
         "if (BUG) { return false; } return !x.to.empty()"),
     "due_rule_is_not_sent": (
         "actors/leasehold/lease/acquirer.cpp",
-        "op.due = x.request.due;",
-        "op.due = BUG ? backend::due_rule{} : x.request.due;"),
+        "op.due = attempted.due;",
+        "op.due = BUG ? backend::due_rule{} : attempted.due;"),
     "stop_counts_as_success": (
         "actors/leasehold/lease/token_calls.cpp",
         "op.reason = request.reason;",

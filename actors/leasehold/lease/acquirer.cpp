@@ -129,9 +129,6 @@ void acquirer::attempt(std::uint64_t id) {
     attempted.request
       = static_cast<std::int64_t>(options_.random->next() >> 1) | 1;
   attempted.ttl = x.terms->ttl;
-  auto op = backend::operation::acquire(x.request.work_id, options_.holder_id,
-                                        x.terms->ttl, attempted.request);
-  op.contact = options_.contact;
   x.due_ignored = ec::none;
   if (x.request.due_is_optional) {
     if (is_remote(self_, outbox_.store()))
@@ -139,14 +136,18 @@ void acquirer::attempt(std::uint64_t id) {
     else if (no_rules_ != ec::none && self_->clock().now() < no_rules_until_)
       x.due_ignored = no_rules_;
   }
-  if (x.due_ignored == ec::none)
-    op.due = x.request.due;
-  submit(id, std::move(op), attempted,
+  attempted.due
+    = x.due_ignored == ec::none ? x.request.due : backend::due_rule{};
+  submit(id, x.request.work_id, attempted,
          x.request.repeats != acquire_repeats::never);
 }
 
-void acquirer::submit(std::uint64_t id, backend::operation op,
+void acquirer::submit(std::uint64_t id, const std::string& work_id,
                       unanswered attempted, bool clears_doubts) {
+  auto op = backend::operation::acquire(work_id, options_.holder_id,
+                                        attempted.ttl, attempted.request);
+  op.contact = options_.contact;
+  op.due = attempted.due;
   ++in_flight_;
   auto then = [this, id, attempted, clears_doubts, work_id = op.work_id](
                 backend::outcome& got, const send_time& sent) mutable {
@@ -187,10 +188,7 @@ void acquirer::clear_doubts() {
       continue;
     }
     // No caller may use this request ID meanwhile, or it would share the grant.
-    submit(0,
-           backend::operation::acquire(work_id, options_.holder_id, x.ttl,
-                                       x.request),
-           x, true);
+    submit(0, work_id, x, true);
     unanswered_.erase(own);
   }
 }

@@ -98,6 +98,9 @@ private:
     std::int64_t request = 0;
     time_point until{};
     duration ttl{0};
+    /// A later caller may get the grant of any attempt with this request ID, so
+    /// each attempt must carry the rule.
+    backend::due_rule due{};
     /// Since when a run or a lock may have a grant that it does not know of.
     std::optional<time_point> doubt_since{};
   };
@@ -105,8 +108,8 @@ private:
   void attempt(std::uint64_t id);
 
   /// `id` 0 is nobody's: a grant is given back.
-  void submit(std::uint64_t id, backend::operation op, unanswered attempted,
-              bool clears_doubts);
+  void submit(std::uint64_t id, const std::string& work_id,
+              unanswered attempted, bool clears_doubts);
 
   /// Repeats the attempts in doubt that no caller has come back for.
   void clear_doubts();
