@@ -480,7 +480,8 @@ using store_factory = std::function<backend::store_ptr()>;
 /// calls that are still running fail with `cancelled`. It waits for the store
 /// call that is being made, if any, and for releases that have begun: until
 /// their windows end, its thread handles INT or TERM, or a minute has passed.
-/// After a second it says so on standard error.
+/// After a second it says so on standard error. `exit` waits for releases in
+/// the same way, unless an on_lost callback calls it.
 class client {
 public:
   /// Opens what a URL names (see backend::store_source) and ends each of its

@@ -98,7 +98,6 @@ public:
 
 private:
   friend class named_lock;
-  friend blocking::result<void> set_default_lock_manager(lock_manager manager);
 
   class impl;
 

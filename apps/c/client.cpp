@@ -79,22 +79,22 @@ call_state begin_close(leasehold_client* client) {
   return result;
 }
 
+bool await_open_and_closed_clients() {
+  auto open = clients::own();
+  auto closed = closings::own();
+  std::vector<blocking::open_call_ptr> calls;
+  calls.reserve(open.size() + closed.size());
+  for (auto& x : open)
+    calls.push_back(open_call::for_releases(x->leases));
+  for (auto& x : closed)
+    calls.push_back(x->call);
+  return open_call::wait_for_all(calls);
+}
+
 void await_all_releases() {
-  // All begin before the first wait, so that their limits do not add up.
-  std::vector<call_state> all;
-  for (auto& x : clients::own())
-    all.push_back({x, open_call::for_releases(x->leases)});
-  for (auto& x : closings::own())
-    all.push_back(*x);
-  auto goes_on = true;
-  for (auto& x : all)
-    if (goes_on)
-      goes_on = x.call->wait().ok();
-    else
-      x.call->give_up();
+  auto goes_on = await_open_and_closed_clients();
   // The sessions of a closed client must not connect while `exit` frees
   // OpenSSL. This thread may have lost its thread-local objects by now.
-  all.clear();
   if (goes_on && !closings::own().empty())
     internal::start_thread(drop_finished_closings).join();
 }

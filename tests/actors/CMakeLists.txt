@@ -72,7 +72,7 @@ leasehold_add_test(actors_middleman
   LABELS network realtime)
 
 # Processes of their own.
-foreach(name forgetful paused_holder lock_at_exit)
+foreach(name forgetful paused_holder lock_at_exit release_at_exit)
   add_executable(${name} ${name}.cpp)
   target_link_libraries(${name} PRIVATE
     leasehold::actors leasehold::sql leasehold_warnings)

@@ -5,6 +5,8 @@
 
 #include "support/fleet_world.hpp"
 
+#include <cstdio>
+
 namespace short_outage_test {
 
 using namespace leasehold;
@@ -207,6 +209,21 @@ BOOST_AUTO_TEST_CASE(a_grant_in_doubt_is_given_back_after_its_run_has_left) {
   BOOST_TEST(!row_of("w"));
 }
 
+BOOST_AUTO_TEST_CASE(settling_a_doubt_grants_nothing_that_is_not_due) {
+  post_anon(a, release_request{acquire(a, "w").tok, exit_mode::finished});
+  run();
+  auto number = row().number;
+  auto runner = runner_of("b");
+  run_work hourly{.work_id = "w", .at_most_every = 1h};
+  script->lose_replies = true;
+  call<run_result>(runner, hourly);
+  advance(20s);
+  script->lose_replies = false;
+  BOOST_TEST((call<run_result>(runner, hourly)->failed == ec::not_due));
+  BOOST_TEST(starts == 0);
+  BOOST_TEST(row().number == number);
+}
+
 // contract 386
 BOOST_AUTO_TEST_CASE(an_exit_waits_for_the_window_or_a_minute_and_says_so) {
   for (duration ttl : {30s, 3600s}) {
@@ -225,6 +242,23 @@ BOOST_AUTO_TEST_CASE(an_exit_waits_for_the_window_or_a_minute_and_says_so) {
   }
   BOOST_TEST_REQUIRE(said.size() == 2u);
   BOOST_TEST(said[0].ends_with("to confirm the release of \"w30s\""));
+}
+
+BOOST_AUTO_TEST_CASE(releases_that_nobody_awaits_are_named_once) {
+  auto options = options_for("b");
+  options.ttl = 1h;
+  auto lease = spawn_lease(options);
+  std::array all{acquire(lease, "v").tok, acquire(lease, "w").tok};
+  script->refuse = ec::unavailable;
+  for (auto& tok : all)
+    post_anon(lease, release_request{tok, exit_mode::finished});
+  std::string text(1000, ' ');
+  auto* real = std::exchange(stderr, fmemopen(text.data(), text.size(), "w"));
+  outage(2min);
+  std::fclose(std::exchange(stderr, real));
+  BOOST_TEST(text.starts_with("leasehold: the store has not confirmed"));
+  BOOST_TEST(std::ranges::count(text, '\n') == 1);
+  BOOST_TEST((row().exit == exit_mode::finished));
 }
 
 BOOST_AUTO_TEST_CASE(a_run_that_ends_on_a_silent_store_can_wait_and_say_so) {

@@ -48,6 +48,7 @@ public:
     if (!notify)
       return;
     try {
+      prompt_exit scope;
       notify(why_);
     } catch (...) {
       // The callback must not throw; if it does, other leases must not suffer.

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/blocking.hpp"
+#include "leasehold/blocking/exit_wait.hpp"
 #include "leasehold/lease_options.hpp"
 #include "leasehold/messages.hpp"
 
@@ -69,6 +70,12 @@ public:
 
   /// Also waits for those releases, unless the end had begun before.
   void end();
+
+  /// Waits until the LEASE has been asked for the releases that nobody awaits.
+  /// Returns whether there may be any.
+  virtual bool flush_releases(duration /*limit*/) {
+    return false;
+  }
 
   bool closed() const noexcept {
     return closed_.load(std::memory_order_acquire);
@@ -162,7 +169,9 @@ public:
 template <class Host, class... Ts>
 std::shared_ptr<Host> make_host(Ts... xs) {
   auto create = [&] { return std::make_shared<Host>(std::move(xs)...); };
-  return std::async(std::launch::async, create).get();
+  auto result = std::async(std::launch::async, create).get();
+  await_at_exit(result);
+  return result;
 }
 
 /// Converts the options of a client for its LEASE, moving from `x`.

@@ -3,12 +3,9 @@
 
 #include "leasehold/backend/memory.hpp"
 #include "leasehold/blocking/host.hpp"
-#include "leasehold/blocking/open_call.hpp"
 #include "leasehold/lock_actor.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/support/text.hpp"
-
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -75,7 +72,7 @@ std::string random_holder_id(random_source& random) {
 class lock_manager::impl : public blocking::host {
 public:
   ~impl() override {
-    flush_releases();
+    impl::flush_releases(max_duration);
   }
 
   impl(lease_options options, std::vector<backend::store_ptr> sessions,
@@ -116,9 +113,8 @@ public:
     leaving_.push_back(what.address());
   }
 
-  /// Returns once the LEASE has been asked for the releases of all destroyed
-  /// locks, so that a wait for its releases covers them.
-  void flush_releases() {
+  /// Those are the releases of destroyed locks.
+  bool flush_releases(duration limit) override {
     blocking::caf_scope scope;
     std::vector<lock_actor> all;
     {
@@ -127,12 +123,19 @@ public:
         if (auto still_there = caf::actor_cast<lock_actor>(x))
           all.push_back(std::move(still_there));
     }
+    if (all.empty())
+      return false;
     // A closed LOCK refuses this at once, even while it waits for the store.
     caf::scoped_actor self{system()};
-    for (auto& x : all)
+    auto is_silent = false;
+    for (auto pos = all.begin(); pos != all.end() && !is_silent; ++pos)
       post(self, lock_request{})
-        .request(x, caf::infinite)
-        .receive([](const lock_grant&) {}, [](const caf::error&) {});
+        .request(*pos, duration_cast<caf::timespan>(limit))
+        .receive([](const lock_grant&) {},
+                 [&](const caf::error& why) {
+                   is_silent = why == caf::sec::request_timeout;
+                 });
+    return !is_silent;
   }
 
   result<void> close(std::optional<duration> limit) {
@@ -252,14 +255,6 @@ result<void> set_default_lock_manager(lock_manager manager) {
                    "the default lock manager was already set or used; set it "
                    "first thing in main"};
   place.manager.emplace(std::move(manager));
-  static const auto process = ::getpid();
-  std::atexit([] {
-    // A forked child lacks the threads that would answer.
-    if (auto& own = the_default().manager; own && ::getpid() == process) {
-      own->impl_->flush_releases();
-      (void)blocking::open_call::for_releases(*own->impl_)->wait();
-    }
-  });
   return {};
 }
 
@@ -305,6 +300,7 @@ private:
       auto next = std::move(waiting_.front());
       waiting_.pop_front();
       lock.unlock();
+      blocking::prompt_exit scope;
       on_lost_(next);
       lock.lock();
     }

@@ -69,6 +69,16 @@ open_call_ptr open_call::for_close(client& owner) {
   return for_releases(owner);
 }
 
+bool open_call::wait_for_all(const std::vector<open_call_ptr>& calls) {
+  auto goes_on = true;
+  for (auto& x : calls)
+    if (goes_on)
+      goes_on = x->wait().ok();
+    else
+      x->give_up();
+  return goes_on;
+}
+
 open_call::answer open_call::wait() {
   for (;;)
     if (auto got = wait_for(step))

@@ -7,6 +7,7 @@
 
 #include <memory>
 #include <optional>
+#include <vector>
 
 namespace leasehold::blocking {
 
@@ -36,6 +37,10 @@ public:
 
   /// Ends the client as its destructor would, and then is `for_releases`.
   static open_call_ptr for_close(client& owner);
+
+  /// Their limits do not add up. If one fails, it gives up the others and
+  /// returns false.
+  static bool wait_for_all(const std::vector<open_call_ptr>& calls);
 
   virtual ~open_call() = default;
 

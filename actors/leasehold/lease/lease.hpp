@@ -39,6 +39,10 @@ public:
   /// See internal::mark_fenced.
   void mark_fenced(const token& tok);
 
+  release_gauge& gauge() {
+    return releases_.gauge;
+  }
+
 protected:
   behavior_type make_behavior() override;
 

@@ -259,6 +259,10 @@ release_waiter releases_of(const lease_actor& whom) {
            : release_waiter{};
 }
 
+release_gauge& gauge_of(const lease_actor& whom) {
+  return object_of<lease>(whom)->gauge();
+}
+
 void mark_fenced(const lease_actor& whom, const token& tok) {
   object_of<lease>(whom)->mark_fenced(tok);
 }

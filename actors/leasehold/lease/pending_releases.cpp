@@ -21,6 +21,7 @@ void pending_releases::add(const lease_window_ptr& window,
                            const std::string& work_id, repeats_ptr repeats) {
   auto now = self_->clock().now();
   all_.try_emplace(window, entry{work_id, std::move(repeats), now});
+  gauge.count = all_.size();
   if (options_.on_release_wait && callers_alarm_.size() == 0) {
     callers_alarm_.set(0, now + silent_wait);
     callers_alarm_.arm(self_, lease_impl{self_});
@@ -29,9 +30,28 @@ void pending_releases::add(const lease_window_ptr& window,
 
 void pending_releases::remove(const lease_window_ptr& window) {
   all_.erase(window);
+  has_told_of_delay_ = has_told_of_delay_ && !all_.empty();
+  gauge.count = all_.size();
   if (std::ranges::any_of(waiters_,
                           [&](auto& x) { return x.open.back() == window; }))
     review_in(0s);
+}
+
+void pending_releases::note_delay(const lease_window_ptr& window) {
+  auto pos = all_.find(window);
+  if (pos == all_.end())
+    return;
+  if (auto* tell = gauge.on_delay.load())
+    tell();
+  // A LEASE cannot know that its actor system is waiting for it to end.
+  if (auto& x = pos->second;
+      !x.is_announced && !options_.on_release_wait
+      && self_->clock().now() - x.began >= longest_release_wait
+      && !std::exchange(has_told_of_delay_, true))
+    log_line("the store has not confirmed the release of "
+             + printable(x.work_id)
+             + " for a minute; the lease actor goes on trying for up to "
+             + approximate(std::chrono::ceil<duration>(window->until_end())));
 }
 
 pending_releases::selection
@@ -130,6 +150,7 @@ void pending_releases::announce(const lease_window_ptr& example) {
 
 void pending_releases::close() {
   all_.clear();
+  gauge.count = 0;
   for (auto& x : std::exchange(waiters_, {}))
     x.then();
 }

@@ -3,6 +3,7 @@
 
 #include "leasehold/lease/outbox.hpp"
 
+#include <atomic>
 #include <functional>
 #include <list>
 #include <optional>
@@ -10,6 +11,15 @@
 #include <vector>
 
 namespace leasehold::internal {
+
+/// What other threads may know of the pending releases without a message.
+struct release_gauge {
+  std::atomic<std::size_t> count{0};
+  std::atomic<void (*)()> on_delay{nullptr};
+};
+
+/// `whom` must come from spawn_lease.
+release_gauge& gauge_of(const lease_actor& whom);
 
 /// The leases of a LEASE whose work has ended and whose last state or release
 /// is still unanswered, and those who wait for them. Its window names a lease.
@@ -31,6 +41,9 @@ public:
     return all_.contains(window);
   }
 
+  /// A call of this lease has failed, and will be repeated.
+  void note_delay(const lease_window_ptr& window);
+
   selection select(const await_releases& which) const;
 
   /// Calls `then` once, perhaps at once; see await_releases.
@@ -40,6 +53,8 @@ public:
 
   /// Ends all waits.
   void close();
+
+  release_gauge gauge;
 
 private:
   using time_point = caf::actor_clock::time_point;
@@ -77,6 +92,7 @@ private:
   const lease_options& options_;
   std::unordered_map<lease_window_ptr, entry> all_;
   std::list<waiter> waiters_;
+  bool has_told_of_delay_ = false;
   alarms<int> alarm_;
   alarms<int> callers_alarm_;
 };

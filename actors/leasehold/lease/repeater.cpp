@@ -128,6 +128,7 @@ void repeater::on_outcome(serial id, backend::outcome& got,
     x.repeats->note_error(to_error(got));
   if (ends_lease(x.op))
     failed_ends_[x.op.work_id] = id;
+  releases_.note_delay(x.window);
   pause(id);
   x.then(got, {.sent = sent, .is_last = false});
 }

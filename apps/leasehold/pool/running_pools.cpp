@@ -213,11 +213,15 @@ lease_actor running_pools::add_lease(const config::pool& x,
   options.max_state_bytes
     = std::min(options.max_state_bytes, context_.max_state_bytes);
   options.observer = std::move(observer);
-  options.on_release_wait = [&log = context_.log, name = x.name](auto& text) {
-    log.write(log_level::warning, "release_pending",
-              {{"pool", name},
-               {"detail", text},
-               {"hint", "a second stop signal ends the wait"}});
+  options.on_release_wait = [&log = context_.log, name = x.name,
+                             cleanup = x.cleanup](auto& text) {
+    log.write(
+      log_level::warning, "release_pending",
+      {{"pool", name},
+       {"detail", text},
+       {"hint",
+        "a second stop signal ends the wait, and so does the end of cleanup ("
+          + format_duration(cleanup) + ")"}});
   };
   return checked(spawn_lease(*sys_, store_, options), x.name);
 }

@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// `exit` waits for the releases of clients and lock managers that it does not
+// destroy, except where that wait would do harm.
+#include "leasehold/backend/open.hpp"
+#include "leasehold/lock.hpp"
+
+#include "support/temporary_folder.hpp"
+
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <climits>
+#include <cstdio>
+#include <cstdlib>
+
+using namespace leasehold;
+using namespace std::chrono_literals;
+
+namespace {
+
+using source = backend::store_source;
+
+// Less than the minute that a wait for a release may take.
+constexpr unsigned most_seconds = 30;
+
+constexpr int short_outage = 4;
+constexpr int endless_outage = INT_MAX;
+
+/// Refuses the first attempts to end a lease.
+class reluctant_store : public backend::store {
+public:
+  reluctant_store(backend::store_ptr real, int refusals)
+    : real_(std::move(real)), refusals_(refusals) {
+    // nop
+  }
+
+  std::vector<backend::outcome>
+  execute(std::span<const backend::operation> ops) override {
+    auto kind = ops.front().kind;
+    if ((kind != backend::op_kind::forget && kind != backend::op_kind::release)
+        || refusals_-- <= 0)
+      return real_->execute(ops);
+    backend::outcome none;
+    none.code = ec::unavailable;
+    return std::vector(ops.size(), none);
+  }
+
+  backend::listing list(const backend::list_query& query) override {
+    return real_->list(query);
+  }
+
+  backend::sweep_result sweep(const backend::sweep_query& query) override {
+    return real_->sweep(query);
+  }
+
+private:
+  backend::store_ptr real_;
+  int refusals_;
+};
+
+blocking::store_factory reluctant(const source& real, int refusals) {
+  return [&real, refusals] {
+    return std::make_unique<reluctant_store>(real.open(), refusals);
+  };
+}
+
+blocking::client with_pending_release(const source& real, int refusals,
+                                      lease_observer_ptr observer = nullptr) {
+  blocking::client_options options;
+  options.holder_id = "a";
+  options.ttl = 1h;
+  options.observer = std::move(observer);
+  blocking::client leases{reluctant(real, refusals), options};
+  if (leases.acquire("w").value().release(exit_mode::finished).ok())
+    std::abort();
+  return leases;
+}
+
+lock_options impatient() {
+  lock_options result;
+  result.release_timeout = 10ms;
+  return result;
+}
+
+void after_a_release(const source& real) {
+  auto leases = with_pending_release(real, short_outage);
+  std::exit(0);
+}
+
+void after_a_lock(const source& real) {
+  lock_manager locks{reluctant(real, short_outage), impatient()};
+  named_lock{locks, "w"}.lock();
+  std::exit(0);
+}
+
+void after_a_default_lock(const source& real) {
+  set_default_lock_manager(
+    lock_manager{reluctant(real, short_outage), impatient()})
+    .value();
+  named_lock{"w"}.lock();
+  std::exit(0);
+}
+
+void at_a_loss(const source& real) {
+  auto waiting = with_pending_release(real, endless_outage);
+  blocking::client leases{real, {.holder_id = "b"}};
+  blocking::acquire_options options;
+  options.on_lost = [](auto&) { std::exit(0); };
+  auto held = leases.acquire("lost", options).value();
+  auto fence = backend::operation::fence(held.token());
+  real.open()->execute({&fence, 1});
+  (void)held.renew();
+  pause();
+}
+
+void in_an_observer(const source& real) {
+  struct exiter : lease_observer {
+    void on_forget(const token&, const result_info&) override {
+      std::exit(0);
+    }
+  };
+
+  auto leases
+    = with_pending_release(real, endless_outage, std::make_shared<exiter>());
+  (void)leases.acquire("other").value().forget();
+  pause();
+}
+
+/// Runs `program` in a child, and looks at what it has left in the store.
+bool holds(const char* name, void (*program)(const source&), bool is_released) {
+  test::temporary_folder folder;
+  auto real = std::get<source>(
+    source::parse("sqlite://" + folder.path() + "/leases.db"));
+  if (!real.apply_schema().ok())
+    return false;
+  auto child = fork();
+  if (child == 0) {
+    alarm(most_seconds);
+    program(real);
+    std::abort();
+  }
+  int status = 0;
+  waitpid(child, &status, 0);
+  auto next = backend::operation::acquire("w", "next", 1s);
+  auto is_free = real.open()->execute({&next, 1}).front().ok();
+  std::fprintf(stderr, "exit %s: status %d, the lease is %s\n", name, status,
+               is_free ? "free" : "held");
+  return status == 0 && is_free == is_released;
+}
+
+} // namespace
+
+int main() try {
+  auto is_well = holds("after a release", after_a_release, true)
+                 && holds("after a lock", after_a_lock, true)
+                 && holds("after a default lock", after_a_default_lock, true)
+                 && holds("at a loss", at_a_loss, false)
+                 && holds("in an observer", in_an_observer, false);
+  return is_well ? 0 : 1;
+
+} catch (const std::exception& why) {
+
+  std::fprintf(stderr, "%s\n", why.what());
+  return 1;
+}
