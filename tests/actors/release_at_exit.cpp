@@ -7,6 +7,7 @@
 
 #include "support/temporary_folder.hpp"
 
+#include <dlfcn.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -104,7 +105,7 @@ void after_a_default_lock(const source& real) {
 
 void at_a_loss(const source& real) {
   auto waiting = with_pending_release(real, endless_outage);
-  blocking::client leases{real, {.holder_id = "b"}};
+  static blocking::client leases{real, {.holder_id = "b"}};
   blocking::acquire_options options;
   options.on_lost = [](auto&) { std::exit(0); };
   auto held = leases.acquire("lost", options).value();
@@ -112,6 +113,46 @@ void at_a_loss(const source& real) {
   real.open()->execute({&fence, 1});
   (void)held.renew();
   pause();
+}
+
+void in_a_stop_callback(const source& real) {
+  static auto leases = with_pending_release(real, endless_outage);
+  (void)leases.run("lost", [&](blocking::work_context& job) {
+    std::stop_callback on_stop{job.stop_token(), [] { std::exit(0); }};
+    auto fence = backend::operation::fence(job.token());
+    real.open()->execute({&fence, 1});
+    (void)job.checkpoint("late");
+    pause();
+    return blocking::succeeded();
+  });
+}
+
+void in_a_forked_child(const source& real) {
+  static auto leases = with_pending_release(real, endless_outage);
+  if (fork() == 0) {
+    alarm(most_seconds);
+    std::exit(0);
+  }
+  int status = 0;
+  wait(&status);
+  std::_Exit(status == 0 ? 0 : 1);
+}
+
+void with_a_static_lock(const source& real) {
+  static std::optional<named_lock> early;
+  set_default_lock_manager(
+    lock_manager{reluctant(real, short_outage), impatient()})
+    .value();
+  early.emplace("w").lock();
+  std::exit(0);
+}
+
+/// Releases need OpenSSL to the last. The URL is only parsed.
+void with_tls(const source&) {
+  (void)source::parse("rediss://127.0.0.1:1");
+  if (auto* on_cleanup = dlsym(RTLD_DEFAULT, "OPENSSL_atexit"))
+    reinterpret_cast<int (*)(void (*)())>(on_cleanup)(std::abort);
+  std::exit(0);
 }
 
 void in_an_observer(const source& real) {
@@ -155,6 +196,10 @@ int main() try {
   auto is_well = holds("after a release", after_a_release, true)
                  && holds("after a lock", after_a_lock, true)
                  && holds("after a default lock", after_a_default_lock, true)
+                 && holds("with a static lock", with_a_static_lock, true)
+                 && holds("with TLS", with_tls, true)
+                 && holds("in a stop callback", in_a_stop_callback, false)
+                 && holds("in a forked child", in_a_forked_child, false)
                  && holds("at a loss", at_a_loss, false)
                  && holds("in an observer", in_an_observer, false);
   return is_well ? 0 : 1;

@@ -17,10 +17,11 @@ namespace {
 using leasehold::internal::await_releases;
 using leasehold::internal::gauge_of;
 
-// An observer or a signal handler may exit on the thread that would answer.
+// A signal handler may exit while its thread runs the actor that would answer.
 constexpr duration answer_limit = std::chrono::seconds{1};
 
 thread_local int prompt_exits = 0;
+thread_local bool is_exiting = false;
 
 struct host_list {
   pid_t process = ::getpid();
@@ -58,19 +59,17 @@ bool answers(host& whom) {
 }
 
 void await_all() {
-  if (prompt_exits > 0)
-    return;
+  is_exiting = true;
   auto hosts = living_hosts();
   std::vector<open_call_ptr> calls;
   for (auto& x : hosts)
-    if ((x->flush_releases(answer_limit) || gauge_of(x->lease()).count > 0)
-        && answers(*x))
+    if (is_worth_awaiting(*x))
       calls.push_back(open_call::for_releases(*x));
   open_call::wait_for_all(calls);
 }
 
 /// Exit handlers run in reverse order. So this one precedes the end of all that
-/// a store has set up by now, such as OpenSSL.
+/// a store or an observer has set up by now.
 void move_handler_ahead() {
   static std::atomic<bool> is_moved{false};
   if (!is_moved.exchange(true))
@@ -88,6 +87,18 @@ void await_at_exit(const std::shared_ptr<host>& whom) {
   std::lock_guard guard{list.mtx};
   std::erase_if(list.all, [](auto& x) { return x.expired(); });
   list.all.push_back(whom);
+}
+
+void await_if_exiting() {
+  if (is_exiting)
+    await_all();
+}
+
+bool is_worth_awaiting(host& whom) {
+  return prompt_exits == 0 && host::running() == nullptr
+         && (whom.flush_releases(answer_limit)
+             || gauge_of(whom.lease()).count > 0)
+         && answers(whom);
 }
 
 prompt_exit::prompt_exit() {

@@ -16,6 +16,8 @@ constexpr auto answer_slack = std::chrono::seconds{2};
 // The sessions that spawn_backends opens for renewals and sweeps.
 constexpr std::size_t extra_sessions = 2;
 
+thread_local const host* running_host = nullptr;
+
 } // namespace
 
 failure to_failure(const caf::error& err) {
@@ -46,6 +48,7 @@ host::host(lease_options options, std::vector<backend::store_ptr> sessions)
   : random(options.random),
     answer_limit_(std::min(options.store_timeout, max_duration) + answer_slack),
     sys_(cfg_) {
+  sys_.spawn([this] { running_host = this; });
   auto next = [&] {
     auto result = std::move(sessions.back());
     sessions.pop_back();
@@ -59,7 +62,17 @@ host::host(lease_options options, std::vector<backend::store_ptr> sessions)
 }
 
 host::~host() {
-  end();
+  if (begin_end())
+    (void)open_call::for_releases(*this)->wait();
+}
+
+void host::destroy(host* whom) {
+  if (whom != running_host && whom->process_ == ::getpid())
+    delete whom;
+}
+
+const host* host::running() noexcept {
+  return running_host;
 }
 
 bool host::begin_end() {
@@ -74,7 +87,7 @@ bool host::begin_end() {
 }
 
 void host::end() {
-  if (begin_end())
+  if (process_ == ::getpid() && begin_end() && is_worth_awaiting(*this))
     (void)open_call::for_releases(*this)->wait();
 }
 

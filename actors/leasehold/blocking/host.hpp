@@ -8,6 +8,8 @@
 #include "leasehold/lease_options.hpp"
 #include "leasehold/messages.hpp"
 
+#include <unistd.h>
+
 #include <atomic>
 #include <chrono>
 #include <future>
@@ -55,14 +57,20 @@ public:
   }
 };
 
-/// An actor system with a LEASE and its store. Its last owner destroys it,
-/// never on one of its own threads.
+/// An actor system with a LEASE and its store. Its last owner destroys it.
 class host {
 public:
   /// One session, or as many as spawn_backends wants.
   host(lease_options options, std::vector<backend::store_ptr> sessions);
 
   virtual ~host();
+
+  /// Leaves it alone where its threads could never be joined: `exit` destroys
+  /// static clients in a callback or a forked child too.
+  static void destroy(host* whom);
+
+  /// The host whose scheduler this thread is, or null.
+  static const host* running() noexcept;
 
   /// Leases lapse from here on, and all calls are answered. The LEASE completes
   /// its releases, and then the store ends. Returns false the second time.
@@ -148,6 +156,7 @@ private:
 
   later send_message(caf::message request);
 
+  pid_t process_ = ::getpid();
   duration answer_limit_;
   std::atomic<bool> closed_{false};
   config cfg_;
@@ -168,7 +177,9 @@ public:
 /// thread that created it, and its destructor waits for that thread to end.
 template <class Host, class... Ts>
 std::shared_ptr<Host> make_host(Ts... xs) {
-  auto create = [&] { return std::make_shared<Host>(std::move(xs)...); };
+  auto create = [&] {
+    return std::shared_ptr<Host>{new Host(std::move(xs)...), host::destroy};
+  };
   auto result = std::async(std::launch::async, create).get();
   await_at_exit(result);
   return result;

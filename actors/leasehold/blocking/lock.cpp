@@ -105,12 +105,14 @@ public:
   void remove(const lock_actor& what) {
     blocking::caf_scope scope;
     post_anon(what, close_lock{true});
-    std::lock_guard guard{mtx_};
+    std::unique_lock guard{mtx_};
     locks_.erase(what);
     std::erase_if(leaving_, [](const caf::actor_addr& x) {
       return !caf::actor_cast<lock_actor>(x);
     });
     leaving_.push_back(what.address());
+    guard.unlock();
+    blocking::await_if_exiting();
   }
 
   /// Those are the releases of destroyed locks.

@@ -3,6 +3,7 @@
 
 #include "leasehold/support/text.hpp"
 #include "leasehold/url/drivers.hpp"
+#include "leasehold/url/lasting_openssl.hpp"
 #include "leasehold/url/url_reader.hpp"
 
 #include <soci/soci.h>
@@ -73,6 +74,8 @@ std::variant<store_source, failure> store_source::parse(std::string_view text,
   auto* driver = internal::find_driver(internal::url_scheme(url));
   if (driver == nullptr)
     return invalid(internal::explain_scheme(url));
+  if (!driver->port.empty())
+    internal::keep_openssl_at_exit();
   try {
     return store_source{std::make_shared<impl>(
       impl{internal::client_of(*driver).configure(url, options), driver->scheme,

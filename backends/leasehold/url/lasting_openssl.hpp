@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <dlfcn.h>
+
+#include <cstdint>
+
+namespace leasehold::internal {
+
+/// Keeps `exit` from freeing OpenSSL, which a release in an exit handler or in
+/// the destructor of a static still needs. It has no effect once the process
+/// has used OpenSSL. The function is looked up, since only some stores link it.
+inline void keep_openssl_at_exit() {
+  constexpr std::uint64_t no_atexit = 0x80000; // OPENSSL_INIT_NO_ATEXIT
+  if (auto* init = ::dlsym(RTLD_DEFAULT, "OPENSSL_init_crypto"))
+    reinterpret_cast<int (*)(std::uint64_t, const void*)>(init)(no_atexit,
+                                                                nullptr);
+}
+
+} // namespace leasehold::internal
