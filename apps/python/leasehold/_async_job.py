@@ -4,6 +4,7 @@
 import asyncio
 import os
 import queue
+import sys
 import threading
 from contextlib import asynccontextmanager, contextmanager, suppress
 from typing import Any, AsyncIterator, Callable, Iterator
@@ -155,6 +156,11 @@ class AsyncJob(BaseJob):
             self._unanswered.discard(patience)
             is_done.set()
 
+        def note_interrupt() -> None:
+            """At a second Ctrl-C, asyncio.run cancels its tasks again while it
+            handles KeyboardInterrupt. Only a callback can see that."""
+            patience.is_hurried |= sys.exc_info()[0] is KeyboardInterrupt
+
         self._calls.put((problems, on_done, *call, patience))
         if is_last:
             self._loss = ENDED
@@ -166,6 +172,9 @@ class AsyncJob(BaseJob):
             try:
                 await is_done.wait()
             except asyncio.CancelledError as cancelled:
+                # The thread may not have seen the cause of a release yet.
+                if patience.is_over or isinstance(call[-1], type(cancelled)):
+                    self._loop.call_soon(note_interrupt)
                 patience.end()
                 problems.insert(0, cancelled)
         if problems:

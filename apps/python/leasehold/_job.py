@@ -149,6 +149,8 @@ class BaseJob:
             return self._run.release(self._exit, None, patience)
         if not isinstance(cause, Exception) or is_in_transaction(connection):
             patience.end()
+        patience.is_hurried |= all(isinstance(x, KeyboardInterrupt)
+                                   for x in (cause, cause.__context__))
         # Only the type: every reader of the history would see the message.
         failure = f"its block raised {type(cause).__name__}"
         has_failed = isinstance(cause, Exception) or (

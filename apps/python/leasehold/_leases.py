@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Leases that this process holds itself, through the C library."""
 
+import os
 import time
 from contextlib import contextmanager, suppress
 from ctypes import (POINTER, byref, c_char_p, c_double, c_int, c_size_t,
@@ -210,10 +211,14 @@ class OwnRun:
             self.has_ended = True
             while call and not (patience.is_over and time.monotonic() > end):
                 c.call("leasehold_continue", byref(call))
+                if call and patience.is_hurried:
+                    c.library().leasehold_give_up(call)
+                    break
         except (KeyboardInterrupt, SystemExit):
             if patience.is_over:  # A second signal.
                 c.library().leasehold_give_up(call)
             raise
         finally:
             if call:
+                c.await_releases_in_child(os.getpid())
                 c.library().leasehold_leave(call)

@@ -4,6 +4,7 @@
 import atexit
 import functools
 import os
+import sys
 from ctypes import (CDLL, Structure, c_char, c_char_p, c_double, c_int,
                     c_int64, c_size_t, c_uint32, c_void_p)
 from typing import Any, Iterator
@@ -69,6 +70,13 @@ def library() -> CDLL:
                 f"cannot load leasehold's C library: {why}; install the "
                 "Debian package libleasehold-c0, 0.3.0 or later, or set "
                 f"LEASEHOLD_LIBRARY to the path of {FILE}")
+
+
+@functools.cache
+def await_releases_in_child(process: int) -> None:
+    """A child of multiprocessing runs only that module's exit handlers."""
+    if util := sys.modules.get("multiprocessing.util"):
+        util.Finalize(None, library().leasehold_await_releases, exitpriority=0)
 
 
 def call(name: str, *arguments: object, **recoded: str) -> None:

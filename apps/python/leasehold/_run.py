@@ -39,6 +39,7 @@ class Patience:
 
     def __init__(self, is_over: bool = False) -> None:
         self.is_over = is_over
+        self.is_hurried = False  # A second Ctrl-C has come.
         self._give_up: Callable[[], object] = lambda: None
 
     def end(self) -> None:

@@ -110,6 +110,52 @@ class Processes(HolderTest):
             self.interrupt(process)
             self.assertEqual(process.wait(SOON), 0)
 
+    def test_two_interrupts_in_a_block_end_all_waits(self):
+        process = self.holder(
+            "import contextlib; stack = contextlib.ExitStack(); "
+            "stack.callback(signal.raise_signal, signal.SIGINT)",
+            inside="with stack: raise KeyboardInterrupt")
+        with self.outage():
+            print(file=process.stdin, flush=True)
+            self.assertEqual(process.wait(SOON), 0)
+
+    def test_a_second_interrupt_ends_the_waits_of_asyncio(self):
+        process = self.start(f"""
+            import asyncio
+            signal.signal(signal.SIGINT, signal.default_int_handler)
+            leases = leasehold.open(**{OPTIONS})
+            leasehold._leases.CLEANUP_SECONDS = 60
+            async def main():
+                async with leases.lead("w") as job:
+                    print("holding")
+                    await job.sleep()
+            asyncio.run(main())
+            """)
+        self.expect(process, "holding")
+        with self.outage():
+            process.send_signal(signal.SIGINT)
+            self.expect(process, "to confirm the release of")
+            process.send_signal(signal.SIGINT)
+            self.assertEqual(process.wait(SOON), -signal.SIGINT)
+
+    def test_a_child_of_multiprocessing_completes_its_release(self):
+        process = self.start(f"""
+            import multiprocessing
+            def work(line=os.dup(0)):
+                leases = leasehold.open(**{OPTIONS})
+                leasehold._leases.CLEANUP_SECONDS = 0.1
+                with leases.lead("w"):
+                    print("holding")
+                    os.read(line, 1)
+                    raise SystemExit
+            multiprocessing.get_context("fork").Process(target=work).start()
+            """)
+        self.expect(process, "holding")
+        with self.outage():
+            self.end_block(process)
+        self.assertEqual(process.wait(LONG), 0)
+        self.assertEqual(self.last_run()["ending"], "stopped")
+
     def test_only_a_second_stop_gives_the_release_up(self):
         process = self.holder(
             "signal.signal(signal.SIGTERM, lambda *_: print(leases.stop()))")
