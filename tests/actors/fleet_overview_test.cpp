@@ -99,6 +99,17 @@ BOOST_AUTO_TEST_CASE(a_release_that_never_arrives_is_a_loss) {
   BOOST_TEST(endings() == "running lost");
 }
 
+BOOST_AUTO_TEST_CASE(a_long_run_is_not_late_between_two_holders) {
+  join("a");
+  tell("w", succeeded());
+  advance(1min);
+  leave("a");
+  BOOST_TEST(condition() == "idle");
+  advance(11s);
+  BOOST_TEST(condition() == "uncovered");
+  BOOST_TEST(unit().is_late);
+}
+
 // contract 341
 BOOST_AUTO_TEST_CASE(periodic_work_is_late_after_a_tenth_of_its_interval) {
   next.timing.rerun = 1h;

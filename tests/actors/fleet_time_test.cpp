@@ -283,6 +283,26 @@ BOOST_AUTO_TEST_CASE(members_with_different_schedules_say_so_once) {
   BOOST_TEST(heard->warnings == std::vector(2, ec::config_invalid));
 }
 
+BOOST_AUTO_TEST_CASE(a_member_that_tidies_up_does_not_hide_the_history) {
+  auto deleted = 0;
+  script->filter = [&](backend::operation& op) {
+    if (op.kind == backend::op_kind::acquire
+        && op.work_id.starts_with(reserved_prefix))
+      for (auto& x : data.list({.prefix = op.work_id}).rows) {
+        auto forget = backend::operation::forget(
+          internal::token_access::make(x.work_id, x.holder_id, x.number, 0));
+        deleted += data.execute({&forget, 1}).front().ok() ? 1 : 0;
+      }
+    return backend::outcome{};
+  };
+  next.fleet.schedule.emplace("0 3 * * *");
+  join("a");
+  advance(5s);
+  script->filter = nullptr;
+  BOOST_TEST(deleted == 1);
+  BOOST_TEST(heard->warnings.empty());
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 } // namespace fleet_time_test

@@ -192,8 +192,12 @@ void unit_judge::decide(unit_report& x, std::int64_t now_us) const {
   x.awaits_place = !held && due.at_us <= now_us && pool != pools_.end()
                    && !pool->second.first->semaphore.empty()
                    && (!x.pool.empty() || named_.contains(x.work_id));
+  auto is_moving = last != nullptr
+                   && (last->ending == run_ending::stopped
+                       || last->ending == run_ending::handed_over)
+                   && now_us - last->ended_us <= least_lateness.count();
   // A run may take as long as it likes, but not into the next due time.
-  if ((held || x.awaits_place) && !failing)
+  if ((held || is_moving || x.awaits_place) && !failing)
     overdue_us = expected.next_us != 0
                    ? overdue_us + due.slack_us - least_lateness.count()
                        - (expected.next_us - expected.due_us)

@@ -279,14 +279,18 @@ void planner::probe_history() {
     auto code = outcomes[outcomes.front().ok() ? 1 : 0].code;
     auto tok = internal::token_access::make(id, how_.holder_id,
                                             outcomes.back().number, 0);
-    io_.list(past_query(id), [this, tok, code](const backend::listing& got) {
-      has_probed_ = !is_outage(code) && !is_outage(got.code);
-      // A node hides the history of such a record.
-      for (auto& x : got.rows)
-        if (code == ec::none && x.history != "")
-          drops_history_ = past_of(x, got.now_us).lines == 0;
-      io_.execute({operation::forget(tok)}, [this](auto&) { end_probe(); });
-    });
+    // Another member may have deleted the lapsed record in between.
+    auto has_past
+      = code == ec::none && outcomes.back().previous.exit != exit_mode::none;
+    io_.list(
+      past_query(id), [this, tok, code, has_past](const backend::listing& got) {
+        has_probed_ = !is_outage(code) && !is_outage(got.code);
+        // A node hides the history of such a record.
+        for (auto& x : got.rows)
+          if (has_past && x.history != "")
+            drops_history_ = past_of(x, got.now_us).lines == 0;
+        io_.execute({operation::forget(tok)}, [this](auto&) { end_probe(); });
+      });
   };
   io_.execute({operation::acquire(id, how_.holder_id, -1s),
                operation::acquire(id, how_.holder_id, writer_ttl)},
