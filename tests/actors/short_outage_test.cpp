@@ -112,6 +112,7 @@ BOOST_AUTO_TEST_CASE(the_lease_goes_on_after_its_runner_has_answered) {
   tell("w", succeeded("all"));
   advance(5s);
   BOOST_TEST((out->failed == ec::unavailable));
+  BOOST_TEST(!render(out->failed).starts_with("unavailable: unavailable:"));
   outage(20s);
   BOOST_TEST(state() == "all");
   BOOST_TEST((row().exit == exit_mode::finished));
@@ -161,6 +162,22 @@ BOOST_AUTO_TEST_CASE(a_failure_in_an_outage_is_counted_but_delays_no_stop) {
   post_anon(pool, stop_pool{});
   advance(7s);
   BOOST_TEST(out->ended);
+}
+
+BOOST_AUTO_TEST_CASE(an_outage_does_not_cost_a_due_run_its_backoff) {
+  next.fleet.schedule.emplace("* * * * *");
+  next.timing.backoff = 30s;
+  advance(10s); // Past the first due time.
+  join("b");
+  advance(3s);
+  script->refuse = ec::unavailable;
+  auto before = script->count(op_kind::acquire);
+  for (int i = 0; i < 61 && script->count(op_kind::acquire) == before; ++i)
+    advance(1s);
+  BOOST_TEST(starts == 0);
+  script->refuse = ec::none;
+  advance(2s);
+  BOOST_TEST(starts == 1);
 }
 
 BOOST_AUTO_TEST_CASE(many_releases_probe_with_a_few_and_follow_at_once) {

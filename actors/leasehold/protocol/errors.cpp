@@ -105,6 +105,9 @@ std::string render(ec code, ec also, const std::string& detail) {
   if (also != ec::none)
     result += " (" + to_string(also) + ")";
   result += ": ";
+  // The detail of a run may be the rendered error of its release.
+  if (detail.starts_with(result))
+    return detail;
   result += detail.empty() ? std::string{explain(code)} : detail;
   return result;
 }

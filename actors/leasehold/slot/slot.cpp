@@ -400,6 +400,9 @@ void slot::perform(unit_effect effect, const run_report& cause,
     case unit_effect::back_off: {
       auto is_counted = failed_ && !cause.tok.empty();
       auto pause = is_counted ? failed_->pause : timing.backoff;
+      // The backoff of a schedule is long by default, and its run is due.
+      if (!is_counted && is_outage(cause.code) && options_->has_schedule)
+        pause = std::min(pause, slot_timing{}.backoff);
       if (!is_counted || (failed_->attempts != 0 && !failed_->is_quarantined))
         observer.on_slot_backoff(work_id_, cause.tok, cause.code, cause.detail,
                                  pause);
