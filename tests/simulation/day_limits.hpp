@@ -29,6 +29,9 @@ inline constexpr day_limit day_limits[] = {
   {"unclaimed", "", false,
    "a unit that nobody could take for 10 s is uncovered or late until the "
    "first attempt after the outage"},
+  {"unused-grant", "", true,
+   "an actor ends 5 s after its exit message if an outage hides the result of "
+   "its acquire, and the lease actor returns that grant"},
   {"record", "", true,
    "a process that stops in an outage leaves its record as a member or a "
    "waiter to lapse, since that guards no work"},

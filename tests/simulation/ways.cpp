@@ -194,13 +194,19 @@ protected:
 
   virtual void stop_by_message() = 0;
 
+  bool was_used(std::int64_t number) const {
+    return std::ranges::any_of(desk_->home.at.outside.story().marks,
+                               [=](auto& x) { return x.token == number; });
+  }
+
   virtual void stop_by_exit() {
     ++awaited_;
     watches_.add(this, holder_, [this](const caf::error&) {
       for (auto& x : held_leases(desk_->home.at.outside, *desk_->book.how))
         if (x.holder_id == desk_->home.holder_id)
-          desk_->complain("order", "its actor was down before the release of "
-                                     + x.work_id);
+          desk_->complain(was_used(x.number) ? "order" : "unused-grant",
+                          "its actor was down before the release of "
+                            + x.work_id);
       on_answer();
     });
     send_exit(holder_, caf::exit_reason::user_shutdown);

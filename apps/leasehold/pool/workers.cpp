@@ -75,6 +75,16 @@ child_plan plan_of(const pool_context& context, const settings_ptr& settings) {
                        {"token", std::to_string(job.tok.number())},
                        {"within", format_duration(settings->progress_within)}});
   };
+  result.on_killed = [&context, settings](const assignment& job) {
+    context.log.write(
+      log_level::warning, "killed",
+      {{"pool", settings->name},
+       {"work", job.tok.work_id()},
+       {"token", std::to_string(job.tok.number())},
+       {"grace", format_duration(settings->stop.grace)},
+       {"hint", "the next run resumes at the last stored checkpoint; raise "
+                "stop.grace if the command needs longer"}});
+  };
   result.on_refused
     = [&context, settings](const assignment& job, const caf::error& why) {
         auto code = code_of(why);

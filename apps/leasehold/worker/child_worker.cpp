@@ -246,6 +246,10 @@ private:
       else if (!std::exchange(end.has_waited, true))
         return remind(end, signal_spread);
     }
+    // A loss has its own report.
+    if (how.killed && how.stop_requested && !how.is_cut_off
+        && job_.window->held() && plan_.on_killed)
+      plan_.on_killed(job_);
     exit_ = how;
     ended_at_ = steady_clock::now();
     result_ = plan_.result(how);

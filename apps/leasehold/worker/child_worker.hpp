@@ -61,6 +61,8 @@ struct child_plan {
   std::function<void(const assignment&)> on_stalled;
   /// The run ends, and its lease was lost.
   std::function<void(const assignment&)> on_lost;
+  /// The command was asked to stop, and then had to be killed.
+  std::function<void(const assignment&)> on_killed;
   /// The final state has waited a second for the store.
   std::function<void()> on_state_waits;
   /// A checkpoint was not stored.
