@@ -212,11 +212,19 @@ inline void entity_servers(const orders& todo) {
   });
 }
 
+struct interrupts : fleet::observer {
+  void on_interrupt(std::string_view unit, release_reason,
+                    std::string_view) override {
+    note(std::string{unit}, "interrupted");
+  }
+};
+
 inline void singletons(const orders& todo) {
   host here;
   todo.for_each_unit([&](const std::string& unit) {
     auto options = pool_for(here, unit, reachable(server(todo, unit)));
     options.timing = {.rerun = look_interval, .grace = long_grace};
+    options.fleet.observer = std::make_shared<interrupts>();
     await_turn(unit);
     here.call<pool_result>(todo, unit, *spawn_pool(here.sys, options),
                            run_pool{});

@@ -71,6 +71,12 @@ def handover(scene):
         worlds.PROGRAM, "handover", *(x.lease for x in scene.cells)])
     # An entity or a singleton first answers its request, which is at a gate.
     scene.await_gates([x for x in scene.cells if not x.way.serves], "b")
+    # A singleton that ended before it heard of the wish could stay with "a".
+    singletons = {x.unit for x in scene.cells
+                  if x.way.name == "singleton" and x.moment != "waiting"}
+    await_none(lambda: singletons - {x.unit for x in scene.journal()
+                                     if x.what == "interrupted"},
+               "the singletons have heard of the handover")
     scene.open_gates(*MOMENTS)
     served = {x.lease for x in scene.cells
               if x.way.serves and x.moment != "waiting"}
