@@ -85,7 +85,7 @@ lock_options impatient() {
 }
 
 void after_a_release(const source& real) {
-  auto leases = with_pending_release(real, short_outage);
+  [[maybe_unused]] auto leases = with_pending_release(real, short_outage);
   std::exit(0);
 }
 
