@@ -39,6 +39,12 @@ public:
   /// blocks the commit.
   bool run();
 
+  /// Executes the statement. Returns how many rows it has changed.
+  long long change() {
+    run();
+    return stmt_.get_affected_rows();
+  }
+
 private:
   soci::statement stmt_;
 };
@@ -67,9 +73,13 @@ struct sqlite_statements {
   /// Prepared at its first use, since a short command needs only a few.
   struct on_demand {
     bool run() {
+      return get().run();
+    }
+
+    sqlite_statement& get() {
       if (!prepared)
         prepared.emplace(all.prepare(call));
-      return prepared->run();
+      return *prepared;
     }
 
     sqlite_statements& all;
@@ -99,6 +109,7 @@ struct sqlite_statements {
   on_demand select_row{*this, "select_row"};
   on_demand select_state{*this, "select_state"};
   /// Sets the parameter `number`.
+  on_demand next_token{*this, "next_token"};
   on_demand draw_token{*this, "draw_token"};
   on_demand select_next{*this, "select_next"};
   on_demand select_reason{*this, "select_reason"};

@@ -315,8 +315,10 @@ private:
 
   /// Binds the next token as `number`. Returns false if there is none left.
   bool draw_number() {
-    if (sql_->draw_token.run())
+    if (sql_->next_token.run()) {
+      sql_->draw_token.run();
       return sql_->number != 0;
+    }
     sql_->prepare("count_counters").run();
     if (sql_->row.count != 0)
       return false;
@@ -383,11 +385,11 @@ private:
         sql_->annotate.run();
       return {};
     }
-    // A renewal reads its record only to tell why it failed.
+    // A renewal reads its record only if it has changed nothing.
     if (op.kind == op_kind::renew) {
       sql_->expires_us = now + op.ttl.count();
-      if (sql_->renew.run())
-        return answer(ec::none, now, op.number, sql_->row.expires_us);
+      if (sql_->renew.get().change() > 0)
+        return answer(ec::none, now, op.number, sql_->expires_us);
     }
     auto row = find();
     if (row == nullptr || row->number != op.number
@@ -400,6 +402,12 @@ private:
     if (op.kind == op_kind::forget) {
       sql_->forget.run();
       return answer(ec::none, now, row->number, row->expires_us);
+    }
+    if (op.kind == op_kind::renew && !row->released()
+        && row->expires_us > now) {
+      sql_->expires_us = std::max(sql_->expires_us, row->expires_us);
+      sql_->extend.run();
+      return answer(ec::none, now, op.number, sql_->expires_us);
     }
     if (op.kind == op_kind::renew || row->released())
       return answer(ec::lease_expired, now, row->number, row->expires_us);
@@ -498,15 +506,11 @@ sweep_result sqlite_store::sweep(const sweep_query& query) {
       sql_->include_expired = query.include_expired ? 1 : 0;
       sql_->start = cursor;
       sql_->limit = page;
-      auto stmt = sql_->prepare("sweep");
-      auto highest = cursor;
-      for (auto found = stmt.first(); found; found = stmt.next()) {
-        highest = std::max(highest, sql_->row.work_id);
-        ++deleted;
-      }
+      sql_->prepare("last_to_sweep").run();
+      deleted = static_cast<std::uint64_t>(sql_->prepare("sweep").change());
       commit();
       connection_->sql() << "pragma temp_store = memory";
-      cursor = highest;
+      cursor = sql_->row.work_id;
     });
     if (!why.ok())
       return {why.code, why.also, result.deleted, why.detail};
