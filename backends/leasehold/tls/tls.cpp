@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstdlib>
 #include <new>
 #include <system_error>
 #include <utility>
@@ -82,6 +83,24 @@ void load_identity(SSL_CTX* ctx, const tls_files& files, bool is_server) {
                        : "is not for clients; it needs the usage clientAuth");
 }
 
+/// OpenSSL knows only the places of the system that it was built for.
+void trust_the_system(SSL_CTX* ctx) {
+  SSL_CTX_set_default_verify_paths(ctx);
+  if (::secure_getenv("SSL_CERT_FILE") != nullptr
+      || ::secure_getenv("SSL_CERT_DIR") != nullptr
+      || ::access(X509_get_default_cert_file(), F_OK) == 0)
+    return;
+  for (auto* file :
+       {"/etc/ssl/certs/ca-certificates.crt",
+        "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
+        "/etc/pki/tls/certs/ca-bundle.crt", "/etc/pki/tls/cert.pem",
+        "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem"})
+    if (SSL_CTX_load_verify_locations(ctx, file, nullptr) == 1)
+      break;
+  SSL_CTX_load_verify_locations(ctx, nullptr, "/etc/ssl/certs");
+  ERR_clear_error();
+}
+
 std::shared_ptr<SSL_CTX> load_files(const tls_files& files, tls_role role) {
   std::shared_ptr<SSL_CTX> result{SSL_CTX_new(TLS_method()), SSL_CTX_free};
   auto* ctx = result.get();
@@ -101,7 +120,7 @@ std::shared_ptr<SSL_CTX> load_files(const tls_files& files, tls_role role) {
   // OpenSSL would ask for a passphrase on the terminal.
   SSL_CTX_set_default_passwd_cb(ctx, [](char*, int, int, void*) { return -1; });
   if (files.ca.empty())
-    SSL_CTX_set_default_verify_paths(ctx);
+    trust_the_system(ctx);
   else if (SSL_CTX_load_verify_locations(ctx, files.ca.c_str(), nullptr) != 1)
     bad_file("CA", files.ca, "has no certificate in PEM format");
   if (!files.certificate.empty())
