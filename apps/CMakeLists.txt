@@ -53,16 +53,9 @@ endforeach()
 target_include_directories(leasehold_app PRIVATE
   "${CMAKE_CURRENT_BINARY_DIR}/styles")
 
-# Sanitizers and our shared libraries need the shared C++ runtime from the start.
-if(LEASEHOLD_SANITIZE OR LEASEHOLD_FUZZ OR BUILD_SHARED_LIBS)
-  add_executable(leasehold leasehold/main.cpp)
-  set(program leasehold)
-else()
-  include(front/front.cmake)
-  set(program leasehold_program)
-endif()
+add_executable(leasehold leasehold/main.cpp)
 include(libraries/on_demand.cmake)
-target_link_libraries(${program} PRIVATE
+target_link_libraries(leasehold PRIVATE
   leasehold_app CLI11::CLI11 fmt::fmt leasehold_warnings)
 
 add_dependencies(leasehold lease-guard)

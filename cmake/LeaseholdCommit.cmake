@@ -22,7 +22,6 @@ add_custom_target(leasehold_find_commit
           -P "${CMAKE_CURRENT_LIST_FILE}"
   BYPRODUCTS "${output}" COMMENT "Looking up the commit" VERBATIM)
 add_library(leasehold_commit STATIC EXCLUDE_FROM_ALL "${output}")
-set_target_properties(leasehold_commit PROPERTIES POSITION_INDEPENDENT_CODE ON)
 add_dependencies(leasehold_commit leasehold_find_commit)
 target_compile_features(leasehold_commit PRIVATE cxx_std_20)
 target_link_libraries(leasehold_app PRIVATE leasehold_commit)

@@ -20,12 +20,6 @@ set_target_properties(lease-guard PROPERTIES INSTALL_RPATH "")
 
 leasehold_install_if_built(leasehold)
 install(TARGETS leasehold COMPONENT program)
-if(TARGET leasehold_program)
-  # A RUNPATH would turn the search path of the front off.
-  target_link_options(leasehold_program PRIVATE LINKER:--disable-new-dtags)
-  install(TARGETS leasehold_program
-    DESTINATION "${CMAKE_INSTALL_LIBDIR}/leasehold" COMPONENT program)
-endif()
 install(TARGETS lease-guard DESTINATION "${CMAKE_INSTALL_LIBEXECDIR}"
   COMPONENT program)
 

@@ -5,6 +5,7 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/network/options.hpp"
+#include "leasehold/startup/plain_checkpoint.hpp"
 #include "leasehold/startup/startup.hpp"
 #include "leasehold/text/output.hpp"
 
@@ -123,6 +124,8 @@ int parse_and_run(CLI::App& app, const std::vector<std::string>& words,
 }
 
 int run_program(int argc, char** argv) {
+  if (auto code = run_plain_checkpoint({argv, argv + argc}))
+    return *code;
   CLI::App app{"leasehold runs work under leases and hands over its progress",
                "leasehold"};
   app.footer("Examples:\n  leasehold pool --config leasehold.yaml\n"

@@ -6,7 +6,6 @@
 # the tools that make packages cannot find by themselves.
 
 add_library(leasehold_on_demand STATIC libraries/on_demand.cpp)
-set_target_properties(leasehold_on_demand PROPERTIES POSITION_INDEPENDENT_CODE ON)
 target_include_directories(leasehold_on_demand PRIVATE
   "${CMAKE_CURRENT_SOURCE_DIR}")
 target_link_libraries(leasehold_on_demand PRIVATE
@@ -41,7 +40,7 @@ if(NOT BUILD_SHARED_LIBS)
 endif()
 
 # The stand-ins come first, and only the program itself sees them.
-target_link_options(${program} PRIVATE LINKER:--as-needed
+target_link_options(leasehold PRIVATE LINKER:--as-needed
   "LINKER:--exclude-libs,$<TARGET_FILE_NAME:leasehold_on_demand>")
-target_link_libraries(${program} PRIVATE
+target_link_libraries(leasehold PRIVATE
   "$<LINK_LIBRARY:WHOLE_ARCHIVE,leasehold_on_demand>")

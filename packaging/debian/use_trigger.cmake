@@ -1,6 +1,6 @@
 # Run by cpack on the finished packages. In those of libraries, replaces cpack's
 # ldconfig scripts with the trigger that Debian's policy requires, and lists
-# the libraries. Left to itself, cpack would take the program's module for one.
+# the libraries.
 set(packages ${CPACK_PACKAGE_FILES})
 list(FILTER packages INCLUDE REGEX "/libleasehold(-c)?[0-9][^/]*$")
 foreach(package IN LISTS packages)

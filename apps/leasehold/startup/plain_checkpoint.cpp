@@ -1,28 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Serves the plain forms of `checkpoint` inside a run, and loads the module for
-// any other command line, mistaken ones included.
-#include "leasehold/startup/in_run.hpp"
-#include "leasehold/startup/startup.hpp"
+#include "leasehold/startup/plain_checkpoint.hpp"
 
-#include "module.hpp"
+#include "leasehold/startup/in_run.hpp"
 
 #include <cstdlib>
-#include <span>
+#include <functional>
 #include <string_view>
 
 namespace leasehold::app {
 
 namespace {
 
-using namespace in_run;
+/// Empty if the command line needs the full parser.
+using plain_command = std::function<int(const process::checkpoint_client&)>;
 
-using arguments = std::span<char* const>;
-
-/// Empty if the command line needs the module.
-using plain_command = std::function<int(const checkpoint_client&)>;
-
-plain_command plain_put(arguments options) {
+plain_command plain_put(std::span<char* const> options) {
   constexpr std::string_view joined = "--progress=";
   auto may_be_empty = false;
   std::optional<std::string> progress;
@@ -40,11 +32,12 @@ plain_command plain_put(arguments options) {
   if (progress && !parse_progress(*progress))
     return {};
   return [=](auto& runner) {
-    return put(runner, may_be_empty, progress.value_or(""));
+    return in_run::put(runner, may_be_empty, progress.value_or(""));
   };
 }
 
-plain_command plain_command_of(arguments words) {
+plain_command plain_command_of(std::span<char* const> words) {
+  using namespace in_run;
   // No other global option changes what the plain forms do.
   if (words.size() < 3 || std::string_view{words[1]} != "checkpoint"
       || std::getenv("LEASEHOLD_TIMEOUT") != nullptr)
@@ -66,14 +59,10 @@ plain_command plain_command_of(arguments words) {
 
 } // namespace
 
-} // namespace leasehold::app
-
-int main(int argc, char** argv) {
-  using namespace leasehold::app;
-  prepare_process();
-  if (auto command = plain_command_of({argv, argv + argc}))
-    run_and_exit(
-      [&command] { return command(checkpoint_client::from_environment()); });
-  // Outside of any `try`: the module has a C++ runtime of its own.
-  return load_module()(argc, argv);
+std::optional<int> run_plain_checkpoint(std::span<char* const> words) {
+  if (auto command = plain_command_of(words))
+    return command(process::checkpoint_client::from_environment());
+  return std::nullopt;
 }
+
+} // namespace leasehold::app
