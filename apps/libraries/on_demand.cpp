@@ -23,6 +23,12 @@ bool is_shortage(const std::string& why) {
             });
 }
 
+/// In the tarball, this precedes the names of libraries and of their functions.
+std::string private_prefix() {
+  auto* found = ::dlsym(RTLD_DEFAULT, "leasehold_private_prefix");
+  return found != nullptr ? static_cast<const char*>(found) : "";
+}
+
 } // namespace
 
 library_function::library_function(const char* library,
@@ -52,19 +58,22 @@ bool library_function::is_usable() const {
 }
 
 std::string library_function::load_library() const {
+  auto prefix = private_prefix();
   // Global, as if it had been linked: its own plug-ins need its symbols.
-  auto* handle = ::dlopen(library_, RTLD_LAZY | RTLD_GLOBAL);
+  auto* handle = ::dlopen((prefix + library_).c_str(), RTLD_LAZY | RTLD_GLOBAL);
   if (handle == nullptr) {
     std::string why = ::dlerror();
     if (is_shortage(why))
       return why;
+    if (!prefix.empty())
+      return why + "; unpack the whole tarball of leasehold again";
     return why + "; install the package that has " + library_
            + ", or reinstall leasehold";
   }
   for (auto* x = first_; x != nullptr; x = x->next_) {
     if (std::strcmp(x->library_, library_) != 0)
       continue;
-    x->address_ = ::dlsym(handle, x->name_);
+    x->address_ = ::dlsym(handle, (prefix + x->name_).c_str());
     if (x->address_ == nullptr)
       return std::string{library_} + " is too old: it lacks " + x->name_
              + "; upgrade the package that has it";

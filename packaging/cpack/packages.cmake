@@ -4,19 +4,10 @@
 get_property(CPACK_LEASEHOLD_ON_DEMAND TARGET leasehold
   PROPERTY leasehold_on_demand)
 
-# Only for the tarball.
-set(program leasehold)
-if(TARGET leasehold_program)
-  set(program leasehold_program)
+set(CPACK_GENERATOR TGZ)
+if(EXISTS /etc/debian_version)
+  list(PREPEND CPACK_GENERATOR DEB)
 endif()
-install(CODE "
-  set(on_demand [[${CPACK_LEASEHOLD_ON_DEMAND}]])
-  set(program [[$<TARGET_FILE:${program}>]])
-  set(folder \"\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_LIBDIR}/leasehold\")
-  include([[${CMAKE_CURRENT_LIST_DIR}/bundle.cmake]])"
-  COMPONENT bundle EXCLUDE_FROM_ALL)
-
-set(CPACK_GENERATOR DEB TGZ)
 set(CPACK_SOURCE_GENERATOR "")
 set(CPACK_PROJECT_CONFIG_FILE "${CMAKE_CURRENT_LIST_DIR}/per_generator.cmake")
 set(CPACK_PACKAGE_DIRECTORY "${PROJECT_BINARY_DIR}/packages")
@@ -31,5 +22,9 @@ set(CPACK_LEASEHOLD_ARCHITECTURE "${CMAKE_LIBRARY_ARCHITECTURE}")
 set(CPACK_LEASEHOLD_SHARED "${BUILD_SHARED_LIBS}")
 set(CPACK_LEASEHOLD_SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
 get_target_property(CPACK_LEASEHOLD_C_SOVERSION leasehold_c SOVERSION)
-set(CPACK_LEASEHOLD_SYSTEM "linux-${CMAKE_SYSTEM_PROCESSOR}")
+set(CPACK_LEASEHOLD_PROCESSOR "${CMAKE_SYSTEM_PROCESSOR}")
+set(CPACK_LEASEHOLD_COMPILER "${CMAKE_CXX_COMPILER}")
+cmake_host_system_information(RESULT system QUERY DISTRIB_ID DISTRIB_VERSION_ID)
+string(REGEX REPLACE "[^a-z0-9.]" "" CPACK_LEASEHOLD_SYSTEM "${system}")
+leasehold_debian_packages(CPACK_LEASEHOLD_COMPILED_IN compiled-in)
 include(CPack)

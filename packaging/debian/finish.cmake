@@ -52,10 +52,13 @@ file(COPY "${CPACK_LEASEHOLD_SOURCE}/README.md" "${CPACK_LEASEHOLD_SOURCE}/docs"
   DESTINATION "${root}/usr/share/doc/leasehold")
 file(GLOB pages "${root}/usr/share/man/*/*")
 compress(${pages})
-file(MAKE_DIRECTORY "${root}/etc/leasehold" "${root}/lib")
+file(MAKE_DIRECTORY "${root}/etc/leasehold")
 # Debian 12 keeps units in /lib.
-file(RENAME "${root}/usr/lib/systemd" "${root}/lib/systemd")
-execute_process(COMMAND rmdir --ignore-fail-on-non-empty "${root}/usr/lib")
+if(CPACK_LEASEHOLD_SYSTEM STREQUAL "debian12")
+  file(MAKE_DIRECTORY "${root}/lib")
+  file(RENAME "${root}/usr/lib/systemd" "${root}/lib/systemd")
+  execute_process(COMMAND rmdir --ignore-fail-on-non-empty "${root}/usr/lib")
+endif()
 
 set(root "${stage}/development")
 file(REMOVE "${root}/${libraries}/libleasehold_sql.a")

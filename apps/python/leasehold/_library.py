@@ -2,7 +2,9 @@
 """Finds the C library, and mirrors the types of leasehold.h."""
 
 import atexit
+import contextlib
 import functools
+import importlib
 import os
 import sys
 from ctypes import (CDLL, Structure, c_char, c_char_p, c_double, c_int,
@@ -56,6 +58,9 @@ def candidates() -> Iterator[str]:
 
 @functools.cache
 def library() -> CDLL:
+    # A process has one SQLite, and Python may need a newer one than we do.
+    with contextlib.suppress(ImportError):
+        importlib.import_module("_sqlite3")
     for path in candidates():
         try:
             found = CDLL(path)

@@ -8,5 +8,15 @@ file(REMOVE_RECURSE "${root}/${CPACK_LEASEHOLD_LIBDIR}/cmake")
 file(COPY "${CPACK_LEASEHOLD_SOURCE}/LICENSE"
   "${CPACK_LEASEHOLD_SOURCE}/README.md" "${CPACK_LEASEHOLD_SOURCE}/docs"
   DESTINATION "${root}")
+execute_process(
+  COMMAND python3 -B "${CMAKE_CURRENT_LIST_DIR}/bundle.py" "${root}"
+          "${root}/${CPACK_LEASEHOLD_LIBDIR}"
+          "${CPACK_LEASEHOLD_BUILD}/apps/leasehold" ${CPACK_LEASEHOLD_BUNDLING}
+          --on-demand ${CPACK_LEASEHOLD_ON_DEMAND}
+          --compiled-in ${CPACK_LEASEHOLD_COMPILED_IN}
+  COMMAND_ERROR_IS_FATAL ANY)
 execute_process(COMMAND chmod -R u+w,go-w,a+rX "${root}"
   COMMAND_ERROR_IS_FATAL ANY)
+# A `cp` into a library would crash the processes that use it.
+file(GLOB_RECURSE libraries "${root}/*.so" "${root}/*.so.*")
+execute_process(COMMAND chmod a-w ${libraries} COMMAND_ERROR_IS_FATAL ANY)
