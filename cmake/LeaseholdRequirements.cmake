@@ -48,7 +48,7 @@ if(LEASEHOLD_BUILD_APPS OR LEASEHOLD_BUILD_TESTS OR LEASEHOLD_BUILD_EXAMPLES)
 endif()
 if(LEASEHOLD_BUILD_APPS OR LEASEHOLD_BUILD_TESTS)
   list(APPEND required CLI11::CLI11 fmt::fmt Microhttpd::microhttpd
-    prometheus-cpp::core yaml-cpp)
+    prometheus-cpp::core yaml-cpp::yaml-cpp)
 endif()
 if(LEASEHOLD_BUILD_TESTS OR LEASEHOLD_BUILD_EXAMPLES)
   list(APPEND required Boost::unit_test_framework)
@@ -82,5 +82,5 @@ endforeach()
 # that found them, so that has to be this one.
 set(optional)
 leasehold_find(optional Boost::unit_test_framework Hiredis::hiredis
-  nlohmann_json::nlohmann_json OpenSSL::SSL PostgreSQL::PostgreSQL yaml-cpp
-  ${client_of_etcd})
+  nlohmann_json::nlohmann_json OpenSSL::SSL PostgreSQL::PostgreSQL
+  yaml-cpp::yaml-cpp ${client_of_etcd})

@@ -8,5 +8,5 @@ leasehold_add_component(config
     leasehold/config/options.hpp
   SOURCES ${sources}
   PUBLIC leasehold::backends
-  PRIVATE leasehold::schedule leasehold::sql yaml-cpp)
+  PRIVATE leasehold::schedule leasehold::sql yaml-cpp::yaml-cpp)
 leasehold_shared_unit(config leasehold)
