@@ -2,10 +2,10 @@
 #pragma once
 
 #include "leasehold/sql/details.hpp"
+#include "leasehold/sqlite/sqlite_api.hpp"
 #include "leasehold/sqlite/sqlite_store.hpp"
 
 #include <soci/soci.h>
-#include <soci/sqlite3/soci-sqlite3.h>
 
 #include <exception>
 #include <optional>

@@ -3,13 +3,13 @@
 // Reads sqlite: URLs. A typo in a path would create a second file, and with it
 // a second holder of every lease, so likely typos are refused.
 #include "leasehold/identifier.hpp"
+#include "leasehold/sqlite/sqlite_api.hpp"
 #include "leasehold/sqlite/sqlite_spare.hpp"
 #include "leasehold/sqlite/sqlite_store.hpp"
 #include "leasehold/transaction/routines.hpp"
 #include "leasehold/url/url_reader.hpp"
 
 #include <soci/soci.h>
-#include <soci/sqlite3/soci-sqlite3.h>
 
 #include <climits>
 #include <filesystem>

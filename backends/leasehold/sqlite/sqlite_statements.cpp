@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/sqlite/sqlite_statements.hpp"
 
-#include <soci/sqlite3/soci-sqlite3.h>
+#include "leasehold/sqlite/sqlite_api.hpp"
 
 namespace leasehold::internal {
 

@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// SOCI's SQLite backend, and SQLite's own functions in SOCI's namespace for
+// them.
+#pragma once
+
+#include <soci/sqlite3/soci-sqlite3.h>
+
+// SOCI 4.0 has done this already; 4.1 only declares the handles there.
+namespace sqlite_api {
+#include <sqlite3.h>
+} // namespace sqlite_api
