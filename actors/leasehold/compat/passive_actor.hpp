@@ -71,7 +71,8 @@ public:
       return true;
     }
     if (is_terminated()) {
-      caf::detail::sync_request_bouncer{}(*what);
+      caf::detail::sync_request_bouncer{
+        caf::make_error(caf::sec::request_receiver_down)}(*what);
       return false;
     }
     if (!what->payload.match_elements<Question>()) {
