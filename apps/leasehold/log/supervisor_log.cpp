@@ -2,6 +2,7 @@
 #include "leasehold/log/supervisor_log.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 namespace leasehold::app {
 
