@@ -1,6 +1,10 @@
 # Builds the tests with the label `unit`: no network, no processes, no real time.
 add_custom_target(unit-tests)
 
+add_library(test_main OBJECT "${PROJECT_SOURCE_DIR}/tests/support/main.cpp")
+target_link_libraries(test_main PUBLIC Boost::unit_test_framework leasehold_warnings)
+target_compile_features(test_main PUBLIC cxx_std_20)
+
 # leasehold_add_test(actors SOURCES ... LINK ... LABELS unit)
 #
 # One executable; CTest gets one entry per Boost.Test suite it contains. WRAPPER
@@ -9,15 +13,12 @@ function(leasehold_add_test name)
   cmake_parse_arguments(arg "" ""
     "SOURCES;LINK;LABELS;WRAPPER;ENVIRONMENT;ARGS" ${ARGN})
   set(target ${name}_test)
-  add_executable(${target} ${arg_SOURCES}
-    "${PROJECT_SOURCE_DIR}/tests/support/main.cpp")
-  target_link_libraries(${target} PRIVATE ${arg_LINK}
-    Boost::unit_test_framework leasehold_warnings)
+  add_executable(${target} ${arg_SOURCES})
+  target_link_libraries(${target} PRIVATE ${arg_LINK} test_main)
   target_include_directories(${target} PRIVATE "${PROJECT_SOURCE_DIR}/tests")
   if(LEASEHOLD_SANITIZE MATCHES thread AND TARGET caf_for_tsan)
     target_link_libraries(${target} PRIVATE caf_for_tsan)
   endif()
-  target_compile_features(${target} PRIVATE cxx_std_20)
   if("unit" IN_LIST arg_LABELS)
     add_dependencies(unit-tests ${target})
   endif()

@@ -56,7 +56,7 @@ def make_private(patchelf: str, folder: Path, ours: list[Path],
         table.writelines(f"{x} {PREFIX}{x}\n" for x in sorted(symbols))
         table.flush()
         for file in *ours, *private, *folder.glob("*/*.so*"):
-            near = "$ORIGIN/" + os.path.relpath(folder, file.parent)
+            near = Path("$ORIGIN", os.path.relpath(folder, file.parent))
             beside = f":{near}/.." if file in ours else ""
             options = ["--set-rpath", f"{near}:{near}/fallback{beside}"]
             for name in sorted(set(elf.needed(file)) & set(names)):

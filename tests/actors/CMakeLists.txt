@@ -57,8 +57,6 @@ leasehold_add_test(actors_threads
 # Each test file has its own namespace, so they can share a translation unit.
 set_target_properties(actors_test actors_threads_test entities_test fleet_test
   PROPERTIES UNITY_BUILD ${LEASEHOLD_UNITY} UNITY_BUILD_BATCH_SIZE 10)
-set_source_files_properties("${PROJECT_SOURCE_DIR}/tests/support/main.cpp"
-  PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 leasehold_add_test(actors_wake
   SOURCES wake_test.cpp

@@ -17,6 +17,7 @@ leasehold_add_test(process
     process_window_test.cpp
   LINK leasehold_process
   LABELS process realtime)
+leasehold_unity(process_test)
 add_dependencies(process_test leasehold_process_helper lease-guard)
 target_compile_definitions(process_test PRIVATE
   LEASEHOLD_GUARD="$<TARGET_FILE:lease-guard>"

@@ -15,6 +15,7 @@ leasehold_add_test(backends
     token_test.cpp
   LINK leasehold::backends leasehold::json
   LABELS unit)
+leasehold_unity(backends_test)
 
 leasehold_add_test(sql
   SOURCES

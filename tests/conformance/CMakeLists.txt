@@ -65,5 +65,13 @@ set_tests_properties(conformance_mysql.mysql84 conformance_postgres.postgres18
   conformance_redis.valkey9 PROPERTIES
   LABELS "conformance;sql;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
 
+# The tarball uses the system's SQLite, and RHEL 9 has 3.34.
+set(old_sqlite "${PROJECT_SOURCE_DIR}/tests/support/old_sqlite")
+add_test(NAME conformance.sqlite334
+  COMMAND "${old_sqlite}" $<TARGET_FILE:conformance_test> --run_test=*sqlite*
+          --report_level=short)
+set_tests_properties(conformance.sqlite334 PROPERTIES
+  LABELS "conformance;sql;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
+
 leasehold_test_on_group(conformance_redis redis cluster)
 leasehold_test_on_group(conformance_redis valkey --tls sentinel)

@@ -1,20 +1,25 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A bare Debian 12 in a folder, for commands or booted with systemd."""
+"""A bare Debian in a folder, for commands or booted with systemd."""
 
 import contextlib
+import os
+import platform
 import signal
 import subprocess
 import time
+import unittest
 from pathlib import Path
 
-from building import attempt, run
+from building import ROOT, attempt, cached, run
+
+SYSTEM = platform.freedesktop_os_release()
 
 
-def mirror():
-    """Where this machine gets Debian 12 from; empty if it does not."""
-    found = run("apt-get", "indextargets", "--format", "$(REPO_URI)",
-                "Origin: Debian", "Codename: bookworm").split()
-    return found[0] if found else ""
+def require_root_on_debian():
+    if os.geteuid() != 0 or SYSTEM["ID"] != "debian":
+        raise unittest.SkipTest("needs root on Debian")
+    if cached("CMAKE_PREFIX_PATH"):
+        raise unittest.SkipTest("needs a build on Debian's libraries")
 
 
 def until(condition, what, patience=120):
@@ -30,7 +35,7 @@ class BareRoot:
     def __init__(self, path):
         self.path = path
         self.init = None
-        run("debootstrap", "--variant=minbase", "bookworm", path, mirror())
+        run(ROOT / "packaging/bare-debian", SYSTEM["VERSION_CODENAME"], path)
         self.spawn = ["env", "SYSTEMD_LOG_LEVEL=crit", "systemd-nspawn", "-q",
                       "--register=no", "--keep-unit", "--link-journal=no",
                       "-D", path]
@@ -49,7 +54,7 @@ class BareRoot:
 
     def install(self, packages):
         return self.run("apt-get install -q -y --no-install-recommends "
-                        f"-o Dpkg::Options::=--force-unsafe-io {packages}")
+                        + packages)
 
     @contextlib.contextmanager
     def restored(self):

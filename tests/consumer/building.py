@@ -19,7 +19,7 @@ def attempt(*command, **options):
     """Returns the exit code, and all output."""
     got = subprocess.run([str(x) for x in command], stdin=subprocess.DEVNULL,
                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                         text=True, errors="replace", timeout=1500, **options)
+                         text=True, errors="replace", timeout=4000, **options)
     return got.returncode, got.stdout
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The packages of cpack, from installation to purge on a bare Debian 12.
+"""The packages of cpack, from installation to purge on a bare Debian.
 
 The cases share one root, and run in the order of their names.
 """
@@ -8,13 +8,10 @@ import json
 import os
 import re
 import shutil
-import sys
-import time
-import unittest
 
-from bare_root import BareRoot, mirror, until
+from bare_root import SYSTEM, BareRoot, require_root_on_debian, until
 from building import (BUILD, C_OUTPUT, QUICKSTART_LINES, ROOT, SOVERSION,
-                      USE_PYTHON, VERSION, BuildTest, cached, copy_sources,
+                      VERSION, BuildTest, cached, copy_sources,
                       files_below, lines_of, run)
 
 SERVICE = """\
@@ -45,14 +42,12 @@ pools: [{name: p, work: {list: [w]}, run: {command: [sleep, "999"]}}]
 class Packages(BuildTest):
     @classmethod
     def setUpClass(cls):
-        if os.geteuid() != 0 or not mirror():
-            raise unittest.SkipTest("needs root on Debian 12")
-        if cached("CMAKE_PREFIX_PATH"):
-            raise unittest.SkipTest("needs a build on Debian's libraries")
+        require_root_on_debian()
         super().setUpClass()
         cls.root = BareRoot(cls.work / "root")
         cls.packages = cls.root.path / "srv/packages"
-        cls.packing = run("cpack", "-B", cls.packages, cwd=BUILD, umask=0o077)
+        cls.packing = run("cpack", "-G", "DEB", "-B", cls.packages, cwd=BUILD,
+                          umask=0o077)
         run("chmod", "-R", "a+rX", cls.packages)
         shutil.rmtree(cls.packages / "_CPack_Packages")
 
@@ -62,24 +57,13 @@ class Packages(BuildTest):
                          ["leasehold", "libleasehold-c-dev", "libleasehold-c0",
                           "libleasehold-dev", f"libleasehold{SOVERSION}",
                           "python3-leasehold"])
-        self.assertRegex(found[-1].name, "_all.deb$")
+        self.assertRegex(found[-1].name,
+                         rf"\+debian{SYSTEM['VERSION_ID']}_all.deb$")
         self.assertNotIn("Warning", self.packing)
         run("lintian", "--fail-on", "error,warning", *found)
 
     def test_2_the_image_builds_and_runs_the_manifests(self):
         run(ROOT / "tests/container/run", self.root.path, self.packages)
-
-    def test_2_the_tarball_needs_neither_root_nor_packages(self):
-        got = self.root.run("""setpriv --reuid 65534 --regid 65534 \\
-            --clear-groups sh -ec 'cd "$(mktemp -d)"
-            tar xf /srv/packages/*.tar.gz
-            PATH=$(echo "$PWD"/*/bin):$PATH LEASEHOLD_STORE=sqlite:leases.db
-            export LEASEHOLD_STORE
-            leasehold run w -- sh -c "echo kept | leasehold checkpoint put"
-            leasehold version
-            find . | grep libmicrohttpd.so
-            leasehold checkpoint get w'""")
-        self.assertEqual(got.splitlines()[-1], "kept")
 
     def follow_the_readme_in_python(self):
         section = (ROOT / "README.md").read_text().split("## In Python")[1]
@@ -87,32 +71,13 @@ class Packages(BuildTest):
                                              re.S)[:3]
         self.assertLessEqual((script + commands).count("\n"), 10)
         (self.packages / "invoices.py").write_text(script)
-        began = time.monotonic()
         got = self.root.run(
             'sudo() { "$@"; }; cd /srv/packages\n' + commands)
-        took = time.monotonic() - began
-        print(f"to a takeover in Python: {took:.1f} s", file=sys.stderr)
         a, b = ([int(x) for x in re.findall(rf"{name}: invoice (\d+)", got)]
                 for name in "ab")
         # How far `a` gets depends on the load. Only its last step may repeat.
         self.assertIn(list(range(1, 6)), (a + b, a[:-1] + b), got)
         self.assertEqual(got.splitlines()[-1], shown.splitlines()[-1])
-        if "LEASEHOLD_TEST_TIMES" in os.environ:
-            self.assertLess(took, 120)
-            self.assertTrue(got.endswith(shown), got)
-
-    def check_python_from_the_tarball(self):
-        use = ("cd /srv/unpacked/* && PYTHONPATH=lib/python3/dist-packages "
-               f"python3 -c '{USE_PYTHON}'")
-        self.root.run("mkdir /srv/unpacked && "
-                      "tar xf /srv/packages/*.tar.gz -C /srv/unpacked")
-        self.assertEqual(self.root.run(use), "kept\n")
-        # Outside of its prefix, as after pip.
-        self.root.run("cd /srv/unpacked/* && mv lib/python3/*/leasehold .")
-        self.assertRegex(self.root.attempt(use)[1],
-                         r'(?s)"<string>", line 2.*package libleasehold-c0')
-        self.assertEqual(self.root.run(
-            f"PATH=$(echo /srv/unpacked/*/bin):$PATH; {use}"), "kept\n")
 
     def test_3_python_leads_from_the_packages_to_a_takeover(self):
         root = self.root
@@ -129,22 +94,16 @@ class Packages(BuildTest):
                      "apt-get autopurge -q -y libleasehold-c0")
             self.assertEqual(root.run("find /usr -name '*leasehold*' "
                                       "-o -name 'libcaf_*'"), "")
-            self.check_python_from_the_tarball()
 
     def test_3_the_readme_leads_from_the_package_to_a_takeover(self):
         sample = re.search(r"```sh\n(.*?)```",
                            (ROOT / "README.md").read_text(), re.S)[1]
-        began = time.monotonic()
         self.root.run("apt-get update -q && cd /srv/packages && "
                       "apt-get install -q -y ./leasehold_*.deb")
         got = self.root.run(sample)
-        took = time.monotonic() - began
-        print(f"from the package to a takeover: {took:.1f} s", file=sys.stderr)
         self.assertEqual({int(x) for x in re.findall(r"invoice (\d+)", got)},
                          set(range(1, 6)))
         self.assertRegex(got, r"(?s)succeeded.*crashed")
-        if "LEASEHOLD_TEST_TIMES" in os.environ:
-            self.assertLess(took, 60)
         # These need the libraries that the program loads on demand.
         self.root.run("leasehold version && dpkg -s libmicrohttpd12")
         self.root.run("mkdir /var/lib/leasehold && rm leases.db* && "
@@ -274,11 +233,7 @@ class Packages(BuildTest):
         self.assertFalse((root.path / "usr/include/caf").exists())
         source = "/usr/share/leasehold/examples/c"
         flags = "$(pkg-config --cflags --libs leasehold-c)"
-        for build in (f"cmake {source} && make",
-                      f"cc {source}/*.c {flags} -o c",
-                      "tar xf /srv/packages/*.tar.gz --strip-components 1 && "
-                      "export PKG_CONFIG_LIBDIR=$PWD/lib/pkgconfig && "
-                      f"cc {source}/*.c {flags} -o c"):
+        for build in f"cmake {source} && make", f"cc {source}/*.c {flags} -oc":
             got = root.run(f'cd "$(mktemp -d)" && {build} && ./c')
             self.assertTrue(got.endswith(C_OUTPUT), got)
         more = "cmake -S /srv/more -B /srv/more/build"

@@ -9,5 +9,6 @@ set_property(TEST container.api_server PROPERTY ENVIRONMENT
   "LEASEHOLD_TEST_BUILD=${PROJECT_BINARY_DIR}"
   "LEASEHOLD_TEST_SERVERS=${PROJECT_SOURCE_DIR}/build/servers"
   "PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/consumer")
-set_tests_properties(container.api_server PROPERTIES LABELS realtime TIMEOUT 900
+set_tests_properties(container.api_server PROPERTIES
+  LABELS "consumer;packages;realtime" TIMEOUT 900
   SKIP_RETURN_CODE 77 SKIP_REGULAR_EXPRESSION "OK \\(skipped")

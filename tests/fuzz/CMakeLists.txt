@@ -1,5 +1,5 @@
 # All that reads the bytes of others, with files that it met before. With clang
-# (libclang-rt-14-dev) the same code is a fuzzer:
+# (libclang-rt-dev) the same code is a fuzzer:
 #
 #   CXX=clang++ cmake -S . -B build/fuzz -G Ninja -DCMAKE_BUILD_TYPE=Debug \
 #     -DCMAKE_CXX_FLAGS_DEBUG="-O1 -g1" -DLEASEHOLD_FUZZ=ON \

@@ -63,13 +63,17 @@ def main():
               "files are new; git fetch --unshallow brings it")
         return 77
     if not (build / tidy.PLUGIN).exists():
-        print(f"{build / tidy.PLUGIN} is not built; install libclang-14-dev "
-              "and llvm-14-dev, and build again without sanitizers")
+        print(f"{build / tidy.PLUGIN} is not built; install libclang-dev "
+              "and llvm-dev, and build again without sanitizers")
         return 1
     os.nice(19)
+    # Huge pages make clang faster.
+    os.environ["GLIBC_TUNABLES"] = "glibc.malloc.hugetlb=1"
     files = new_files(root)
     cpp = [root / x for x in files if x.endswith((".cpp", ".hpp"))]
     units, unbuilt = tidy.units(build, cpp)
+    # The largest first, so that no core is left with it at the end.
+    units.sort(key=lambda x: -len(x[0]))
 
     def run(command):
         got = subprocess.run(command, cwd=root, capture_output=True, text=True)

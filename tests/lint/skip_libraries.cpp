@@ -24,7 +24,7 @@ public:
   void check(const MatchFinder::MatchResult& found) override {
     context_ = found.Context;
     std::vector<clang::Decl*> own;
-    for (auto* x : context_->getTranslationUnitDecl()->decls())
+    for (auto* x : context_->getTranslationUnitDecl()->noload_decls())
       if (!found.SourceManager->isInSystemHeader(x->getLocation()))
         own.push_back(x);
     context_->setTraversalScope(own);

@@ -2,8 +2,9 @@
 """Runs clang-tidy on chosen files, one translation unit per directory.
 
 Parsing CAF's headers takes longer than checking a file, so files that the
-build compiles together are also checked together. A unit that passed is not
-checked again until its preprocessed text, flags or checks change.
+build compiles together are also checked together, and those headers are
+precompiled. A unit that passed is not checked again until its preprocessed
+text, flags or checks change.
 """
 
 import hashlib
@@ -11,19 +12,30 @@ import json
 import re
 import shlex
 import subprocess
+import threading
 from pathlib import Path
 
 TESTS = Path(__file__).resolve().parents[1]
 
-#: Steps per function. The default spends minutes per unit inside std::string.
-ANALYZER_BUDGET = ["-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000"]
+#: Steps per function. The defaults spend minutes per unit inside std::string.
+ANALYZER_BUDGET = ["-Xclang", "-analyzer-config", "-Xclang",
+                   "max-nodes=10000,c++-stdlib-inlining=false"]
+
+#: Headers to precompile, and what shows that a unit uses their library.
+HEAVY = {"bits/stdc++.h": b"/bits/chrono.h", "caf/all.hpp": b"/caf/config.hpp",
+         "boost/test/unit_test.hpp": b"/boost/test/unit_test.hpp"}
+
+precompiling = threading.Lock()
+precompiled = {}
 
 #: In the build folder; see skip_libraries.cpp.
 PLUGIN = "tests/lint/libskip_libraries.so"
 
-MISTAKE = """#include <string>
+MISTAKE = """#include <chrono>
+#include <string>
 namespace own {
 auto twice(std::string x) { auto y = std::move(x); return x + y; }
+int share(const std::string& x) { int n = 0; return x.empty() ? 1 / n : n; }
 }
 """
 
@@ -38,8 +50,9 @@ def compiled(build):
                        re.findall(r'#include "(.*)"', path.read_text())]
         words = shlex.split(entry["command"])
         # The flags may be those of g++.
-        yield sources, [*words[1:words.index("-o")],
-                        "-Wno-unknown-warning-option"]
+        flags = [*words[1:words.index("-o")], "-Wno-unknown-warning-option"]
+        # These change no finding, but each would need its own precompilation.
+        yield sources, [x for x in flags if not x.startswith(("-O", "-fPI"))]
 
 
 def units(build, files):
@@ -56,6 +69,24 @@ def units(build, files):
             left -= set(chosen)
             result.append((chosen, flags))
     return result, sorted(x for x in left if x.suffix == ".cpp")
+
+
+def precompile(build, expanded, flags):
+    """Returns the flags that spare a unit the parsing of its libraries."""
+    text = "".join(f"#include <{name}>\n" for name, sign in HEAVY.items()
+                   if sign in expanded)
+    if not text or "-std=c++20" not in flags or "-fno-rtti" in flags:
+        return []
+    with precompiling:
+        if text not in precompiled:
+            header = build / "tidy" / f"libraries-{len(precompiled)}.hpp"
+            header.write_text(text)
+            subprocess.run(
+                ["clang++", *(x for x in flags if not x.startswith("-D")),
+                 "-fpch-instantiate-templates", header, "-o", f"{header}.pch"],
+                check=True)
+            precompiled[text] = ["-include-pch", f"{header}.pch"]
+        return precompiled[text]
 
 
 def check(root, build, unit, flags, files):
@@ -80,6 +111,7 @@ def check(root, build, unit, flags, files):
     passed = source.with_suffix(".passed")
     if passed.exists() and passed.read_text() == key:
         return ""
+    command += precompile(build, expanded, flags)
     got = subprocess.run(command, capture_output=True, text=True)
     if got.returncode != 0:
         return f"clang-tidy {source}\n{got.stdout}{got.stderr}"
@@ -92,4 +124,4 @@ def finds_mistakes(root, build):
     source = build / "mistake.cpp"
     source.write_text(MISTAKE)
     found = check(root, build, [source], ["-std=c++20"], [source])
-    return "bugprone-use-after-move" in found
+    return "bugprone-use-after-move" in found and "core.DivideZero" in found

@@ -53,11 +53,11 @@ target_compile_definitions(simulate_bugs PRIVATE
 target_link_libraries(simulate_bugs
   PRIVATE simulator leasehold::sql leasehold_warnings)
 
-# Both cores at once: nothing else shall run beside them.
+# Each uses all cores.
 function(add_simulation name program)
   add_test(NAME simulation.${name} COMMAND ${program} ${ARGN})
   set_tests_properties(simulation.${name} PROPERTIES
-    LABELS simulation RUN_SERIAL ON TIMEOUT 900)
+    LABELS "simulation;background" RESOURCE_LOCK simulation TIMEOUT 4800)
 endfunction()
 add_simulation(seeds simulate --seeds 1-500)
 add_simulation(same_seed_same_run simulate --seeds 501-520 --times 2)

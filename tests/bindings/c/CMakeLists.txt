@@ -3,8 +3,6 @@ leasehold_add_test(c LINK leasehold::c Threads::Threads LABELS unit
 target_compile_definitions(c_test PRIVATE
   LEASEHOLD_C_HEADER="${PROJECT_SOURCE_DIR}/apps/c/leasehold.h")
 set_target_properties(c_test PROPERTIES UNITY_BUILD ${LEASEHOLD_UNITY})
-set_source_files_properties("${PROJECT_SOURCE_DIR}/tests/support/main.cpp"
-  PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 if(LEASEHOLD_SANITIZE)
   return()

@@ -1,0 +1,196 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The tarball on other systems, and inside the processes of others."""
+
+import os
+import re
+import shutil
+import unittest
+from pathlib import Path
+
+from bare_root import SYSTEM, require_root_on_debian
+from building import (BUILD, C_EXAMPLE, C_OUTPUT, ROOT, USE_PYTHON, BuildTest,
+                      attempt, pkg_config, run)
+
+SERVERS = ROOT / "build/servers"
+SUPPORT = ROOT / "tests/support"
+OLD_SQLITE = SERVERS / "old-sqlite/lib/libsqlite3.so.0"
+
+#: Where each system keeps its authorities.
+AUTHORITIES = {"glibc-2.34": "etc/pki/tls/certs/ca-bundle.crt",
+               "bookworm": "etc/ssl/certs/ca-certificates.crt",
+               "trixie": "etc/ssl/certs/ca-certificates.crt"}
+
+ROUND_TRIP = """
+round_trip() {
+  export LEASEHOLD_STORE=$1
+  leasehold schema apply -q
+  leasehold run w -q -- sh -c 'echo kept | leasehold checkpoint put'
+  leasehold checkpoint get w
+}
+"""
+
+IN_TRANSACTION = """\
+import leasehold
+leases = leasehold.open("sqlite:leases.db")
+import sqlite3, ssl
+ssl.create_default_context()
+db = sqlite3.connect("leases.db")
+db.execute("create table steps (n)")
+with leases.hold("w") as job, db:
+    db.execute("insert into steps values (7)")
+    job.checkpoint_in(db, 7)
+with leases.hold("w") as job:
+    assert job.state == 7
+print(open("/proc/self/maps").read())
+"""
+
+#: Loads leasehold first and for all to see, as a program that links it does.
+AS_LINKED = """\
+import ctypes, os, sys
+ctypes.CDLL(sys.argv[1], os.RTLD_GLOBAL)
+for name in sys.argv[2:]:
+    assert not hasattr(ctypes.CDLL(None), name), name
+import ssl
+print(open("/proc/self/maps").read())
+"""
+
+
+def mapped(maps, name):
+    return set(re.findall(rf"/.*/{name}\.so.*", maps))
+
+
+def make_old_root(root):
+    """Has glibc 2.34 and a few tools, but no other library."""
+    sysroot, = SERVERS.glob("old-glibc/*/sysroot")
+    shutil.copytree(sysroot / "lib64", root / "lib64")
+    for name in "bin", "dev", "proc", "tmp":
+        (root / name).mkdir()
+    for name in "cat", "mktemp", "sh", "sleep", "timeout":
+        shutil.copy(f"/bin/{name}", root / "bin")
+    run("chmod", "-R", "a+rX", root)
+    (root / "tmp").chmod(0o1777)
+
+
+class Tarball(BuildTest):
+    @classmethod
+    def setUpClass(cls):
+        require_root_on_debian()
+        if (SYSTEM["VERSION_CODENAME"] != "bookworm"
+                or not (SERVERS / "old-glibc").exists()):
+            raise unittest.SkipTest("needs Debian 12, and fetch_servers")
+        super().setUpClass()
+        cls.packing = run("cpack", "-G", "TGZ", "-B", cls.work, "-D",
+                          "CPACK_LEASEHOLD_PORTABLE=ON", cwd=BUILD, umask=0o77)
+        cls.prefix.mkdir()
+        run("tar", "-xf", *cls.work.glob("*.tar.gz"), "-C", cls.prefix,
+            "--strip-components=1")
+        cls.keys = Path(cls.work, "keys")
+        run(SUPPORT / "certificates", cls.keys)
+        for name, file in AUTHORITIES.items():
+            root = cls.work / name
+            if name.isalpha():
+                run(ROOT / "packaging/bare-debian", name, root)
+            else:
+                make_old_root(root)
+            run("cp", "-aT", cls.prefix, root / "opt")
+            run("install", "-D", cls.keys / "ca.pem", root / file)
+
+    def run_in(self, system, script, *wrapper):
+        """As an unknown user, in an empty folder and an own network."""
+        enter = """cd "$0" && mount -t proc proc proc && mount -B /dev dev &&
+            chroot --userspec=4711:4711 . /bin/sh -c "$1" """
+        begin = 'export PATH=/opt/bin:/bin LD_BIND_NOW=1; cd "$(mktemp -d)"\n'
+        return run("unshare", "--net", "--mount", "sh", "-c",
+                   'ip link set lo up && "$@"', "sh", *wrapper, "sh", "-c",
+                   enter, self.work / system, begin + script,
+                   env={"PATH": "/usr/sbin:/usr/bin", "HOME": "/nonexistent"})
+
+    def python(self, script, *arguments, **env):
+        site = self.prefix / "lib/python3/dist-packages"
+        return run("/usr/bin/python3", "-Bc", script, *arguments,
+                   env={"PYTHONPATH": site, **env},
+                   cwd=self.empty_folder())
+
+    def test_it_runs_the_takeover_of_the_readme_on_each_system(self):
+        sample = re.search(r"```sh\n(.*?)```",
+                           (ROOT / "README.md").read_text(), re.S)[1]
+        for system in AUTHORITIES:
+            with self.subTest(system):
+                got = self.run_in(system, sample + "leasehold version")
+                self.assertEqual(set(re.findall(r"invoice (\d+)", got)),
+                                 set("12345"), got)
+                self.assertRegex(got, r"(?s)succeeded.*crashed")
+                self.assertNotIn("unavailable", got)
+
+    def test_it_reaches_servers_over_tls_with_each_systems_authorities(self):
+        for system, file in AUTHORITIES.items():
+            with self.subTest(system):
+                got = self.run_in(system, f"""{ROUND_TRIP}
+                    export PGSSLMODE=verify-full PGSSLROOTCERT=/{file}
+                    round_trip $LEASEHOLD_TEST_POSTGRES
+                    round_trip $LEASEHOLD_TEST_REDISS
+                    ! SSL_CERT_FILE=/dev/null leasehold list""",
+                                  "./tls_servers", self.keys)
+                self.assertRegex(got, r"(?s)kept\n.*kept\n.*certificate")
+
+    def test_it_has_the_default_login_of_mysql(self):
+        got = self.run_in("glibc-2.34", f"""{ROUND_TRIP}
+            round_trip $LEASEHOLD_TEST_MYSQL
+            LD_DEBUG=files leasehold list""", SUPPORT / "mysql_server", "run")
+        self.assertRegex(got, r"(?s)kept\n.*init: /opt/\S*caching_sha2")
+
+    def test_its_own_sqlite_serves_only_where_the_system_has_none(self):
+        def sqlite():
+            return mapped(self.run_in(
+                "glibc-2.34", "exec leasehold run w -s sqlite:x -- "
+                "cat /proc/$$/maps"), "libsqlite3")
+
+        self.assertEqual(sqlite(),
+                         {"/opt/lib/leasehold/fallback/libsqlite3.so.0"})
+        self.addCleanup(os.remove, shutil.copy(
+            OLD_SQLITE, self.work / "glibc-2.34/lib64"))
+        self.assertEqual(sqlite(), {"/lib64/libsqlite3.so.0"})
+
+    def test_python_stores_a_checkpoint_in_its_own_transaction(self):
+        sqlite, = mapped(self.python(IN_TRANSACTION), "libsqlite3")
+        self.assertRegex(sqlite, "^/usr/lib/")
+
+    def test_its_libraries_displace_none_of_the_host(self):
+        maps = self.python(
+            AS_LINKED, self.prefix / "lib/libleasehold_c.so.0", "SSL_new",
+            "PQconnectdb", "mysql_init", "redisConnect", "__cxa_throw")
+        for name in "libssl", "libsqlite3", "libgcc_s":
+            file, = mapped(maps, name)
+            self.assertRegex(file, "^/usr/lib/")
+
+    def test_python_from_pip_finds_the_library_beside_the_program(self):
+        site = shutil.copytree(self.prefix / "lib/python3/dist-packages",
+                               self.work / "site")
+        self.assertRegex(
+            attempt("/usr/bin/python3", "-c", USE_PYTHON, cwd=site, env={})[1],
+            r'(?s)"<string>", line 2.*package libleasehold-c0')
+        self.assertEqual(self.python(USE_PYTHON, PYTHONPATH=site,
+                                     PATH=self.prefix / "bin"), "kept\n")
+
+    def test_a_c_program_links_it_and_runs_on_each_system(self):
+        flags = pkg_config(self.prefix, "--cflags", "--libs", "leasehold-c")
+        for system in AUTHORITIES:
+            with self.subTest(system):
+                run("cc", *C_EXAMPLE.glob("*.c"), *flags,
+                    "-Wl,-rpath,/opt/lib", "-o", self.work / system / "c")
+                self.assertEqual(self.run_in(system, "/c"), C_OUTPUT)
+
+    def test_each_part_has_its_notices_and_each_licence_its_text(self):
+        self.assertNotIn("Warning", self.packing)
+        folder = self.prefix / "lib/leasehold/licenses"
+        listed = dict(re.findall(r"^(.*): (\S+), ",
+                                 (folder / "README").read_text(), re.M))
+        for file in folder.parent.rglob("*.so*"):
+            name = re.sub("^(leasehold_|fallback/)", "",
+                          str(file.relative_to(folder.parent)))
+            self.assertIn(name, {*listed, "system.so"})
+        text = "".join((folder / x).read_text() for x in listed.values())
+        for owner in "Niels Lohmann", "Cincinnati", "Mapbox", "GCC RUNTIME":
+            self.assertTrue(owner in text, owner)
+        self.assertIn("GNU LESSER GENERAL PUBLIC LICENSE",
+                      (folder / "common-licenses/LGPL-2.1").read_text())
