@@ -11,7 +11,7 @@ import shutil
 
 from bare_root import SYSTEM, BareRoot, require_root_on_debian, until
 from building import (BUILD, C_OUTPUT, QUICKSTART_LINES, ROOT, SOVERSION,
-                      VERSION, BuildTest, cached, copy_sources,
+                      VERSION, BuildTest, copy_sources,
                       files_below, lines_of, run)
 
 SERVICE = """\
