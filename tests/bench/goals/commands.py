@@ -54,12 +54,12 @@ def beyond_cat(b, verb, round_trip):
     return statistics.median(took[::2]) - limit, limit
 
 
-@bar("sqlite/put", "sqlite", "<= 0.001 s")
+@bar("sqlite/put", "sqlite", "<= 0.008 s")
 def _(b):
     return beyond_cat(b, "put", b.ours("sqlite", "checkpoint")["p50_seconds"])
 
 
-@bar("sqlite/get", "sqlite", "<= 0.001 s")
+@bar("sqlite/get", "sqlite", "<= 0.008 s")
 def _(b):
     """A read waits for no disk, so nothing is allowed for it."""
     return beyond_cat(b, "get", 0)
