@@ -100,6 +100,13 @@ def server_cpu():
     return ticks / os.sysconf("SC_CLK_TCK")
 
 
+def process_cpu(pid):
+    """Seconds that a running process has taken."""
+    with open(f"/proc/{pid}/stat", encoding="utf-8") as f:
+        ticks = f.read().rpartition(")")[2].split()[11:13]
+    return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
+
+
 def cost(*command):
     """The seconds and the peak MiB of a command, whose output is dropped."""
     began = time.monotonic()

@@ -8,7 +8,7 @@ import subprocess
 import sys
 import time
 
-from .harness import POSTGRES, bar, cost, server_cpu, sql
+from .harness import POSTGRES, bar, cost, process_cpu, server_cpu, sql
 
 
 def fleet(b, ttl, seconds, *renew, disturb=lambda: None, leases=10000):
@@ -128,14 +128,9 @@ def _(b):
     watch = subprocess.Popen(
         [f"{b.build}/apps/leasehold", "watch", "--changes-only", "-s",
          large_store(b)], stdout=subprocess.PIPE)
-
-    def seconds():
-        with open(f"/proc/{watch.pid}/stat", encoding="utf-8") as f:
-            ticks = f.read().rpartition(")")[2].split()[11:13]
-        return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
-
     time.sleep(15)
-    before, server, began = seconds(), server_cpu(), time.monotonic()
+    before, server = process_cpu(watch.pid), server_cpu()
+    began = time.monotonic()
     for i in range(10):
         ids = ", ".join(f"'unit-{k * 99991 + i + 1}'" for k in range(10))
         sql("update large_store set exit_mode = 'finished' "
@@ -143,7 +138,7 @@ def _(b):
         for _ in range(10):
             watch.stdout.readline()
     took = time.monotonic() - began
-    cores = (seconds() - before) / took
+    cores = (process_cpu(watch.pid) - before) / took
     with open(f"/proc/{watch.pid}/status", encoding="utf-8") as f:
         peak = re.search(r"VmHWM:\s*(.*)", f.read())[1]
     print(f"(server cores {(server_cpu() - server) / took:.2f}, peak {peak})")
@@ -187,7 +182,9 @@ def _(b):
     time.sleep(20)
     # A look costs something itself: two of them tell how much.
     first, before = numbers(), numbers()
+    used = process_cpu(pool.pid)
     time.sleep(20)
+    b.idle_cores = (process_cpu(pool.pid) - used) / 20
     after = numbers()
     if pool.poll() is not None:
         sys.exit(f"the pool ended with {pool.returncode}")
@@ -207,6 +204,11 @@ def _(b):
 @bar("idle/statements", "postgres", "<= 2 /s")
 def _(b):
     return b.idle[2], None
+
+
+@bar("idle/cpu", "postgres", "<= 0.01 cores")
+def _(b):
+    return b.idle_cores, None
 
 
 @bar("plan/all-expired", "postgres", "<= 2")
