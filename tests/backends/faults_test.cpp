@@ -24,11 +24,8 @@ using namespace std::chrono_literals;
 namespace {
 
 using std::chrono::steady_clock;
-using test::allowed;
 using test::flow;
-
-// What a call may take beyond its limit.
-const auto slack = allowed(200ms);
+using test::longest_stall;
 
 // Only reached when something is broken.
 constexpr auto patience = 60s;
@@ -71,8 +68,8 @@ struct fixture {
     auto start = steady_clock::now();
     auto result = st.execute({&op, 1}).front();
     auto took = steady_clock::now() - start;
-    BOOST_TEST((took < limit + slack), to_string(op.kind)
-                                         << " took " << took.count() << " ns");
+    BOOST_TEST((took < limit + longest_stall),
+               to_string(op.kind) << " took " << took.count() << " ns");
     if (!result.detail.empty())
       BOOST_TEST_MESSAGE(to_string(op.kind) << ": " << result.detail);
     return result;
@@ -368,7 +365,7 @@ BOOST_AUTO_TEST_CASE(a_lock_that_the_second_statement_meets_is_no_secret) {
   side.run("begin; select 1 from faults for update");
   auto start = steady_clock::now();
   auto results = st->execute(ops);
-  BOOST_TEST((steady_clock::now() - start < limit + slack));
+  BOOST_TEST((steady_clock::now() - start < limit + longest_stall));
   BOOST_TEST(results[0].code == ec::unavailable);
   BOOST_TEST(results[1].code == ec::unavailable);
   side.run("rollback");
@@ -397,7 +394,7 @@ BOOST_AUTO_TEST_CASE(who_listens_in_vain_stops_after_one_attempt) {
     std::this_thread::yield();
   hears.reset();
   // The attempt ends, and then the wait for its thread.
-  BOOST_TEST((steady_clock::now() - start < 2 * limit + slack));
+  BOOST_TEST((steady_clock::now() - start < 2 * limit + longest_stall));
   proxy.heal();
 }
 

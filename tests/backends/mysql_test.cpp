@@ -281,7 +281,7 @@ BOOST_AUTO_TEST_CASE(a_lock_that_stays_is_reported_within_the_limit) {
       BOOST_TEST((has(result.detail, "1969") || has(result.detail, "1205")),
                  result.detail);
     }
-    BOOST_TEST((took < test::allowed(limit)));
+    BOOST_TEST((took < limit + test::longest_stall));
     BOOST_TEST((run(*patient, operation::renew(tok, 60s)).code == ec::none));
   }
 }

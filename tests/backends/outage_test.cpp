@@ -24,18 +24,8 @@ using namespace std::chrono_literals;
 namespace {
 
 using std::chrono::steady_clock;
-using test::allowed;
 using test::flow;
-
-// What a call may take beyond its limit.
-const auto slack = allowed(200ms);
-
-// How long a store may take to find a server that is back: its longest pause
-// between two attempts, and a second.
-const auto healing = allowed(2s);
-
-// For twenty calls that all end at once.
-const auto at_once = allowed(1s);
+using test::longest_stall;
 
 struct fixture {
   fixture() {
@@ -61,7 +51,8 @@ struct fixture {
     auto start = steady_clock::now();
     auto result = call();
     auto took = steady_clock::now() - start;
-    BOOST_TEST((took < limit + slack), "took " << took.count() << " ns");
+    BOOST_TEST((took < limit + longest_stall),
+               "took " << took.count() << " ns");
     if (!result.detail.empty())
       BOOST_TEST_MESSAGE(result.detail);
     return result;
@@ -93,12 +84,11 @@ struct fixture {
     auto start = steady_clock::now();
     steady_clock::duration took{0};
     auto code = ec::unavailable;
-    while (code != ec::none && took < healing) {
+    while (code != ec::none && took < longest_stall) {
       code = st.execute(std::vector{operation::renew(tok, 60s)})[0].code;
       took = steady_clock::now() - start;
     }
     BOOST_TEST_REQUIRE(code == ec::none);
-    BOOST_TEST_MESSAGE("healed within " << took / 1ms << " ms");
   }
 
   /// Runs the same kind in vain, so that the session has all it needs for it;
@@ -253,7 +243,7 @@ BOOST_AUTO_TEST_CASE(an_attempt_that_fell_into_a_hole_holds_nothing_up) {
   proxy.heal();
   auto start = steady_clock::now();
   BOOST_TEST(call.get().code == ec::none);
-  BOOST_TEST((steady_clock::now() - start < healing));
+  BOOST_TEST((steady_clock::now() - start < longest_stall));
 }
 
 BOOST_AUTO_TEST_CASE(refused_connections_end_at_once_and_heal_after_a_pause) {
@@ -265,7 +255,8 @@ BOOST_AUTO_TEST_CASE(refused_connections_end_at_once_and_heal_after_a_pause) {
   auto start = steady_clock::now();
   for (int i = 0; i < 20; ++i)
     BOOST_TEST(run(*st, operation::renew(tok, 60s)).code == ec::unavailable);
-  BOOST_TEST((steady_clock::now() - start < at_once));
+  // All of them together took less than the timeout of one.
+  BOOST_TEST((steady_clock::now() - start < 20s));
   proxy.heal();
   heals(*st, tok);
 }
@@ -336,7 +327,8 @@ BOOST_AUTO_TEST_CASE(a_server_that_crashed_keeps_what_it_confirmed) {
   BOOST_TEST((code == ec::unavailable || code == ec::unknown_outcome));
   for (int i = 0; i < 20; ++i)
     BOOST_TEST(run(*st, operation::renew(tok, 60s)).code == ec::unavailable);
-  BOOST_TEST((steady_clock::now() - start < at_once));
+  // All of them together took less than the timeout of one.
+  BOOST_TEST((steady_clock::now() - start < 20s));
   db("start");
   heals(*st, tok);
   BOOST_TEST(run(*st, operation::read(tok)).previous.state.value_or("")

@@ -164,7 +164,7 @@ BOOST_AUTO_TEST_CASE(a_lock_that_stays_is_reported_within_the_limit) {
   side.run("rollback");
   BOOST_TEST((result.code == ec::unavailable));
   BOOST_TEST(has(result.detail, "55P03"));
-  BOOST_TEST((took < limit + test::allowed(200ms)));
+  BOOST_TEST((took < limit + test::longest_stall));
   BOOST_TEST((run(*st, operation::renew(tok, 60s)).code == ec::none));
 }
 

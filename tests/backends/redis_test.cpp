@@ -197,12 +197,12 @@ BOOST_AUTO_TEST_CASE(a_stopped_server_holds_nobody_up_and_does_nothing_late) {
   test::server("freeze");
   auto before = steady_clock::now();
   auto got = run(*quick, operation::acquire("late", "bob", 60s, 7));
-  BOOST_TEST((steady_clock::now() - before < test::allowed(3200ms)));
+  BOOST_TEST((steady_clock::now() - before < 3s + test::longest_stall));
   BOOST_TEST(got.code == ec::unknown_outcome);
   // Nobody answers a connect, either.
   before = steady_clock::now();
   BOOST_TEST(run(*quick, operation::renew(tok, 60s)).code == ec::unavailable);
-  BOOST_TEST((steady_clock::now() - before < test::allowed(3200ms)));
+  BOOST_TEST((steady_clock::now() - before < 3s + test::longest_stall));
   test::server("thaw");
   // The server finds the call in its socket, and that it is too late.
   BOOST_TEST(acquire("late").code == ec::none);

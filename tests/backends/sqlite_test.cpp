@@ -301,7 +301,7 @@ BOOST_AUTO_TEST_CASE(a_lock_that_stays_is_reported_within_the_limit) {
   auto result = acquire(*st, "next");
   auto took = std::chrono::steady_clock::now() - start;
   BOOST_TEST((result.code == ec::unavailable));
-  BOOST_TEST((took >= 290ms && took < test::allowed(500ms)));
+  BOOST_TEST((took >= 290ms && took < 300ms + test::longest_stall));
   // What only reads does not need the lock.
   BOOST_TEST((acquire(*st, "job", "bob").code == ec::lease_held));
   sql << "rollback";

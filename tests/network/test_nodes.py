@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Nodes and their clients as real processes: test_nodes.py PROGRAM [-k NAME]
-
-LEASEHOLD_TEST_TIMES=1 also judges the durations; use it on an idle machine.
 """
 
 import contextlib
@@ -259,12 +257,12 @@ class Outages(NodeTest):
         node = self.node()
         pool = self.worker(node.url, ttl="3s")
         pool.await_event("acquired")
-        killed = node.kill()
-        self.measured("lost after", pool.await_event("lost")["at"] - killed, 3)
+        node.kill()
+        self.assertEqual(pool.await_event("lost")["reason"],
+                         "lease_window_exhausted")
         worlds.wait_for(lambda: not worlds.descendants(pool.pid), 1, "the end")
-        back = self.node(listen=node.address).having("node_listening")[0]["at"]
+        self.node(listen=node.address)
         again = pool.await_event("takeover")
-        self.measured("resumed after", again["at"] - back, 0.3 + 1)
         self.assertEqual(again["prior"], "expired")
 
     def test_a_release_wakes_a_waiter_that_would_not_poll(self):
@@ -308,8 +306,8 @@ class Outages(NodeTest):
         worlds.wait_for(lambda: self.world.lines("ticks"), 5, first.told)
         second = self.worker(url, near, ttl="4s")
         subprocess.run([*near, *"ip link set cable down".split()], check=True)
-        cut = worlds.now()
-        self.measured("lost after", first.await_event("lost")["at"] - cut, 4)
+        self.assertEqual(first.await_event("lost")["reason"],
+                         "lease_window_exhausted")
         token = second.await_event("takeover")["token"]
         worlds.wait_for(lambda: self.world.lines("ticks").count(token) > 10, 5,
                         "the successor's work")

@@ -3,16 +3,13 @@
 
 #include "leasehold/duration.hpp"
 
-#include <cstdlib>
+#include <chrono>
 
 namespace leasehold::test {
 
-/// Durations are judged on a machine that does nothing else, with
-/// LEASEHOLD_TEST_TIMES=1; on others all that counts is that a call ends.
-inline duration allowed(duration x) {
-  return std::getenv("LEASEHOLD_TEST_TIMES") != nullptr
-           ? x
-           : x + std::chrono::seconds{20};
-}
+/// The longest that a busy machine holds up a test. A call that is later than
+/// this has waited for something else than its timeout. The benchmarks
+/// `timeout/` and `reconnect/` judge how punctual calls are.
+inline constexpr duration longest_stall = std::chrono::seconds{20};
 
 } // namespace leasehold::test

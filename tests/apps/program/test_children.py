@@ -224,10 +224,10 @@ class Checkpoints(worlds.ProgramTest):
         pool.send(signal.SIGSTOP)
         for command in "put", "get", "window":
             got = self.world.run("checkpoint", command, "--timeout", "300ms",
-                                 stdin=b"x", env={"LEASEHOLD_SOCKET": path})
+                                 stdin=b"x", env={"LEASEHOLD_SOCKET": path,
+                                                  "LEASEHOLD_TIMEOUT": "10m"})
             self.assertEqual((got.code, got.out), (69, ""))
             self.assertIn("not answered within 300ms", got.err)
-            self.measured(f"{command} gives up", got.took, 1.0)
         pool.send(signal.SIGCONT)
         self.assertEqual(pool.stop(), 0)
 

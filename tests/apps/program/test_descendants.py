@@ -15,7 +15,6 @@ from concurrent.futures import ThreadPoolExecutor
 
 import worlds
 from test_run import RunTest
-from worlds import now
 
 LOSSES = int(os.environ.get("LEASEHOLD_TEST_LOSSES", "12"))
 AT_ONCE = 12
@@ -64,13 +63,14 @@ class Descendants(RunTest):
         worlds.wait_for(
             lambda: self.world.read(name) or run.poll() is not None, 10, name)
         if not self.world.read(name):
-            self.fail(f"{name} ended early: {self.end_of(run)}")
+            self.fail(f"{name} ended early: {self.end_of(run).err}")
         return run, name
 
     def lose(self, i):
         """What is wrong with the change from one holder to the next."""
         how = (signal.SIGKILL, signal.SIGSTOP, signal.SIGTERM)[i % 3]
-        run, name = self.begin(f"w{i}")
+        # Among so many, the first attempt to acquire may time out.
+        run, name = self.begin(f"w{i}", "3s", "--wait", "1m")
         if how == signal.SIGSTOP:
             self.world.freeze(run)
         else:
@@ -89,10 +89,8 @@ class Descendants(RunTest):
         return "" if heir.code == 1 else f"{how.name}: {heir.out}{heir.err}"
 
     def test_none_is_left_when_the_next_holder_starts(self):
-        began = now()
         with ThreadPoolExecutor(AT_ONCE) as pool:
             problems = [x for x in pool.map(self.lose, range(LOSSES)) if x]
-        self.measured(f"{LOSSES} leases lost", now() - began)
         self.assertEqual(problems, [])
 
     def test_a_step_may_finish_when_the_command_has_ended(self):

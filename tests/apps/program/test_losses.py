@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Many leases are lost, and nothing works on after its window.
+"""Many leases are lost, and the end of each window ends all of its work.
 
 LEASEHOLD_TEST_LOSSES says how many; the default is for every day.
 """
@@ -49,8 +49,8 @@ class Losses(worlds.ProgramTest):
 
     def start(self, work):
         return self.world.spawn(
-            [worlds.PROGRAM, "run", work, "--ttl", "10s", "--renew", "1s", "--",
-             self.script],
+            [worlds.PROGRAM, "run", work, "--ttl", "10s", "--renew", "1s",
+             "--grace", "1h", "--", self.script],
             env=self.world.environment({"LEASEHOLD_STORE": self.world.url}),
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
             stderr=open(self.world.path("err-" + work), "wb"))
@@ -95,25 +95,17 @@ class Losses(worlds.ProgramTest):
         families = {work: living_groups().get(leader, 0)
                     for work, leader in leaders.items()}
         ends = self.steal_all(works)
-        survivors = 0
         for work, end in sorted(ends.items(), key=lambda x: x[1]):
             time.sleep(max(0, end - time.time()))
-            # A busy machine may be late with the kill, and late is not never.
-            if not worlds.JUDGES_TIMES:
-                wait_for(lambda work=work: leaders[work] not in living_groups(),
-                         2, f"the end of {work}")
-            survivors += living_groups().get(leaders[work], 0)
+            # Only the window can end it, as the grace period is an hour.
+            wait_for(lambda work=work: leaders[work] not in living_groups(),
+                     2, f"the end of {work}")
         codes = [run.wait(50) for run in runs.values()]
         self.assertEqual(len(ends), len(works))
         self.assertEqual(codes, [79] * len(works))
         self.assertGreaterEqual(min(families.values()), 3)
-        self.assertEqual(survivors, 0)
-        return sum(families.values())
 
-    def test_nothing_outlives_its_window(self):
-        processes = 0
+    def test_the_end_of_the_window_ends_every_process(self):
         for first in range(0, TOTAL, AT_ONCE):
             works = [f"w{i}" for i in range(first, min(first + AT_ONCE, TOTAL))]
-            processes += self.lose(works)
-        self.figures.append(f"{TOTAL} losses, {processes} processes, "
-                            f"none alive at the end of its window")
+            self.lose(works)

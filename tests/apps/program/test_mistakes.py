@@ -520,8 +520,9 @@ class Stores(worlds.ProgramTest):
             config = self.world.config(command=["true"], url=closed,
                                        schema="check", timeout="1s")
             # Nobody listens; then somebody does, but never says a word.
-            for limit in 1.0, 2.5:
-                for command in (("list", "-s", closed, "--timeout", "1s"),
+            # Only the silence makes `list` wait for its timeout.
+            for timeout in "10m", "1s":
+                for command in (("list", "-s", closed, "--timeout", timeout),
                                 ("pool", "-c", config)):
                     got = self.world.run(*command, store=False)
                     self.assertEqual((got.code, got.out), (69, ""), got.err)
@@ -530,8 +531,6 @@ class Stores(worlds.ProgramTest):
                     # A pool first waits for a server that may be restarting.
                     wait = 8 * 2 / 3 if command[0] == "pool" else 0
                     self.assertGreaterEqual(got.took, wait)
-                    self.measured(f"{command[0]} gives up", got.took,
-                                  limit + wait)
                 s.listen()
 
 

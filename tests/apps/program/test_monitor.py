@@ -279,6 +279,19 @@ class Health(MonitorTest):
         self.assertEqual(pool.await_end(), 0)
 
 
+class SilentStore(MonitorTest):
+    def test_no_answer_waits_for_it(self):
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            # A call to the store outlasts the patience of each request here.
+            pool, at = self.start(
+                ["true"], schema="off", ttl="1h", timeout="10m", cleanup="1ms",
+                url=f"postgresql://u@127.0.0.1:{silent.getsockname()[1]}/x")
+            at.await_status(lambda x: x["pools"][0])
+            wait_for(lambda: at.code("/livez") == 200, 10, pool.told)
+            for path in "/metrics", "/status.json", "/":
+                self.assertEqual(at.code(path), 200, path)
+
+
 class Outage(MonitorTest):
     stores = ("postgres",)
     alone = True
@@ -293,12 +306,9 @@ class Outage(MonitorTest):
         self.server("stop")
         try:
             wait_for(lambda: at.code("/readyz") == 503, 15, pool.told)
-            begin = now()
             self.assertEqual(at.code("/livez"), 200)
             for path in "/metrics", "/status.json", "/":
                 self.assertNotIn("lease:lease", at.text(path))
-            # None of them waited for the store.
-            self.measured("answers in an outage", now() - begin, 1)
             self.assertFalse(at.status()["store"]["up"])
         finally:
             self.server("start")
@@ -468,11 +478,9 @@ class ServiceManager(MonitorTest):
             "NOTIFY_SOCKET": address, "WATCHDOG_USEC": "600000"})
         self.heard(receiver, "READY=1")
         self.heard(receiver, "STATUS=1 of 1 units held")
-        # The watchdog is fed before its time is over, and again.
+        # The watchdog is fed again and again.
         for _ in range(3):
-            begin = now()
             self.heard(receiver, "WATCHDOG=1")
-            self.measured("between two signs of life", now() - begin, 0.6)
         pool.send(signal.SIGHUP)
         told = self.heard(receiver, "RELOADING=1")
         self.assertRegex(told[-1], r"RELOADING=1\nMONOTONIC_USEC=\d+$")

@@ -329,7 +329,6 @@ class Http(worlds.ProgramTest):
                 self.assertEqual(
                     self.ask("GET /livez HTTP/1.0\r\n\r\n")[0], 200)
             took = worlds.now() - begin
-            self.measured("20 probes", took, 1)
             # Not after the others have timed out.
             self.assertLess(took, 4)
         finally:
@@ -388,10 +387,7 @@ class Http(worlds.ProgramTest):
         for link in deaf:
             self.assertTrue(link.recv(1))
         self.assertLess(memory() - before, 32 * size)
-        begin = worlds.now()
-        for _ in range(20):
-            self.assertEqual(self.ask("GET /livez HTTP/1.0\r\n\r\n")[0], 200)
-        self.measured("20 probes", worlds.now() - begin, 1)
+        self.assertEqual(self.ask("GET /livez HTTP/1.0\r\n\r\n")[0], 200)
         for link in deaf:
             link.close()
         self.assertEqual(pool.stop(), 0)
@@ -481,10 +477,8 @@ class Flood(worlds.ProgramTest):
             command=["/bin/sh", "-c", 'case $0 in good) exec "$1";; '
                      '*) exec python3 "$OUT/flood.py";; esac', "{work}", good],
             work=["good", "bad"], ttl="60s"))
-        begin = worlds.now()
         wait_for(lambda: os.path.exists(self.world.path("done")), 30,
                  pool.told)
-        self.measured("five checkpoints", worlds.now() - begin)
         with open(f"/proc/{pool.pid}/status") as f:
             peak = int(re.search(r"VmHWM:\s+(\d+)", f.read())[1]) // 1024
         self.assertLess(peak, 700)

@@ -71,10 +71,6 @@ class Outage(worlds.ProgramTest):
         return [line.split() for line in
                 self.world.lines("starts")]
 
-    def beats(self, start):
-        text = self.world.read("beats-" + start[5]).decode()
-        return [float(x) for x in text.split("\n")[:-1]]
-
     def puts(self):
         return [(float(a), float(b), int(code)) for a, b, code in
                 (line.split() for line in
@@ -91,14 +87,10 @@ class Outage(worlds.ProgramTest):
                  5, "a checkpoint after the outage")
         pool.await_event("store_up")
         self.assertEqual(len(self.starts()), 1)
-        beats = self.beats(self.starts()[0])
-        gap = max(b - a for a, b in zip(beats, beats[1:]))
+        # A put gives up before the store is back.
         during = [x for x in self.puts() if begin < x[0] and x[1] < end]
         self.assertTrue(during)
         self.assertEqual({code for *_, code in during}, {69})
-        self.measured("longest wait of a put",
-                      max(b - a for a, b, _ in self.puts()), 2.0)
-        self.measured("longest gap of the work", gap)
         self.assertEqual(pool.having("lost"), [])
         self.assertEqual(len(pool.having("acquired")), 1)
         self.assert_told_once(pool, down, end)
@@ -133,23 +125,18 @@ class Outage(worlds.ProgramTest):
         first = self.starts()[0]
         down = now()
         self.silence()
-        begin = now()
         lost = pool.await_event("lost", limit=ttl + 1)
         self.assertEqual(lost["reason"], "lease_window_exhausted")
         leader = int(first[5])
         wait_for(lambda: not is_alive(leader), 1, "the worker is gone")
         members = [pid for pid in group if self.is_member(pid, leader)]
         self.assertEqual(members, [])
-        last = self.beats(first)[-1]
-        self.measured("last sign of life after the silence began",
-                      last - begin, ttl)
-        if worlds.JUDGES_TIMES:
-            self.assertGreater(last - begin, ttl / 2)
+        # Failed renewals alone lose nothing: the last checkpoint's window lasts.
+        stored = [start for start, _, code in self.puts() if code == 0]
+        self.assertGreater(lost["at"], max(stored, default=0) + ttl / 2)
         end = now()
         self.end_silence()
         took = pool.await_event("takeover", limit=10)
-        self.measured("taken up again after the silence",
-                      took["at"] - begin)
         self.assertEqual((took["prior"], took["prior_holder"]),
                          ("expired", "a"))
         self.assertGreater(int(took["token"]), token)
@@ -164,10 +151,8 @@ class Outage(worlds.ProgramTest):
         self.silence()
         pool.await_event("store_down")
         group = descendants(pool.pid)
-        stopped = pool.send(signal.SIGTERM)
+        pool.send(signal.SIGTERM)
         self.assertEqual(pool.await_end(grace + cleanup + 1), 69, pool.told())
-        self.measured("end after TERM", pool.ended - stopped,
-                      grace + cleanup + 1)
         self.assertFalse([pid for pid in group if is_alive(pid)])
         # Whoever comes next has to wait, and is told how long.
         told = pool.having("release_failed")

@@ -15,7 +15,8 @@ import urllib.parse
 
 import worlds
 
-MANY = 10_000
+#: The first page of a list has 64 rows, and each further one twice as many.
+MANY = 500
 
 
 class Terminal:
@@ -195,12 +196,9 @@ class Output(worlds.ProgramTest):
         self.assertEqual(names("--sort", "holder"), ["2", "3", "1"])
         self.assertEqual(names("--sort", "token"), ["1", "2", "3"])
 
-    def test_ten_thousand_rows(self):
+    def test_a_list_of_several_pages_is_one_document(self):
         self.world.insert_held(MANY)
-        best = min((self.world.run("list", "-o", "json")
-                    for _ in range(3)), key=lambda x: x.took)
-        self.measured(f"list -o json of {MANY} rows", best.took, 1.0)
-        rows = best.json()
+        rows = self.world.run("list", "-o", "json").json()
         self.assertEqual(len(rows["leases"]), MANY)
         worlds.validate("list", rows)
 

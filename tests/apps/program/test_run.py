@@ -12,7 +12,7 @@ import time
 
 import worlds
 from test_outage import LOCK, server
-from worlds import descendants, is_alive, now, wait_for
+from worlds import descendants, is_alive, wait_for
 
 
 class RunTest(worlds.ProgramTest):
@@ -186,20 +186,19 @@ class Run(RunTest):
             self.assertEqual(self.world.show()["exit"], "abandoned")
 
     def test_work_behind_a_shell_may_end_in_good_order(self):
-        for verb in "run", "lock":
+        # It ends with the work, and not with the grace period.
+        for verb, *options in ("run", "--grace", "1h"), ("lock",):
             work = self.world.script(
                 "trap 'echo >>\"$OUT/heard\"; sleep 2; exit 0' TERM\n"
                 "echo >\"$OUT/ready\"; while :; do sleep 0.05; done")
             self.world.write("ready", "")
             self.world.write("heard", "")
-            process = self.start("w", "--", "sh", "-c", f"{work}; echo done",
-                                 verb=verb)
+            process = self.start("w", *options, "--", "sh", "-c",
+                                 f"{work}; echo done", verb=verb)
             self.await_file("ready")
-            stopped = now()
             process.terminate()
             got = self.end_of(process)
             self.assertEqual(got.code, 143, got.err)
-            self.measured("end of work that took 2 s", now() - stopped, 4)
             self.assertEqual(self.world.read("heard"), b"\n")
             self.assertEqual(self.world.run("lock", "-n", "w", "--",
                                             "true").code, 0)
@@ -233,8 +232,9 @@ class Run(RunTest):
         self.assertEqual(self.world.run("run", "w", "--", "true").code, 0)
 
     def test_a_broken_lease_ends_the_work(self):
+        # The window outlasts the test, so a renewal must notice the break.
         process = self.start(
-            "w", "--ttl", "20s", "--renew", "500ms", "--grace", "200ms",
+            "w", "--ttl", "1h", "--renew", "500ms", "--grace", "200ms",
             "--report", self.world.path("report"),
             "--on-lost", 'echo "lost $LEASEHOLD_TOKEN" >"$OUT/hook"; sleep 1; '
             'echo >"$OUT/hook-ended"', "--",
@@ -243,15 +243,11 @@ class Run(RunTest):
         below = descendants(process.pid)
         token = self.world.show()["token"]
         self.world.break_lease()
-        broken = now()
         wait_for(lambda: self.world.read("hook"), 3, "the hook")
         got = self.end_of(process)
         self.assertEqual(got.code, 79)
         self.assertIn(f'"w" (token {token}) is lost: ', got.err)
         self.assertFalse([pid for pid in below if is_alive(pid)])
-        last = max(float(line) for pid in [self.starts()[0][5]] for line in
-                   self.world.lines("beats-" + pid))
-        self.measured("from the break to the last beat", last - broken, 2.0)
         self.assertTrue(self.world.read("hook-ended"))
         self.assertEqual(self.world.read("hook"), f"lost {token}\n".encode())
         report, = self.report()
@@ -398,16 +394,6 @@ class Run(RunTest):
         got = self.world.run("run", "w", "--", "true")
         self.assertEqual(got.code, 65)
         self.assertIn("leasehold schema apply", got.err)
-
-    def test_the_start_is_quick(self):
-        self.world.run("run", "w", "--", "true")
-        took = []
-        for _ in range(5):
-            start = now()
-            got = self.world.run("run", "w", "--", sys.executable, "-I", "-S",
-                                 "-c", "import time; print(time.monotonic())")
-            took.append(float(got.out) - start)
-        self.measured("start to running child, best of 5", min(took))
 
 
 class RunOutage(RunTest):

@@ -72,7 +72,6 @@ class Outcomes(worlds.ProgramTest):
                 f"{what}-{work}").split()] for what in ("start", "end"))
             for end, start in zip(ends, starts[1:]):
                 self.assertGreaterEqual(start - end, pause)
-                self.measured(f"pause of {work}", start - end, pause * 1.2 + 1)
         self.assertEqual(pool.having("released", work="bad")[0]["exit"],
                          "abandoned")
         self.assertEqual(pool.stop(), 0)

@@ -37,17 +37,13 @@ class Crash(worlds.ProgramTest):
             below = descendants(victim.pid)
             # The guard, the worker, and what that has started.
             self.assertGreaterEqual(len(below), 4)
-            killed = victim.kill()
+            victim.kill()
             victim.await_end()
             wait_for(lambda: not any(is_alive(pid) for pid in below), 1.0,
                      lambda: f"alive: {[p for p in below if is_alive(p)]}")
-            self.measured(f"round {i}: all processes dead", now() - killed,
-                          1.0)
             last = self.acknowledged()[-1][2]
             row = self.world.show()
             took = heir.await_event("takeover", limit=TTL + POLL + 1.0)
-            self.measured(f"round {i}: takeover", took["at"] - killed,
-                          TTL + POLL + 1.0)
             self.assertEqual(took["prior"], "expired")
             self.assertEqual(took["prior_holder"], victim.holder)
             self.assertEqual(row["holder_id"], victim.holder)
@@ -59,6 +55,16 @@ class Crash(worlds.ProgramTest):
             self.assertIn(int(start[5]), (last, last + 1))
             pools.append(heir)
         self.assertEqual(pools[-1].stop(), 0)
+
+    def test_kill_9_ends_the_work_long_before_the_lease(self):
+        pool = self.world.pool(self.world.config(
+            command=self.worker("heartbeat", "stubborn"), ttl="1h",
+            stop={"grace": "1h"}))
+        wait_for(lambda: self.world.read("starts"), 5, pool.told)
+        below = descendants(pool.pid)
+        self.assertGreaterEqual(len(below), 3)
+        pool.kill()
+        wait_for(lambda: not any(map(is_alive, below)), 5, "the end of all")
 
     def starts(self, holder):
         return [words for words in
@@ -77,19 +83,15 @@ class Crash(worlds.ProgramTest):
         pid = int(self.world.read("starts").split()[5])
         # Not in the midst of a write, which would keep a file locked.
         first.await_event("renewed", count=len(first.having("renewed")) + 1)
-        frozen = first.send(signal.SIGSTOP)
+        first.send(signal.SIGSTOP)
         took = second.await_event("takeover", limit=TTL + POLL + 1)
-        self.measured("takeover from a frozen process", took["at"] - frozen,
-                      TTL + POLL + 1)
         self.assertEqual(took["prior_holder"], "first")
         last = float(self.world.read(f"beats-{pid}").split()[-1])
-        self.measured("last sign of life of its work", last - frozen, TTL)
         # Never two at a time.
         self.assertLess(last, took["at"])
         self.assertFalse(is_alive(pid))
-        thawed = first.send(signal.SIGCONT)
+        first.send(signal.SIGCONT)
         lost = first.await_event("lost", limit=2)
-        self.measured("noticed after the thaw", lost["at"] - thawed)
         self.assertIn(lost["reason"], ("lease_window_exhausted", "fenced"))
         self.assertEqual(first.stop(), 0)
         self.assertEqual(second.stop(), 0)
@@ -126,7 +128,7 @@ class Stop(worlds.ProgramTest):
     stores = ("sqlite", "postgres")
 
     def two_pools(self, command, **more):
-        config = self.world.config(command=command, ttl="60s", renew="1s",
+        config = self.world.config(command=command, ttl="1h", renew="1s",
                                    **more)
         first = self.world.pool(config, holder="first")
         first.await_event("acquired")
@@ -135,20 +137,18 @@ class Stop(worlds.ProgramTest):
         return first, second
 
     def test_term_hands_the_work_over(self):
-        first, second = self.two_pools(self.worker("count", "0.05"))
+        # Whoever waited for the grace period or the ttl would take an hour.
+        first, second = self.two_pools(self.worker("count", "0.05"),
+                                       stop={"grace": "1h"})
         wait_for(lambda: len(self.acknowledged()) >= 5, 10, "progress")
         below = descendants(first.pid)
-        stopped = first.send(signal.SIGTERM)
+        first.send(signal.SIGTERM)
         code = first.await_end(GRACE + CLEANUP + 1)
-        self.measured("end after TERM", first.ended - stopped,
-                      GRACE + CLEANUP + 1)
         self.assertEqual(code, 0, first.told())
         self.assertFalse([pid for pid in below if is_alive(pid)])
         released = first.having("released", work="w")
         self.assertEqual([x["exit"] for x in released], ["abandoned"])
         got = second.await_event("acquired", limit=POLL + 0.5)
-        self.measured("handed over", got["at"] - released[0]["at"],
-                      POLL + 0.5)
         self.assertEqual((got["prior"], got["prior_holder"]),
                          ("abandoned", "first"))
         starts = wait_for(
@@ -168,28 +168,21 @@ class Stop(worlds.ProgramTest):
 
     def test_a_command_that_ignores_term_is_killed_after_the_grace(self):
         config = self.world.config(command=self.worker("heartbeat", "stubborn"),
-                                   ttl="20s", stop={"grace": "1s"})
+                                   ttl="1h", stop={"grace": "1s"})
         pool = self.world.pool(config, holder="a")
         pool.await_event("acquired")
         wait_for(lambda: self.world.read("starts"), 5, "the worker starts")
         below = descendants(pool.pid)
         stopped = pool.send(signal.SIGTERM)
         self.assertEqual(pool.await_end(1 + CLEANUP + 1), 0)
-        self.measured("end of a stubborn command", pool.ended - stopped,
-                      1 + CLEANUP + 1)
-        self.measured("its last sign of life", self.beats()[-1] - stopped, 1.5)
         self.assertGreaterEqual(pool.ended - stopped, 1)
+        self.assertEqual([x["grace"] for x in pool.having("killed")], ["1s"])
         self.assertFalse([pid for pid in below if is_alive(pid)])
         self.assertEqual(self.world.show()["exit"], "abandoned")
 
-    def beats(self):
-        pid = self.world.read("starts").split()[-1].decode()
-        return [float(x) for x in
-                self.world.read("beats-" + pid).decode().split("\n")[:-1]]
-
     def test_a_second_term_ends_at_once(self):
         config = self.world.config(command=self.worker("heartbeat", "stubborn"),
-                                   ttl="60s", stop={"grace": "30s"})
+                                   ttl="1h", stop={"grace": "1h"})
         pool = self.world.pool(config, holder="a")
         pool.await_event("acquired")
         wait_for(lambda: self.world.read("starts"), 5, "the worker starts")
@@ -198,9 +191,8 @@ class Stop(worlds.ProgramTest):
         first = pool.await_event("stopping", signal="TERM")["at"]
         # Sooner it would be a repetition of the first.
         wait_for(lambda: now() > first + 1.2, 5, "a second")
-        again = pool.send(signal.SIGTERM)
+        pool.send(signal.SIGTERM)
         self.assertEqual(pool.await_end(5), 1)
-        self.measured("end after a second TERM", pool.ended - again, 1.0)
         pool.await_event("stopping_now", signal="TERM")
         self.assertFalse([pid for pid in below if is_alive(pid)])
         # Confirmed, so it can still be released.
@@ -282,7 +274,7 @@ class Fenced(worlds.ProgramTest):
         ttl = 10.0
         config = self.world.config(
             command=self.worker("heartbeat", "stubborn", "put"),
-            ttl="10s", renew="1s", stop={"grace": "30s"})
+            ttl="10s", renew="1s", stop={"grace": "1h"})
         pool = self.world.pool(config, holder="a")
         token = int(pool.await_event("acquired")["token"])
         wait_for(lambda: len(self.puts()) >= 3, 10, "checkpoints")
@@ -292,14 +284,12 @@ class Fenced(worlds.ProgramTest):
         stolen = now()
         row = self.world.show()
         lost = pool.await_event("lost", limit=2, work="w")
-        self.measured("noticed", lost["at"] - stolen)
         self.assertEqual(lost["reason"], "fenced")
         self.assertEqual(int(lost["token"]), token)
         group = below - {guard_of(pool)}
+        # The end of the window cuts the grace period short.
         wait_for(lambda: not any(is_alive(pid) for pid in group), ttl,
                  "the whole group is gone")
-        # The last thing that extended the window came before the theft.
-        self.measured("whole group gone", now() - stolen, ttl)
         late = [code for start, _, code in self.puts() if start > stolen]
         self.assertTrue(late)
         self.assertEqual(set(late), {79})

@@ -111,16 +111,17 @@ class ProgressTest(worlds.ProgramTest):
             "  echo $i | leasehold checkpoint put; sleep 0.9\n"
             "done\n"
             "exec sleep 1000")
-        path = self.world.config(command=[command], backoff="1m", run={},
+        path = self.world.config(command=[command], backoff="1m",
+                                 stop={"grace": "1h"},
                                  pool={"progress": {"within": "4s"}})
         pool = self.world.pool(path, holder="a")
-        told = pool.await_event("no_progress", work="w", within="4s")
+        pool.await_event("no_progress", work="w", within="4s")
         # Not while it went on.
         stored = pool.having("checkpointed")
         self.assertEqual(self.world.show()["state_bytes"], 2, stored)
         back = pool.await_event("backoff", work="w")
         self.assertIn("progress.within", back["detail"])
-        self.measured("end of stuck work", back["at"] - told["at"], 2)
+        self.assertEqual(pool.having("killed"), [])
         self.assertFalse(is_alive(int(self.world.read("pids"))))
         self.assertEqual(self.world.show()["exit"], "abandoned")
         self.assertEqual(pool.stop(), 0)
@@ -137,32 +138,18 @@ class ProgressTest(worlds.ProgramTest):
 
 class MinIntervalTest(worlds.ProgramTest):
     def test_checkpoints_that_come_too_soon_wait_and_the_last_counts(self):
-        command = self.world.script(
-            "date +%s.%N >$OUT/start\n"
-            "echo first | leasehold checkpoint put\n"
-            "for i in 1 2 3 4 5; do\n"
-            "  (echo $i | leasehold checkpoint put; echo $? >>$OUT/codes) &\n"
-            "  pids=\"$pids $!\"; sleep 0.05\n"
-            "done\n"
-            "wait $pids\n"
-            "date +%s.%N >$OUT/end\n"
-            "leasehold checkpoint get >$OUT/got; touch $OUT/done; sleep 1000")
         path = self.world.config(
-            command=[command], ttl="20s", renew="1s",
+            command=self.worker("burst", *"12345"), ttl="20s", renew="1s",
             pool={"checkpoint": {"min-interval": "3s"}})
         pool = self.world.pool(
             with_more(self.world, path, log={"level": "debug"}), holder="a")
-        wait_for(lambda: self.world.read("end"), 10, pool.told)
-        wait_for(lambda: self.world.read("got"), 10, pool.told)
-        self.assertEqual(self.world.read("codes").split(), [b"0"] * 5)
-        # They start one after the other, but a busy machine may mix them up.
-        self.assertNotEqual(self.world.read("got"), b"first\n")
-        if worlds.JUDGES_TIMES:
-            self.assertEqual(self.world.read("got"), b"5\n")
+        took, *stored = wait_for(lambda: self.world.lines("burst"), 10,
+                                 pool.told)[0].split()
+        self.assertEqual(stored, ["True"] * 5)
+        self.assertEqual(self.world.run("checkpoint", "get", "w").out, "5")
         pool.await_event("checkpointed", count=2)
         self.assertEqual(len(pool.having("checkpointed")), 2)
-        took = float(self.world.read("end")) - float(self.world.read("start"))
-        self.assertGreaterEqual(took, 3)
+        self.assertGreaterEqual(float(took), 3)
         self.assertEqual(pool.stop(), 0)
 
     def test_the_last_state_before_a_stop_does_not_wait(self):

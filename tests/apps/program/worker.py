@@ -6,12 +6,14 @@ appended to by one write() each, so several workers may share one.
 """
 
 import base64
+import fcntl
 import json
 import os
 import signal
 import socket
 import subprocess
 import sys
+import termios
 import time
 
 OUT = os.environ["OUT"]
@@ -97,6 +99,22 @@ def heartbeat(*how):
             next_put = time.monotonic() + 0.2
 
 
+def burst(*states):
+    """Stores a first state, and sends the others without awaiting replies."""
+    start = time.monotonic()
+    ask(op="put", state="first")
+    links = [socket.socket(socket.AF_UNIX) for _ in states]
+    for link, state in zip(links, states):
+        link.connect(os.environ["LEASEHOLD_SOCKET"])
+        link.sendall(json.dumps({"op": "put", "state": state}).encode() + b"\n")
+        # Once it has been read, the next one cannot overtake it.
+        while any(fcntl.ioctl(link, termios.TIOCOUTQ, bytes(4))):
+            time.sleep(0.001)
+    stored = [json.loads(x.makefile("rb").readline())["ok"] for x in links]
+    note("burst", time.monotonic() - start, *stored)
+    signal.pause()
+
+
 def environment():
     """All variables and arguments as JSON."""
     with open(os.path.join(OUT, "seen.tmp"), "w") as f:
@@ -118,6 +136,8 @@ def main():
         count(float(words[0]), "family" in words)
     elif what == "heartbeat":
         heartbeat(*words)
+    elif what == "burst":
+        burst(*words)
     elif what == "environment":
         environment()
     else:

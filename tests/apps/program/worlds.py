@@ -32,11 +32,6 @@ STORE = "sqlite"
 #: A busy machine may take so many times as long as an idle one.
 PATIENCE = 10
 
-#: Whether durations are judged, or only told. Judge on an idle machine:
-#: LEASEHOLD_TEST_TIMES=1 run.py ...
-JUDGES_TIMES = bool(os.environ.get("LEASEHOLD_TEST_TIMES"))
-
-
 #: Held while a file is open for writing and while a process is made: a file
 #: that is open for writing, be it in a fork of ours, cannot be executed.
 FORKING = threading.Lock()
@@ -488,14 +483,6 @@ class ProgramTest(unittest.TestCase):
         self.world = World()
         self.addCleanup(self.world.close)
         self.figures = []
-
-    def measured(self, what, value, limit=None):
-        """A duration, and what an idle machine needs at most."""
-        self.figures.append(
-            f"{what}: {value:.2f} s"
-            + (f" (limit {limit:.2f} s)" if limit is not None else ""))
-        if limit is not None and JUDGES_TIMES:
-            self.assertLessEqual(value, limit, what)
 
     def worker(self, *words):
         return [sys.executable, "-I", "-S", WORKER, *words]

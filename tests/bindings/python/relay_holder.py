@@ -25,17 +25,14 @@ class Block:
         self.prior = job.prior
         self.found = self.tried = self.stored = job.state or 0
         self.late_steps = 0
-        self.window_end = self.began = time.monotonic()
+        self.began = time.monotonic()
 
     def next_state(self):
         self.tried += 1
         return self.tried
 
     def note_window(self, job):
-        now, left = time.monotonic(), job.window_left
-        self.late_steps += not left
-        if left:
-            self.window_end = now + left
+        self.late_steps += not job.window_left
 
     def __enter__(self):
         return self

@@ -76,7 +76,4 @@ class Relay(HolderTest):
                 self.assert_follows(first, second)
         # The loop may be in the middle of a turn when the lease is lost.
         self.assertLessEqual(max(x.late_steps for x in blocks), 1)
-        late = max(x.ended - x.window_end for x in blocks
-                   if x.ending == "CancelledError")
-        print(collections.Counter((x.kind, x.ending) for x in blocks))
-        print(f"latest cancellation, from the window's end: {late:+.4f} s")
+        self.assertIn("CancelledError", {x.ending for x in blocks})
