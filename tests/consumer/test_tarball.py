@@ -13,7 +13,6 @@ from building import (BUILD, C_EXAMPLE, C_OUTPUT, ROOT, USE_PYTHON, BuildTest,
 
 SERVERS = ROOT / "build/servers"
 SUPPORT = ROOT / "tests/support"
-OLD_SQLITE = SERVERS / "old-sqlite/lib/libsqlite3.so.0"
 
 #: Where each system keeps its authorities.
 AUTHORITIES = {"glibc-2.34": "etc/pki/tls/certs/ca-bundle.crt",
@@ -147,8 +146,10 @@ class Tarball(BuildTest):
 
         self.assertEqual(sqlite(),
                          {"/opt/lib/leasehold/fallback/libsqlite3.so.0"})
-        self.addCleanup(os.remove, shutil.copy(
-            OLD_SQLITE, self.work / "glibc-2.34/lib64"))
+        for name in "libsqlite3.so.0", "libz.so.1":
+            self.addCleanup(os.remove, shutil.copy(
+                SERVERS / "old-sqlite/lib" / name,
+                self.work / "glibc-2.34/lib64"))
         self.assertEqual(sqlite(), {"/lib64/libsqlite3.so.0"})
 
     def test_python_stores_a_checkpoint_in_its_own_transaction(self):
@@ -176,7 +177,7 @@ class Tarball(BuildTest):
         flags = pkg_config(self.prefix, "--cflags", "--libs", "leasehold-c")
         for system in AUTHORITIES:
             with self.subTest(system):
-                run("cc", *C_EXAMPLE.glob("*.c"), *flags,
+                run("cc", *C_EXAMPLE.glob("*.c"), *flags, "-static-libgcc",
                     "-Wl,-rpath,/opt/lib", "-o", self.work / system / "c")
                 self.assertEqual(self.run_in(system, "/c"), C_OUTPUT)
 

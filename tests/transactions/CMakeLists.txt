@@ -13,12 +13,15 @@ if(NOT TARGET leasehold)
 endif()
 set(run "${CMAKE_CURRENT_SOURCE_DIR}/run.py" "${PROJECT_BINARY_DIR}")
 add_test(NAME transactions.sqlite COMMAND ${run})
+add_test(NAME transactions.sqlite334
+  COMMAND "${PROJECT_SOURCE_DIR}/tests/support/old_sqlite"
+          $<TARGET_FILE:transaction_test>)
 foreach(server postgres mariadb mysql)
   # One server for both.
   add_test(NAME transactions.${server}
     COMMAND "${PROJECT_SOURCE_DIR}/tests/support/${server}_server" run
             sh -c [["$0" && "$@"]] $<TARGET_FILE:transaction_test> ${run})
 endforeach()
-set_tests_properties(transactions.sqlite transactions.postgres
-  transactions.mariadb transactions.mysql PROPERTIES
+set_tests_properties(transactions.sqlite transactions.sqlite334
+  transactions.postgres transactions.mariadb transactions.mysql PROPERTIES
   LABELS "sql;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)

@@ -57,12 +57,13 @@ select
   coalesce(l.grant_schedule, 0) as schedule
 from "leasehold_leases" as l where work_id = :work_id;
 
--- draw_token
+-- next_token
 -- Has no row at the maximum, beyond which SQLite would switch to floats.
-update "leasehold_leases_seq"
-set last_number = last_number + 1
-where id = 1 and last_number < 9223372036854775807
-returning last_number;
+select last_number + 1 as next_number
+from "leasehold_leases_seq" where id = 1 and last_number < 9223372036854775807;
+
+-- draw_token
+update "leasehold_leases_seq" set last_number = :token where id = 1;
 
 -- count_counters
 -- Tells an exhausted counter from a missing one.

@@ -6,11 +6,9 @@
 -- first_lines(); in the sqlite3 shell, write coalesce() instead.
 
 -- renew
-update "leasehold_leases"
-set expires_at = max(expires_at, :expires_at), updated_at = :now
+update "leasehold_leases" set expires_at = :expires_at, updated_at = :now
 where work_id = :work_id and holder_id = :holder_id and fencing_token = :token
-  and exit_mode is null and expires_at > :now
-returning expires_at;
+  and exit_mode is null and expires_at > :now and expires_at <= :expires_at;
 
 -- checkpoint
 update "leasehold_leases"
@@ -19,7 +17,7 @@ set expires_at = :expires_at, updated_at = :now, checkpoint_seq = :sequence,
 where work_id = :work_id;
 
 -- extend
--- For a stale checkpoint.
+-- For a stale checkpoint, and for a renewal that would shorten its lease.
 update "leasehold_leases" set expires_at = :expires_at, updated_at = :now
 where work_id = :work_id;
 
@@ -88,12 +86,20 @@ where work_id = :work_id;
 delete from "leasehold_leases" where work_id = :work_id;
 .parameter set :limit 1000
 
+-- last_to_sweep
+select coalesce(max(work_id), '') as work_id from (
+  select work_id from "leasehold_leases"
+    where work_id > :start and updated_at < :oldest
+      and (exit_mode = 'retired' or (:include_expired <> 0 and exit_mode is null
+        and expires_at < :now and work_id not glob 'leasehold:wish/*'
+        and work_id not glob 'leasehold.entity/*'))
+    order by work_id limit :limit);
+
 -- sweep
 delete from "leasehold_leases" where work_id in (
   select work_id from "leasehold_leases"
-  where work_id > :start and updated_at < :oldest
-    and (exit_mode = 'retired' or (:include_expired <> 0 and exit_mode is null
-      and expires_at < :now and work_id not glob 'leasehold:wish/*'
-      and work_id not glob 'leasehold.entity/*'))
-  order by work_id limit :limit)
-returning work_id;
+    where work_id > :start and updated_at < :oldest
+      and (exit_mode = 'retired' or (:include_expired <> 0 and exit_mode is null
+        and expires_at < :now and work_id not glob 'leasehold:wish/*'
+        and work_id not glob 'leasehold.entity/*'))
+    order by work_id limit :limit);
