@@ -1,11 +1,72 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/cli/declaration.hpp"
 
+#include "leasehold/support/text.hpp"
+
 #include <CLI/CLI.hpp>
 
+#include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 namespace leasehold::app {
+
+namespace {
+
+// The values of options that have a variable are judged here. Versions of CLI11
+// differ in what they accept, and ignore a variable that a validator refuses.
+
+CLI::Option* add_choice(CLI::App& app, const std::string& names,
+                        std::string& value, const std::string& description,
+                        const std::vector<std::string>& choices) {
+  auto set = '{' + internal::join(choices, ",") + '}';
+  auto take = [=, &value](const std::string& text) {
+    if (std::ranges::count(choices, text) == 0)
+      throw CLI::ValidationError{names.substr(names.find("--")),
+                                 text + " not in " + set};
+    value = text;
+  };
+  return app.add_option_function<std::string>(names, take, description)
+    ->type_name("TEXT:" + set);
+}
+
+/// What a value adds to the count of a flag; nothing if it is invalid.
+std::optional<long> weight_of_flag(const std::string& text) {
+  auto word = internal::to_upper(text);
+  if (internal::is_one_of(word, {"TRUE", "ON", "YES", "ENABLE", "T", "Y", "+"}))
+    return 1;
+  if (internal::is_one_of(
+        word, {"FALSE", "OFF", "NO", "DISABLE", "F", "N", "-", "0"}))
+    return -1;
+  char* end = nullptr;
+  auto number = std::strtol(text.c_str(), &end, 10);
+  if (end == text.c_str())
+    return std::nullopt;
+  return std::clamp(number, -100L, 100L);
+}
+
+/// A flag for a bool or a count. CLI11's own counting flag can pass for given
+/// when it is not, which would always exclude another.
+template <class Value>
+CLI::Option* add_switch(CLI::App& app, const std::string& names, Value& value,
+                        const std::string& description) {
+  auto take = [&value](const CLI::results_t& texts) {
+    long sum = 0;
+    for (auto& text : texts) {
+      auto weight = weight_of_flag(text);
+      if (!weight)
+        return false;
+      sum += *weight;
+    }
+    value = static_cast<Value>(std::max(sum, 0L));
+    return true;
+  };
+  return app.add_option(names, CLI::callback_t{take}, description)
+    ->take_last()
+    ->expected(0);
+}
+
+} // namespace
 
 void set_action(CLI::App& cmd, chosen& run, chosen action) {
   cmd.callback([&run, action = std::move(action)] { run = action; });
@@ -20,34 +81,32 @@ void add_options(CLI::App& app, globals& flags) {
     ->envname("LEASEHOLD_STORE");
   app.add_option("-c,--config", flags.config, "Configuration file (YAML)")
     ->envname("LEASEHOLD_CONFIG");
-  app
-    .add_option("-o,--output", flags.output,
-                "Output format; wide is a table with more columns")
-    ->envname("LEASEHOLD_OUTPUT")
-    ->check(CLI::IsMember({"table", "wide", "json", "ndjson", "yaml", "name"}));
+  add_choice(app, "-o,--output", flags.output,
+             "Output format; wide is a table with more columns",
+             {"table", "wide", "json", "ndjson", "yaml", "name"})
+    ->envname("LEASEHOLD_OUTPUT");
   app
     .add_option("--timeout", flags.timeout,
                 "Store timeout (default: from the file, or 5s); for "
                 "checkpoint, how long to wait for a reply (default: while the "
                 "lease lasts)")
     ->envname("LEASEHOLD_TIMEOUT");
-  app
-    .add_option(
-      "--color", flags.color,
-      "When to use color; auto: on a terminal, unless NO_COLOR is set")
-    ->envname("LEASEHOLD_COLOR")
-    ->check(CLI::IsMember({"auto", "always", "never"}));
-  app.add_option("--log-format", flags.log_format, "Log format")
-    ->envname("LEASEHOLD_LOG_FORMAT")
-    ->check(CLI::IsMember({"text", "json"}));
-  app.add_flag("--no-headers", flags.no_headers, "Omit table headers")
+  add_choice(app, "--color", flags.color,
+             "When to use color; auto: on a terminal, unless NO_COLOR is set",
+             {"auto", "always", "never"})
+    ->envname("LEASEHOLD_COLOR");
+  add_choice(app, "--log-format", flags.log_format, "Log format",
+             {"text", "json"})
+    ->envname("LEASEHOLD_LOG_FORMAT");
+  add_switch(app, "--no-headers", flags.no_headers, "Omit table headers")
     ->envname("LEASEHOLD_NO_HEADERS");
-  app.add_flag("--yes", flags.yes, "Do not ask before irreversible actions")
+  add_switch(app, "--yes", flags.yes, "Do not ask before irreversible actions")
     ->envname("LEASEHOLD_YES");
   auto* verbose
-    = app.add_flag("-v,--verbose", flags.verbose, "Log every renewal")
+    = add_switch(app, "-v,--verbose", flags.verbose, "Log every renewal")
+        ->take_all()
         ->envname("LEASEHOLD_VERBOSE");
-  app.add_flag("-q,--quiet", flags.quiet, "Print only warnings and errors")
+  add_switch(app, "-q,--quiet", flags.quiet, "Print only warnings and errors")
     ->envname("LEASEHOLD_QUIET")
     ->excludes(verbose);
 }

@@ -73,8 +73,9 @@ std::string help_of_options(const CLI::App& cmd) {
   std::string arguments;
   std::string options;
   for (auto& group : cmd.get_groups()) {
-    options += '\n' + group + ":\n";
-    for (auto* x : cmd.get_options()) {
+    // Versions of CLI11 spell their default group differently.
+    options += '\n' + (group == "OPTIONS" ? "Options" : group) + ":\n";
+    for (auto* x : own_options(cmd)) {
       auto flags = flags_of(*x);
       auto value = placeholder_of(*x);
       if (x->get_group() == group)
@@ -123,7 +124,7 @@ std::string arguments_of(const CLI::App& cmd) {
   std::string result = " [OPTIONS]";
   // Those that run a command report missing arguments themselves.
   auto runs = takes_command(cmd);
-  for (auto* x : cmd.get_options())
+  for (auto* x : own_options(cmd))
     if (x->get_positional() && x->get_name() != "command")
       result += x->get_required() || runs ? ' ' + placeholder_of(*x)
                                           : " [" + placeholder_of(*x) + ']';

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/cli/help.hpp"
+#include "leasehold/cli/words.hpp"
 #include "leasehold/config_text/config_text.hpp"
 #include "leasehold/support/text.hpp"
 
@@ -95,7 +96,7 @@ std::string paragraphs(std::string_view text) {
 
 std::string options(const CLI::App& cmd, bool positional) {
   std::string result;
-  for (auto* x : cmd.get_options())
+  for (auto* x : own_options(cmd))
     if (x->get_positional() == positional
         && (cmd.get_parent() == nullptr || x != cmd.get_help_ptr()))
       result

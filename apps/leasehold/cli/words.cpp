@@ -127,13 +127,20 @@ void refuse_bad_numbers(CLI::App& app) {
     refuse_bad_numbers(*command);
 }
 
-std::vector<CLI::Option*> options_of(const reading& at) {
-  std::vector<CLI::Option*> result;
+std::vector<const CLI::Option*> own_options(const CLI::App& command) {
+  auto result = command.get_options();
+  if (auto* parent = command.get_parent())
+    for (auto* inherited : parent->get_options())
+      std::erase(result, inherited);
+  return result;
+}
+
+std::vector<const CLI::Option*> options_of(const reading& at) {
+  std::vector<const CLI::Option*> result;
   for (auto* cmd = at.command; cmd != nullptr; cmd = cmd->get_parent())
-    for (auto* option : cmd->get_options([](const CLI::Option* x) {
-           return x->nonpositional() && !x->get_group().empty();
-         }))
-      result.push_back(option);
+    for (auto* option : own_options(*cmd))
+      if (option->nonpositional() && !option->get_group().empty())
+        result.push_back(option);
   return result;
 }
 

@@ -66,8 +66,12 @@ void refuse_bad_numbers(CLI::App& app);
 /// An option of the command or of its parents; null if there is none.
 CLI::Option* find_option(const reading& at, const std::string& name);
 
+/// The command's own options and arguments. Later versions of CLI11 also list
+/// those of its parents.
+std::vector<const CLI::Option*> own_options(const CLI::App& command);
+
 /// Options of the command and of those above it.
-std::vector<CLI::Option*> options_of(const reading& at);
+std::vector<const CLI::Option*> options_of(const reading& at);
 
 /// A helpful message for a parse error, most of which CLI11 reports as a
 /// missing or extra argument. Defined in usage_error.cpp.
