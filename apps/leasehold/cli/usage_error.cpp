@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/cli/words.hpp"
 #include "leasehold/nearest.hpp"
+#include "leasehold/support/text.hpp"
 #include "leasehold/text/escape.hpp"
 
 #include <CLI/CLI.hpp>
@@ -130,6 +131,23 @@ std::string long_name(const reading& at) {
   return {};
 }
 
+/// Evens out how versions of CLI11 word the common mistakes.
+std::string message_of(const CLI::ParseError& err) {
+  std::string text = err.what();
+  while (!text.empty() && text.back() == '\n')
+    text.pop_back();
+  if (auto at = text.find("The following argument");
+      err.get_exit_code() == static_cast<int>(CLI::ExitCodes::ExtrasError)
+      && at != text.npos)
+    return text.substr(at);
+  if (text.find(" not in range [") == text.npos || !text.ends_with(']'))
+    return text;
+  text.pop_back();
+  auto at = text.rfind('[');
+  return text.substr(0, at)
+         + internal::replace_all(text.substr(at + 1), " - ", " to ");
+}
+
 } // namespace
 
 std::string explain_mistake(CLI::App& app,
@@ -162,10 +180,7 @@ std::string explain_mistake(CLI::App& app,
                        fmt::join(commands, ", "), hint);
   if (auto why = explain_positional(at, words); !why.empty())
     return why;
-  std::string text = err.what();
-  while (!text.empty() && text.back() == '\n')
-    text.pop_back();
-  return fmt::format("{}; {}", text, hint);
+  return fmt::format("{}; {}", message_of(err), hint);
 }
 
 } // namespace leasehold::app

@@ -27,7 +27,8 @@ struct history_options {
   std::string prefix;
   std::string holder;
   std::string since;
-  std::optional<std::size_t> limit;
+  /// Signed, as only some versions of CLI11 read -1 as the largest size.
+  std::optional<std::int64_t> limit;
   bool only_failed = false;
 };
 
@@ -111,9 +112,9 @@ void print_runs(const globals& flags, const std::vector<unit_run>& runs,
 int show_history(const globals& flags, const history_options& options) {
   auto is_table = !wants_document(flags) && flags.output != "name";
   auto is_one_unit = !options.work_id.empty();
-  run_collector found{
-    options,
-    options.limit.value_or(is_table && !is_one_unit ? default_shown_runs : 0)};
+  run_collector found{options,
+                      static_cast<std::size_t>(options.limit.value_or(
+                        is_table && !is_one_unit ? default_shown_runs : 0))};
   if (is_one_unit)
     require_work_id(options.work_id);
   auto source = choose_store(flags);
