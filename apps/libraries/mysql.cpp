@@ -6,6 +6,7 @@
 // SOCI's backend, which brings the client library with it.
 #define LEASEHOLD_LIBRARY LEASEHOLD_MYSQL_FILE
 
+LEASEHOLD_FORWARD(mariadb_get_info, 3)
 LEASEHOLD_FORWARD(mysql_close, 1)
 LEASEHOLD_FORWARD(mysql_errno, 1)
 LEASEHOLD_FORWARD(mysql_error, 1)
@@ -13,6 +14,7 @@ LEASEHOLD_FORWARD(mysql_fetch_field, 1)
 LEASEHOLD_FORWARD(mysql_fetch_lengths, 1)
 LEASEHOLD_FORWARD(mysql_fetch_row, 1)
 LEASEHOLD_FORWARD(mysql_free_result, 1)
+LEASEHOLD_FORWARD(mysql_get_client_version, 0)
 LEASEHOLD_FORWARD(mysql_get_socket, 1)
 LEASEHOLD_FORWARD(mysql_get_ssl_cipher, 1)
 LEASEHOLD_FORWARD(mysql_init, 1)

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/mysql/mysql_login.hpp"
 
+#include <dlfcn.h>
 #include <errmsg.h>
 #include <mysql.h>
 
 #include <algorithm>
 #include <new>
 #include <stdexcept>
+#include <string_view>
 
 namespace leasehold::internal {
 
@@ -27,14 +29,86 @@ void set_timeouts(MYSQL* conn, duration timeout) {
   ::mysql_options(conn, MYSQL_OPT_WRITE_TIMEOUT, &to_talk);
 }
 
+/// Looks up a function of the OpenSSL that libmariadb has brought, so that this
+/// store need not link one.
+template <class Function>
+bool find_in_openssl(Function*& function, const char* name) {
+  function = reinterpret_cast<Function*>(::dlsym(RTLD_DEFAULT, name));
+  return function != nullptr;
+}
+
+/// Null if the server's certificate is trusted and names `host`, if any.
+const char* fault_of_certificate(const void* ssl, const char* host) {
+  void* (*certificate_of)(const void*) = nullptr;
+  long (*verdict_of)(const void*) = nullptr;
+  const char* (*text_of)(long) = nullptr;
+  int (*has_name)(void*, const char*, std::size_t, unsigned, char**) = nullptr;
+  int (*has_address)(void*, const char*, unsigned) = nullptr;
+  if (!find_in_openssl(certificate_of, "SSL_get0_peer_certificate")
+      || !find_in_openssl(verdict_of, "SSL_get_verify_result")
+      || !find_in_openssl(text_of, "X509_verify_cert_error_string")
+      || !find_in_openssl(has_name, "X509_check_host")
+      || !find_in_openssl(has_address, "X509_check_ip_asc"))
+    return "cannot check the certificate; use a libmariadb that is linked "
+           "with a shared OpenSSL 3 or later";
+  auto* certificate = certificate_of(ssl);
+  if (certificate == nullptr)
+    return "the server has no certificate";
+  if (auto verdict = verdict_of(ssl); verdict != 0)
+    return text_of(verdict);
+  if (host != nullptr && has_name(certificate, host, 0, 0, nullptr) != 1
+      && has_address(certificate, host, 0) != 1)
+    return "Validation of SSL server certificate failed";
+  return nullptr;
+}
+
+/// The start of MARIADB_TLS, whose header does not compile on its own.
+struct mariadb_tls {
+  void* data;
+  void* transport;
+  void* ssl;
+};
+
+struct certificate_check {
+  const char* host = nullptr;
+  const char* fault = nullptr;
+};
+
+/// That of this thread's current login.
+thread_local certificate_check current_check;
+
+/// libmariadb calls this after the handshake, before it sends the password.
+int on_certificate(const mariadb_tls* tls, unsigned) {
+  current_check.fault = fault_of_certificate(tls->ssl, current_check.host);
+  return current_check.fault == nullptr ? 0 : 1;
+}
+
+/// libmariadb 3.3 always checks the authority, and the name on request. 3.4
+/// checks both or neither, and never the name of a loopback address, so we
+/// check in its place. The library that is loaded decides, not its headers.
+void set_verification(MYSQL* conn, const mysql_connection_options& options) {
+  // MARIADB_OPT_TLS_VERIFICATION_CALLBACK, which the headers of 3.3 lack.
+  constexpr auto callback = static_cast<mysql_option>(MARIADB_OPT_IO_WAIT + 7);
+#if MARIADB_PACKAGE_VERSION_ID >= 30402
+  static_assert(callback == MARIADB_OPT_TLS_VERIFICATION_CALLBACK);
+#endif
+  current_check = {options.checks_name ? options.host.c_str() : nullptr};
+  const char* library = "";
+  mariadb_get_info(conn, MARIADB_TLS_LIBRARY, static_cast<void*>(&library));
+  auto is_ours = options.encrypted && mysql_get_client_version() >= 30400;
+  if (is_ours && std::string_view{library}.starts_with("OpenSSL"))
+    ::mysql_options(conn, callback, reinterpret_cast<void*>(&on_certificate));
+  // Unless this is off, 3.4 demands TLS of every server.
+  my_bool verifies = is_ours || options.checks_name ? 1 : 0;
+  ::mysql_options(conn, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &verifies);
+}
+
 void set_tls(MYSQL* conn, const mysql_connection_options& options) {
   const auto& files = options.tls;
   mysql_ssl_set(conn, or_null(files.key), or_null(files.certificate),
                 files.ca.c_str(), nullptr, nullptr);
   if (!options.checks_name)
     return;
-  my_bool on = 1;
-  ::mysql_options(conn, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &on);
   // Also for localhost.
   unsigned protocol = MYSQL_PROTOCOL_TCP;
   ::mysql_options(conn, MYSQL_OPT_PROTOCOL, &protocol);
@@ -53,6 +127,7 @@ mysql_login log_in_at(const std::string& host,
   unsigned off = 0;
   ::mysql_options(conn, MYSQL_OPT_LOCAL_INFILE, &off);
   set_timeouts(conn, options.timeout);
+  set_verification(conn, options);
   if (options.encrypted)
     set_tls(conn, options);
   const auto* password
@@ -61,9 +136,12 @@ mysql_login log_in_at(const std::string& host,
                          options.database.c_str(), options.port,
                          or_null(options.socket),
                          CLIENT_FOUND_ROWS | CLIENT_MULTI_RESULTS)
-      == nullptr)
-    return {nullptr, mysql_errno(conn), mysql_error(conn)};
-  return result;
+      != nullptr)
+    return result;
+  if (current_check.fault != nullptr)
+    return {nullptr, CR_SSL_CONNECTION_ERROR,
+            std::string{"TLS/SSL error: "} + current_check.fault};
+  return {nullptr, mysql_errno(conn), mysql_error(conn)};
 }
 
 /// libmariadb stays with the first address that accepts a connection, even if

@@ -2,7 +2,6 @@
 """Host names and TLS files of the SQL servers; `over_tls` runs these."""
 
 import os
-import shutil
 import socket
 import threading
 
@@ -34,8 +33,6 @@ class Names(PasswordTest):
         if ask("show ssl") == "on\n":
             return
         key = CERTIFICATES + "/server.key"
-        shutil.chown(key, "postgres")
-        os.chmod(key, 0o600)
         ask(f"alter system set ssl_key_file = '{key}'")
         ask(f"alter system set ssl_cert_file = '{CERTIFICATES}/server.pem'")
         ask("alter system set ssl = on")
@@ -58,6 +55,30 @@ class Names(PasswordTest):
         self.reach(77, "", "db.test", self.named)
         for host in "wrong.test", "127.0.0.1":
             self.reach(69, "certificate for", host, self.named)
+
+    def test_a_certificate_may_name_an_address(self):
+        if not os.path.exists("/proc/net/if_inet6"):
+            self.skipTest("needs IPv6")
+        self.reach(0, "", "[::ffff:7f00:1]", self.named)
+
+    def test_the_authority_is_checked_at_any_host_before_the_password(self):
+        self.trust("other/ca.pem")
+        self.account.set_password("another")
+        for host in "db.test", "wrong.test", "127.0.0.1":
+            for mode in self.signed, self.named:
+                self.reach(69, "certificate", host, mode)
+
+    def test_without_parameters_no_certificate_is_checked(self):
+        for host in "wrong.test", "127.0.0.1":
+            self.reach(0, "", host)
+
+    def test_mysql_encrypts_only_on_request(self):
+        if worlds.STORE != "mysql":
+            self.skipTest("libpq prefers TLS")
+        self.account.ask(f"alter user {self.account.name} require ssl")
+        for host in "db.test", "127.0.0.1":
+            self.reach(77, "", host)
+            self.reach(0, "", host, self.signed)
 
     def test_each_connection_reads_the_files(self):
         pool = self.hold(url=self.world.url + self.signed)
