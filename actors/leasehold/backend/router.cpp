@@ -122,21 +122,21 @@ caf::result<store_reply> router::split(store_request& request,
           drop_reasons(whole->reply);
         whole->promise.deliver(std::move(whole->reply));
       };
-  for (auto& [index, members] : parts) {
+  for (auto& [index, indexes] : parts) {
     store_request part;
     part.not_after = not_after;
-    part.ops.reserve(members.size());
-    for (auto i : members)
+    part.ops.reserve(indexes.size());
+    for (auto i : indexes)
       part.ops.push_back(std::move(request.ops[i]));
     post(this, std::move(part))
       .request(at(index), caf::infinite)
       .then(
-        [whole, finish_part, members = members](store_reply& reply) {
+        [whole, finish_part, members = indexes](store_reply& reply) {
           for (std::size_t i = 0; i < members.size(); ++i)
             whole->reply.outcomes[members[i]] = std::move(reply.outcomes[i]);
           finish_part();
         },
-        [whole, finish_part, members = members](caf::error&) {
+        [whole, finish_part, members = indexes](caf::error&) {
           for (auto i : members) {
             whole->reply.outcomes[i].code = ec::unknown_outcome;
             whole->reply.outcomes[i].detail = "the store session is gone";

@@ -49,11 +49,12 @@ std::string_view bare(std::string_view text) {
     }
   };
   auto begins = [&](auto quote) { return take_prefix(text, quote); };
-  auto ends = [&](auto quote) { return take_suffix(text, quote); };
   trim();
   // No URL begins with one.
   while (std::any_of(quotes.begin(), quotes.end(), begins)) {
-    std::any_of(quotes.begin(), quotes.end(), ends);
+    for (auto quote : quotes)
+      if (take_suffix(text, quote))
+        break;
     trim();
   }
   return text;
