@@ -88,7 +88,8 @@ class Ledger:
 def freeze(process: subprocess.Popen[str], database: str) -> None:
     # SQLite has one lock for all writers. A process that froze with it would
     # stop the others too, so take the lock for that moment.
-    with contextlib.closing(sqlite3.connect(database, LIMIT)) as connection:
+    connection = sqlite3.connect(database, timeout=LIMIT)
+    with contextlib.closing(connection):
         connection.execute("BEGIN EXCLUSIVE")
         process.send_signal(signal.SIGSTOP)
         os.waitpid(process.pid, os.WUNTRACED)

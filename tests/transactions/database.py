@@ -43,7 +43,7 @@ class Session:
                 password=at.password, database="lease", autocommit=True)
         else:
             import sqlite3
-            self.connection = sqlite3.connect(at.path, 30,
+            self.connection = sqlite3.connect(at.path, timeout=30,
                                               isolation_level=None)
         self.Error = self.connection.Error
 

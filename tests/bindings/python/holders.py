@@ -59,6 +59,8 @@ class HolderTest(worlds.ProgramTest):
 
     def environment(self, **more):
         return self.world.environment({
+            # From 3.12 on, Python warns of any fork beside a thread.
+            "PYTHONWARNINGS": "ignore:This process (pid=:DeprecationWarning",
             "LEASEHOLD_LIBRARY": os.environ["LEASEHOLD_LIBRARY"],
             "LEASEHOLD_STORE": self.world.url, **more})
 

@@ -110,7 +110,7 @@ class AnyDriver:
 @unittest.skipUnless(worlds.STORE == "sqlite", "another store")
 class Sqlite(AnyDriver, HolderTest):
     def connect(self, autocommit):
-        return sqlite3.connect(self.world.path("leases.db"), LONG,
+        return sqlite3.connect(self.world.path("leases.db"), timeout=LONG,
                                isolation_level=None if autocommit else "")
 
     def test_a_second_copy_of_sqlite_is_refused(self):
