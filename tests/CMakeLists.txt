@@ -14,6 +14,9 @@ foreach(folder backends conformance actors config apps network lint simulation
   add_subdirectory(${folder})
 endforeach()
 
+add_test(NAME support.missing_servers
+  COMMAND python3 "${CMAKE_CURRENT_SOURCE_DIR}/support/test_missing_servers.py")
+
 add_subdirectory(bindings/python)
 if(TARGET leasehold_c)
   add_subdirectory(bindings/c)

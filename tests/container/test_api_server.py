@@ -87,7 +87,7 @@ def stored(kind, name):
 class ApiServer(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        if not (API_SERVER.exists() and KUBECTL.exists()):
+        if not all(x.parents[1].exists() for x in (API_SERVER, KUBECTL)):
             raise unittest.SkipTest("needs tests/support/fetch_servers")
         os.chdir(cls.enterClassContext(tempfile.TemporaryDirectory()))
         token = secrets.token_hex()

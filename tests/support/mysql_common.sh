@@ -23,7 +23,7 @@
 #
 # stops (immediately: kills) or starts that server, or stops or continues its
 # process by signal.
-# Ends with the command's status, or with 77 (skipped) if there is no server
+# Ends with the command's status, or as missing_server does without a server
 # program. The server does not run as root: then it runs as user mysql, or as
 # nobody where the package made no such user.
 #
@@ -168,9 +168,7 @@ run() {
 folder=${LEASEHOLD_TEST_MYSQL_FOLDER:-}
 find_owner
 if ! as_owner test -x "$server"; then
-  echo "$(basename "$0"): left out: there is no $server that the server's user" \
-    "may run" >&2
-  exit 77
+  exec "$(dirname "$(realpath "$0")")/missing_server" mysqld "" "$server"
 fi
 # Other threads keep serving until one of them has received the signal.
 freeze() {
