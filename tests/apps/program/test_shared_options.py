@@ -27,11 +27,14 @@ class SharedOptions(worlds.ProgramTest):
             self.expect(0, **{name: ""})
         self.expect(0, "--color=never", COLOR="perhaps")
 
-    def test_verbose_takes_words_and_counts(self) -> None:
-        for value in "1", "2", "true", "On":
-            self.assertIn("acquired", self.expect(0, VERBOSE=value))
-        for value in "0", "false", "No":
-            self.assertNotIn("acquired", self.expect(0, VERBOSE=value))
+    def test_the_variable_of_a_flag_takes_words_and_numbers(self) -> None:
+        self.world.run("schema", "apply")
+        self.world.run("run", "w", "--", "true")
+        for lines, values in (1, "1 2 true On"), (2, "0 false No"):
+            for value in values.split():
+                got = self.world.run("list", env={
+                    "LEASEHOLD_NO_HEADERS": value, "LEASEHOLD_VERBOSE": value})
+                self.assertEqual(got.out.count("\n"), lines, (value, got.err))
 
     def test_a_range_is_told_in_words(self) -> None:
         self.assertIn("range 0 to 255;", self.expect(64, "--held-exit=256"))
