@@ -305,7 +305,8 @@ class Http(worlds.ProgramTest):
             self.assertEqual(self.ask(text)[0], status)
         # All of a long body is read, so that the answer arrives.
         self.assertEqual(
-            self.ask("POST / HTTP/1.1\r\nContent-Length: 3000000\r\n\r\n"
+            self.ask("POST / HTTP/1.1\r\nHost: localhost\r\n"
+                     "Content-Length: 3000000\r\n\r\n"
                      + "x" * 3_000_000)[0], 405)
         self.assertEqual(pool.stop(), 0)
 
