@@ -14,8 +14,6 @@
 #  define LEASEHOLD_CAF_017 1
 #elif CAF_MAJOR_VERSION == 0
 #  error "leasehold supports CAF 0.17.6 and CAF 1.x, but not 0.18 or 0.19"
-#elif CAF_VERSION < 10002
-#  error "leasehold needs CAF 0.17.6, or CAF 1.x from 1.0.2 on"
 #else
 #  define LEASEHOLD_CAF_017 0
 #  include <caf/default_enum_inspect.hpp>
