@@ -182,8 +182,8 @@ void read_note_value(std::string_view text, std::optional<unit_standing>& to) {
     text.remove_prefix(std::min(item.size() + 1, text.size()));
     std::int64_t number = 0;
     read_note_value(item, number);
-    field = static_cast<T>(std::min(number, 80 * max_duration.count() / unit)
-                           * unit);
+    field = static_cast<T>(
+      std::min<std::int64_t>(number, 80 * max_duration.count() / unit) * unit);
   };
   auto& x = to.emplace();
   each_standing_field(x, take);

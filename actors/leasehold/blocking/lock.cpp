@@ -325,6 +325,25 @@ failure loss_of(const caf::error& reason) {
   return result;
 }
 
+/// The view of the latest acquisition. libc++ has no atomic shared pointer.
+class latest_view {
+public:
+  lock_view_ptr load() const {
+    std::lock_guard guard{mtx_};
+    return view_;
+  }
+
+  void advance_to(lock_view_ptr next) {
+    std::lock_guard guard{mtx_};
+    if (!view_ || view_->number() < next->number())
+      view_.swap(next);
+  }
+
+private:
+  mutable std::mutex mtx_;
+  lock_view_ptr view_;
+};
+
 } // namespace
 
 class named_lock::impl {
@@ -373,10 +392,7 @@ public:
           to_unlock_[std::this_thread::get_id()] = won.view->number();
         }
         // Another thread may have released it and taken it again meanwhile.
-        auto seen = view.load();
-        while ((!seen || seen->number() < won.view->number())
-               && !view.compare_exchange_weak(seen, won.view))
-          ;
+        view.advance_to(won.view);
         if (notifier)
           watch_for_loss(won);
       },
@@ -417,7 +433,7 @@ public:
 
   const std::shared_ptr<lock_manager::impl> owner;
   const std::string name;
-  std::atomic<lock_view_ptr> view;
+  latest_view view;
 
 private:
   /// Enough messages to pass the lock to the next waiter without waking a CAF

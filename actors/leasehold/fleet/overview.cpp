@@ -34,7 +34,7 @@ struct due_time {
 due_time due_time_of(const unit_report& x, const run_note& expected) {
   auto success = x.record ? x.record->details : backend::row_details{};
   auto slack = [](std::int64_t interval_us) {
-    return std::max(interval_us / 10, least_lateness.count());
+    return std::max<std::int64_t>(interval_us / 10, least_lateness.count());
   };
   if (auto& known = x.standing; known.owed_us != 0 && known.covered_us == 0
                                 && expected.rerun.count() == 0)
@@ -71,7 +71,8 @@ bool is_failing(const std::vector<run_record>& runs, std::int64_t now_us) {
     if (is_success(x.ending) || x.is_detached || x.ending == run_ending::reset)
       return false;
     if (x.ending == run_ending::failed)
-      return longest_us < std::max(least_lateness.count(), 2 * length_us);
+      return longest_us
+             < std::max<std::int64_t>(least_lateness.count(), 2 * length_us);
     longest_us = std::max(longest_us, length_us);
   }
   return false;

@@ -100,7 +100,7 @@ std::optional<member> decode_member(const backend::row& record) {
   x.weight = std::clamp(x.weight, 1u, max_weight);
   // Reject times that would overflow in arithmetic.
   for (auto* time_us : {&x.due_us, &x.next_us})
-    *time_us = std::min(*time_us, 80 * max_duration.count());
+    *time_us = std::min<std::int64_t>(*time_us, 80 * max_duration.count());
   x.joined_us = record.acquired_us;
   x.updated_us = record.updated_us;
   return x;

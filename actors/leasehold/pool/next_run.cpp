@@ -179,7 +179,8 @@ private:
 
   std::int64_t missed_us() const {
     return due_us_
-           + std::min(start_tolerance.count(), (next_us_ - due_us_) / 2);
+           + std::min<std::int64_t>(start_tolerance.count(),
+                                    (next_us_ - due_us_) / 2);
   }
 
   bool is_early() {

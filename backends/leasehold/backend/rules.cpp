@@ -130,7 +130,7 @@ outcome checkpoint(record& rec, const operation& op, std::int64_t now) {
     rec.external_state_bytes = 0;
     rec.sequence = std::max(rec.sequence, op.sequence);
   }
-  rec.expires_us = std::max(rec.expires_us, now + op.ttl.count());
+  rec.expires_us = std::max<std::int64_t>(rec.expires_us, now + op.ttl.count());
   rec.updated_us = now;
   return answer(ec::none, now, rec);
 }
@@ -138,7 +138,7 @@ outcome checkpoint(record& rec, const operation& op, std::int64_t now) {
 outcome renew(record& rec, const operation& op, std::int64_t now) {
   if (rec.released() || rec.expires_us <= now)
     return answer(ec::lease_expired, now, rec);
-  rec.expires_us = std::max(rec.expires_us, now + op.ttl.count());
+  rec.expires_us = std::max<std::int64_t>(rec.expires_us, now + op.ttl.count());
   rec.updated_us = now;
   return answer(ec::none, now, rec);
 }
@@ -176,7 +176,8 @@ outcome fence(record& rec, std::int64_t& last_number, const operation& op,
   rec.details.contact.clear();
   rec.request = 0;
   rec.sequence = 0;
-  rec.expires_us = std::min(rec.expires_us, now + reach_of_fence(op).count());
+  rec.expires_us
+    = std::min<std::int64_t>(rec.expires_us, now + reach_of_fence(op).count());
   rec.updated_us = now;
   auto result = answer(ec::none, now, rec);
   result.number = op.number;

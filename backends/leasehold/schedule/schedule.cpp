@@ -231,7 +231,7 @@ struct schedule::rules {
     auto best = never;
     auto consider = [&](microseconds time) {
       if (auto away = (time.count() - from_us) * direction; away >= 0)
-        best = std::min(best, away);
+        best = std::min<std::int64_t>(best, away);
     };
     constexpr int day_minutes = 24 * 60;
     auto start = start_of(from_us, direction);
