@@ -27,15 +27,6 @@ if(CAF_USE_CONFIG_PACKAGE)
   set(CAF_FIND_VERSION_COMPLETE "${_caf_find_version}")
 endif()
 
-if(CAF_CONFIG AND CAF_VERSION VERSION_GREATER_EQUAL 0.18
-   AND CAF_VERSION VERSION_LESS 1.1)
-  set(_caf_usable FALSE)
-  find_package_handle_standard_args(CAF REQUIRED_VARS _caf_usable
-    REASON_FAILURE_MESSAGE
-    "${CAF_CONFIG} is ${CAF_VERSION}, but 0.17.6 or 1.1 is needed")
-  return()
-endif()
-
 if(CAF_CONFIG)
   foreach(_caf_component IN LISTS CAF_FIND_COMPONENTS)
     if(TARGET CAF::${_caf_component})
@@ -51,7 +42,7 @@ endif()
 find_path(CAF_INCLUDE_DIR caf/config.hpp)
 mark_as_advanced(CAF_INCLUDE_DIR)
 
-if(CAF_INCLUDE_DIR)
+if(EXISTS "${CAF_INCLUDE_DIR}/caf/config.hpp")
   file(STRINGS "${CAF_INCLUDE_DIR}/caf/config.hpp" _caf_line
        REGEX "^#define CAF_VERSION [0-9]+")
   if(_caf_line MATCHES "CAF_VERSION ([0-9]+)")
@@ -59,6 +50,14 @@ if(CAF_INCLUDE_DIR)
     math(EXPR _caf_minor "${CMAKE_MATCH_1} / 100 % 100")
     math(EXPR _caf_patch "${CMAKE_MATCH_1} % 100")
     set(CAF_VERSION "${_caf_major}.${_caf_minor}.${_caf_patch}")
+  endif()
+endif()
+# CAF 1.0 moved the version here. Its number lacks the major version.
+if(EXISTS "${CAF_INCLUDE_DIR}/caf/detail/build_config.hpp")
+  file(STRINGS "${CAF_INCLUDE_DIR}/caf/detail/build_config.hpp" _caf_line
+       REGEX "^#define CAF_VERSION_STR ")
+  if(_caf_line MATCHES "[0-9.]+")
+    set(CAF_VERSION "${CMAKE_MATCH_0}")
   endif()
 endif()
 

@@ -10,10 +10,6 @@ if(SOCI_INCLUDE_DIR AND EXISTS "${SOCI_INCLUDE_DIR}/soci/version.h")
   string(REGEX REPLACE "\\.$" "" SOCI_VERSION "${SOCI_VERSION}")
 endif()
 
-# What each backend's public header pulls in.
-set(_soci_dep_postgresql PostgreSQL)
-set(_soci_dep_sqlite3 SQLite3)
-
 foreach(_c IN LISTS SOCI_FIND_COMPONENTS)
   find_library(SOCI_${_c}_LIBRARY soci_${_c})
   set(_soci_ok FALSE)
@@ -32,7 +28,8 @@ foreach(_c IN LISTS SOCI_FIND_COMPONENTS)
     endif()
   elseif(_c STREQUAL "mysql" AND _soci_ok)
     find_path(SOCI_MYSQL_INCLUDE_DIR mysql.h PATH_SUFFIXES mariadb mysql)
-    find_library(SOCI_MYSQL_CLIENT_LIBRARY NAMES mariadb mysqlclient)
+    find_library(SOCI_MYSQL_CLIENT_LIBRARY NAMES mariadb mysqlclient
+                 PATH_SUFFIXES mariadb mysql)
     if(NOT SOCI_MYSQL_INCLUDE_DIR OR NOT SOCI_MYSQL_CLIENT_LIBRARY)
       set(_soci_ok FALSE)
     endif()
@@ -67,7 +64,7 @@ list(JOIN _soci_packages " " _soci_packages)
 include(FindPackageHandleStandardArgs)
 find_package_handle_standard_args(SOCI
   REQUIRED_VARS SOCI_CORE_LIBRARY SOCI_INCLUDE_DIR ${_soci_boost}
-  REASON_FAILURE_MESSAGE "\n  apt install ${_soci_packages}\n"
+  REASON_FAILURE_MESSAGE "Name the prefix of SOCI in CMAKE_PREFIX_PATH. On Debian:\n  apt install ${_soci_packages}\n"
   VERSION_VAR SOCI_VERSION
   HANDLE_COMPONENTS)
 
@@ -86,6 +83,9 @@ foreach(_c IN LISTS SOCI_FIND_COMPONENTS)
       INTERFACE_LINK_LIBRARIES SOCI::core)
     if(_c STREQUAL "postgresql")
       target_link_libraries(SOCI::${_c} INTERFACE PostgreSQL::PostgreSQL)
+    elseif(_c STREQUAL "sqlite3" AND TARGET SQLite3::SQLite3)
+      # CMake 4.3 has renamed the target, and warns of the old name.
+      target_link_libraries(SOCI::${_c} INTERFACE SQLite3::SQLite3)
     elseif(_c STREQUAL "sqlite3")
       target_link_libraries(SOCI::${_c} INTERFACE SQLite::SQLite3)
     elseif(_c STREQUAL "mysql")

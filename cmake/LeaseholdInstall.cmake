@@ -127,7 +127,6 @@ if(TARGET leasehold_c)
   include("${CMAKE_CURRENT_LIST_DIR}/LeaseholdInstallBindings.cmake")
 endif()
 
-string(REGEX MATCH "^[0-9]+" caf_major "${CAF_VERSION}")
 configure_package_config_file(cmake/leaseholdConfig.cmake.in
   leaseholdConfig.cmake INSTALL_DESTINATION "${package_dir}")
 # Sources that were written for an earlier minor version still compile.

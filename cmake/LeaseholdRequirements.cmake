@@ -1,5 +1,5 @@
 # Decides which stores are built, and finds the required dependencies.
-# One error message names all missing packages.
+# One error message names all that are missing or unusable.
 
 set(required CAF::core Cctz::cctz SOCI::core Threads::Threads)
 set(advice "")
@@ -27,8 +27,7 @@ foreach(store sqlite postgresql mysql redis etcd)
     leasehold_find(lacks ${client_of_${store}})
     if(lacks)
       list(APPEND missing ${lacks})
-      list(JOIN lacks " and " lacks)
-      string(APPEND advice "\n  -D ${option}=OFF does without ${lacks}")
+      string(APPEND advice "\n  -D ${option}=OFF does without the ${store} store.")
     endif()
   endif()
 endforeach()
@@ -55,28 +54,14 @@ if(LEASEHOLD_BUILD_TESTS OR LEASEHOLD_BUILD_EXAMPLES)
 endif()
 leasehold_find(missing ${required})
 if(SOCI_LACKS_BOOST)
-  leasehold_debian_packages(boost Boost::headers)
-  list(APPEND missing ${boost})
+  leasehold_note_lack(Boost::headers "Boost's headers, which SOCI includes" "")
+  list(APPEND missing Boost::headers)
 endif()
 if(missing)
-  list(JOIN missing " " missing)
-  message(FATAL_ERROR "leasehold needs more libraries. On Debian:\n"
-    "  apt install ${missing}${advice}\n")
+  leasehold_explain(missing ${missing})
+  message(FATAL_ERROR "leasehold needs these libraries:${missing}${advice}\n")
 endif()
-
-# CAF's development branch has the version of its last release, so it is known
-# by a call that it has removed.
-get_target_property(caf_folders CAF::core INTERFACE_INCLUDE_DIRECTORIES)
-foreach(folder IN LISTS caf_folders)
-  string(REGEX REPLACE "^[$]<BUILD_INTERFACE:|>$" "" folder "${folder}")
-  if(EXISTS "${folder}/caf/scheduled_actor.hpp")
-    file(STRINGS "${folder}/caf/scheduled_actor.hpp" calls REGEX set_down_handler)
-    if(NOT calls)
-      message(FATAL_ERROR "The CAF in ${folder} is too new for leasehold; "
-        "use the release 0.17.6 or 1.1, not the development branch")
-    endif()
-  endif()
-endforeach()
+message(STATUS "leasehold: building on CAF ${CAF_VERSION} and SOCI ${SOCI_VERSION}")
 
 # The others are optional. Imported targets are visible only below the folder
 # that found them, so that has to be this one.

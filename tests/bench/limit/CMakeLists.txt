@@ -2,7 +2,7 @@
 # speed whatever the flags of the tests are.
 set(client_of_postgres PostgreSQL::PostgreSQL)
 set(client_of_mysql SOCI::mysql)
-set(client_of_sqlite SQLite::SQLite3)
+set(client_of_sqlite SOCI::sqlite3)
 set(client_of_redis Hiredis::hiredis)
 foreach(name postgres mysql sqlite redis)
   add_executable(limit_${name} ${name}.cpp)
