@@ -2,6 +2,7 @@
 #include "on_demand.hpp"
 
 #include "leasehold/exit_code.hpp"
+#include "leasehold/support/loaded_function.hpp"
 #include "leasehold/support/passing_error.hpp"
 #include "leasehold/text/output.hpp"
 
@@ -21,12 +22,6 @@ bool is_shortage(const std::string& why) {
          || std::ranges::any_of(internal::passing_codes, [&](int code) {
               return why.ends_with(std::generic_category().message(code));
             });
-}
-
-/// In the tarball, this precedes the names of libraries and of their functions.
-std::string private_prefix() {
-  auto* found = ::dlsym(RTLD_DEFAULT, "leasehold_private_prefix");
-  return found != nullptr ? static_cast<const char*>(found) : "";
 }
 
 } // namespace
@@ -58,7 +53,7 @@ bool library_function::is_usable() const {
 }
 
 std::string library_function::load_library() const {
-  auto prefix = private_prefix();
+  auto prefix = internal::private_prefix();
   // Global, as if it had been linked: its own plug-ins need its symbols.
   auto* handle = ::dlopen((prefix + library_).c_str(), RTLD_LAZY | RTLD_GLOBAL);
   if (handle == nullptr) {

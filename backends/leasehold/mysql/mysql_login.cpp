@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/mysql/mysql_login.hpp"
 
-#include <dlfcn.h>
+#include "leasehold/support/loaded_function.hpp"
+
 #include <errmsg.h>
 #include <mysql.h>
 
@@ -29,26 +30,20 @@ void set_timeouts(MYSQL* conn, duration timeout) {
   ::mysql_options(conn, MYSQL_OPT_WRITE_TIMEOUT, &to_talk);
 }
 
-/// Looks up a function of the OpenSSL that libmariadb has brought, so that this
-/// store need not link one.
-template <class Function>
-bool find_in_openssl(Function*& function, const char* name) {
-  function = reinterpret_cast<Function*>(::dlsym(RTLD_DEFAULT, name));
-  return function != nullptr;
-}
-
-/// Null if the server's certificate is trusted and names `host`, if any.
+/// Null if the server's certificate is trusted and names `host`, if any. It
+/// uses the OpenSSL that libmariadb has brought, so this store need not link
+/// one.
 const char* fault_of_certificate(const void* ssl, const char* host) {
   void* (*certificate_of)(const void*) = nullptr;
   long (*verdict_of)(const void*) = nullptr;
   const char* (*text_of)(long) = nullptr;
   int (*has_name)(void*, const char*, std::size_t, unsigned, char**) = nullptr;
   int (*has_address)(void*, const char*, unsigned) = nullptr;
-  if (!find_in_openssl(certificate_of, "SSL_get0_peer_certificate")
-      || !find_in_openssl(verdict_of, "SSL_get_verify_result")
-      || !find_in_openssl(text_of, "X509_verify_cert_error_string")
-      || !find_in_openssl(has_name, "X509_check_host")
-      || !find_in_openssl(has_address, "X509_check_ip_asc"))
+  if (!find_loaded(certificate_of, "SSL_get0_peer_certificate")
+      || !find_loaded(verdict_of, "SSL_get_verify_result")
+      || !find_loaded(text_of, "X509_verify_cert_error_string")
+      || !find_loaded(has_name, "X509_check_host")
+      || !find_loaded(has_address, "X509_check_ip_asc"))
     return "cannot check the certificate; use a libmariadb that is linked "
            "with a shared OpenSSL 3 or later";
   auto* certificate = certificate_of(ssl);

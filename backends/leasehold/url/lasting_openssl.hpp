@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <dlfcn.h>
+#include "leasehold/support/loaded_function.hpp"
 
 #include <cstdint>
 
@@ -12,9 +12,9 @@ namespace leasehold::internal {
 /// has used OpenSSL. The function is looked up, since only some stores link it.
 inline void keep_openssl_at_exit() {
   constexpr std::uint64_t no_atexit = 0x80000; // OPENSSL_INIT_NO_ATEXIT
-  if (auto* init = ::dlsym(RTLD_DEFAULT, "OPENSSL_init_crypto"))
-    reinterpret_cast<int (*)(std::uint64_t, const void*)>(init)(no_atexit,
-                                                                nullptr);
+  int (*init)(std::uint64_t, const void*) = nullptr;
+  if (find_loaded(init, "OPENSSL_init_crypto"))
+    init(no_atexit, nullptr);
 }
 
 } // namespace leasehold::internal
