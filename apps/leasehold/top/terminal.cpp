@@ -67,7 +67,7 @@ std::string take_key(std::string_view& input) {
     return "enter";
   if (first == '\x7f' || first == '\b')
     return "backspace";
-  if (first >= 0 && first < ' ')
+  if (static_cast<unsigned char>(first) < ' ')
     return fmt::format("ctrl-{}", static_cast<char>(first + 'a' - 1));
   return std::string{key};
 }
