@@ -40,7 +40,7 @@ macro(leasehold_find missing)
     _leasehold_dependency(SOCI::mysql
       "SOCI's MySQL backend on MariaDB Connector/C" "" ${_leasehold_soci})
     _leasehold_dependency(SOCI::sqlite3
-      "SOCI's backend on SQLite" 3.35 ${_leasehold_soci})
+      "SOCI's backend on SQLite" 3.34 ${_leasehold_soci})
     _leasehold_dependency(Threads::Threads "POSIX threads" "" Threads)
     _leasehold_dependency(yaml-cpp::yaml-cpp yaml-cpp 0.7 yaml-cpp)
   endforeach()

@@ -130,14 +130,14 @@ class Versions(unittest.TestCase):
             self.header("PostgreSQL", "pg_config.h",
                         "#define PG_VERSION_NUM 130020"),
             self.header("SQLite3", "sqlite3.h",
-                        '#define SQLITE_VERSION "3.34.1"'),
+                        '#define SQLITE_VERSION "3.31.1"'),
             self.header("SOCI_MYSQL", "mysql.h", ""))
         for text in ("fmt 8.0 or later (found 7.1.3 ",
                      "yaml-cpp 0.7 or later (found 0.6.3 ",
                      "libmicrohttpd 0.9.74 or later (found 0.9.70 ",
                      "hiredis 0.14 or later (found 0.13 ",
                      "libpq 14 or later (found 13.20 ",
-                     "SQLite 3.35 or later (found 3.34.1 ",
+                     "SQLite 3.34 or later (found 3.31.1 ",
                      "MariaDB Connector/C (found a client without"):
             self.assertIn(text, output)
         self.assertNotIn("apt install", output)
