@@ -2,6 +2,7 @@
 """Collects the licences and notices of all foreign code in the tarball."""
 
 import json
+import platform
 import re
 import shutil
 import subprocess
@@ -13,8 +14,12 @@ COMMON = Path("/usr/share/common-licenses")
 INTRODUCTION = """\
 leasehold comes with the code of others. Each line below names a part, the file
 with its notices, and its source package. The folder common-licenses has the
-texts that those files refer to. On the system that a Debian package is from,
-`apt-get source NAME=VERSION` fetches its source.
+texts that those files refer to.
+
+The packages are from {system}.
+There, `apt-get source NAME=VERSION` fetches a source. Debian's snapshot
+archive keeps every version. conda-forge builds libgcc and libstdcxx from the
+release of GCC with that version, by its recipe ctng-compilers-feedstock.
 
 The libraries are copies of those packages' files. At most their names, the
 names of their symbols and their search paths were changed. To use another
@@ -73,7 +78,9 @@ def write(folder: Path, libraries: dict[str, Path],
     entries = {name: from_conda(folder, x) or from_debian(folder, owner_of(x))
                for name, x in sorted(libraries.items())}
     entries |= {f"code from {x}": from_debian(folder, x) for x in compiled_in}
-    (folder / "README").write_text(INTRODUCTION + "".join(
+    text = INTRODUCTION.format(
+        system=platform.freedesktop_os_release()["PRETTY_NAME"])
+    (folder / "README").write_text(text + "".join(
         f"{name}: {x or 'UNKNOWN'}\n" for name, x in entries.items()))
     if unknown := [name for name, x in entries.items() if not x]:
         print(f"Warning: no package has the licence of {', '.join(unknown)}; "
