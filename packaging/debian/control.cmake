@@ -21,6 +21,12 @@ foreach(tag runtime public suggested)
   leasehold_debian_packages(packages ${tag})
   list(JOIN packages ", " ${tag}_packages)
 endforeach()
+# Debian 13 has moved zones such as US/Eastern to a package of their own.
+execute_process(COMMAND dpkg-query --search /usr/share/zoneinfo/US/Eastern
+  OUTPUT_VARIABLE owner ERROR_QUIET)
+if(owner MATCHES "^(tzdata-[a-z]+):")
+  string(APPEND runtime_packages ", ${CMAKE_MATCH_1}")
+endif()
 
 set(about "
 A worker holds a time-limited lease on a unit of work and stores its progress

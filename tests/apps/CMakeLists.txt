@@ -18,6 +18,8 @@ leasehold_add_test(process
   LINK leasehold_process
   LABELS process realtime)
 leasehold_unity(process_test)
+set_source_files_properties(process_protocol_test.cpp PROPERTIES
+  SKIP_UNITY_BUILD_INCLUSION ON)
 add_dependencies(process_test leasehold_process_helper lease-guard)
 target_compile_definitions(process_test PRIVATE
   LEASEHOLD_GUARD="$<TARGET_FILE:lease-guard>"

@@ -173,6 +173,18 @@ class Tarball(BuildTest):
         self.assertEqual(self.python(USE_PYTHON, PYTHONPATH=site,
                                      PATH=self.prefix / "bin"), "kept\n")
 
+    def test_python_follows_a_link_to_the_library(self):
+        link = self.work / "link.so"
+        link.symlink_to(self.prefix / "lib/libleasehold_c.so.0")
+        self.assertEqual(self.python(USE_PYTHON, LEASEHOLD_LIBRARY=link),
+                         "kept\n")
+
+    def test_python_names_the_file_that_a_damaged_copy_lacks(self):
+        file, = self.prefix.glob("lib/leasehold/*libcctz*")
+        self.addCleanup(file.rename(self.work / "away").rename, file)
+        with self.assertRaisesRegex(AssertionError, "C library: .*libcctz"):
+            self.python(USE_PYTHON)
+
     def test_a_c_program_links_it_and_runs_on_each_system(self):
         flags = pkg_config(self.prefix, "--cflags", "--libs", "leasehold-c")
         for system in AUTHORITIES:

@@ -61,16 +61,20 @@ def library() -> CDLL:
     # A process has one SQLite, and Python may need a newer one than we do.
     with contextlib.suppress(ImportError):
         importlib.import_module("_sqlite3")
+    why = None
     for path in candidates():
+        exists = "/" in path and os.path.exists(path)
         try:
-            found = CDLL(path)
+            # Through a link, the tarball's would not find its own libraries.
+            found = CDLL(os.path.realpath(path) if exists else path)
             found.leasehold_code_name.restype = c_char_p
             found.leasehold_message.restype = c_char_p
             # After a KeyboardInterrupt, Python skips C's exit handlers.
             atexit.register(found.leasehold_await_releases)
             return found
         except (OSError, AttributeError) as problem:
-            why = problem
+            if why is None or not str(problem).startswith(FILE):
+                why = problem
     raise error("config_invalid",
                 f"cannot load leasehold's C library: {why}; install the "
                 "Debian package libleasehold-c0, 0.3.0 or later, or set "
