@@ -272,6 +272,10 @@ class Mistakes(fleets.FleetTest):
                 (f"{locks} run w --contact x -- true", 78, "layout=locks")):
             self.assertIn(text, self.call(*line.split(" "), code=code).err)
 
+    def test_the_old_name_of_a_zone_is_known(self):
+        path = self.config(pool={"schedule": "TZ=US/Eastern @daily"})
+        self.call("config", "check", "-c", path)
+
     def test_a_zone_that_would_be_misread(self):
         data = self.world.read("/usr/share/zoneinfo/Europe/Berlin")
         path = self.config(pool={"schedule": "TZ=Own @daily"})
