@@ -205,26 +205,31 @@ class Packages(BuildTest):
             root.run("systemctl reload leasehold@rotated")
             self.assertEqual(self.renewed_token(url), token)
 
-    def build_in_root(self, name, settings):
-        """Returns the exit code and output of building and running."""
+    def configure_in_root(self, name, settings):
+        """Returns the exit code and output."""
         return self.root.attempt(
             f"cmake -S /srv/source/tests/consumer/project -B /srv/{name} "
             f"-DQUICKSTART=/srv/source/examples/quickstart/quickstart.cpp "
-            f"{settings} && cd /srv/{name} && make -j2 && ./direct && "
-            "./through_plugin && ./quickstart sqlite:leases.db a")
+            + settings)
 
-    def build_as_advised(self, name, settings, wanted):
-        code, output = self.build_in_root(name, settings)
+    def install_as_advised(self, name, settings, wanted):
+        code, output = self.configure_in_root(name, settings)
         self.assertNotEqual(code, 0)
         advised = {x for line in re.findall(r"apt install (.*)", output)
                    for x in line.split()}
         self.assertEqual(advised, wanted, output)
         self.root.install(" ".join(advised))
-        self.check(*self.build_in_root(name, settings))
 
-    def check(self, code, output):
+    def check(self, name, targets=""):
+        code, output = self.configure_in_root(name, "")
         self.assertEqual(code, 0, output)
-        self.assertEqual(sorted(output.splitlines()[-6:]), QUICKSTART_LINES)
+        self.root.run(f"cd /srv/{name} && make -j2 {targets} && ./direct && "
+                      "./through_plugin")
+
+    def check_with_actors(self, name):
+        self.check(name)
+        got = self.root.run(f"cd /srv/{name} && ./quickstart sqlite:x.db a")
+        self.assertEqual(lines_of(got), QUICKSTART_LINES)
 
     def test_5_c_needs_nothing_of_the_cpp_library(self):
         root = self.root
@@ -247,7 +252,7 @@ class Packages(BuildTest):
         root = self.root
         copy_sources(root.path / "srv/source")
         root.install("cmake g++ make pkgconf /srv/packages/lib*.deb")
-        self.check(*self.build_in_root("shared", ""))
+        self.check_with_actors("shared")
         got = root.run(
             "cd /tmp && g++ /usr/share/leasehold/examples/blocking/*.cpp "
             "$(pkg-config --cflags --libs leasehold) && ./a.out")
@@ -256,10 +261,15 @@ class Packages(BuildTest):
             "cmake -S /usr/share/leasehold/examples/exactly-once -B /srv/once")
         self.assertNotEqual(code, 0)
         self.assertIn("install libboost-dev libsoci-dev libsqlite3", output)
-        self.build_as_advised(
+        self.install_as_advised(
             "static", "-Dleasehold_SHARED_LIBS=OFF",
             {"libcctz-dev", "libsoci-dev", "libsqlite3-dev"})
+        self.check_with_actors("static")
         root.run(f"dpkg --purge libleasehold-dev libleasehold{SOVERSION} "
                  "libsoci-dev")
-        self.build_as_advised("subdirectory", "-DSUBDIRECTORY=/srv/source",
-                              {"libboost-dev", "libsoci-dev"})
+        self.install_as_advised("subdirectory", "-DSUBDIRECTORY=/srv/source",
+                                {"libboost-dev", "libsoci-dev"})
+        self.check("subdirectory", "direct through_plugin")
+        # The preprocessor shows in seconds that the actors lack no header.
+        root.run("make -C /srv/subdirectory/leasehold/actors "
+                 "Unity/unity_actors_all_cxx.i")

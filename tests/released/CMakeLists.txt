@@ -25,7 +25,7 @@ foreach(commit c1ef09b 5a1b991 bc6e999 93212f4)
     add_test(NAME released.${commit}.programs
       COMMAND "${here}/check_programs" ${commit} "${PROJECT_BINARY_DIR}")
     set_tests_properties(released.${commit}.programs PROPERTIES
-      LABELS "released;realtime" TIMEOUT 1800)
+      LABELS "released;consumer;realtime" TIMEOUT 1800)
   endif()
 endforeach()
 
@@ -39,7 +39,7 @@ foreach(commit IN LISTS LEASEHOLD_TEST_BESIDE)
             "-DCMAKE_PREFIX_PATH=${CMAKE_PREFIX_PATH}" "-DCAF_ROOT=${CAF_ROOT}"
             "-DCAF_DIR=${CAF_DIR}")
   set_tests_properties(released.${commit}.build PROPERTIES
-    LABELS released FIXTURES_SETUP program_${commit} COST 300
+    LABELS "released;consumer" FIXTURES_SETUP program_${commit} COST 300
     TIMEOUT 1800 SKIP_RETURN_CODE 77)
   leasehold_stores_of(stores ${commit})
   foreach(store IN LISTS stores)
@@ -51,7 +51,7 @@ foreach(commit IN LISTS LEASEHOLD_TEST_BESIDE)
       COMMAND ${server} "${Python3_EXECUTABLE}" -B "${here}/beside.py"
               "${old}/bin/leasehold" $<TARGET_FILE:leasehold> ${store})
     set_tests_properties(released.${commit}.beside.${store} PROPERTIES
-      LABELS "released;realtime" FIXTURES_REQUIRED program_${commit}
+      LABELS "released;consumer;realtime" FIXTURES_REQUIRED program_${commit}
       TIMEOUT 900 SKIP_RETURN_CODE 77)
   endforeach()
 endforeach()

@@ -13,9 +13,10 @@ if(NOT TARGET leasehold)
 endif()
 set(run "${CMAKE_CURRENT_SOURCE_DIR}/run.py" "${PROJECT_BINARY_DIR}")
 add_test(NAME transactions.sqlite COMMAND ${run})
+# That SQLite cannot drop the columns to make an old table.
 add_test(NAME transactions.sqlite334
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/old_sqlite"
-          $<TARGET_FILE:transaction_test>)
+          $<TARGET_FILE:transaction_test> --run_test=!*/an_old_table_*)
 foreach(server postgres mariadb mysql)
   # One server for both.
   add_test(NAME transactions.${server}

@@ -43,10 +43,12 @@ class Secrets(worlds.ProgramTest):
                                       schema="check", timeout="1s")
             from_file = self.world.write("file.yaml", """version: 1
 store: {url-file: url, timeout: 1s}
+defaults: {ttl: 3s}
 pools: [{name: p, work: {list: [w]}, run: {command: ["true"]}}]
 """)
             from_variable = self.world.write("var.yaml", """version: 1
 store: {url: "${MY_URL}", timeout: 1s}
+defaults: {ttl: 3s}
 pools: [{name: p, work: {list: [w]}, run: {command: ["true"]}}]
 """)
             # Each URL in one way, and the first in all ways.
