@@ -15,6 +15,12 @@ endif()
 list(APPEND search ${CMAKE_INSTALL_RPATH})
 set_target_properties(leasehold PROPERTIES INSTALL_RPATH "${search}")
 target_link_options(leasehold PRIVATE LINKER:--disable-new-dtags)
+# CMake would pad the path in the build with empty entries, which the loader
+# takes for the current folder.
+if(NOT BUILD_SHARED_LIBS)
+  set_target_properties(leasehold PROPERTIES
+    BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH_USE_LINK_PATH ON)
+endif()
 # A static program has no search path that could be set.
 set_target_properties(lease-guard PROPERTIES INSTALL_RPATH "")
 
