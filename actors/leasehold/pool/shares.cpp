@@ -99,6 +99,7 @@ std::vector<portion> divide(std::uint32_t units, const member_list& members) {
   auto fraction = [&](std::size_t i) { return left * weight(i) % weights; };
   auto rest = left;
   for (auto i : order) {
+    // NOLINTNEXTLINE(clang-analyzer-core.DivideZero): each weight is positive
     auto whole = static_cast<std::uint32_t>(left * weight(i) / weights);
     result[i] = {whole, whole, fraction(i) == 0 ? whole : whole + 1};
     rest -= whole;
