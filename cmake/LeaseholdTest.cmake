@@ -4,6 +4,13 @@ add_custom_target(unit-tests)
 add_library(test_main OBJECT "${PROJECT_SOURCE_DIR}/tests/support/main.cpp")
 target_link_libraries(test_main PUBLIC Boost::unit_test_framework leasehold_warnings)
 target_compile_features(test_main PUBLIC cxx_std_20)
+# Tests of volume in real time divide their size by this.
+set(slowdown 1)
+if(LEASEHOLD_SANITIZE)
+  set(slowdown 10)
+endif()
+target_compile_definitions(test_main INTERFACE
+  LEASEHOLD_TEST_SLOWDOWN=${slowdown})
 
 # leasehold_add_test(actors SOURCES ... LINK ... LABELS unit)
 #

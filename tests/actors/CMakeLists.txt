@@ -53,9 +53,6 @@ leasehold_add_test(actors_threads
           lock_test.cpp pool_main_test.cpp
   LINK leasehold::actors leasehold::sql
   LABELS threads realtime)
-if(LEASEHOLD_SANITIZE)
-  target_compile_definitions(actors_threads_test PRIVATE LEASEHOLD_TEST_SANITIZED)
-endif()
 
 # Each test file has its own namespace, so they can share a translation unit.
 set_target_properties(actors_test actors_threads_test entities_test fleet_test

@@ -140,12 +140,7 @@ BOOST_FIXTURE_TEST_SUITE(busy_scheduler_suite, fixture)
 
 // contract 344, 345
 BOOST_AUTO_TEST_CASE(a_thousand_backlogs_end_before_their_successors_begin) {
-  // A sanitizer is too slow for a million messages within the ttl.
-#ifdef LEASEHOLD_TEST_SANITIZED
-  constexpr std::size_t count = 100;
-#else
-  constexpr std::size_t count = 1000;
-#endif
+  constexpr std::size_t count = 1000 / LEASEHOLD_TEST_SLOWDOWN;
 
   struct tally {
     std::array<std::atomic<bool>, count> has_successor{};

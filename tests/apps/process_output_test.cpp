@@ -80,7 +80,7 @@ BOOST_AUTO_TEST_CASE(no_line_is_lost_or_torn_at_full_speed) {
   supervisor_options options;
   options.drain_limit = patience;
   world x{true, options};
-  constexpr auto count = 100'000;
+  constexpr auto count = 100'000 / LEASEHOLD_TEST_SLOWDOWN;
   auto first = world::spec({"lines", std::to_string(count)});
   first.label = "first";
   auto second = first;
