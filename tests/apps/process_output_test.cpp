@@ -93,8 +93,7 @@ BOOST_AUTO_TEST_CASE(no_line_is_lost_or_torn_at_full_speed) {
   x.out.reset();
   std::size_t next[2] = {0, 0};
   auto wrong = 0;
-  BOOST_REQUIRE(
-    eventually([&] { return x.output->lines().size() == 2 * count; }));
+  BOOST_REQUIRE(eventually([&] { return x.output->count() == 2 * count; }));
   for (auto& line : x.output->lines()) {
     auto which = line.starts_with("first | ") ? 0 : 1;
     auto wanted = std::string{which == 0 ? "first" : "second"} + " | line "

@@ -110,6 +110,11 @@ public:
     return result;
   }
 
+  std::size_t count() {
+    std::lock_guard lock{mutex_};
+    return lines_.size();
+  }
+
   std::vector<std::string> lines() {
     std::lock_guard lock{mutex_};
     return lines_;
