@@ -30,11 +30,6 @@ address_list look_up(const endpoint& x, int flags) {
   return internal::resolve_host(x.host, x.port, flags).addresses;
 }
 
-void switch_on(const descriptor& fd, int level, int option) {
-  int on = 1;
-  ::setsockopt(fd.get(), level, option, &on, sizeof on);
-}
-
 } // namespace
 
 // A name lookup cannot be interrupted, so it runs on a thread. One that takes
@@ -108,18 +103,11 @@ descriptor listen_on(endpoint& where, const char* refusal) {
     = resolve(where, limit_clock::now() + std::chrono::seconds{10}).front();
   if (refusal != nullptr && !is_loopback({address.host()}))
     throw std::runtime_error{refusal};
-  auto fd = address.open();
-  or_errno(fd.get());
-  switch_on(fd, SOL_SOCKET, SO_REUSEADDR);
-  // Accepted sockets inherit it.
-  switch_on(fd, IPPROTO_TCP, TCP_NODELAY);
-  auto bound = ::bind(fd.get(), address.get(), address.size);
-  if (bound != 0 && errno == EADDRNOTAVAIL)
+  auto fd = internal::listen_at(address);
+  if (!fd && errno == EADDRNOTAVAIL)
     throw internal::passing_error{std::generic_category().message(errno)
                                   + internal::address_remedy};
-  or_errno(bound);
-  or_errno(::listen(fd.get(), SOMAXCONN));
-  or_errno(::getsockname(fd.get(), address.get(), &address.size));
+  or_errno(fd.get());
   where = {address.host(), address.port()};
   return fd;
 }
@@ -136,7 +124,8 @@ descriptor accept_from(int listener, endpoint& peer) {
 descriptor open_connection(const socket_address& to, deadline end, int stop) {
   auto fd = internal::connect_to(to, end, stop);
   or_errno(fd.get());
-  switch_on(fd, IPPROTO_TCP, TCP_NODELAY);
+  int on = 1;
+  ::setsockopt(fd.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   return fd;
 }
 

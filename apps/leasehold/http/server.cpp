@@ -122,23 +122,6 @@ std::vector<process::descriptor> fill_stdio() {
     text + "; if another pool runs here, use port 0 to pick a free port"};
 }
 
-/// If MHD 1.0 cannot bind a socket itself, it loses the reason.
-process::descriptor listen_at(internal::socket_address& address,
-                              const std::string& name) {
-  auto fd = address.open();
-  if (!fd)
-    cannot_listen(name, errno);
-  int on = 1;
-  int off = 0;
-  ::setsockopt(fd.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-  if (address.storage.ss_family == AF_INET6)
-    ::setsockopt(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
-  if (::bind(fd.get(), address.get(), address.size) != 0
-      || ::listen(fd.get(), SOMAXCONN) != 0)
-    cannot_listen(name, errno);
-  return fd;
-}
-
 } // namespace
 
 class server::impl {
@@ -152,7 +135,10 @@ public:
       place.bare_host(), place.port_number().value_or(0), AI_NUMERICHOST);
     errno = EINVAL;
     if (place.port_number() && found.error == 0) {
-      auto fd = listen_at(found.addresses.front(), listen);
+      // If MHD 1.0 cannot bind a socket itself, it loses the reason.
+      auto fd = internal::listen_at(found.addresses.front(), is_v6);
+      if (!fd)
+        cannot_listen(listen, errno);
       internal::blocked_signals scope;
       daemon_ = MHD_start_daemon(
         MHD_USE_EPOLL_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME

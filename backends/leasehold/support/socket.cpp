@@ -2,6 +2,7 @@
 #include "leasehold/support/socket.hpp"
 
 #include <netdb.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/un.h>
 
@@ -107,6 +108,25 @@ descriptor connect_to(socket_address to, socket_deadline end,
     return {};
   errno = error;
   return error == 0 ? std::move(fd) : descriptor{};
+}
+
+descriptor listen_at(socket_address& where, bool is_dual_stack) noexcept {
+  auto fd = where.open();
+  if (!fd)
+    return fd;
+  auto set = [&](int level, int option, int value) {
+    ::setsockopt(fd.get(), level, option, &value, sizeof value);
+  };
+  set(SOL_SOCKET, SO_REUSEADDR, 1);
+  // Accepted sockets inherit it.
+  set(IPPROTO_TCP, TCP_NODELAY, 1);
+  if (is_dual_stack)
+    set(IPPROTO_IPV6, IPV6_V6ONLY, 0);
+  if (::bind(fd.get(), where.get(), where.size) != 0
+      || ::listen(fd.get(), SOMAXCONN) != 0
+      || ::getsockname(fd.get(), where.get(), &where.size) != 0)
+    return {};
+  return fd;
 }
 
 bool send_all(int fd, std::string_view bytes, socket_deadline end) noexcept {

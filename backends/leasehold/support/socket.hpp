@@ -80,6 +80,12 @@ readiness wait_for_socket(int fd, short events, socket_deadline end,
 descriptor connect_to(socket_address to, socket_deadline end,
                       int stop = -1) noexcept;
 
+/// Listens at `where`, and writes the port that it got into that. Without
+/// `is_dual_stack`, the system decides whether "::" serves IPv4 too. Empty with
+/// errno set on failure.
+descriptor listen_at(socket_address& where,
+                     bool is_dual_stack = false) noexcept;
+
 /// False with errno set on failure. Raises no SIGPIPE.
 bool send_all(int fd, std::string_view bytes, socket_deadline end) noexcept;
 
