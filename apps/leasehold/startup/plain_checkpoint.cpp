@@ -4,17 +4,17 @@
 #include "leasehold/startup/in_run.hpp"
 
 #include <cstdlib>
-#include <functional>
 #include <string_view>
 
 namespace leasehold::app {
 
 namespace {
 
-/// Empty if the command line needs the full parser.
-using plain_command = std::function<int(const process::checkpoint_client&)>;
+auto own_runner() {
+  return process::checkpoint_client::from_environment();
+}
 
-plain_command plain_put(std::span<char* const> options) {
+std::optional<int> plain_put(std::span<char* const> options) {
   constexpr std::string_view joined = "--progress=";
   auto may_be_empty = false;
   std::optional<std::string> progress;
@@ -31,12 +31,12 @@ plain_command plain_put(std::span<char* const> options) {
   }
   if (progress && !parse_progress(*progress))
     return {};
-  return [=](auto& runner) {
-    return in_run::put(runner, may_be_empty, progress.value_or(""));
-  };
+  return in_run::put(own_runner(), may_be_empty, progress.value_or(""));
 }
 
-plain_command plain_command_of(std::span<char* const> words) {
+} // namespace
+
+std::optional<int> run_plain_checkpoint(std::span<char* const> words) {
   using namespace in_run;
   // No other global option changes what the plain forms do.
   if (words.size() < 3 || std::string_view{words[1]} != "checkpoint"
@@ -48,21 +48,12 @@ plain_command plain_command_of(std::span<char* const> words) {
   if (words.size() > 3)
     return {};
   if (verb == "get")
-    return [](auto& runner) { return print_state(ask_state(runner)); };
+    return print_state(ask_state(own_runner()));
   if (verb == "window")
-    return [](auto& runner) { return print_window(ask_window(runner)); };
+    return print_window(ask_window(own_runner()));
   if (verb == "stop-reason")
-    return
-      [](auto& runner) { return print_stop_reason(ask_stop_reason(runner)); };
+    return print_stop_reason(ask_stop_reason(own_runner()));
   return {};
-}
-
-} // namespace
-
-std::optional<int> run_plain_checkpoint(std::span<char* const> words) {
-  if (auto command = plain_command_of(words))
-    return command(process::checkpoint_client::from_environment());
-  return std::nullopt;
 }
 
 } // namespace leasehold::app
