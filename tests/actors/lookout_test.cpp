@@ -124,6 +124,26 @@ BOOST_AUTO_TEST_CASE(one_pool_of_a_process_deletes_a_lapsed_member) {
   BOOST_TEST(deletions == 1);
 }
 
+BOOST_AUTO_TEST_CASE(pools_share_one_copy_of_the_view) {
+  struct noting : fleet::observer {
+    void on_view(const fleet::view& all) override {
+      views.push_back(&all);
+    }
+
+    std::vector<const fleet::view*> views;
+  };
+
+  auto noted = std::make_shared<noting>();
+  next.fleet.observer = noted;
+  add_pool("x");
+  add_pool("y");
+  advance(5s);
+  noted->views.clear();
+  advance(1s);
+  BOOST_TEST_REQUIRE(noted->views.size() == 2u);
+  BOOST_TEST(noted->views[0] == noted->views[1]);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 } // namespace lookout_test

@@ -16,7 +16,7 @@ inline constexpr moment not_planned = moment::max();
 
 /// One read of the fleet's records, which the pools and runners of a process
 /// share. It may have failed.
-struct look {
+struct look : std::enable_shared_from_this<look> {
   /// Counts from 1. Each look begins after the one before has ended.
   std::uint64_t serial = 0;
   moment began{0};

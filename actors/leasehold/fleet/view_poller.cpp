@@ -15,7 +15,7 @@ view_poller::view_poller(port& io, std::string_view prefix, duration poll,
 }
 
 std::int64_t view_poller::store_now() const {
-  return seen_.now_us + (io_.now() - seen_at_).count();
+  return io_.now().count() + clock_offset_us_;
 }
 
 void view_poller::start() {
@@ -43,7 +43,7 @@ veto view_poller::verdict(std::string_view work_id,
                           std::string_view holder_id) const {
   if (is_outage(last_code_))
     return {ec::unavailable, last_detail_};
-  return veto_of(obstacle(seen_, work_id, holder_id), work_id);
+  return veto_of(obstacle(seen(), work_id, holder_id), work_id);
 }
 
 void view_poller::tick() {
@@ -87,14 +87,15 @@ void view_poller::take(const look& got, bool is_poll) {
     on_read_({got, is_poll, nullptr});
     return;
   }
-  seen_.now_us = got.all.now_us;
-  seen_at_ = got.ended;
-  if (is_poll && prefix_ != wish_prefix)
-    seen_.members = got.all.members;
-  if (seen_.wishes == got.all.wishes)
-    return on_read_({got, is_poll, nullptr});
-  auto former = std::exchange(seen_.wishes, got.all.wishes);
-  on_read_({got, is_poll, &former});
+  clock_offset_us_ = got.all.now_us - got.ended.count();
+  auto former = seen_;
+  auto has_changed = former->wishes != got.all.wishes;
+  if (is_poll)
+    seen_ = {got.shared_from_this(), &got.all};
+  else if (has_changed)
+    seen_ = std::make_shared<view>(
+      view{got.all.now_us, former->members, got.all.wishes});
+  on_read_({got, is_poll, has_changed ? &former->wishes : nullptr});
 }
 
 } // namespace leasehold::fleet

@@ -26,8 +26,9 @@ public:
   view_poller(port& io, std::string_view prefix, duration poll,
               std::function<void(const news&)> on_read);
 
+  /// As of the last poll or change of wishes. Valid until the next read.
   const view& seen() const {
-    return seen_;
+    return *seen_;
   }
 
   /// An estimate of the store's time. @pre A read has succeeded.
@@ -59,8 +60,10 @@ private:
   std::string_view prefix_;
   duration poll_;
   std::function<void(const news&)> on_read_;
-  view seen_;
-  moment seen_at_{0};
+  /// Mostly a part of a look, which all readers share.
+  std::shared_ptr<const view> seen_ = std::make_shared<view>();
+  /// The store's clock minus that of the actor.
+  std::int64_t clock_offset_us_ = 0;
   ec last_code_ = ec::none;
   std::string last_detail_;
   moment poll_at_ = not_planned;

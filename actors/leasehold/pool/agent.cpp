@@ -67,7 +67,7 @@ agent::agent(port& io, pool_side& pool, dispatcher& permits, settings how)
              * (is_greedy() ? greedy_takeover_polls : takeover_polls),
            how_.random}),
     planner_(io, pool,
-             {how_.wanted, view_poller_.seen(), how_.holder_id, how_.ttl,
+             {how_.wanted, view_poller_, how_.holder_id, how_.ttl,
               how_.observer, how_.random, [this] { return rules(); },
               how_.max_held != 0, [this](unit& x) { review(x); },
               [this] {

@@ -199,7 +199,7 @@ unit_facts planner::facts_of(unit& x, const backend::row* record,
   facts.known_us = facts.now_us - (io_.now() - x.added).count();
   facts.refused_us = known.refused_us;
   facts.is_queued = x.queued_on_time;
-  for (auto& each : how_.fleet.wishes)
+  for (auto& each : how_.fleet.seen().wishes)
     if (each.kind == wish_kind::trigger && each.units.contains(*x.id))
       facts.is_called
         = std::max(last, known.started) <= each.units.at(*x.id).number;

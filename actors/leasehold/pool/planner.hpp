@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/fleet/view_poller.hpp"
 #include "leasehold/observer.hpp"
 #include "leasehold/pool/next_run.hpp"
 #include "leasehold/pool/pool_side.hpp"
@@ -21,7 +22,7 @@ class planner {
 public:
   struct settings {
     const options& pool;
-    const view& fleet;
+    const view_poller& fleet;
     std::string holder_id;
     duration ttl;
     pool_observer_ptr observer;
