@@ -4,7 +4,7 @@
 #include "leasehold/backend/actor_port.hpp"
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet_actor/actor_store.hpp"
+#include "leasehold/fleet_actor/fleet_call.hpp"
 
 #include <algorithm>
 #include <map>
@@ -17,65 +17,6 @@ namespace leasehold {
 namespace fleet {
 
 using namespace std::chrono_literals;
-
-using fleet_call_actor
-  = typed_actor<caf::result<pause_report>(pause_request),
-                caf::result<resume_report>(resume_request),
-                caf::result<handover_report>(
-                  handover_request)>::extend_with<trigger_actor>;
-
-/// Makes one blocking call for a FLEET, on a thread of its own.
-class fleet_call : public fleet_call_actor::base {
-public:
-  fleet_call(caf::actor_config& cfg, backend_actor store, duration timeout,
-             std::stop_token stop)
-    : fleet_call_actor::base(cfg), store_(std::move(store)), timeout_(timeout),
-      wait_(wait_unless(std::move(stop))) {
-    // nop
-  }
-
-  const char* name() const override {
-    return "leasehold.fleet-call";
-  }
-
-protected:
-  behavior_type make_behavior() override {
-    return {
-      [this](const pause_request& x) {
-        return reply(fleet::pause(*open(), x, wait_));
-      },
-      [this](const resume_request& x) {
-        return reply(fleet::resume(*open(), x, wait_));
-      },
-      [this](const handover_request& x) {
-        return reply(hand_over(*open(), x, wait_));
-      },
-      [this](const trigger_request& x) {
-        return reply(fleet::trigger(*open(), x, wait_));
-      },
-      [this](const reset_request& x) {
-        return reply(fleet::reset(*open(), x, wait_));
-      },
-    };
-  }
-
-private:
-  backend::store_ptr open() {
-    return as_store(system(), std::move(store_), timeout_);
-  }
-
-  template <class T>
-  caf::result<T> reply(blocking::result<T> got) {
-    quit();
-    if (!got.ok())
-      return fail(got.why().code, got.why().detail, got.why().also);
-    return std::move(*got);
-  }
-
-  backend_actor store_;
-  duration timeout_;
-  waiter wait_;
-};
 
 using fleet_impl = fleet_actor::extend_with<
   trigger_actor,
@@ -165,8 +106,8 @@ private:
   }
 
   fleet_call_actor spawn_call() {
-    return system().spawn<fleet_call, caf::detached>(io_->store(), timeout_,
-                                                     stop_.get_token());
+    return spawn_fleet_call(system(), io_->store(), timeout_,
+                            stop_.get_token());
   }
 
   template <class T, class F>
