@@ -123,7 +123,9 @@ struct acquire_request {
   duration spread{0};
 
   /// Fail with deadline_exceeded after this time. Zero = only the store timeout
-  /// applies. A grant that arrives later is released at once.
+  /// applies. A grant that arrives later is released at once, as is one for a
+  /// caller that has ended. Give `request` no timeout of CAF's: the LEASE
+  /// cannot see that, and would keep a later grant.
   duration timeout{0};
 
   /// Start managed renewal together with the grant. Otherwise the lease lapses

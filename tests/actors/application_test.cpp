@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What a CAF application meets first, tested with the kit that it gets.
+#include "leasehold/lock_actor.hpp"
 #include "leasehold/test_kit.hpp"
 
 #include "support/printing.hpp"
@@ -320,6 +321,70 @@ BOOST_AUTO_TEST_CASE(an_entity_that_is_overdue_has_time_for_its_last_state) {
              == ec::unknown_outcome);
   kit.advance(5s);
   BOOST_TEST(kit.state("leasehold.entity/n:x").value_or("") == "last");
+}
+
+// contract 392
+BOOST_AUTO_TEST_CASE(nothing_is_kept_for_a_caller_that_has_ended) {
+  auto check = [](const char* id, auto receiver, auto request) {
+    // It ends after each number of steps, up to the grant in the store.
+    for (auto steps = 0, is_granted = 0; is_granted == 0; ++steps) {
+      test_kit kit;
+      auto first = kit.ask<grant>(kit.lease("b"), acquire_request{id}).value();
+      auto whom = kit.track(receiver(kit));
+      auto is_held = [&] {
+        auto row = kit.record(id);
+        return row && row->holder_id == "a" && row->exit == exit_mode::none;
+      };
+      {
+        caf::scoped_actor caller{kit.sys};
+        post(caller, request).send(caf::actor_cast<caf::actor>(whom));
+        kit.advance(1s);
+        post_anon(kit.lease("b"),
+                  release_request{first.tok, exit_mode::retired});
+        auto left = steps;
+        BOOST_TEST_REQUIRE(
+          kit.run_until([&] { return is_held() || left-- == 0; }, 5s));
+        is_granted = is_held() ? 1 : 0;
+      }
+      kit.advance(5s);
+      BOOST_TEST(kit.record(id)->exit == exit_mode::retired);
+    }
+  };
+  auto lease = [](test_kit<>& kit) { return kit.lease(); };
+  auto lock = [](test_kit<>& kit) {
+    return *spawn_lock(kit.sys, kit.lease(), "w", {});
+  };
+  check("w", lease, acquire_request{"w", true});
+  check("w#1", lease,
+        acquire_request{.work_id = "w", .wait = true, .places = 1});
+  check("w", lock, lock_request{1h});
+}
+
+BOOST_AUTO_TEST_CASE(a_handover_in_the_kit_takes_the_same_short_time_each_run) {
+  auto hand_over = [] {
+    test_kit kit;
+    for (const auto* holder : {"a", "b"}) {
+      pool_options options;
+      options.lease = kit.lease(holder);
+      options.work_ids = {"w"};
+      options.work = worker_from(without_self);
+      options.random = seeded_random(1);
+      post_anon(kit.track(*spawn_pool(kit.sys, options)), run_pool{});
+      kit.advance(5s);
+    }
+    auto control = kit.track(*spawn_fleet(kit.sys, kit.store()));
+    fleet::handover_request request{.work_ids = {"w"}};
+    BOOST_TEST(!!kit.ask<fleet::handover_report>(control, request));
+    BOOST_TEST(kit.record("w")->holder_id == "b");
+    // The kit also ends with a call in progress.
+    post_anon(control, request);
+    kit.run();
+    return (kit.elapsed() - 10s) / 1us;
+  };
+  auto took = hand_over();
+  BOOST_TEST(took < 3'000'000);
+  for (int i = 0; i < 5; ++i)
+    BOOST_TEST(hand_over() == took);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -131,6 +131,17 @@ Class* object_of(const Handle& whom) {
   return dynamic_cast<Class*>(caf::actor_cast<caf::abstract_actor*>(whom));
 }
 
+/// Also for a typed view, which has no `address` on CAF 0.17.
+template <class Self>
+caf::actor_addr address_of_actor(Self* self) {
+  return self->ctrl()->address();
+}
+
+/// False for the null sender of an anonymous message.
+inline bool is_gone(const caf::strong_actor_ptr& whom) {
+  return whom && whom->get()->getf(caf::abstract_actor::is_terminated_flag);
+}
+
 /// How many handles and messages keep an actor alive.
 template <class Handle>
 std::size_t references_to(const Handle& whom) {

@@ -85,6 +85,7 @@ caf::result<grant> acquirer::start(acquire_request& request) {
   if (x.request.timeout > duration::zero())
     x.deadline
       = self_->clock().now() + std::min(x.request.timeout, max_duration);
+  x.caller = self_->current_sender();
   x.promise = self_->make_response_promise<grant>();
   auto promise = x.promise;
   if (x.request.ticket != 0)
@@ -223,6 +224,10 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
   if (is_outage(got.code))
     if (auto& known = unanswered_[work_id]; id == 0 || !known.doubt_since)
       known = attempted;
+  if (pos != acquisitions_.end() && is_gone(pos->second.caller)) {
+    refuse(id, cancelled_error(work_id));
+    pos = acquisitions_.end();
+  }
   if (pos == acquisitions_.end()) {
     // Timed out or cancelled meanwhile.
     if (got.ok())

@@ -18,7 +18,8 @@ namespace leasehold::internal {
 ///
 /// Callers that wait for the same work ID form a queue, of which only the first
 /// asks the store: at its poll interval, when the lease expires, and when it is
-/// reported free. A grant that arrives after its caller gave up is given back.
+/// reported free. A grant that arrives after its caller gave up or ended is
+/// given back.
 class acquirer {
 public:
   /// Turns a successful outcome into a held lease. Returns nothing if its
@@ -70,6 +71,7 @@ private:
     acquire_request request;
     lease_terms_ptr terms;
     caf::typed_response_promise<grant> promise;
+    caf::strong_actor_ptr caller;
     std::optional<time_point> deadline;
     time_point next_poll;
     bool in_flight = false;

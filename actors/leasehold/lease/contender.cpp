@@ -40,6 +40,7 @@ protected:
     return {
       [this](acquire_request& x) -> caf::result<grant> {
         call_ = std::move(x);
+        caller_ = current_sender();
         if (call_.timeout > 0s)
           deadline_ = io_->now() + std::min(call_.timeout, max_duration);
         auto promise = promise_ = make_response_promise<grant>();
@@ -72,6 +73,7 @@ protected:
     if (auto promise = std::exchange(promise_, {}); promise.pending())
       promise.deliver(fail(ec::cancelled, "the lease actor ended"));
     lease_ = nullptr;
+    caller_ = nullptr;
     io_.reset();
   }
 
@@ -87,7 +89,7 @@ private:
     if (has_news_)
       return;
     auto title = "a place of " + printable(call_.work_id);
-    if (is_cancelled_)
+    if (is_cancelled_ || is_gone(caller_))
       return answer(
         fail(ec::cancelled, "the wait for " + title + " was cancelled"));
     if (io_->now() >= deadline_)
@@ -198,6 +200,11 @@ private:
   template <class T>
   void answer(T what) {
     if (turn_.empty()) {
+      if constexpr (std::is_same_v<T, grant>)
+        if (is_gone(caller_))
+          post_anon(lease_,
+                    release_request{what.tok, unused_exit(what.found.exit),
+                                    release_reason::unused});
       std::exchange(promise_, {}).deliver(std::move(what));
       return quit();
     }
@@ -211,6 +218,7 @@ private:
   std::unique_ptr<port> io_;
   watches watches_;
   acquire_request call_;
+  caf::strong_actor_ptr caller_;
   outage_wait outage_;
   /// Names its attempts at a place.
   std::uint64_t ticket_ = random_->next() | 1;

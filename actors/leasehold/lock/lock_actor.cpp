@@ -98,6 +98,7 @@ protected:
     else if (phase_ == phase::held)
       post_anon(lease_, stop_request{owned_});
     lease_ = nullptr;
+    caller_ = nullptr;
     // A promise without an answer would keep this actor in memory, too.
     auto ended = fail(ec::cancelled, "the lock actor ended");
     if (phase_ == phase::locking)
@@ -150,6 +151,7 @@ private:
     call.wait
       = request.wait ? *request.wait > duration::zero() : !settings_.no_wait;
     call.repeats = acquire_repeats::once_waiting;
+    caller_ = current_sender();
     locking_ = make_response_promise<lock_grant>();
     auto promise = locking_;
     // No timeout: a LEASE answers each call.
@@ -169,6 +171,8 @@ private:
                    && (found.exit != exit_mode::expired || found.state);
     exit_ = is_work ? unused_exit(found.exit) : exit_mode::none;
     view_ = std::make_shared<lock_view>(won.window, ++times_taken_);
+    if (is_gone(std::exchange(caller_, nullptr)))
+      cancelled_with_ = ec::cancelled;
     if (cancelled_with_ != ec::none) {
       // It came while the call was being given up.
       view_->give_up();
@@ -183,6 +187,7 @@ private:
 
   void on_refusal(const caf::error& why) {
     phase_ = phase::idle;
+    caller_ = nullptr;
     if (cancelled_with_ != ec::none && code_of(why) == ec::cancelled)
       locking_.deliver(
         fail(cancelled_with_, "stopped waiting for " + printable(name_) + ": "
@@ -302,6 +307,7 @@ private:
   /// Of the lock_request that is being answered.
   std::uint64_t ticket_ = 0;
   caf::typed_response_promise<lock_grant> locking_;
+  caf::strong_actor_ptr caller_;
 
   /// The error for that request, once it has been cancelled.
   ec cancelled_with_ = ec::none;
