@@ -55,6 +55,8 @@ enum class event_kind : std::uint8_t {
   fleet_interrupt, ///< `result.detail`, `reason`
   fleet_warning,   ///< `result`
   fleet_waiting,   ///< `in_force` (it is quarantined)
+  // leader_observer, without a leader_event
+  term_failed, ///< `result`
 };
 
 /// The arguments of one observer call. It borrows them, so it allocates nothing
@@ -241,6 +243,13 @@ public:
 
   void on_relinquished(const token& tok, exit_mode mode) override {
     on_event({.kind = event_kind::relinquished, .tok = tok, .exit = mode});
+  }
+
+  void on_term_failed(const token& tok, ec cause,
+                      std::string_view detail) override {
+    on_event({.kind = event_kind::term_failed,
+              .tok = tok,
+              .result = {.code = cause, .detail = detail}});
   }
 
   void on_sweep(duration retention, bool include_expired, std::uint64_t deleted,

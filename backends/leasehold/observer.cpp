@@ -81,6 +81,10 @@ void leader_observer::on_elected(const token&, const prior&) {
 void leader_observer::on_lost(const token&, ec, std::string_view) {
 }
 
+void leader_observer::on_term_failed(const token&, ec, std::string_view) {
+  // nop
+}
+
 void leader_observer::on_relinquished(const token&, exit_mode) {
 }
 

@@ -147,8 +147,8 @@ public:
 };
 
 /// Learns of what a leader goes through. Same rules as lease_observer. Of each
-/// election that was won, exactly one of on_lost, on_relinquished and neither
-/// (the work failed, or was stopped) follows on_elected.
+/// election that was won, exactly one of on_lost, on_relinquished and
+/// on_term_failed follows on_elected, or none if the work was stopped.
 class leader_observer {
 public:
   virtual ~leader_observer();
@@ -161,6 +161,10 @@ public:
 
   /// The work has ended and the lease was released, as finished or retired.
   virtual void on_relinquished(const token& tok, exit_mode mode);
+
+  /// The work or its release has failed, though nobody had asked it to stop.
+  virtual void on_term_failed(const token& tok, ec cause,
+                              std::string_view detail);
 };
 
 /// Learns of sweeps that reached the store. Same rules as lease_observer.

@@ -73,6 +73,9 @@ run_report run_here(host& owner, std::string_view work_id,
         granted(tok, job->found());
       work_context context{*job};
       got = work(context);
+    } catch (const std::exception& x) {
+      thrown = std::current_exception();
+      got = {ec::work_threw, x.what(), {}};
     } catch (...) {
       thrown = std::current_exception();
       got.code = ec::work_threw;

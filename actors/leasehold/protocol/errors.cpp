@@ -94,6 +94,11 @@ std::string render(const caf::error& err) {
     return "none";
   if (is_foreign_answer(err))
     return caf::to_string(err);
+  if (err == caf::exit_reason::user_shutdown)
+    return also_of(err) == ec::none
+             ? "asked to stop"
+             : "asked to stop ("
+                 + render(also_of(err), ec::none, detail_of(err)) + ")";
   auto code = error_as<ec>(err);
   if (!code)
     return "unknown_outcome: no answer (" + caf::to_string(err) + ")";

@@ -63,6 +63,7 @@ std::string problem_in(const event_view& x) {
              + ", so its lease is left to lapse; make its work look at its "
                "stop token";
     case event_kind::entity_failed:
+    case event_kind::term_failed:
       return "failed";
     case event_kind::fleet_warning:
       return code == ec::config_invalid ? "the members disagree"

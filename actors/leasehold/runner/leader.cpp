@@ -65,11 +65,14 @@ namespace {
 
 /// See term_handler.
 struct term_end {
-  duration operator()(const run_report& got) const {
+  duration operator()(const run_report& got, bool is_stopped) const {
     if (got.lost != ec::none)
       options_.observer->on_lost(got.tok, got.lost, got.detail);
     else if (is_relinquished(got))
       options_.observer->on_relinquished(got.tok, got.recorded);
+    else if (!got.tok.empty() && !is_stopped && got.code != ec::none
+             && got.code != ec::handover && got.code != ec::paused)
+      options_.observer->on_term_failed(got.tok, got.code, got.detail);
     return pause_before(got, options_.idle, options_.backoff,
                         options_.random->fraction());
   }

@@ -465,7 +465,8 @@ private:
   /// Reports the run, then pauses before the next one or before the reply.
   void rest(call& x) {
     std::optional<duration> pause;
-    if (auto time = on_term_ ? on_term_(x.report) : duration::zero();
+    if (auto time
+        = on_term_ ? on_term_(x.report, x.is_stopped) : duration::zero();
         time > duration::zero())
       pause = time;
     if (policy_.repeat)

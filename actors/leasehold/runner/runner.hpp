@@ -16,7 +16,8 @@ using runner_impl
 
 /// Makes a RUNNER a LEADER: announces the end of a term, and returns the pause
 /// before the reply.
-using term_handler = std::function<duration(const run_report&)>;
+using term_handler
+  = std::function<duration(const run_report&, bool is_stopped)>;
 
 runner_impl spawn_runner_impl(caf::actor_system& sys, runner_options options,
                               pool_observer_ptr observer = nullptr,
