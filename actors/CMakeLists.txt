@@ -65,6 +65,7 @@ leasehold_add_component(actors
     leasehold/work.hpp
     leasehold/work_result.hpp
     leasehold/worker.hpp
+    leasehold/worker/child.hpp
   PRIVATE_HEADERS
     leasehold/backend/failed_with.hpp
     leasehold/backend/flow_limit.hpp
@@ -80,6 +81,7 @@ leasehold_add_component(actors
     leasehold/renewal/hold.hpp
     leasehold/renewal/overruns.hpp
     leasehold/renewal/renewal.hpp
+    leasehold/worker/family.hpp
   OLD_PATHS
     alarms=protocol/alarms
     hold=renewal/hold

@@ -22,3 +22,4 @@
 #include "leasehold/runner.hpp"
 #include "leasehold/vacuum.hpp"
 #include "leasehold/worker.hpp"
+#include "leasehold/worker/child.hpp"

@@ -2,9 +2,9 @@
 #pragma once
 
 #include "leasehold/messages.hpp"
+#include "leasehold/worker/family.hpp"
 
 #include <condition_variable>
-#include <forward_list>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -12,10 +12,6 @@
 #include <string>
 
 namespace leasehold {
-
-namespace detail {
-class gate;
-} // namespace detail
 
 /// What running work can ask from any thread without a message: must I stop?
 class work_control {
@@ -68,13 +64,21 @@ public:
   /// For the calls of a function: `end_grace` gives them up.
   internal::repeats_ptr repeats();
 
+  /// For `finish`: see worker_family::takes_result.
+  bool takes_result(const caf::actor_addr& caller, work_result& result);
+
+  /// For spawn_worker_child, and for the actor that has started the worker.
+  detail::worker_family& family() noexcept {
+    return family_;
+  }
+
 private:
   lease_window_ptr window_;
   std::stop_source stop_;
   std::atomic<release_reason> reason_{release_reason::none};
   std::mutex mtx_;
   std::condition_variable changed_;
-  std::forward_list<std::weak_ptr<detail::gate>> gates_;
+  detail::worker_family family_;
   internal::repeats_ptr repeats_;
 };
 
@@ -177,10 +181,14 @@ using work_results::retired;
 using work_results::succeeded;
 using work_results::used_as_lock;
 
-/// Reports the result of an actor worker and quits.
+/// Reports the result of an actor worker and quits. A child from
+/// spawn_worker_child may call it too, which ends the worker and its other
+/// children. The first result counts.
 template <class Self>
 void finish(Self* self, const assignment& job, work_result result) {
-  post(self, std::move(result)).send(job.slot);
+  if (!job.control
+      || !job.control->takes_result(internal::address_of_actor(self), result))
+    post(self, std::move(result)).send(job.slot);
   self->quit();
 }
 

@@ -56,6 +56,18 @@ namespace detail {
 /// Null if `job` has no window or no HOLD.
 std::shared_ptr<gate> gate_for(const assignment& job);
 
+void log_missing_gate(const std::type_info& type, const assignment& job);
+
+/// Names each event-based class once that cannot have a gate.
+template <class Impl>
+void warn_without_gate([[maybe_unused]] const assignment& job) {
+  if constexpr (std::is_base_of_v<caf::scheduled_actor, Impl>) {
+    static std::atomic_flag is_named;
+    if (!is_named.test_and_set())
+      log_missing_gate(typeid(Impl), job);
+  }
+}
+
 /// A LEASE that fails each request with `why`.
 lease_actor failing_lease(caf::actor_system& sys, caf::error why);
 
@@ -76,7 +88,8 @@ caf::actor spawn_function(
 /// same, with the reason `cancelled`.
 ///
 /// A `final` class or a blocking actor has no place for that look. It is
-/// spawned as it is, and has to end with its HOLD by itself.
+/// spawned as it is, and has to end with its HOLD by itself. Such a class
+/// is named once on standard error, unless it is a blocking actor.
 template <class Impl, caf::spawn_options Options = caf::no_spawn_options,
           class... Ts>
 caf::actor spawn_worker(caf::actor_system& sys, assignment job, Ts&&... xs) {
@@ -85,6 +98,8 @@ caf::actor spawn_worker(caf::actor_system& sys, assignment job, Ts&&... xs) {
       return caf::actor_cast<caf::actor>(
         sys.spawn<detail::gated<Impl>, Options>(std::move(gate), std::move(job),
                                                 std::forward<Ts>(xs)...));
+  } else {
+    detail::warn_without_gate<Impl>(job);
   }
   return caf::actor_cast<caf::actor>(
     sys.spawn<Impl, Options>(std::move(job), std::forward<Ts>(xs)...));

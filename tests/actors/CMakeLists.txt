@@ -35,7 +35,8 @@ leasehold_add_test(fleet
   LABELS unit)
 
 leasehold_add_test(entities
-  SOURCES application_test.cpp entities_test.cpp
+  SOURCES application_test.cpp causes_test.cpp children_test.cpp
+          entities_test.cpp
   LINK leasehold::testing
   LABELS unit)
 
@@ -48,7 +49,8 @@ endif()
 
 leasehold_add_test(actors_threads
   ARGS ${unsupported}
-  SOURCES blocking_test.cpp busy_scheduler_test.cpp embedding_test.cpp
+  SOURCES blocking_test.cpp busy_children_test.cpp busy_scheduler_test.cpp
+          embedding_test.cpp
           fleet_calls_test.cpp function_worker_test.cpp lease_config_test.cpp
           lock_test.cpp pool_main_test.cpp
   LINK leasehold::actors leasehold::sql

@@ -20,7 +20,7 @@ def excerpt(shown, source):
 SHOWN = {
     "README.md": [("frozen-holder", excerpt), ("blocking", excerpt)],
     "docs/guides/embed.md": [("blocking", whole), ("quickstart", whole),
-                             ("worker", excerpt)],
+                             ("worker", excerpt), ("fan-out", excerpt)],
     "docs/guides/testing.md": [("testing", excerpt)],
     "docs/guides/locks.md": [("lock", whole)],
     "docs/guides/nodes.md": [("nodes", excerpt), ("nodes", excerpt)],

@@ -75,8 +75,8 @@ BUGS = {
         "return options.own_threads && !BUG ?"),
     "stop_token_needs_the_slot": (
         "actors/leasehold/worker/start.cpp",
-        "    if (why)\n      control->request_stop();",
-        "    if (why && !BUG)\n      control->request_stop();"),
+        "control->request_stop();",
+        "if (!BUG) control->request_stop();"),
     "token_is_the_name": (
         "actors/leasehold/renewal/renewal.cpp",
         "auto id = what.hold.id();",

@@ -41,6 +41,30 @@ public:
   }
 };
 
+/// The actor that `spawn` makes of a function, with CAF's own rules for the
+/// arguments.
+template <class Self>
+class plain_function_actor : public Self {
+public:
+  using body = decltype(caf::actor_config::init_fun);
+
+  template <class F, class... Ts>
+  static body bind(F fn, Ts&&... xs) {
+    static_assert(caf::detail::spawnable<F, Self, Ts...>(),
+                  "spawn cannot call this function with these arguments; a "
+                  "child gets the assignment only if you pass it on");
+    return caf::detail::init_fun_factory<Self, F>{}(std::move(fn),
+                                                    std::forward<Ts>(xs)...);
+  }
+
+  plain_function_actor(caf::actor_config& cfg, body fn) : Self(cfg) {
+    this->initial_behavior_fac_ = std::move(fn);
+    // For an actor that never starts.
+    this->caf::abstract_actor::attach_functor(
+      [this] { this->initial_behavior_fac_ = nullptr; });
+  }
+};
+
 /// For caf::actor_from_state, the actor that has such a state and ends with
 /// `job.hold`. Otherwise void.
 template <class F>

@@ -29,6 +29,23 @@ caf::invoke_message_result end_now(caf::scheduled_actor* self,
   return caf::invoke_message_result::consumed;
 }
 
+void keep_exception_text(caf::scheduled_actor::exception_handler& handler) {
+  auto* standard = caf::scheduled_actor::default_exception_handler;
+  auto* current = handler.target<decltype(standard)>();
+  if (current == nullptr || *current != standard)
+    return;
+  handler = [standard](caf::scheduled_actor* self, std::exception_ptr& thrown) {
+    auto reason = standard(self, thrown);
+    try {
+      std::rethrow_exception(thrown);
+    } catch (const std::exception& x) {
+      return caf::make_error(caf::sec::runtime_error, std::string{x.what()});
+    } catch (...) {
+      return reason;
+    }
+  };
+}
+
 #endif
 
 std::shared_ptr<gate> gate::make(caf::strong_actor_ptr hold,
@@ -41,13 +58,16 @@ std::shared_ptr<gate> gate::make(caf::strong_actor_ptr hold,
   result->to_error_ = to_error;
   result->busy_ = std::move(busy);
   result->busy_->store(true, std::memory_order_relaxed);
-  // CAF notifies monitors in reverse order, so this one is last.
-  result->hold_->get()->attach_functor(
-    [weak = std::weak_ptr{result}](const caf::error& reason) {
-      if (auto own = weak.lock())
-        own->on_hold_down(reason);
-    });
   return result;
+}
+
+void gate::watch_hold(const std::shared_ptr<gate>& own) {
+  // CAF notifies monitors in reverse order, so this one is last.
+  own->hold_->get()->attach_functor(
+    [weak = std::weak_ptr{own}](const caf::error& reason) {
+      if (auto alive = weak.lock())
+        alive->on_hold_down(reason);
+    });
 }
 
 gate* gate::of(const caf::actor& worker) {

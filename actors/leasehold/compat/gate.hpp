@@ -30,14 +30,16 @@ public:
     end,
   };
 
-  /// Call it before the worker is constructed, so that the gate hears of the
-  /// end of `hold` after all monitors of the worker. `busy` is true while the
-  /// constructor or a handler runs. `to_error` makes the error of a lost
-  /// window.
+  /// `busy` is true while the constructor or a handler runs. `to_error` makes
+  /// the error of a lost window.
   static std::shared_ptr<gate> make(caf::strong_actor_ptr hold,
                                     lease_window_ptr window,
                                     std::shared_ptr<std::atomic<bool>> busy,
                                     caf::error (*to_error)(ec));
+
+  /// Makes a failure of the HOLD close the gate of a worker. Call it before the
+  /// worker is constructed, so that the gate hears after all its monitors.
+  static void watch_hold(const std::shared_ptr<gate>& own);
 
   ~gate();
 
@@ -127,6 +129,10 @@ private:
 /// Makes `self` quit after this call of its `consume`, streams or not.
 caf::invoke_message_result end_now(caf::scheduled_actor* self,
                                    caf::error reason);
+
+/// Makes CAF's default handler keep the text of an exception in the exit
+/// reason, as it does on CAF 1.x.
+void keep_exception_text(caf::scheduled_actor::exception_handler& handler);
 #endif
 
 /// Lets gate::of find the gate of any `gated` class.
@@ -145,6 +151,9 @@ public:
   gated(caf::actor_config& cfg, std::shared_ptr<gate> own, Ts&&... xs)
     : Impl(cfg, std::forward<Ts>(xs)...), gate_owner{own.get()},
       gate_(std::move(own)) {
+#if LEASEHOLD_CAF_017
+    keep_exception_text(base::exception_handler_);
+#endif
     gate_->install(this);
     is_new_.store(true, std::memory_order_release);
   }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/compat/gate.hpp"
+#include "leasehold/compat/passive_actor.hpp"
 
 #include <utility>
 
@@ -19,6 +20,19 @@ caf::mailbox_element_ptr anonymous_mail(T what,
 #else
   return caf::make_mailbox_element(nullptr, id, std::move(what));
 #endif
+}
+
+/// Sends a kill ahead of the mailbox, unless the actor is gone.
+inline void kill_urgently(const caf::actor_addr& whom) {
+  if (auto alive = caf::actor_cast<caf::strong_actor_ptr>(whom))
+    alive->enqueue(anonymous_mail(caf::exit_msg{{}, caf::exit_reason::kill},
+                                  caf::message_priority::high),
+                   nullptr);
+}
+
+/// False for an actor that only stands for another, such as an inbox.
+inline bool has_mailbox(const caf::actor& whom) {
+  return internal::object_of<caf::local_actor>(whom) != nullptr;
 }
 
 #if !LEASEHOLD_CAF_017

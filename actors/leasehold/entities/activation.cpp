@@ -280,13 +280,17 @@ void entity_host::start(activation& x, assignment job) {
   x.state = phase::idle;
   x.due = clock().now() + options_.idle;
   workers_.emplace(x.worker.id(), &x);
+  auto on_end
+    = [this, self = address(), own = x.worker.id()](const caf::error& why) {
+        run_on(self, [this, own, why] {
+          if (auto pos = workers_.find(own); pos != workers_.end())
+            on_worker_down(*pos->second, why);
+          resume_stops();
+        });
+      };
   x.worker->attach_functor(
-    [this, self = address(), own = x.worker.id()](const caf::error& why) {
-      run_on(self, [this, own, why] {
-        if (auto pos = workers_.find(own); pos != workers_.end())
-          on_worker_down(*pos->second, why);
-        resume_stops();
-      });
+    [on_end, control = x.control](const caf::error& why) {
+      control->family().after_children([on_end, why] { on_end(why); });
     });
   advance(x);
 }
@@ -317,7 +321,9 @@ void entity_host::on_answer(activation& x, caf::message content) {
     if (matches(why, ec::not_delivered))
       why = perhaps_handled(name, "it failed because " + detail_of(why));
     else if (why == caf::sec::runtime_error)
-      why = perhaps_handled(name, "it threw an exception", ec::work_threw);
+      why = perhaps_handled(
+        name, "it threw an exception: " + result_of_exit(why).detail,
+        ec::work_threw);
     else if (is_broken_request(why))
       why = perhaps_handled(name, "it did not answer: " + describe_error(why));
     content = caf::make_message(std::move(why));
@@ -397,6 +403,8 @@ void entity_host::on_worker_down(activation& x, const caf::error& reason) {
     return;
   }
   auto end = x.end ? std::move(*x.end) : ending{};
+  if (auto of_child = x.control->family().result_of_child(); !end.result)
+    end.result = std::move(of_child);
   auto lost = x.window->why_lost();
   auto obeyed = end.stops > 0 && reason == caf::exit_reason::user_shutdown;
   auto result = end.result ? *end.result

@@ -7,6 +7,7 @@
 #include "leasehold/entities/directory.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/pool/fixed_pool.hpp"
+#include "leasehold/worker/start.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -118,8 +119,11 @@ entity_host::behavior_type entity_host::make_behavior() {
   return {
     [this](work_result& result) {
       auto pos = workers_.find(current_sender() ? current_sender()->id() : 0);
-      if (pos == workers_.end())
+      if (pos == workers_.end()) {
+        if (!std::exchange(has_logged_stray_, true))
+          log_stray_result(options_.type, result);
         return;
+      }
       if (auto& end = pos->second->begin_end(); !end.result)
         end.result = std::move(result);
     },

@@ -321,6 +321,7 @@ private:
   bool is_ending_ = false;
   /// Set by stop_mode::now.
   bool is_hurried_ = false;
+  bool has_logged_stray_ = false;
   /// For the releases of all entities.
   repeats_ptr repeats_ = make_repeats();
   bool are_releases_over_ = false;

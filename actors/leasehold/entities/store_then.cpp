@@ -31,7 +31,13 @@ void detail::store_then_reply(caf::local_actor* self, const assignment& job,
                               std::optional<std::string> state,
                               caf::message reply) {
   using namespace internal;
-  auto worker = caf::actor_cast<caf::actor>(self);
+  // A child stores for its worker, and ends with that.
+  auto control = job.control && job.control->family().has_had_children()
+                   ? job.control
+                   : nullptr;
+  auto worker = control ? control->family().worker() : nullptr;
+  if (!worker)
+    worker = caf::actor_cast<caf::actor>(self);
   auto request = take_request(self);
   if (!request)
     return end_worker(
@@ -44,10 +50,14 @@ void detail::store_then_reply(caf::local_actor* self, const assignment& job,
   // The LEASE's answer goes on to the caller, without a turn of the worker.
   auto relay = inbox::make(
     self->system(),
-    [worker, tok = job.tok, asked = std::move(*request),
+    [worker, control, tok = job.tok, asked = std::move(*request),
      answer = std::move(reply)](inbox&, envelope& got, executor* from) mutable {
       if (auto* why = content_as<caf::error>(got.content)) {
         end_worker(worker, *why);
+        if (control) {
+          control->family().end_all(*why);
+          control->request_stop();
+        }
         answer = caf::make_message(not_stored(tok, *why));
       }
       answer_once(asked, caf::actor_cast<caf::strong_actor_ptr>(worker),

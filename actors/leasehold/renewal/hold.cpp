@@ -24,8 +24,13 @@ std::shared_ptr<std::atomic<bool>> hold::new_busy_flag(const hold_actor& whom) {
   auto flag = std::make_shared<std::atomic<bool>>(false);
   if (auto* ours = object_of<hold>(whom))
     ours->locked([&] {
-      ours->busy_flags_.remove_if([](auto& x) { return x.use_count() == 1; });
-      ours->busy_flags_.push_front(flag);
+      auto& all = ours->busy_flags_;
+      // Pruning only a full vector keeps the cost of a child constant.
+      if (all.size() == all.capacity()) {
+        std::erase_if(all, [](auto& x) { return x.use_count() == 1; });
+        all.reserve(2 * all.size());
+      }
+      all.push_back(flag);
     });
   return flag;
 }

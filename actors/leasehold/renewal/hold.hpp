@@ -4,8 +4,8 @@
 #include "leasehold/messages.hpp"
 
 #include <atomic>
-#include <forward_list>
 #include <memory>
+#include <vector>
 
 namespace leasehold::internal {
 
@@ -33,7 +33,7 @@ protected:
 
 private:
   token tok_;
-  std::forward_list<std::shared_ptr<std::atomic<bool>>> busy_flags_;
+  std::vector<std::shared_ptr<std::atomic<bool>>> busy_flags_;
 };
 
 } // namespace leasehold::internal

@@ -67,9 +67,11 @@ const char* slot::name() const {
 slot::behavior_type slot::make_behavior() {
   return {
     [this](work_result& result) {
-      // Ignore late results of earlier workers.
-      if (run_ && !run_->result && current_sender() == run_->worker)
+      auto is_own = run_ && current_sender() == run_->worker;
+      if (is_own && !run_->result)
         run_->result = std::move(result);
+      else if (!is_own && !std::exchange(has_logged_stray_, true))
+        log_stray_result(work_id_, result);
     },
     [this](const slot_yields& x) {
       if (is_current(x.number))
@@ -105,8 +107,7 @@ slot::behavior_type slot::make_behavior() {
     },
     [this](const slot_interrupt& x) {
       // Work that is already ending keeps its own reason.
-      if (is_current(x.number) && !run_->result
-          && !run_->control->stop_requested())
+      if (is_current(x.number) && !hurry_if_ending())
         step(unit_events::interrupt{x.code}, failed_run(x.code, x.detail));
     },
     [this](run_report& x) { on_release(std::move(x)); },
@@ -204,14 +205,21 @@ void slot::on_wake() {
   auto has_come = [now](time_point& when) {
     return now >= when && (when = time_point::max(), true);
   };
-  if (run_ && has_come(run_->overdue_at) && !run_->result
-      && !run_->control->stop_requested())
+  if (run_ && run_->awaits_children && !run_->control->family().has_children())
+    on_work_over();
+  if (run_ && has_come(run_->overdue_at) && !hurry_if_ending())
     step(unit_events::overdue{});
   if (run_ && has_come(run_->stop_at))
     step(unit_events::stop{stop_mode::stop});
-  if (run_ && has_come(run_->grace_end) && run_->worker)
-    run_->control->end_grace(
-      fail(ec::cancelled, "it did not stop within its grace period"));
+  if (run_ && has_come(run_->grace_end) && run_->worker) {
+    if (run_->awaits_children)
+      log_line("the release of " + printable(work_id_)
+               + " waits for a child of its worker; make that child return "
+                 "when its stop token fires");
+    else
+      run_->control->end_grace(
+        fail(ec::cancelled, "it did not stop within its grace period"));
+  }
   if (run_ && has_come(run_->ask_at) && state_.phase == unit_phase::checking)
     check_wishes();
   if (run_ && has_come(run_->count_by) && !run_->ended_at)
@@ -261,13 +269,40 @@ void slot::on_hold_down(const caf::error& reason) {
 void slot::on_worker_down(const caf::error& reason) {
   if (!run_)
     return;
-  run_->worker = nullptr;
-  run_->escalate_at.reset();
+  auto& family = run_->control->family();
+  // The down message may come before the worker's thread has done this.
+  family.end_children(reason);
   if (!run_->result)
     run_->result
       = state_.force >= escalation::killed && reason == caf::exit_reason::kill
           ? work_result{ec::work_threw, "the worker had to be killed", {}}
           : result_of_exit(reason);
+  if (!family.has_children())
+    return on_work_over();
+  run_->awaits_children = true;
+  family.after_children([self = slot_impl{this}] { post_anon(self, wake{}); });
+  // This time only decides when the wait is logged.
+  wake_at(run_->grace_end
+          = std::min(run_->grace_end, clock().now() + slot_timing{}.grace));
+}
+
+bool slot::hurry_if_ending() {
+  if (!run_->result && !run_->control->stop_requested())
+    return false;
+  // A run that has ended by itself has no limit yet for a handler that is
+  // stuck.
+  if (run_->worker && run_->control->family().has_had_children()
+      && options_->timing.grace < max_duration)
+    escalate_in(options_->timing.grace + kill_slack);
+  return true;
+}
+
+void slot::on_work_over() {
+  if (auto result = run_->control->family().result_of_child())
+    run_->result = std::move(result);
+  run_->worker = nullptr;
+  run_->awaits_children = false;
+  run_->escalate_at.reset();
   step(unit_events::worker_down{});
 }
 
@@ -304,9 +339,10 @@ void slot::settle(ec result) {
   auto lost = result == ec::fenced ? result : ended->lost;
   step(unit_events::released{result, ended->recorded, obeyed},
        {ended->held.tok, result,
-        result == ended->lost ? ended->lost_also
-        : ended->is_overdue   ? ec::deadline_exceeded
-                              : ec::none,
+        result == ended->lost             ? ended->lost_also
+        : ended->is_overdue               ? ec::deadline_exceeded
+        : result != lost && is_loss(lost) ? lost
+                                          : ec::none,
         ended->detail, ended->recorded, is_loss(lost) ? lost : ec::none},
        due_.at_us != 0 ? std::nullopt : std::optional{options_->timing.rerun});
 }

@@ -103,7 +103,9 @@ private:
   struct run {
     grant held;
     std::shared_ptr<work_control> control;
+    /// Set until the worker and all its children have ended.
     caf::actor worker;
+    bool awaits_children = false;
     std::optional<work_result> result;
     /// The detail of a slot_interrupt.
     std::string interruption;
@@ -163,6 +165,12 @@ private:
   void on_hold_down(const caf::error& reason);
 
   void on_worker_down(const caf::error& reason);
+
+  /// The worker and all its children have ended.
+  void on_work_over();
+
+  /// Returns whether the work is ending already, and then limits the wait.
+  bool hurry_if_ending();
 
   void on_grace_over();
 
@@ -229,6 +237,7 @@ private:
   std::string work_id_;
   std::uint32_t index_;
   unit_state state_;
+  bool has_logged_stray_ = false;
   /// Null under a RUNNER.
   slot_keeper pool_;
   /// Null if wishes do not apply.

@@ -94,18 +94,19 @@ void work_control::request_stop(release_reason why) {
 
 void work_control::end_grace(const caf::error& reason) {
   repeats()->is_given_up = true;
-  std::unique_lock guard{mtx_};
-  auto all = std::exchange(gates_, {});
-  guard.unlock();
-  for (auto& each : all)
-    if (auto gate = each.lock())
-      gate->end_worker(reason);
+  family_.end_all(reason);
 }
 
 void work_control::add_gate(std::weak_ptr<detail::gate> gate) {
-  std::lock_guard guard{mtx_};
-  gates_.remove_if([](auto& x) { return x.expired(); });
-  gates_.push_front(std::move(gate));
+  family_.add_worker_gate(std::move(gate));
+}
+
+bool work_control::takes_result(const caf::actor_addr& caller,
+                                work_result& result) {
+  if (!family_.takes_result(caller, result))
+    return false;
+  request_stop();
+  return true;
 }
 
 internal::repeats_ptr work_control::repeats() {

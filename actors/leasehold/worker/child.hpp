@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Actors that a worker spawns, and that share its fate:
+//
+//   auto parser = spawn_worker_child<caf::linked>(self, job, parse, "in.csv");
+//   auto writer = spawn_worker_child<row_writer>(self, job, table);
+#pragma once
+
+#include "leasehold/worker.hpp"
+
+namespace leasehold {
+
+namespace detail {
+
+/// Adds the actor of `spawn` to the run of `job`. `spawn` gets a gate if
+/// `is_gated`.
+/// @throws std::invalid_argument if `job` is empty.
+caf::actor
+add_worker_child(const assignment& job, bool is_gated,
+                 const std::function<caf::actor(std::shared_ptr<gate>)>& spawn);
+
+} // namespace detail
+
+/// As `self->spawn<Impl, Options>(xs...)`, for a worker or one of its children.
+///
+/// The child begins nothing after the window or the grace period, and ends
+/// with the worker. The release waits for it. If you pass `job` on to it, it
+/// may store checkpoints, spawn children and `finish` the run.
+///
+/// A `final` class or a blocking actor only gets an exit message: see
+/// spawn_worker. The release waits for it all the same.
+template <class Impl, caf::spawn_options Options = caf::no_spawn_options,
+          class Self, class... Ts>
+caf::infer_handle_from_class_t<Impl>
+spawn_worker_child(Self self, const assignment& job, Ts&&... xs) {
+  constexpr bool is_gated = detail::gateable<Impl, Ts...>;
+  auto spawn = [&]([[maybe_unused]] std::shared_ptr<detail::gate> gate) {
+    if constexpr (is_gated) {
+      return caf::actor_cast<caf::actor>(
+        self->template spawn<detail::gated<Impl>, Options>(
+          std::move(gate), std::forward<Ts>(xs)...));
+    } else {
+      detail::warn_without_gate<Impl>(job);
+      return caf::actor_cast<caf::actor>(
+        self->template spawn<Impl, Options>(std::forward<Ts>(xs)...));
+    }
+  };
+  return caf::actor_cast<caf::infer_handle_from_class_t<Impl>>(
+    detail::add_worker_child(job, is_gated, spawn));
+}
+
+/// The same for a function, or on CAF 1.x for a caf::actor_from_state.
+template <caf::spawn_options Options = caf::no_spawn_options, class Self,
+          class F, class... Ts>
+auto spawn_worker_child(Self self, const assignment& job, [[maybe_unused]] F fn,
+                        Ts&&... xs) {
+  using with_state = detail::state_actor_for<F>;
+  if constexpr (!std::is_void_v<typename with_state::type>) {
+    return caf::actor_cast<typename F::handle_type>(
+      spawn_worker_child<typename with_state::base, Options>(
+        self, job, std::forward<Ts>(xs)...));
+  } else {
+    using impl = detail::plain_function_actor<caf::infer_impl_from_fun_t<F>>;
+    return caf::actor_cast<caf::infer_handle_from_fun_t<F>>(
+      spawn_worker_child<impl, Options>(
+        self, job, impl::bind(std::move(fn), std::forward<Ts>(xs)...)));
+  }
+}
+
+} // namespace leasehold

@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Real threads: children that are at work when their lease moves.
+#include "leasehold/leasehold.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+#include <latch>
+#include <thread>
+
+namespace busy_children_test {
+
+using namespace leasehold;
+using namespace std::chrono_literals;
+
+using plain = caf::event_based_actor;
+
+struct tally {
+  std::latch at_work{1};
+  std::atomic<int> begun{0};
+  std::atomic<bool> has_successor{false};
+  std::atomic<int> begun_late{0};
+  std::atomic<int> ended_late{0};
+};
+
+/// Has a backlog that never runs out, and `depth` levels of children.
+caf::behavior toil(plain* self, const assignment& job, tally* seen, int depth) {
+  for (int i = 0; i < 2 * depth; ++i)
+    spawn_worker_child(self, job, toil, job, seen, depth - 1);
+  for (int i = 0; i < 50; ++i)
+    post_anon(caf::actor{self}, i);
+  return {[=](int n) {
+    seen->begun_late += seen->has_successor ? 1 : 0;
+    seen->begun += depth == 0 ? 1 : 0;
+    std::this_thread::sleep_for(2ms);
+    post_anon(caf::actor{self}, n);
+  }};
+}
+
+struct fair_threads : config_base<caf::id_block::leasehold> {
+  fair_threads() {
+    BOOST_TEST_REQUIRE(
+      !apply({"caf.scheduler.max-threads=64", "caf.scheduler.policy=sharing",
+              "caf.scheduler.max-throughput=1"}));
+  }
+};
+
+struct world {
+  runner_actor start(const std::string& id, worker_factory work,
+                     lease_actor lease) {
+    runner_options options;
+    options.lease = std::move(lease);
+    options.work = std::move(work);
+    auto runner = *spawn_runner(sys, options);
+    post_anon(runner, run_work{id});
+    return runner;
+  }
+
+  lease_actor holder(duration ttl) {
+    return *spawn_lease(
+      sys, store, {.holder_id = "a", .ttl = ttl, .renew = 1h, .margin = 1s});
+  }
+
+  /// Returns an actor that ends when it has got the lease.
+  caf::actor succeed(const std::string& id, tally& seen) {
+    return sys.spawn([&seen, id, lease = next](plain* me) {
+      post(me, acquire_request{id, true, 10ms})
+        .request(lease, caf::infinite)
+        .then([&seen](const grant&) { seen.has_successor = true; });
+    });
+  }
+
+  ~world() {
+    for (const auto& lease : {lapsing, lasting, next})
+      caf::anon_send_exit(lease, caf::exit_reason::user_shutdown);
+  }
+
+  fair_threads cfg;
+  caf::actor_system sys{cfg};
+  caf::scoped_actor self{sys};
+  backend_actor store = *open_backend(sys, backend::store_source{"memory:"});
+  lease_actor lapsing = holder(6s);
+  lease_actor lasting = holder(1h);
+  lease_actor next = *spawn_lease(sys, store, {.holder_id = "b"});
+};
+
+BOOST_AUTO_TEST_SUITE(busy_children_suite)
+
+// contract 390
+BOOST_AUTO_TEST_CASE(no_child_begins_a_handler_beside_its_successor) {
+  // Even units are handed over, and odd ones lapse.
+  std::vector<tally> all(1000 / LEASEHOLD_TEST_SLOWDOWN);
+  {
+    world own;
+    auto work = worker_from([&all](plain* self, const assignment& job) {
+      spawn_worker_child(self, job, toil, job,
+                         &all[std::stoul(job.tok.work_id())], 1);
+      return caf::behavior{[](int) {}};
+    });
+    std::vector<runner_actor> runners(all.size());
+    std::vector<caf::actor> successors(all.size());
+    for (std::size_t i = 0; i < all.size(); ++i)
+      runners[i] = own.start(std::to_string(i), work,
+                             i % 2 == 0 ? own.lasting : own.lapsing);
+    // On a slow machine, a lease may lapse before its work begins.
+    auto limit = std::chrono::steady_clock::now() + 30s;
+    for (std::size_t i = 0; i < all.size(); ++i) {
+      while (all[i].begun == 0 && std::chrono::steady_clock::now() < limit)
+        std::this_thread::sleep_for(1ms);
+      successors[i] = own.succeed(std::to_string(i), all[i]);
+      if (i % 2 == 0)
+        post_anon(runners[i], stop_runs{});
+    }
+    own.self->wait_for(successors);
+  }
+  auto unused
+    = std::ranges::count_if(all, [](auto& x) { return x.begun == 0; });
+  BOOST_TEST(unused < std::ssize(all) / 2, unused << " runs had no work");
+  for (auto& x : all) {
+    BOOST_TEST(x.has_successor);
+    BOOST_TEST(x.begun_late == 0);
+  }
+}
+
+// contract 390
+BOOST_AUTO_TEST_CASE(the_release_waits_for_a_handler_that_is_running) {
+  for (auto is_entity : {false, true}) {
+    tally seen;
+    auto linger = [&seen](const assignment& job) {
+      seen.at_work.count_down();
+      job.control->wait_for(1h);
+      std::this_thread::sleep_for(300ms);
+      seen.ended_late += seen.has_successor ? 1 : 0;
+    };
+    auto work = worker_from([&](plain* self, const assignment& job) {
+      spawn_worker_child<caf::detached>(self, job, linger, job);
+      spawn_worker_child(self, job, [](caf::blocking_actor* me) {
+        me->receive([](const caf::exit_msg&) {});
+      });
+      seen.at_work.wait();
+    });
+    {
+      world own;
+      auto region = *spawn_entities(own.sys, {"n", own.lasting, work, 1});
+      auto runner
+        = is_entity ? runner_actor{} : own.start("w", work, own.lasting);
+      if (is_entity)
+        post_anon(entity(region, "x"), 1);
+      seen.at_work.wait();
+      own.self->wait_for(
+        own.succeed(is_entity ? "leasehold.entity/n:x" : "w", seen));
+    }
+    BOOST_TEST(seen.has_successor);
+    BOOST_TEST(seen.ended_late == 0);
+  }
+}
+
+// contract 391
+BOOST_AUTO_TEST_CASE(a_running_child_hands_its_state_over_after_a_stop) {
+  std::latch at_work{1};
+  world own;
+  auto child
+    = [&](plain* self, const assignment& job, const caf::actor& parent) {
+        at_work.count_down();
+        caf::scoped_actor {
+          self->system()
+          } -> wait_for(parent);
+        finish(self, job, succeeded("so far"));
+      };
+  auto work = worker_from([child](plain* self, const assignment& job) {
+    spawn_worker_child<caf::detached>(self, job, child, job, self);
+    return caf::behavior{[](int) {}};
+  });
+  auto runner = own.start("w", work, own.lasting);
+  at_work.wait();
+  post_anon(runner, stop_runs{});
+  post(own.self, acquire_request{"w", true, 10ms})
+    .request(own.next, caf::infinite)
+    .receive(
+      [](const grant& x) {
+        BOOST_TEST(x.found.state.value_or("") == "so far");
+      },
+      [](const caf::error& why) { BOOST_ERROR(render(why)); });
+}
+
+BOOST_AUTO_TEST_CASE(a_child_that_is_stuck_keeps_no_lease_past_the_time_limit) {
+  tally seen;
+  std::latch enough{1};
+  world own;
+  runner_options options;
+  options.lease
+    = *spawn_lease(own.sys, own.store, {.holder_id = "c", .ttl = 3s});
+  options.time_limit = 2s;
+  options.grace = 10ms;
+  options.work = worker_from([&](plain* self, const assignment& job) {
+    spawn_worker_child(self, job, [&] {
+      seen.at_work.count_down();
+      enough.wait();
+    });
+    seen.at_work.wait();
+  });
+  auto runner = *spawn_runner(own.sys, options);
+  post_anon(runner, run_work{"w"});
+  seen.at_work.wait();
+  own.self->wait_for(own.succeed("w", seen));
+  BOOST_TEST(seen.has_successor);
+  enough.count_down();
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace busy_children_test
