@@ -141,7 +141,9 @@ BOOST_AUTO_TEST_CASE(the_release_waits_for_a_handler_that_is_running) {
     });
     {
       world own;
-      auto region = *spawn_entities(own.sys, {"n", own.lasting, work, 1});
+      entity_options type{"n", own.lasting, work, 1};
+      type.timeout = 5min;
+      auto region = *spawn_entities(own.sys, type);
       auto runner
         = is_entity ? runner_actor{} : own.start("w", work, own.lasting);
       if (is_entity)
