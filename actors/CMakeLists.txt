@@ -81,7 +81,6 @@ leasehold_add_component(actors
     leasehold/renewal/hold.hpp
     leasehold/renewal/overruns.hpp
     leasehold/renewal/renewal.hpp
-    leasehold/worker/family.hpp
   OLD_PATHS
     alarms=protocol/alarms
     hold=renewal/hold

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "leasehold/messages.hpp"
-#include "leasehold/worker/family.hpp"
 
 #include <condition_variable>
 #include <functional>
@@ -13,12 +12,17 @@
 
 namespace leasehold {
 
+namespace detail {
+
+class gate;
+class worker_family;
+
+} // namespace detail
+
 /// What running work can ask from any thread without a message: must I stop?
 class work_control {
 public:
-  explicit work_control(lease_window_ptr window) : window_(std::move(window)) {
-    // nop
-  }
+  explicit work_control(lease_window_ptr window);
 
   /// True once a stop was asked for or the lease is lost. Compares the window
   /// clock itself, so it is right at the first look after a pause.
@@ -69,7 +73,7 @@ public:
 
   /// For spawn_worker_child, and for the actor that has started the worker.
   detail::worker_family& family() noexcept {
-    return family_;
+    return *family_;
   }
 
 private:
@@ -78,7 +82,7 @@ private:
   std::atomic<release_reason> reason_{release_reason::none};
   std::mutex mtx_;
   std::condition_variable changed_;
-  detail::worker_family family_;
+  std::shared_ptr<detail::worker_family> family_;
   internal::repeats_ptr repeats_;
 };
 

@@ -72,6 +72,10 @@ caf::actor reminder::make_relay(caf::actor_system& sys, caf::actor_addr to) {
   return make_passive<relay, caf::actor>(sys, std::move(to));
 }
 
+void caller_runs::add(caf::resumable* job, internal::placement* home) {
+  turn_->jobs_.emplace_back(job, home);
+}
+
 void caller_runs::exec_later(caf::resumable* job) {
   if (takes_jobs(this))
     add(job);

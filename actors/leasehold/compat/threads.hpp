@@ -37,9 +37,7 @@ public:
 
   /// Adds a job to the turn of this thread. If the turn ends first, the job
   /// goes to `home`, or else to the scheduler.
-  static void add(caf::resumable* job, internal::placement* home = nullptr) {
-    turn_->jobs_.emplace_back(job, home);
-  }
+  static void add(caf::resumable* job, internal::placement* home = nullptr);
 
   /// Collects the actors that `self` activates, to be executed by `run`.
   class turn {

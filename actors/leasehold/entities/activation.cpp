@@ -6,6 +6,7 @@
 #include "leasehold/retry.hpp"
 #include "leasehold/slot.hpp"
 #include "leasehold/worker/closer.hpp"
+#include "leasehold/worker/family.hpp"
 #include "leasehold/worker/start.hpp"
 
 #include <algorithm>

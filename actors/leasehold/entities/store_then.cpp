@@ -4,6 +4,7 @@
 #include "leasehold/entities.hpp"
 #include "leasehold/entities/delivery.hpp"
 #include "leasehold/protocol/run_end.hpp"
+#include "leasehold/worker/family.hpp"
 
 namespace leasehold {
 

@@ -50,9 +50,7 @@ private:
 
 using repeats_ptr = std::shared_ptr<call_repeats>;
 
-inline repeats_ptr make_repeats() {
-  return std::make_shared<call_repeats>();
-}
+repeats_ptr make_repeats();
 
 /// Which failures of the store an acquire outlasts, for one ttl at most.
 enum class acquire_repeats : std::uint8_t {

@@ -24,4 +24,8 @@ bool from_integer(std::uint8_t raw, stop_mode& x) {
   return stop_modes.from_integer(raw, x);
 }
 
+internal::repeats_ptr internal::make_repeats() {
+  return std::make_shared<call_repeats>();
+}
+
 } // namespace leasehold

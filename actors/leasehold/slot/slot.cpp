@@ -3,6 +3,7 @@
 
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/retry.hpp"
+#include "leasehold/worker/family.hpp"
 #include "leasehold/worker/start.hpp"
 
 #include <algorithm>

@@ -3,6 +3,7 @@
 
 #include "leasehold/compat/mailbox.hpp"
 #include "leasehold/protocol/invariant.hpp"
+#include "leasehold/worker/family.hpp"
 
 #include <exception>
 #include <utility>

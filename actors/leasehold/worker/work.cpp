@@ -3,6 +3,7 @@
 
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/worker.hpp"
+#include "leasehold/worker/family.hpp"
 
 #include <algorithm>
 #include <exception>
@@ -65,6 +66,12 @@ private:
 
 } // namespace
 
+work_control::work_control(lease_window_ptr window)
+  : window_(std::move(window)),
+    family_(std::make_shared<detail::worker_family>()) {
+  // nop
+}
+
 bool work_control::wait_for(duration pause) {
   std::unique_lock guard{mtx_};
   auto stopped = [this] { return stop_requested(); };
@@ -94,16 +101,16 @@ void work_control::request_stop(release_reason why) {
 
 void work_control::end_grace(const caf::error& reason) {
   repeats()->is_given_up = true;
-  family_.end_all(reason);
+  family_->end_all(reason);
 }
 
 void work_control::add_gate(std::weak_ptr<detail::gate> gate) {
-  family_.add_worker_gate(std::move(gate));
+  family_->add_worker_gate(std::move(gate));
 }
 
 bool work_control::takes_result(const caf::actor_addr& caller,
                                 work_result& result) {
-  if (!family_.takes_result(caller, result))
+  if (!family_->takes_result(caller, result))
     return false;
   request_stop();
   return true;

@@ -5,6 +5,7 @@
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/renewal/hold.hpp"
 #include "leasehold/worker/child.hpp"
+#include "leasehold/worker/family.hpp"
 
 #include <cxxabi.h>
 
