@@ -545,8 +545,19 @@ BOOST_AUTO_TEST_CASE(a_full_disk_refuses_and_recovers) {
       if (!good)
         ::_exit(number);
     };
-    auto flags = CLONE_NEWNS | (::geteuid() == 0 ? 0 : CLONE_NEWUSER);
-    if (::unshare(flags) != 0
+    auto user = ::geteuid();
+    auto group = ::getegid();
+    auto put = [](const std::string& file, const std::string& text) {
+      return (std::ofstream{"/proc/self/" + file} << text << std::flush).good();
+    };
+    // A user without a mapping can create no file in the new namespace.
+    auto map_ids = [&] {
+      return put("setgroups", "deny")
+             && put("uid_map", "0 " + std::to_string(user) + " 1")
+             && put("gid_map", "0 " + std::to_string(group) + " 1");
+    };
+    if (::unshare(CLONE_NEWNS | (user == 0 ? 0 : CLONE_NEWUSER)) != 0
+        || (user != 0 && !map_ids())
         || ::mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0
         || ::mount("none", path("disk").c_str(), "tmpfs", 0, "size=1m") != 0)
       ::_exit(skipped);

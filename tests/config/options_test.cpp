@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/config/effective.hpp"
 #include "leasehold/config/load.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -71,7 +72,10 @@ BOOST_AUTO_TEST_CASE(every_example_and_every_default_is_valid) {
       if (value.empty())
         continue;
       BOOST_TEST_CONTEXT(decl.path << ": " << value) {
-        auto got = load_text(file_with(decl, value), ".", no_variables);
+        // The program of this example need not be installed.
+        auto text = leasehold::internal::replace_all(file_with(decl, value),
+                                                     "gcloud", "/bin/sh");
+        auto got = load_text(text, ".", no_variables);
         BOOST_TEST(!has_value_problem(got, decl.path));
         for (auto& x : got.problems)
           BOOST_TEST(x.text.find("unknown key") == std::string::npos);

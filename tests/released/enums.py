@@ -67,7 +67,8 @@ def check_planted_mistakes():
 def main():
     check_planted_mistakes()
     found = {}
-    for header in sys.argv[1:]:
+    # Newer CMake passes an empty word for a library without headers.
+    for header in filter(None, sys.argv[1:]):
         found |= numbers_in(Path(header).read_text(encoding="utf-8"))
     pinned = {name: int(number) for name, number
               in map(str.split, PINS.read_text().splitlines())}
