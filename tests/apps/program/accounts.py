@@ -21,6 +21,7 @@ class Account:
     #: Names the URL of a superuser.
     variable = ""
     space = " "
+    padding = "x" * 150
 
     def __init__(self):
         self.admin = urlsplit(os.environ[self.variable])
@@ -92,6 +93,7 @@ class Redis(Account):
 
 class Etcd(Account):
     space = ""  # etcdctl ends a password there.
+    padding = "x" * 30  # etcd 3.5 refuses a password of over 72 bytes.
     variable = "LEASEHOLD_TEST_ETCD"
 
     def ask(self, *words, **how):

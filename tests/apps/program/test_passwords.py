@@ -91,7 +91,7 @@ class Rotation(PasswordTest):
         next(line for line in waiter.stderr if b"held" in line)
         for turn in range(20):
             password = (f'hunter2-{turn}:5432/?A=b&c=%2F+{self.account.space}'
-                        + '"@#$' + "x" * 150)
+                        + '"@#$' + self.account.padding)
             if turn % 10 == 5:
                 self.change_before_the_files(password, pools)
             else:
