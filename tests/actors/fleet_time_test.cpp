@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/fleet/records.hpp"
+
 #include "support/fleet_world.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -285,10 +287,15 @@ BOOST_AUTO_TEST_CASE(members_with_different_schedules_say_so_once) {
 
 BOOST_AUTO_TEST_CASE(a_member_that_tidies_up_does_not_hide_the_history) {
   auto deleted = 0;
+  auto probes = 0;
   script->filter = [&](backend::operation& op) {
     if (op.kind == backend::op_kind::acquire
         && op.work_id.starts_with(reserved_prefix))
       for (auto& x : data.list({.prefix = op.work_id}).rows) {
+        // Only an earlier version would delete it.
+        BOOST_TEST(fleet::leftovers(data.list(fleet::view_query())).empty());
+        if (++probes > 1)
+          continue;
         auto forget = backend::operation::forget(
           internal::token_access::make(x.work_id, x.holder_id, x.number, 0));
         deleted += data.execute({&forget, 1}).front().ok() ? 1 : 0;
@@ -300,6 +307,7 @@ BOOST_AUTO_TEST_CASE(a_member_that_tidies_up_does_not_hide_the_history) {
   advance(5s);
   script->filter = nullptr;
   BOOST_TEST(deleted == 1);
+  BOOST_TEST(probes == 2);
   BOOST_TEST(heard->warnings.empty());
 }
 

@@ -165,6 +165,10 @@ std::vector<token> leftovers(const backend::listing& records) {
     if (is_held(x, records.now_us)
         && !(is_misdated && x.work_id.starts_with(member_prefix)))
       continue;
+    // A pool probes the history with a record that is born lapsed.
+    if (x.exit == exit_mode::none && x.expires_us < x.acquired_us
+        && !is_misdated && records.now_us < x.updated_us + writer_ttl.count())
+      continue;
     auto found = decode_wish(x);
     if (x.work_id.starts_with(member_prefix)
         || (x.work_id.starts_with(wish_prefix) && !x.state_bytes)

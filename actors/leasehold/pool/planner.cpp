@@ -22,6 +22,7 @@ constexpr duration longest_watch_pause = 30s;
 constexpr duration least_clock_step = 10s;
 constexpr std::size_t marks_at_once = 200;
 constexpr duration mark_retry = 500ms;
+constexpr int most_probes = 5;
 
 } // namespace
 
@@ -279,12 +280,16 @@ void planner::probe_history() {
     auto code = outcomes[outcomes.front().ok() ? 1 : 0].code;
     auto tok = internal::token_access::make(id, how_.holder_id,
                                             outcomes.back().number, 0);
-    // Another member may have deleted the lapsed record in between.
+    // A member of an earlier version may have deleted or taken the lapsed
+    // record in between. The probe has then shown nothing.
     auto has_past
       = code == ec::none && outcomes.back().previous.exit != exit_mode::none;
     io_.list(
       past_query(id), [this, tok, code, has_past](const backend::listing& got) {
-        has_probed_ = !is_outage(code) && !is_outage(got.code);
+        auto is_spoiled
+          = code == ec::lease_held || (code == ec::none && !has_past);
+        has_probed_ = !is_outage(code) && !is_outage(got.code)
+                      && (!is_spoiled || ++spoiled_probes_ == most_probes);
         // A node hides the history of such a record.
         for (auto& x : got.rows)
           if (has_past && x.history != "")

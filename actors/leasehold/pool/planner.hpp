@@ -157,6 +157,7 @@ private:
   std::size_t writing_ = 0;
   /// The store's clock less ours; absent before its first answer.
   std::optional<std::int64_t> skew_us_;
+  int spoiled_probes_ = 0;
   bool has_probed_ = false;
   bool lacks_history_ = false;
   /// The store drops each run when the next begins.
