@@ -74,19 +74,17 @@ public:
                    [fn = std::move(then)](store_reply& x) { fn(x.outcomes); });
   }
 
-  void get_look(look_terms terms, on_look then) override {
-    look_terms_ = terms;
-    on_look_ = std::move(then);
-    if (fetch_look())
-      post(self_, internal::wake{}).send(Handle{self_});
-  }
-
-  std::uint64_t last_look() override {
-    return looks().last_begun();
+  void get_look(internal::look_request terms, on_look then) override {
+    post(self_, terms)
+      .request(looks().actor, caf::infinite)
+      .then(
+        [then](const internal::look_reply& reply) { then(reply); },
+        [this, then](const caf::error& why) { then(failed_look(why, now())); });
   }
 
   moment next_poll(duration interval) override {
-    return looks().next_poll(interval);
+    auto start = looks().first_poll;
+    return start + ((now() - start) / interval + 1) * interval;
   }
 
   /// Call it on each `wake`. Returns whether a tick is due.
@@ -97,35 +95,22 @@ public:
       if (*id == tick) {
         is_due = true;
         tick_at_ = not_planned;
-      } else if (*id != look_retry) {
+      } else {
         give_up(*id,
                 "the store did not answer within " + format_duration(limit_));
       }
     }
-    if (auto got = on_look_ ? fetch_look() : nullptr)
-      std::exchange(on_look_, nullptr)(*got);
     alarms_.arm(self_, Handle{self_});
     return is_due;
   }
 
 private:
   static constexpr std::uint64_t tick = 0;
-  static constexpr std::uint64_t look_retry = 1;
 
-  lookout& looks() {
+  const lookout& looks() {
     if (!lookout_)
-      lookout_ = lookout::of(self_->system(), store(), limit_);
+      lookout_ = lookout_for(self_->system(), store(), limit_);
     return *lookout_;
-  }
-
-  look_ptr fetch_look() {
-    moment retry_at{0};
-    auto got = looks().fetch(look_terms_, self_, retry_at);
-    if (got)
-      alarms_.clear(look_retry);
-    else
-      set_alarm(look_retry, retry_at);
-    return got;
   }
 
   void set_alarm(std::uint64_t id, moment when) {
@@ -150,10 +135,8 @@ private:
   duration limit_;
   internal::store_requests requests_;
   std::unordered_map<std::uint64_t, on_listing> lists_;
-  std::shared_ptr<lookout> lookout_;
-  look_terms look_terms_;
-  on_look on_look_;
-  std::uint64_t last_id_ = look_retry;
+  std::shared_ptr<const lookout> lookout_;
+  std::uint64_t last_id_ = tick;
   moment tick_at_ = not_planned;
   internal::alarms<std::uint64_t> alarms_;
 };

@@ -25,7 +25,7 @@ struct gathering {
 
 router::router(caf::actor_config& cfg, std::vector<backend_actor> workers,
                backend_actor renewals, backend_actor bulk)
-  : backend_actor::base(cfg), sessions_(workers.size()),
+  : backend_actor::base(cfg), shares{{workers.size()}},
     workers_(std::move(workers)), renewals_(std::move(renewals)),
     bulk_(std::move(bulk)) {
   // nop
@@ -41,9 +41,9 @@ router::behavior_type router::make_behavior() {
       auto& ops = request.ops;
       if (ops.empty())
         return store_reply{};
-      if (auto parts = parts_of(ops); !parts.empty())
+      if (auto parts = shared.parts_of(ops); !parts.empty())
         return split(request, parts);
-      auto& to = at(destination(ops.front()));
+      auto& to = at(shared.destination(ops.front()));
       return post(this, std::move(request)).delegate(to);
     },
     [this](list_request& request) -> caf::result<backend::listing> {
@@ -72,18 +72,18 @@ void router::on_exit() {
   bulk_ = nullptr;
 }
 
-std::size_t router::destination(const backend::operation& op) const {
+std::size_t session_map::destination(const backend::operation& op) const {
   if (op.kind == backend::op_kind::renew)
-    return sessions_;
-  return sessions_ == 1 ? 0 : std::hash<std::string>{}(op.work_id) % sessions_;
+    return sessions;
+  return sessions == 1 ? 0 : std::hash<std::string>{}(op.work_id) % sessions;
 }
 
 const backend_actor& router::at(std::size_t index) const {
   return index < workers_.size() ? workers_[index] : renewals_;
 }
 
-router::partition
-router::parts_of(const std::vector<backend::operation>& ops) const {
+session_map::partition
+session_map::parts_of(const std::vector<backend::operation>& ops) const {
   partition parts;
   if (std::all_of(ops.begin() + 1, ops.end(),
                   [&, first = destination(ops.front())](auto& op) {
@@ -91,23 +91,22 @@ router::parts_of(const std::vector<backend::operation>& ops) const {
                   }))
     return parts;
   // Operations on one work ID keep their order, so a renewal joins the others.
-  std::unordered_map<std::string_view, std::size_t> sessions;
+  std::unordered_map<std::string_view, std::size_t> chosen;
   if (std::ranges::count(ops, backend::op_kind::renew,
                          &backend::operation::kind)
       > 0)
     for (auto& op : ops)
       if (op.kind != backend::op_kind::renew)
-        sessions.emplace(op.work_id, destination(op));
+        chosen.emplace(op.work_id, destination(op));
   for (std::size_t i = 0; i < ops.size(); ++i) {
-    auto pos = sessions.find(ops[i].work_id);
-    parts[pos != sessions.end() ? pos->second : destination(ops[i])].push_back(
-      i);
+    auto pos = chosen.find(ops[i].work_id);
+    parts[pos != chosen.end() ? pos->second : destination(ops[i])].push_back(i);
   }
   return parts;
 }
 
 caf::result<store_reply> router::split(store_request& request,
-                                       const partition& parts) {
+                                       const session_map::partition& parts) {
   auto whole = std::make_shared<gathering>();
   whole->promise = make_response_promise<store_reply>();
   whole->reply.outcomes.resize(request.ops.size());

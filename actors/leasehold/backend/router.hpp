@@ -9,22 +9,30 @@
 
 namespace leasehold::internal {
 
+/// Which BACKEND of a ROUTER gets which operation.
+struct session_map {
+  /// The positions of operations, by the index of their BACKEND.
+  using partition = std::map<std::size_t, std::vector<std::size_t>>;
+
+  /// The index `sessions` means the BACKEND for renewals.
+  std::size_t destination(const backend::operation& op) const;
+
+  /// Empty if all go where the first goes.
+  partition parts_of(const std::vector<backend::operation>& ops) const;
+
+  std::size_t sessions = 1;
+};
+
 /// The backend_actor that everyone holds where a store has several sessions.
 /// Operations on one work ID always go to the same session, so they keep their
 /// order; renewals have a session of their own, so that nothing delays them;
 /// lists and sweeps another. Ends its BACKENDs when it ends.
-class router : public backend_actor::base {
+class router : public backend_actor::base, public shares<const session_map> {
 public:
   router(caf::actor_config& cfg, std::vector<backend_actor> workers,
          backend_actor renewals, backend_actor bulk);
 
   const char* name() const override;
-
-  /// The positions of operations, by the index of their BACKEND.
-  using partition = std::map<std::size_t, std::vector<std::size_t>>;
-
-  /// Empty if all go where the first goes. Any thread may call it.
-  partition parts_of(const std::vector<backend::operation>& ops) const;
 
 protected:
   behavior_type make_behavior() override;
@@ -32,15 +40,11 @@ protected:
   void on_exit() override;
 
 private:
-  /// Index of the BACKEND for `op`; sessions_ means renewals_.
-  std::size_t destination(const backend::operation& op) const;
-
   const backend_actor& at(std::size_t index) const;
 
   caf::result<store_reply> split(store_request& request,
-                                 const partition& parts);
+                                 const session_map::partition& parts);
 
-  const std::size_t sessions_;
   std::vector<backend_actor> workers_;
   backend_actor renewals_;
   backend_actor bulk_;

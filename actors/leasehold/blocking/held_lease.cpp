@@ -313,25 +313,18 @@ result<held_lease> client::acquire(std::string_view work_id,
   request.ticket = owner->new_ticket();
   auto ticket = request.ticket;
   caf_scope scope;
-  caf::scoped_actor self{owner->system()};
   // No timeout: a LEASE answers each call, also when it ends, and one that
   // waits for a lease may wait for days.
-  auto answer
-    = post(self, std::move(request)).request(owner->lease(), caf::infinite);
+  auto answer = owner->begin_call<grant>(std::move(request));
   // Must follow the request, or there would be nothing to cancel.
   std::stop_callback on_stop{
     options.stop, [&] {
       caf_scope callback_scope;
       post_anon(owner->lease(), cancel_acquire{ticket, false});
     }};
-  std::optional<grant> won;
-  failure why;
-  // NOLINTNEXTLINE(performance-move-const-arg): CAF 1.x needs an rvalue.
-  std::move(answer).receive(
-    [&](grant& x) { won = std::move(x); },
-    [&](const caf::error& err) { why = owner->translate(err); });
+  auto won = answer.get();
   if (!won)
-    return why;
+    return owner->translate(won.error());
   return held_lease{
     std::make_unique<held_lease::impl>(owner, std::move(*won), options)};
 }

@@ -3,7 +3,6 @@
 
 #include "leasehold/backend_actor.hpp"
 #include "leasehold/blocking/open_call.hpp"
-#include "leasehold/compat/inbox.hpp"
 #include "leasehold/lease_actor.hpp"
 
 namespace leasehold::blocking {
@@ -89,25 +88,6 @@ bool host::begin_end() {
 void host::end() {
   if (process_ == ::getpid() && begin_end() && is_worth_awaiting(*this))
     (void)open_call::for_releases(*this)->wait();
-}
-
-host::later host::send_message(caf::message request) {
-  using namespace leasehold::internal;
-  caf_scope scope;
-  auto promise = std::make_shared<std::promise<result<prior>>>();
-  auto answer = promise->get_future().share();
-  auto receive = [promise](inbox&, envelope& got, executor*) {
-    if (auto* err = content_as<caf::error>(got.content))
-      promise->set_value(to_failure(*err));
-    else if (auto* found = content_as<prior>(got.content))
-      promise->set_value(std::move(*found));
-    else
-      promise->set_value(prior{});
-  };
-  deliver(caf::actor_cast<caf::strong_actor_ptr>(lease_),
-          {inbox::make(sys_, std::move(receive)), caf::make_message_id(1),
-           std::move(request)});
-  return answer;
 }
 
 failure host::stop_renewal(const token& tok) {

@@ -5,7 +5,8 @@
 
 #include "leasehold/blocking.hpp"
 #include "leasehold/blocking/exit_wait.hpp"
-#include "leasehold/lease_options.hpp"
+#include "leasehold/compat/callbacks.hpp"
+#include "leasehold/lease_actor.hpp"
 #include "leasehold/messages.hpp"
 
 #include <unistd.h>
@@ -107,16 +108,27 @@ public:
     return callers_;
   }
 
-  /// One request, one answer.
+  /// Sends a request to the LEASE. Needs a caf_scope.
+  template <class Answer, class Request>
+  std::future<caf::expected<Answer>> begin_call(Request request) {
+    auto promise = std::make_shared<std::promise<caf::expected<Answer>>>();
+    auto answer = promise->get_future();
+    leasehold::internal::ask_then<Answer>(
+      lease_, std::move(request),
+      [promise](auto got) { promise->set_value(std::move(got)); });
+    return answer;
+  }
+
+  /// One request, one answer. A timeout of CAF's would wake its clock twice.
   template <class Answer, class Request>
   result<Answer> ask(Request request) {
     caf_scope scope;
-    caf::scoped_actor self{sys_};
-    std::optional<result<Answer>> got;
-    post(self, std::move(request))
-      .request(lease_, std::chrono::duration_cast<caf::timespan>(answer_limit_))
-      .receive([&](Answer& x) { got.emplace(std::move(x)); },
-               [&](const caf::error& err) { got.emplace(translate(err)); });
+    auto answer = begin_call<Answer>(std::move(request));
+    if (answer.wait_for(answer_limit_) != std::future_status::ready)
+      return translate(caf::sec::request_timeout);
+    auto got = answer.get();
+    if (!got)
+      return translate(got.error());
     return std::move(*got);
   }
 
@@ -130,7 +142,22 @@ public:
   /// A request without a timeout, for which the caller need not wait.
   template <class Request>
   later send(Request request) {
-    return send_message(caf::make_message(std::move(request)));
+    using namespace leasehold::internal;
+    constexpr auto reads = std::is_same_v<Request, read_request>;
+    caf_scope scope;
+    auto promise = std::make_shared<std::promise<result<prior>>>();
+    auto answer = promise->get_future().share();
+    ask_then<std::conditional_t<reads, prior, confirmation>>(
+      caf::actor_cast<lease_actor::extend_with<release_waiter>>(lease_),
+      std::move(request), [promise](auto got) {
+        if (!got)
+          promise->set_value(to_failure(got.error()));
+        else if constexpr (reads)
+          promise->set_value(std::move(*got));
+        else
+          promise->set_value(prior{});
+      });
+    return answer;
   }
 
   /// After `end`, any error means that the client is gone.
@@ -153,8 +180,6 @@ private:
   struct config : config_base<caf::id_block::leasehold> {
     config();
   };
-
-  later send_message(caf::message request);
 
   pid_t process_ = ::getpid();
   duration answer_limit_;

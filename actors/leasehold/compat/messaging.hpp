@@ -78,6 +78,11 @@ std::optional<E> error_as(const caf::error& x) {
 /// An exit reason that equals user_shutdown and has a context.
 caf::error shutdown_with(caf::message context);
 
+template <class T, class U>
+caf::error shutdown_with(T first, U second) {
+  return shutdown_with(caf::make_message(std::move(first), std::move(second)));
+}
+
 // -- messages: post(self, ...) is self->mail(...) of CAF 1.x ------------------
 
 #if LEASEHOLD_CAF_017

@@ -91,8 +91,15 @@ public:
   }
 #endif
 
-  /// Whether it has more than one monitor or attached function. CAF does not
-  /// reveal whether a monitor is still alive.
+  /// Whether `whom` has more than one monitor or attached function, dead or
+  /// alive. True for an actor of another class, whose monitors are unknown.
+  template <class Handle>
+  static bool has_many_monitors(const Handle& whom) {
+    auto* x = dynamic_cast<passive_actor*>(
+      caf::actor_cast<caf::abstract_actor*>(whom));
+    return x == nullptr || x->has_many_monitors();
+  }
+
   bool has_many_monitors() {
     return locked(
       [this] { return attachables_head_ && attachables_head_->next; });
@@ -129,6 +136,20 @@ namespace internal {
 template <class Class, class Handle>
 Class* object_of(const Handle& whom) {
   return dynamic_cast<Class*>(caf::actor_cast<caf::abstract_actor*>(whom));
+}
+
+/// A base for an actor that shares a value with all who have its handle. The
+/// value is constant or synchronizes itself, so it needs no message.
+template <class T>
+struct shares {
+  T shared;
+};
+
+/// Null unless `whom` is in this process and shares a `T`.
+template <class T, class Handle>
+T* shared_by(const Handle& whom) {
+  auto* base = object_of<shares<T>>(whom);
+  return base != nullptr ? &base->shared : nullptr;
 }
 
 /// Also for a typed view, which has no `address` on CAF 0.17.

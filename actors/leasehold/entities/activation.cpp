@@ -466,7 +466,7 @@ void entity_host::release(activation& x, work_result result) {
   // After that the LEASE goes on alone.
   x.due = clock().now() + slot_timing{}.cleanup;
   close_run(
-    this, options_.lease, plan, std::move(result.state),
+    options_.lease, plan, std::move(result.state),
     {x.tok, plan.release, result.reason, std::move(result.note), repeats_},
     [this, self = address(), serial = x.serial,
      home = x.home](const run_report& got, const caf::error& of_state) {

@@ -3,8 +3,7 @@
 
 #include "leasehold/fleet/view.hpp"
 
-#include <atomic>
-#include <memory>
+#include <vector>
 
 namespace leasehold::fleet {
 
@@ -16,7 +15,7 @@ inline constexpr moment not_planned = moment::max();
 
 /// One read of the fleet's records, which the pools and runners of a process
 /// share. It may have failed.
-struct look : std::enable_shared_from_this<look> {
+struct look {
   /// Counts from 1. Each look begins after the one before has ended.
   std::uint64_t serial = 0;
   moment began{0};
@@ -26,23 +25,6 @@ struct look : std::enable_shared_from_this<look> {
   view all;
   /// See `leftovers`.
   std::vector<token> stale;
-  /// Set by the member that deletes them.
-  mutable std::atomic_flag is_tidied;
-};
-
-using look_ptr = std::shared_ptr<const look>;
-
-/// Which looks are good enough for a reader.
-struct look_terms {
-  bool needs_members = false;
-  /// Only those with a greater serial.
-  std::uint64_t after = 0;
-  moment not_before = long_ago;
-
-  bool are_met_by(const look& x) const {
-    return (x.has_members || !needs_members) && x.serial > after
-           && x.began >= not_before;
-  }
 };
 
 } // namespace leasehold::fleet

@@ -3,6 +3,7 @@
 
 #include "leasehold/backend/store.hpp"
 #include "leasehold/fleet/look.hpp"
+#include "leasehold/protocol/private_messages.hpp"
 
 #include <functional>
 #include <vector>
@@ -14,7 +15,7 @@ namespace leasehold::fleet {
 class port {
 public:
   using on_listing = std::function<void(backend::listing&)>;
-  using on_look = std::function<void(const look&)>;
+  using on_look = std::function<void(const internal::look_reply&)>;
   using on_outcomes = std::function<void(std::vector<backend::outcome>&)>;
 
   virtual ~port() = default;
@@ -29,11 +30,8 @@ public:
   virtual void execute(std::vector<backend::operation> ops, on_outcomes then)
     = 0;
 
-  /// Gets a look at the fleet. One call at a time.
-  virtual void get_look(look_terms terms, on_look then) = 0;
-
-  /// The serial of the last look that the process has begun.
-  virtual std::uint64_t last_look() = 0;
+  /// Gets a look at the fleet.
+  virtual void get_look(internal::look_request terms, on_look then) = 0;
 
   /// When all readers with this interval poll next: within it, but not now.
   virtual moment next_poll(duration interval) = 0;

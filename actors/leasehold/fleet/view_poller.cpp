@@ -28,13 +28,13 @@ void view_poller::stop() {
 }
 
 void view_poller::refresh() {
-  outdated_ = io_.last_look();
+  outdated_ = io_.now();
   poll_at_ = long_ago;
   tick();
 }
 
 void view_poller::check(std::function<void()> then) {
-  outdated_ = io_.last_look();
+  outdated_ = io_.now();
   checks_.push_back(std::move(then));
   tick();
 }
@@ -58,26 +58,28 @@ void view_poller::tick() {
   if (is_poll)
     poll_at_ = io_.next_poll(poll_);
   reading_ = true;
-  io_.get_look(terms, [this, is_poll,
-                       checks = std::exchange(checks_, {})](const look& got) {
-    take(got, is_poll);
-    for (auto& then : checks)
-      then();
-    reading_ = false;
-    tick();
-  });
+  io_.get_look(terms,
+               [this, is_poll, checks = std::exchange(checks_, {})](auto& got) {
+                 take(got, is_poll);
+                 for (auto& then : checks)
+                   then();
+                 reading_ = false;
+                 tick();
+               });
 }
 
-look_terms view_poller::terms_for(bool is_poll) const {
+internal::look_request view_poller::terms_for(bool is_poll) const {
+  auto fresh = outdated_ + moment{1};
   if (!is_poll)
-    return {.after = outdated_};
+    return {false, last_serial_, fresh};
   // An actor that was held up must not act on what the others saw long ago.
-  return {prefix_ != wish_prefix, outdated_,
-          std::max(poll_at_, io_.now() - poll_ / 2)};
+  return {prefix_ != wish_prefix, last_serial_,
+          std::max({fresh, poll_at_, io_.now() - poll_ / 2})};
 }
 
-void view_poller::take(const look& got, bool is_poll) {
-  outdated_ = std::max(outdated_, got.serial);
+void view_poller::take(const internal::look_reply& reply, bool is_poll) {
+  auto& got = *reply.got;
+  last_serial_ = std::max(last_serial_, got.serial);
   last_code_ = got.records.code;
   last_detail_ = got.records.detail;
   if (last_code_ != ec::none) {
@@ -91,11 +93,12 @@ void view_poller::take(const look& got, bool is_poll) {
   auto former = seen_;
   auto has_changed = former->wishes != got.all.wishes;
   if (is_poll)
-    seen_ = {got.shared_from_this(), &got.all};
+    seen_ = {reply.got, &got.all};
   else if (has_changed)
     seen_ = std::make_shared<view>(
       view{got.all.now_us, former->members, got.all.wishes});
-  on_read_({got, is_poll, has_changed ? &former->wishes : nullptr});
+  on_read_(
+    {got, is_poll, has_changed ? &former->wishes : nullptr, reply.tidies});
 }
 
 } // namespace leasehold::fleet

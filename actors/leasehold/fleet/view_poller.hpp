@@ -19,6 +19,8 @@ public:
     bool is_poll;
     /// The wishes before, if they have changed; else null.
     const std::vector<wish>* former;
+    /// See look_reply.
+    bool tidies = false;
   };
 
   /// Polls list `prefix`. `on_read` is called after each read, even one that
@@ -52,9 +54,9 @@ public:
   void tick();
 
 private:
-  look_terms terms_for(bool is_poll) const;
+  internal::look_request terms_for(bool is_poll) const;
 
-  void take(const look& got, bool is_poll);
+  void take(const internal::look_reply& reply, bool is_poll);
 
   port& io_;
   std::string_view prefix_;
@@ -67,8 +69,9 @@ private:
   ec last_code_ = ec::none;
   std::string last_detail_;
   moment poll_at_ = not_planned;
-  /// Looks up to this serial are known, or too old for a call that was made.
-  std::uint64_t outdated_ = 0;
+  std::uint64_t last_serial_ = 0;
+  /// Looks that began up to this time are too old for a call that was made.
+  moment outdated_ = long_ago;
   bool reading_ = false;
   std::vector<std::function<void()>> checks_;
 };

@@ -2,7 +2,7 @@
 //
 // A FLEET sends to its subscribers for as long as they live. So a watch is a
 // subscriber that passes messages on, and is cancelled by ending that.
-#include "leasehold/compat/inbox.hpp"
+#include "leasehold/compat/callbacks.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet_actor.hpp"
 
@@ -15,11 +15,6 @@ class holder_watch::subscription {
 public:
   ~subscription() {
     cancel();
-  }
-
-  void pass_on(internal::envelope& what) {
-    std::lock_guard guard{mtx};
-    deliver(whom, std::move(what));
   }
 
   void cancel() {
@@ -55,11 +50,12 @@ spawned<holder_watch> holder_watch::start(const fleet_actor& control,
   auto& own = result.own_ = std::make_shared<subscription>();
   own->control = control;
   own->whom = caf::actor_cast<caf::strong_actor_ptr>(request.whom);
-  own->relay = internal::inbox::make(
-    control->home_system(),
-    [weak = std::weak_ptr{own}](auto&, internal::envelope& what, auto*) {
-      if (auto alive = weak.lock())
-        alive->pass_on(what);
+  own->relay = internal::make_forwarder(
+    control->home_system(), [weak = std::weak_ptr{own}](auto pass_on) {
+      if (auto alive = weak.lock()) {
+        std::lock_guard guard{alive->mtx};
+        pass_on(alive->whom);
+      }
     });
   auto whom
     = std::exchange(request.whom, caf::actor_cast<caf::actor>(own->relay));

@@ -18,14 +18,18 @@ namespace leasehold::internal {
 
 /// See lease_actor. Tracks the leases that this process holds and serves the
 /// calls that take a token; the acquirer handles everything before the grant.
-class lease : public lease_impl::base {
+class lease : public lease_impl::base,
+              public shares<const fleet::lease_facts>,
+              public shares<release_gauge> {
 public:
   lease(caf::actor_config& cfg, backend_actor store, lease_options options)
-    : lease_impl::base(cfg), facts{store.address(), options.store_timeout,
-                                   options.ttl,     options.holder_id,
-                                   options.contact, options.peers},
+    : lease_impl::base(cfg),
+      shares<const fleet::lease_facts>{{store.address(), options.store_timeout,
+                                        options.ttl, options.holder_id,
+                                        options.contact, options.peers}},
       options_(std::move(options)), outbox_(this, std::move(store), options_),
-      releases_(this, options_), repeater_(this, outbox_, releases_, options_),
+      releases_(this, options_, shares<release_gauge>::shared),
+      repeater_(this, outbox_, releases_, options_),
       acquirer_(this, outbox_, repeater_, options_,
                 std::bind_front(&lease::install, this)),
       watches_(this) {
@@ -34,14 +38,8 @@ public:
 
   const char* name() const override;
 
-  const fleet::lease_facts facts;
-
   /// See internal::mark_fenced.
   void mark_fenced(const token& tok);
-
-  release_gauge& gauge() {
-    return releases_.gauge;
-  }
 
 protected:
   behavior_type make_behavior() override;

@@ -254,13 +254,13 @@ void lease::replace_renewal() {
 }
 
 release_waiter releases_of(const lease_actor& whom) {
-  return object_of<lease>(whom) != nullptr
+  return fleet::facts_of(whom) != nullptr
            ? caf::actor_cast<release_waiter>(whom)
            : release_waiter{};
 }
 
 release_gauge& gauge_of(const lease_actor& whom) {
-  return object_of<lease>(whom)->gauge();
+  return *shared_by<release_gauge>(whom);
 }
 
 void mark_fenced(const lease_actor& whom, const token& tok) {
@@ -270,8 +270,7 @@ void mark_fenced(const lease_actor& whom, const token& tok) {
 } // namespace internal
 
 const fleet::lease_facts* fleet::facts_of(const lease_actor& lease) {
-  auto* ours = internal::object_of<internal::lease>(lease);
-  return ours != nullptr ? &ours->facts : nullptr;
+  return internal::shared_by<const lease_facts>(lease);
 }
 
 backend_actor store_of(const lease_actor& lease) {

@@ -125,9 +125,10 @@ bool outbox::send_request() {
   }
   if (ops.empty())
     return false;
-  auto* sessions = ops.size() > 1 ? object_of<router>(store()) : nullptr;
+  auto* sessions
+    = ops.size() > 1 ? shared_by<const session_map>(store()) : nullptr;
   auto parts
-    = sessions != nullptr ? sessions->parts_of(ops) : router::partition{};
+    = sessions != nullptr ? sessions->parts_of(ops) : session_map::partition{};
   for (auto& [session, positions] : parts)
     send(take_at(ops, positions), take_at(then, positions));
   if (parts.empty())

@@ -21,7 +21,7 @@ void pending_releases::add(const lease_window_ptr& window,
                            const std::string& work_id, repeats_ptr repeats) {
   auto now = self_->clock().now();
   all_.try_emplace(window, entry{work_id, std::move(repeats), now});
-  gauge.count = all_.size();
+  gauge_.count = all_.size();
   if (options_.on_release_wait && callers_alarm_.size() == 0) {
     callers_alarm_.set(0, now + silent_wait);
     callers_alarm_.arm(self_, lease_impl{self_});
@@ -31,7 +31,7 @@ void pending_releases::add(const lease_window_ptr& window,
 void pending_releases::remove(const lease_window_ptr& window) {
   all_.erase(window);
   has_told_of_delay_ = has_told_of_delay_ && !all_.empty();
-  gauge.count = all_.size();
+  gauge_.count = all_.size();
   if (std::ranges::any_of(waiters_,
                           [&](auto& x) { return x.open.back() == window; }))
     review_in(0s);
@@ -41,7 +41,7 @@ void pending_releases::note_delay(const lease_window_ptr& window) {
   auto pos = all_.find(window);
   if (pos == all_.end())
     return;
-  if (auto* tell = gauge.on_delay.load())
+  if (auto* tell = gauge_.on_delay.load())
     tell();
   // A LEASE cannot know that its actor system is waiting for it to end.
   if (auto& x = pos->second;
@@ -150,7 +150,7 @@ void pending_releases::announce(const lease_window_ptr& example) {
 
 void pending_releases::close() {
   all_.clear();
-  gauge.count = 0;
+  gauge_.count = 0;
   for (auto& x : std::exchange(waiters_, {}))
     x.then();
 }

@@ -27,8 +27,9 @@ class pending_releases {
 public:
   using selection = std::vector<lease_window_ptr>;
 
-  pending_releases(lease_impl::base* self, const lease_options& options)
-    : self_(self), options_(options) {
+  pending_releases(lease_impl::base* self, const lease_options& options,
+                   release_gauge& gauge)
+    : self_(self), options_(options), gauge_(gauge) {
     // nop
   }
 
@@ -53,8 +54,6 @@ public:
 
   /// Ends all waits.
   void close();
-
-  release_gauge gauge;
 
 private:
   using time_point = caf::actor_clock::time_point;
@@ -90,6 +89,7 @@ private:
 
   lease_impl::base* self_;
   const lease_options& options_;
+  release_gauge& gauge_;
   std::unordered_map<lease_window_ptr, entry> all_;
   std::list<waiter> waiters_;
   bool has_told_of_delay_ = false;

@@ -310,18 +310,17 @@ private:
     subscribers_.insert(id);
     filter_.watch_releases();
     // It has missed all earlier releases.
-    x.link.session().send(sink, caf::make_message_id(),
-                          caf::make_message(freed{}));
+    x.link.session().send(sink, {}, outgoing{freed{}});
   }
 
   void announce(const freed& notice) {
-    auto what = caf::make_message(notice);
+    outgoing what{notice};
     for (auto id : subscribers_)
       with_peer(id, [&](peer& x) {
         // Notifications are hints, so a slow reader can do without.
         if (x.link.unsent_bytes() < mebibyte)
           for (auto sink : x.sinks)
-            x.link.session().send(sink, caf::make_message_id(), what);
+            x.link.session().send(sink, {}, what);
       });
   }
 

@@ -169,7 +169,7 @@ private:
     constexpr auto writes = !std::is_same_v<Request, list_request>;
     std::lock_guard lock{mtx_};
     client_.keep_alive();
-    auto message = caf::make_message(std::move(request));
+    outgoing message{std::move(request)};
     auto count = nodes_->endpoints.size();
     auto first = client_.choose();
     failure result{ec::store_failed, ec::none, {}};
@@ -198,7 +198,7 @@ private:
           // Every command starts with a read. If this node's database hangs,
           // find out while there is time for the next node.
           if (!writes && !is_last())
-            round_trip(caf::make_message(list_request{probe_query()}), share);
+            round_trip(list_request{probe_query()}, share);
         }
         if (!client_.session().knows_history())
           omit_history(*content_as<Request>(message));
@@ -258,7 +258,7 @@ private:
     return "node " + client_.addresses().describe() + ": ";
   }
 
-  caf::message round_trip(const caf::message& request, deadline end) {
+  caf::message round_trip(const outgoing& request, deadline end) {
     client_.session().request(++last_id_, request);
     auto got = client_.wait(end);
     if (!got)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/network/request_filter.hpp"
 
-#include "leasehold/compat/inbox.hpp"
+#include "leasehold/compat/callbacks.hpp"
 #include "leasehold/network/change_messages.hpp"
 #include "leasehold/session/store_call.hpp"
 
@@ -30,16 +30,13 @@ actor_time relative_only(actor_time limit) {
   return limit >= within(max_duration) ? limit : 0;
 }
 
-listing listing_in(caf::message& reply) {
-  auto* answer = content_as<listing>(reply);
-  if (answer == nullptr)
-    return unanswered<listing>(ec::unavailable);
+listing unless_stale(listing answer) {
   // The client would take stale rows for current ones.
-  if (answer->is_replica)
+  if (answer.is_replica)
     return result_of<listing>({ec::unavailable, ec::none,
                                "the node's database is a replica; point "
                                "the node at the primary"});
-  return std::move(*answer);
+  return answer;
 }
 
 } // namespace
@@ -102,36 +99,53 @@ request_filter::request_filter(caf::actor_system& sys,
                                const std::shared_ptr<internal::mailbox>& thread,
                                std::function<void(const freed&)> announce)
   : rules_(options.rights), max_state_bytes_(options.max_state_bytes),
-    on_store_(options.on_store), announce_(std::move(announce)),
-    store_(caf::actor_cast<caf::strong_actor_ptr>(store)),
-    self_(inbox::make(
-      sys, [this, thread](inbox&, envelope& x, internal::executor*) {
-        thread->post([this, id = internal::answered_request(x.id),
-                      what = std::move(x.content)]() mutable {
-          deliver(id, std::move(what));
-        });
-      })) {
+    on_store_(options.on_store), announce_(std::move(announce)), store_(store),
+    thread_(thread),
+    sink_(internal::make_sink<freed>(sys, [this, thread](const freed& notice) {
+      thread->post([this, notice] { on_freed(notice); });
+    })) {
   if (!store)
     throw std::runtime_error{std::string{explain(ec::nil_backend)}};
   if (rules_.hides_work())
     screen_.emplace(rules_);
 }
 
-caf::message request_filter::refusal(caf::message& request, ec code,
-                                     const std::string& detail) {
+template <class Request, class Reply, class F>
+void request_filter::ask(Request request, Reply fallback, F then) {
+  ++unanswered_;
+  auto take = [this, fallback = std::move(fallback),
+               then = std::move(then)](caf::expected<Reply>& got) {
+    --unanswered_;
+    if (!got)
+      return then(fallback);
+    if constexpr (std::is_same_v<Reply, store_reply>)
+      note_health(std::span{got->outcomes});
+    else if constexpr (std::is_same_v<Reply, listing>)
+      note_health(std::span{&*got, 1});
+    then(std::move(*got));
+  };
+  internal::ask_then<Reply>(
+    store_, std::move(request),
+    [thread = thread_, take = std::move(take)](auto got) mutable {
+      thread->post(std::bind_front(std::move(take), std::move(got)));
+    });
+}
+
+outgoing request_filter::refusal(caf::message& request, ec code,
+                                 const std::string& detail) {
   backend::failure why{code, code == ec::store_failed ? not_allowed : ec::none,
                        detail};
   if (request.match_elements<list_request>())
-    return caf::make_message(result_of<listing>(why));
+    return result_of<listing>(why);
   if (request.match_elements<sweep_request>())
-    return caf::make_message(result_of<sweep_result>(why));
+    return result_of<sweep_result>(why);
   auto* batch = content_as<store_request>(request);
   // One outcome stands for all operations of a request that is too large.
   if (batch == nullptr || batch->ops.size() > max_batch)
-    return caf::make_message(result_of(why));
+    return result_of(why);
   store_reply reply;
   reply.outcomes.assign(batch->ops.size(), result_of(why));
-  return caf::make_message(std::move(reply));
+  return reply;
 }
 
 void request_filter::handle(packet request, const on_reply& reply) {
@@ -156,11 +170,7 @@ void request_filter::handle(packet request, const on_reply& reply) {
     auto& retention = sweep->query.retention;
     retention = std::clamp(retention, -max_duration, max_duration);
     sweep->not_after = relative_only(sweep->not_after);
-    ask(caf::make_message(*sweep), [reply](caf::message got) {
-      if (!got.match_elements<sweep_result>())
-        got = caf::make_message(unanswered<sweep_result>(ec::unknown_outcome));
-      reply(std::move(got));
-    });
+    ask(*sweep, unanswered<sweep_result>(ec::unknown_outcome), reply);
   } else {
     refuse(ec::state_too_large,
            "a request of " + std::to_string(request.bytes)
@@ -205,19 +215,18 @@ void request_filter::execute(store_request request, const on_reply& reply) {
     }
     result->outcomes.push_back(std::move(verdict));
   }
-  ask(caf::make_message(std::move(allowed)),
-      [this, reply, result, at = std::move(places)](caf::message got) {
+  ask(std::move(allowed), store_reply{},
+      [this, reply, result, at = std::move(places)](store_reply answer) {
         freed notice;
-        auto* answer = content_as<store_reply>(got);
-        if (answer != nullptr && answer->outcomes.size() == at.size())
+        if (answer.outcomes.size() == at.size())
           for (std::size_t i = 0; i < at.size(); ++i) {
-            if (answer->outcomes[i].ok() && !at[i].freed_id.empty())
+            if (answer.outcomes[i].ok() && !at[i].freed_id.empty())
               notice.work_ids.push_back(at[i].freed_id);
             if (at[i].is_screened)
-              fleet_screen::conceal(answer->outcomes[i]);
-            result->outcomes[at[i].index] = std::move(answer->outcomes[i]);
+              fleet_screen::conceal(answer.outcomes[i]);
+            result->outcomes[at[i].index] = std::move(answer.outcomes[i]);
           }
-        reply(caf::make_message(std::move(*result)));
+        reply(std::move(*result));
         if (!store_announces_ && !notice.work_ids.empty())
           announce_(notice);
       });
@@ -246,9 +255,10 @@ void request_filter::list(list_request request, const on_reply& reply) {
 void request_filter::list_changes(const internal::change_query& wanted,
                                   actor_time not_after, const on_reply& reply) {
   backend::list_query whole{.prefix = wanted.prefix, .with_state = true};
-  ask(caf::make_message(list_request{whole, relative_only(not_after)}),
-      [this, wanted, whole, reply](caf::message got) {
-        auto result = listing_in(got);
+  ask(list_request{whole, relative_only(not_after)},
+      unanswered<listing>(ec::unavailable),
+      [this, wanted, whole, reply](listing got) {
+        auto result = unless_stale(std::move(got));
         if (result.code == ec::none) {
           if (screen_)
             result.rows = screen_->show(result, whole);
@@ -257,41 +267,35 @@ void request_filter::list_changes(const internal::change_query& wanted,
           if (result.rows.size() > max_batch)
             result.rows.clear();
         }
-        reply(caf::make_message(std::move(result)));
+        reply(std::move(result));
       });
 }
 
 void request_filter::list_next(const std::shared_ptr<partial_list>& job) {
-  ask(caf::make_message(job->next_part()), [this, job](caf::message got) {
-    auto result = listing_in(got);
-    if (result.code == ec::none) {
-      if (job->prefixes.empty() && screen_)
-        job->add_fleet(screen_->show(result, job->request.query));
-      else
-        job->add_work(result.rows, rules_);
-      if (!job->prefixes.empty() || job->fleet)
-        return list_next(job);
-      result.rows = std::move(job->rows);
-    }
-    if (result.rows.size() > max_batch)
-      result = result_of<listing>({ec::invalid_argument, ec::none,
-                                   "the list has more than "
-                                     + std::to_string(max_batch)
-                                     + " rows; read it in pages"});
-    job->reply(caf::make_message(std::move(result)));
-  });
-}
-
-void request_filter::ask(caf::message request, on_reply then) {
-  waiting_.emplace(++last_id_, std::move(then));
-  internal::deliver(
-    store_, {self_, caf::make_message_id(last_id_), std::move(request)});
+  ask(job->next_part(), unanswered<listing>(ec::unavailable),
+      [this, job](listing got) {
+        auto result = unless_stale(std::move(got));
+        if (result.code == ec::none) {
+          if (job->prefixes.empty() && screen_)
+            job->add_fleet(screen_->show(result, job->request.query));
+          else
+            job->add_work(result.rows, rules_);
+          if (!job->prefixes.empty() || job->fleet)
+            return list_next(job);
+          result.rows = std::move(job->rows);
+        }
+        if (result.rows.size() > max_batch)
+          result = result_of<listing>({ec::invalid_argument, ec::none,
+                                       "the list has more than "
+                                         + std::to_string(max_batch)
+                                         + " rows; read it in pages"});
+        job->reply(std::move(result));
+      });
 }
 
 void request_filter::watch_releases() {
   if (!std::exchange(is_watching_, true))
-    internal::deliver(store_, nullptr,
-                      watch_freed{caf::actor_cast<freed_sink>(self_)});
+    post_anon(store_, watch_freed{sink_});
 }
 
 template <class Answer>
@@ -308,24 +312,16 @@ void request_filter::note_health(std::span<Answer> answers) {
       x.detail.insert(0, "its database: ");
 }
 
-void request_filter::deliver(std::uint64_t id, caf::message what) {
-  if (auto entry = waiting_.extract(id)) {
-    if (auto* reply = content_as<store_reply>(what))
-      note_health(std::span{reply->outcomes});
-    else if (auto* rows = content_as<listing>(what))
-      note_health(std::span{rows, 1});
-    entry.mapped()(std::move(what));
-  } else if (auto* notice = content_as<freed>(what)) {
-    store_announces_ = true;
-    auto hidden = std::erase_if(notice->work_ids, [this](auto& x) {
-      return !x.starts_with(reserved_prefix) && !rules_.may_see(x);
-    });
-    for (auto& x : notice->work_ids)
-      if (screen_ && x.starts_with(reserved_prefix))
-        fleet_screen::conceal(x);
-    if (hidden == 0 || !notice->work_ids.empty())
-      announce_(*notice);
-  }
+void request_filter::on_freed(freed notice) {
+  store_announces_ = true;
+  auto hidden = std::erase_if(notice.work_ids, [this](auto& x) {
+    return !x.starts_with(reserved_prefix) && !rules_.may_see(x);
+  });
+  for (auto& x : notice.work_ids)
+    if (screen_ && x.starts_with(reserved_prefix))
+      fleet_screen::conceal(x);
+  if (hidden == 0 || !notice.work_ids.empty())
+    announce_(notice);
 }
 
 } // namespace leasehold::network

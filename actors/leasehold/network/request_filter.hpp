@@ -13,7 +13,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
 namespace leasehold::network {
@@ -22,7 +21,7 @@ namespace leasehold::network {
 /// forwards the allowed ones, and filters the replies. Used by one thread.
 class request_filter {
 public:
-  using on_reply = std::function<void(caf::message)>;
+  using on_reply = std::function<void(outgoing)>;
 
   /// The store's messages are handled as tasks of `thread`, which must be
   /// closed before the filter is destroyed.
@@ -35,23 +34,25 @@ public:
   void handle(packet request, const on_reply& reply);
 
   /// The reply that fails all of `request`, whatever its type.
-  static caf::message refusal(caf::message& request, ec code,
-                              const std::string& detail);
+  static outgoing refusal(caf::message& request, ec code,
+                          const std::string& detail);
 
   /// Asks the store for release notifications, once.
   void watch_releases();
 
   bool is_idle() const noexcept {
-    return waiting_.empty();
+    return unanswered_ == 0;
   }
 
 private:
   struct partial_list;
 
-  /// Handles a message from the store: the reply to request `id`, or a notice.
-  void deliver(std::uint64_t id, caf::message what);
+  void on_freed(freed notice);
 
-  void ask(caf::message request, on_reply then);
+  /// `then` gets the store's answer on this thread, or `fallback` if that has
+  /// shut down.
+  template <class Request, class Reply, class F>
+  void ask(Request request, Reply fallback, F then);
 
   void execute(store_request request, const on_reply& reply);
 
@@ -72,10 +73,10 @@ private:
   std::size_t max_state_bytes_;
   decltype(node_options::on_store) on_store_;
   std::function<void(const freed&)> announce_;
-  caf::strong_actor_ptr store_;
-  caf::strong_actor_ptr self_;
-  std::uint64_t last_id_ = 0;
-  std::unordered_map<std::uint64_t, on_reply> waiting_;
+  backend_actor store_;
+  std::shared_ptr<internal::mailbox> thread_;
+  freed_sink sink_;
+  std::size_t unanswered_ = 0;
   bool is_watching_ = false;
   bool store_announces_ = false;
 };

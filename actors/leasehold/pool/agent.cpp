@@ -314,14 +314,14 @@ void agent::on_read(const view_poller::news& what) {
     if (what.is_poll && polled_us_) {
       count_remaining();
       describe_work();
-      membership_.update(self_, what.got);
+      membership_.update(self_, what.got, what.tidies);
     }
   } else if (what.is_poll) {
     gather();
     replan();
     give_surplus();
     describe_work();
-    membership_.update(self_, what.got);
+    membership_.update(self_, what.got, what.tidies);
   } else if (polled_us_ && what.former != nullptr) {
     replan();
   }

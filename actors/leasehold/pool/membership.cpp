@@ -24,7 +24,7 @@ membership::membership(port& io, duration ttl, random_source_ptr random,
   // nop
 }
 
-void membership::update(const member& self, const look& got) {
+void membership::update(const member& self, const look& got, bool tidies) {
   self_ = self;
   leaving_ = false;
   if (is_busy())
@@ -46,7 +46,7 @@ void membership::update(const member& self, const look& got) {
   // A report revives a record that has lapsed. The others need time to do so.
   if (self_ != reported_ || left <= ttl_ * 2 / 3)
     report();
-  if (left > duration::zero())
+  if (tidies && left > duration::zero())
     tidy(got);
   preserve(got.records);
 }
@@ -114,7 +114,7 @@ void membership::report() {
 }
 
 void membership::tidy(const look& got) {
-  if (got.stale.empty() || io_.now() < tidy_at_ || got.is_tidied.test_and_set())
+  if (got.stale.empty() || io_.now() < tidy_at_)
     return;
   tidy_at_ = io_.now() + after_refusal;
   std::vector<operation> ops;

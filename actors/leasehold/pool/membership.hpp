@@ -34,7 +34,7 @@ public:
 
   /// After each poll: joins, reports changes, keeps the record alive, and
   /// deletes lapsed records.
-  void update(const member& self, const look& got);
+  void update(const member& self, const look& got, bool tidies);
 
   /// Reports a change without waiting for a poll, if it is a member.
   void report_now(const member& self);

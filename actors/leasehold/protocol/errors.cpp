@@ -59,8 +59,7 @@ std::optional<duration> due_in(const caf::error& err) {
 }
 
 caf::error stop_for(ec why, std::string detail) {
-  return shutdown_with(
-    caf::make_message(std::move(detail), static_cast<std::uint8_t>(why)));
+  return shutdown_with(std::move(detail), static_cast<std::uint8_t>(why));
 }
 
 bool matches(const caf::error& err, ec code) {

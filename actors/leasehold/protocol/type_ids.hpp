@@ -14,6 +14,8 @@ LEASEHOLD_LOCAL_MESSAGE(leasehold::grant)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::keep)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::task)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::await_releases)
+LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::look_request)
+LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::look_reply)
 // A SLOT is in the process of its POOL.
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::slot_go)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::slot_asks)
@@ -146,6 +148,8 @@ CAF_BEGIN_TYPE_ID_BLOCK(leasehold, LEASEHOLD_FIRST_TYPE_ID)
   CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::reset_request))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::reset_report))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::trigger_actor))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::look_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::look_reply))
 CAF_END_TYPE_ID_BLOCK(leasehold)
 
 // The range that the guide reserves.

@@ -16,31 +16,30 @@ const char* hold::name() const {
 }
 
 bool hold::is_watched(const hold_actor& whom) {
-  auto* ours = object_of<hold>(whom);
-  return ours == nullptr || ours->has_many_monitors();
+  return has_many_monitors(whom);
 }
 
 std::shared_ptr<std::atomic<bool>> hold::new_busy_flag(const hold_actor& whom) {
   auto flag = std::make_shared<std::atomic<bool>>(false);
-  if (auto* ours = object_of<hold>(whom))
-    ours->locked([&] {
-      auto& all = ours->busy_flags_;
-      // Pruning only a full vector keeps the cost of a child constant.
-      if (all.size() == all.capacity()) {
-        std::erase_if(all, [](auto& x) { return x.use_count() == 1; });
-        all.reserve(2 * all.size());
-      }
-      all.push_back(flag);
-    });
+  if (auto* flags = shared_by<busy_flags>(whom)) {
+    std::lock_guard guard{flags->mtx};
+    auto& all = flags->all;
+    // Pruning only a full vector keeps the cost of a child constant.
+    if (all.size() == all.capacity()) {
+      std::erase_if(all, [](auto& x) { return x.use_count() == 1; });
+      all.reserve(2 * all.size());
+    }
+    all.push_back(flag);
+  }
   return flag;
 }
 
 bool hold::is_busy(const hold_actor& whom) {
-  auto* ours = object_of<hold>(whom);
-  return ours != nullptr && ours->locked([ours] {
-    return std::ranges::any_of(ours->busy_flags_,
-                               [](auto& x) { return x->load(); });
-  });
+  auto* flags = shared_by<busy_flags>(whom);
+  if (flags == nullptr)
+    return false;
+  std::lock_guard guard{flags->mtx};
+  return std::ranges::any_of(flags->all, [](auto& x) { return x->load(); });
 }
 
 token hold::answer() const {

@@ -5,13 +5,20 @@
 
 #include <atomic>
 #include <memory>
+#include <mutex>
 #include <vector>
 
 namespace leasehold::internal {
 
+/// One flag for each worker under a lease, set while it runs a handler.
+struct busy_flags {
+  std::mutex mtx;
+  std::vector<std::shared_ptr<std::atomic<bool>>> all;
+};
+
 /// See hold_actor. Has no timer and sends nothing: its LEASE or RENEWAL ends it
 /// by an exit message, whose reason becomes its own.
-class hold : public passive_actor<get_token, token> {
+class hold : public passive_actor<get_token, token>, public shares<busy_flags> {
 public:
   hold(caf::actor_config& cfg, token tok);
 
@@ -33,7 +40,6 @@ protected:
 
 private:
   token tok_;
-  std::vector<std::shared_ptr<std::atomic<bool>>> busy_flags_;
 };
 
 } // namespace leasehold::internal

@@ -74,7 +74,7 @@ void slot::release() {
   x.ended_at = clock().now();
   x.repeats = make_repeats();
   x.repeats->is_given_up = state_.stop == stop_mode::now;
-  close_run(this, options_->lease, x.plan, std::move(x.result->state),
+  close_run(options_->lease, x.plan, std::move(x.result->state),
             {x.held.tok, x.plan.release, x.result->reason, note(), x.repeats},
             [self = slot_impl{this}](run_report got, const caf::error&) {
               post_anon(self, std::move(got));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/worker/closer.hpp"
 
-#include "leasehold/compat/inbox.hpp"
+#include "leasehold/compat/callbacks.hpp"
 
 #include <utility>
 
@@ -11,8 +11,14 @@ namespace {
 
 /// Receives the answers of the LEASE, one at a time.
 struct closer {
-  void operator()(inbox& self, envelope& got, executor* from) {
-    auto* error = content_as<caf::error>(got.content);
+  template <class Request>
+  void ask(Request request) {
+    auto whom = lease;
+    ask_then<confirmation>(whom, std::move(request), std::move(*this));
+  }
+
+  void operator()(const caf::expected<confirmation>& got) {
+    const auto* error = got ? nullptr : &got.error();
     auto code = error != nullptr ? code_of(*error) : ec::none;
     if (error != nullptr)
       report.detail = render(*error);
@@ -23,19 +29,13 @@ struct closer {
       if (release.note.detail.empty())
         release.note.detail = report.detail;
       if (plan.release != exit_mode::none)
-        return ask(lease, self.handle(), caf::make_message(release), from);
+        return ask(release);
     } else if (error == nullptr) {
       report.recorded = plan.release;
     }
     report.tok = release.tok;
     report.code = after_release(plan, code);
     then(std::move(report), of_state);
-  }
-
-  static void ask(const lease_actor& whom, caf::strong_actor_ptr self,
-                  caf::message what, executor* from) {
-    deliver(caf::actor_cast<caf::strong_actor_ptr>(whom),
-            {std::move(self), caf::make_message_id(1), std::move(what)}, from);
   }
 
   lease_actor lease;
@@ -48,18 +48,16 @@ struct closer {
 
 } // namespace
 
-void close_run(caf::local_actor* self, const lease_actor& lease,
-               const run_plan& plan, std::optional<std::string> state,
-               release_request release, on_closed then) {
+void close_run(const lease_actor& lease, const run_plan& plan,
+               std::optional<std::string> state, release_request release,
+               on_closed then) {
   release.repeats->ends_run = true;
-  auto first = plan.checkpoint ? caf::make_message(checkpoint_request{
-                 release.tok, std::move(state), release.repeats})
-                               : caf::make_message(release);
-  closer::ask(
-    lease,
-    inbox::make(self->system(),
-                closer{lease, plan, std::move(release), std::move(then)}),
-    std::move(first), self->context());
+  closer steps{lease, plan, release, std::move(then)};
+  if (plan.checkpoint)
+    steps.ask(
+      checkpoint_request{release.tok, std::move(state), release.repeats});
+  else
+    steps.ask(std::move(release));
 }
 
 } // namespace leasehold::internal

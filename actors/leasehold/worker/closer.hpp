@@ -18,8 +18,8 @@ using on_closed = std::function<void(run_report, const caf::error& of_state)>;
 
 /// Carries out `plan`, which must have a release, whether or not the caller
 /// lives that long. `release.repeats` must be set, and serves both calls.
-void close_run(caf::local_actor* self, const lease_actor& lease,
-               const run_plan& plan, std::optional<std::string> state,
-               release_request release, on_closed then);
+void close_run(const lease_actor& lease, const run_plan& plan,
+               std::optional<std::string> state, release_request release,
+               on_closed then);
 
 } // namespace leasehold::internal

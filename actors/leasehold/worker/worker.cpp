@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/worker.hpp"
 
-#include "leasehold/compat/inbox.hpp"
+#include "leasehold/compat/callbacks.hpp"
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/renewal/hold.hpp"
 #include "leasehold/worker/child.hpp"
@@ -56,12 +56,7 @@ void log_missing_gate(const std::type_info& type, const assignment& job) {
 }
 
 lease_actor failing_lease(caf::actor_system& sys, caf::error why) {
-  using namespace internal;
-  return caf::actor_cast<lease_actor>(
-    inbox::make(sys, [reply = caf::make_message(std::move(why))](
-                       inbox& self, envelope& what, executor* from) {
-      answer_once(what, self.handle(), reply, from);
-    }));
+  return internal::make_refuser<lease_actor>(sys, std::move(why));
 }
 
 caf::actor spawn_function(

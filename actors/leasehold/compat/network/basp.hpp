@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/compat/inbox.hpp"
+#include "leasehold/messages.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -19,6 +20,20 @@ using internal::envelope;
 using internal::inbox;
 
 enum class side : std::uint8_t { client, server };
+
+template <class T, class... Ts>
+concept one_of = (std::is_same_v<T, Ts> || ...);
+
+/// A message for the other side, of a type that its filter lets pass.
+struct outgoing : caf::message {
+  template <
+    one_of<store_request, list_request, sweep_request, store_reply,
+           backend::listing, backend::sweep_result, backend::outcome, freed>
+      T>
+  outgoing(T what) : caf::message(caf::make_message(std::move(what))) {
+    // nop
+  }
+};
 
 /// A message from the other side.
 struct packet {

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Typed messages for code that is no actor, or must not wait for the scheduler.
+// A callback runs on the thread that sends the message, so it must not block.
+#pragma once
+
+#include "leasehold/compat/inbox.hpp"
+#include "leasehold/compat/messaging.hpp"
+
+#include <utility>
+
+namespace leasehold::internal {
+
+/// Sends a request that has no timeout. `then` gets a caf::expected<Reply>.
+template <class Reply, class Handle, class Request, class F>
+void ask_then(const Handle& whom, Request request, F then) {
+  using wanted = typed_actor<caf::result<Reply>(Request)>;
+  static_assert(caf::detail::tl_subset_of<typename wanted::signatures,
+                                          typename Handle::signatures>::value,
+                "the interface has no such request with this reply");
+  auto receive = [fn = std::move(then)](inbox& self, envelope& got,
+                                        executor*) mutable {
+    if (!got.id.is_response())
+      return;
+    inbox::close(self.handle());
+    if (auto* reply = content_as<Reply>(got.content))
+      return fn(caf::expected<Reply>{std::move(*reply)});
+    auto* why = content_as<caf::error>(got.content);
+    fn(caf::expected<Reply>{
+      why != nullptr && *why ? *why
+                             : caf::make_error(caf::sec::unexpected_response)});
+  };
+  auto to = caf::actor_cast<caf::strong_actor_ptr>(whom);
+  deliver(to, {inbox::make(*to->home_system, std::move(receive)),
+               caf::make_message_id(1), caf::make_message(std::move(request))});
+}
+
+/// An actor that calls `fn` with each `T` that it gets.
+template <class T, class F>
+auto make_sink(caf::actor_system& sys, F fn) {
+  return caf::actor_cast<typed_actor<caf::result<void>(T)>>(
+    inbox::make(sys, [fn = std::move(fn)](inbox&, envelope& got, executor*) {
+      if (auto* what = content_as<T>(got.content))
+        fn(*what);
+    }));
+}
+
+/// An actor that answers each request with `why`.
+template <class Handle>
+Handle make_refuser(caf::actor_system& sys, caf::error why) {
+  return caf::actor_cast<Handle>(
+    inbox::make(sys, [reply = caf::make_message(std::move(why))](
+                       inbox& self, envelope& what, executor* from) {
+      answer_once(what, self.handle(), reply, from);
+    }));
+}
+
+/// An actor that passes messages of any type on, with their sender. For each,
+/// `route` gets a function to call with the receiver.
+template <class F>
+caf::strong_actor_ptr make_forwarder(caf::actor_system& sys, F route) {
+  return inbox::make(
+    sys, [route = std::move(route)](inbox&, envelope& what, executor*) {
+      route(
+        [&](const caf::strong_actor_ptr& to) { deliver(to, std::move(what)); });
+    });
+}
+
+} // namespace leasehold::internal
