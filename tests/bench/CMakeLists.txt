@@ -1,5 +1,5 @@
-foreach(name batch_gain checkpoint_time entity_bars gate_cost handoff hold_leases
-  lock_pairs pool_slots)
+foreach(name batch_gain callers checkpoint_time entity_bars gate_cost handoff
+  hold_leases lock_pairs pool_slots)
   add_executable(${name} ${name}.cpp)
   target_link_libraries(${name} PRIVATE
     leasehold::network leasehold_warnings)
