@@ -23,9 +23,7 @@ backend_actor spawn_backends(caf::actor_system& sys,
                              const session_factory& factory,
                              std::size_t sessions);
 
-/// As above, and an idle session runs the receivers of its replies on its own
-/// thread. That saves thread wake-ups and fills batches, on CAF 0.17. Only for
-/// systems in which no actor or observer blocks: it would stall the session.
+/// As above; `unit` has no effect, because a session runs no other actors.
 backend_actor spawn_backend(caf::actor_system& sys, backend::store_ptr store,
                             caller_runs& unit);
 

@@ -19,6 +19,7 @@ struct system_settings {
       prepare(own_config);
     if (argv != nullptr)
       own_arguments = parse_or_exit(own_config, argc, argv);
+    pick_scheduler(own_config);
   }
 
   lease_config<Blocks...> own_config;
@@ -30,11 +31,14 @@ struct system_settings {
 /// An actor system that knows our messages, and those of your own type ID
 /// `Blocks`. For options of your own, build a caf::actor_system from a
 /// lease_config.
+///
+/// Its scheduler is CAF's `sharing`, unless the settings name another. The
+/// threads of `stealing` poll for work, which delays each answer of a store.
 template <class... Blocks>
 class lease_system : private detail::system_settings<Blocks...>,
                      public caf::actor_system {
 public:
-  /// With CAF's defaults.
+  /// Reads no settings.
   lease_system() : lease_system(0, nullptr) {
     // nop
   }

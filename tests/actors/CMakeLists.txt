@@ -2,6 +2,7 @@ leasehold_add_test(actors
   SOURCES
     backend_actor_test.cpp
     burst_test.cpp
+    batches_test.cpp
     caller_runs_test.cpp
     codec_test.cpp
     events_test.cpp

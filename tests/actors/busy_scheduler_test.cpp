@@ -14,6 +14,7 @@
 #include <atomic>
 #include <csignal>
 #include <cstdlib>
+#include <future>
 #include <latch>
 #include <thread>
 
@@ -315,6 +316,31 @@ BOOST_AUTO_TEST_CASE(a_final_class_gets_its_down_message_ahead_of_its_mailbox) {
   BOOST_TEST_REQUIRE(eventually([&] { return has_ended->load(); }));
   // CAF 0.17 looks for urgent messages after every third other one.
   BOOST_TEST(*steps < 13);
+}
+
+BOOST_AUTO_TEST_CASE(a_caller_that_blocks_on_its_grant_holds_up_no_session) {
+  struct waiting_store : backend::memory_store {
+    bool may_wait() const noexcept override {
+      return true;
+    }
+  };
+
+  caller_runs unit{&sys};
+  auto lease = *spawn_lease(
+    sys, spawn_backend(sys, std::make_unique<waiting_store>(), unit), who);
+  to_end.push_back(lease.address());
+  auto was_renewed = std::make_shared<std::promise<bool>>();
+  auto answer = was_renewed->get_future();
+  sys.spawn([=](caf::event_based_actor* me) {
+    post(me, acquire_request{"w"})
+      .request(lease, caf::infinite)
+      .then([=](const grant& got) {
+        auto first = got.window->end();
+        was_renewed->set_value(
+          eventually([&] { return got.window->end() > first; }));
+      });
+  });
+  BOOST_TEST(answer.get());
 }
 
 BOOST_AUTO_TEST_SUITE_END()

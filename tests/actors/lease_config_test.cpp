@@ -4,6 +4,7 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include <array>
 #include <future>
 #include <sstream>
 
@@ -154,6 +155,23 @@ BOOST_AUTO_TEST_CASE(a_mistake_in_the_file_is_named) {
 BOOST_AUTO_TEST_CASE(another_configuration_keeps_the_group_to_itself) {
   configured<config_base<caf::id_block::leasehold>> app{{}, "ttl = 5"};
   BOOST_TEST(!!open_lease(app.sys, "memory:", "a"));
+}
+
+BOOST_AUTO_TEST_CASE(a_lease_system_shares_work_unless_the_user_has_chosen) {
+  std::string root = caf_version().starts_with("0.") ? "" : "caf.";
+  auto shares_work = [&](const std::string& setting) {
+    std::string name = "app";
+    auto option = "--" + root + setting;
+    std::array argv{name.data(), option.data()};
+    lease_system sys{setting.empty() ? 1 : 2, argv.data()};
+    auto* policy
+      = caf::get_if(&sys.config().content, root + "scheduler.policy");
+    return policy != nullptr && to_string(*policy).find("sharing") != name.npos;
+  };
+  BOOST_TEST(shares_work(""));
+  BOOST_TEST(shares_work("scheduler.max-threads=3"));
+  BOOST_TEST(!shares_work("scheduler.policy=stealing"));
+  BOOST_TEST(!shares_work("work-stealing.moderate-poll-attempts=9"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

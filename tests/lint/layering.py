@@ -48,6 +48,15 @@ CAF_INTERNALS = (r"CAF_(MAJOR|MINOR|PATCH)?_?VERSION|LEASEHOLD_CAF_017"
                  r"|actor_control_block|mailbox_element|strong_refs"
                  r"|attachables_|_critical_section|execution_unit")
 
+# Actors talk by typed messages; compat/callbacks.hpp serves other code.
+UNTYPED = (r"\bobject_of<|actor_cast<[^>]*\*>|\bmake_message(_id)?\("
+           r"|\binbox::make\b|\banswer_once\(|\banonymous_mail\("
+           r"|->enqueue\(|(?<![\w.>])(?<!void )deliver\(")
+# Entities pass users' messages of any type on.
+MAY_BE_UNTYPED = (COMPAT, "actors/leasehold/entities")
+# The test kit does this while no actor runs.
+TEST_KIT_HOOK = "object_of<lease>(whom)->mark_fenced(tok);"
+
 # Headers for programs that know nothing of CAF: nothing that they include,
 # directly or not, includes it.
 CAF_FREE = ["actors/leasehold/blocking.hpp"]
@@ -137,6 +146,11 @@ def main():
                 m = re.search(CAF_INTERNALS, code)
                 if m and not path.startswith(COMPAT):
                     problems.append(f"{where}: only {COMPAT} may use {m[0]}")
+                m = re.search(UNTYPED, code.replace(TEST_KIT_HOOK, ""))
+                if m and not path.startswith(MAY_BE_UNTYPED):
+                    problems.append(
+                        f"{where}: {m[0]} bypasses typed messages; use post, "
+                        "ask_then or shared_by")
                 if folder == "actors":
                     for pattern, what in FORBIDDEN_IN_ACTORS:
                         if re.search(pattern, code):

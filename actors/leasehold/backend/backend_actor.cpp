@@ -13,8 +13,8 @@
 #include <exception>
 #include <iterator>
 #include <mutex>
-#include <optional>
 #include <span>
+#include <unordered_set>
 #include <utility>
 
 namespace leasehold {
@@ -41,13 +41,10 @@ std::vector<T> take(std::vector<T>& all, std::size_t& next, std::size_t count) {
     std::make_move_iterator(all.begin() + static_cast<std::ptrdiff_t>(next))};
 }
 
-/// Whether a session had better run the receivers of these replies than go on:
-/// their next calls then fill one statement instead of three. A full statement
-/// has nothing to gain, and nobody follows up on a round of renewals.
-bool gains_by_waiting(const std::vector<backend::operation>& ops) {
-  auto is_call = [](auto& op) { return op.kind != backend::op_kind::renew; };
-  return ops.size() == 1
-         || (ops.size() < statement_rows && std::ranges::any_of(ops, is_call));
+std::size_t count_of(const std::vector<backend::operation>& ops,
+                     backend::op_kind kind) {
+  return static_cast<std::size_t>(
+    std::ranges::count(ops, kind, &backend::operation::kind));
 }
 
 constexpr const char* threw_text = "the store threw an exception";
@@ -96,9 +93,8 @@ private:
 };
 
 backend_serializer::backend_serializer(caf::actor_config& cfg,
-                                       backend::store_ptr store,
-                                       caller_runs* unit)
-  : backend_impl::base(cfg), store_(std::move(store)), unit_(unit) {
+                                       backend::store_ptr store)
+  : backend_impl::base(cfg), store_(std::move(store)) {
   // nop
 }
 
@@ -110,8 +106,7 @@ backend_serializer::behavior_type backend_serializer::make_behavior() {
   return {
     [this](store_request& request) -> caf::result<store_reply> {
       auto promise = make_response_promise<store_reply>();
-      if (queue_.empty())
-        post(this, flush{}).send(backend_impl{this});
+      plan_flush();
       request.not_after = limit_here(this, request.not_after);
       queue_.push_back(
         {std::move(request), promise, is_remote(this, current_sender())});
@@ -131,10 +126,10 @@ backend_serializer::behavior_type backend_serializer::make_behavior() {
         [&] { return store_->sweep(request.query); });
     },
     [this](const watch_freed& request) { subscribe(request); },
-    [this](const flush&) {
-      run_batch();
+    [this](const flush&) { on_flush(); },
+    [this](const wake&) {
       if (!queue_.empty())
-        post(this, flush{}).send(backend_impl{this});
+        plan_flush();
     },
   };
 }
@@ -167,23 +162,27 @@ bool backend_serializer::is_late(actor_time not_after) {
               > std::chrono::nanoseconds{not_after};
 }
 
-std::size_t backend_serializer::requests_ahead() const {
-  // Fewer are no crowd, and on most stores share one commit as they are.
-  constexpr std::size_t least = 8;
-  std::size_t total = 0;
-  std::size_t result = 0;
-  std::optional<backend::op_kind> kind;
-  for (std::size_t i = 0; i < queue_.size(); ++i)
-    for (auto& op : queue_[i].request.ops) {
-      auto differs = std::exchange(kind, op.kind).value_or(op.kind) != op.kind;
-      auto is_first = &op == queue_[i].request.ops.data();
-      if (++total >= statement_rows || op.kind == backend::op_kind::renew
-          || (differs && (result > 0 || !is_first)))
+std::size_t backend_serializer::put_acquires_last() {
+  auto goes_first = [](const waiting& x) {
+    auto& ops = x.request.ops;
+    return x.was_put_last
+           || count_of(ops, backend::op_kind::acquire) < ops.size();
+  };
+  auto releases = [](const waiting& x) {
+    return count_of(x.request.ops, backend::op_kind::release) > 0;
+  };
+  if (std::ranges::all_of(queue_, goes_first)
+      || std::ranges::none_of(queue_, releases))
+    return 0;
+  // Operations on one work ID keep their order.
+  std::unordered_set<std::string_view> work_ids;
+  for (auto& x : queue_)
+    for (auto& op : x.request.ops)
+      if (!work_ids.insert(op.work_id).second)
         return 0;
-      if (differs)
-        result = queue_.size() - i;
-    }
-  return total >= least ? result : 0;
+  auto first = std::stable_partition(queue_.begin(), queue_.end(), goes_first);
+  std::for_each(first, queue_.end(), [](auto& x) { x.was_put_last = true; });
+  return static_cast<std::size_t>(queue_.end() - first);
 }
 
 std::vector<backend_serializer::waiting>
@@ -206,10 +205,36 @@ backend_serializer::take_batch(std::size_t spared) {
   return batch;
 }
 
-void backend_serializer::run_batch() {
-  auto ahead
-    = unit_ != nullptr && caller_runs::is_supported ? requests_ahead() : 0;
-  auto batch = take_batch(ahead);
+void backend_serializer::plan_flush() {
+  if (!std::exchange(expects_flush_, true))
+    post(this, flush{}).send(backend_impl{this});
+}
+
+void backend_serializer::on_flush() {
+  expects_flush_ = false;
+  std::size_t queued = 0;
+  auto has_renewal = false;
+  for (auto x = queue_.begin(); x != queue_.end() && queued < statement_rows;
+       ++x) {
+    queued += x->request.ops.size();
+    has_renewal |= count_of(x->request.ops, backend::op_kind::renew) > 0;
+  }
+  auto verdict = wait_.judge(queued, clock().now().time_since_epoch());
+  if (queue_.empty())
+    return;
+  if (verdict == batch_wait::verdict::wait && !has_renewal) {
+    alarm_.set(0, caf::actor_clock::time_point{wait_.until()});
+    return alarm_.arm(this, backend_impl{this});
+  }
+  auto sorts
+    = verdict == batch_wait::verdict::filled && queued < statement_rows;
+  run_batch(sorts ? put_acquires_last() : 0);
+  if (!queue_.empty())
+    plan_flush();
+}
+
+void backend_serializer::run_batch(std::size_t spared) {
+  auto batch = take_batch(spared);
   if (batch.empty())
     return;
   // Mostly it is one request, and nothing moves.
@@ -224,12 +249,14 @@ void backend_serializer::run_batch() {
   for (auto& op : ops)
     if (op.request != 0 && spent_requests_.contains(op.request))
       op.request = 0;
+  auto began = clock().now();
   auto outcomes = execute(ops);
-  // Enough for the way to the callers, and for their next calls to come back.
-  auto steps = static_cast<int>(22 + 2 * ops.size());
-  std::optional<caller_runs::turn> turn;
-  if (unit_ != nullptr && gains_by_waiting(ops) && queue_.size() == ahead)
-    turn.emplace(*unit_, this);
+  auto now = clock().now();
+  // Before the answers, so that this flush comes ahead of the next calls.
+  if (store_->may_wait()
+      && wait_.begin(ops.size() - count_of(ops, backend::op_kind::renew),
+                     now - began, now.time_since_epoch()))
+    plan_flush();
   std::size_t next_op = 0;
   std::size_t next_outcome = 0;
   for (std::size_t i = 0; i < batch.size(); ++i) {
@@ -242,8 +269,6 @@ void backend_serializer::run_batch() {
       drop_reasons(reply);
     batch[i].promise.deliver(std::move(reply));
   }
-  if (turn)
-    turn->run(steps);
 }
 
 std::vector<backend::outcome>
@@ -284,50 +309,37 @@ void backend_serializer::undo_late_grants(const store_request& request,
       spent_requests_.insert(requests[i]);
 }
 
-namespace {
-
-backend_actor spawn_session(caf::actor_system& sys, backend::store_ptr store,
-                            caller_runs* unit) {
-  if (!store->may_wait())
-    return spawn_placed<backend_serializer>(sys, senders_thread,
-                                            std::move(store));
-  return sys.spawn<backend_serializer, caf::detached>(std::move(store), unit);
-}
-
-backend_actor spawn_router(caf::actor_system& sys,
-                           const session_factory& factory, std::size_t sessions,
-                           caller_runs* unit) {
-  std::vector<backend_actor> workers;
-  for (std::size_t i = 0; i < std::max<std::size_t>(sessions, 1); ++i)
-    workers.push_back(spawn_session(sys, factory(), unit));
-  return spawn_placed<router>(sys, senders_thread, std::move(workers),
-                              spawn_session(sys, factory(), unit),
-                              spawn_session(sys, factory(), unit));
-}
-
-} // namespace
-
 } // namespace internal
 
 backend_actor spawn_backend(caf::actor_system& sys, backend::store_ptr store) {
-  return internal::spawn_session(sys, std::move(store), nullptr);
-}
-
-backend_actor spawn_backend(caf::actor_system& sys, backend::store_ptr store,
-                            caller_runs& unit) {
-  return internal::spawn_session(sys, std::move(store), &unit);
+  using namespace internal;
+  if (!store->may_wait())
+    return spawn_placed<backend_serializer>(sys, senders_thread,
+                                            std::move(store));
+  return sys.spawn<backend_serializer, caf::detached>(std::move(store));
 }
 
 backend_actor spawn_backends(caf::actor_system& sys,
                              const session_factory& factory,
                              std::size_t sessions) {
-  return internal::spawn_router(sys, factory, sessions, nullptr);
+  using namespace internal;
+  std::vector<backend_actor> workers;
+  for (std::size_t i = 0; i < std::max<std::size_t>(sessions, 1); ++i)
+    workers.push_back(spawn_backend(sys, factory()));
+  return spawn_placed<router>(sys, senders_thread, std::move(workers),
+                              spawn_backend(sys, factory()),
+                              spawn_backend(sys, factory()));
+}
+
+backend_actor spawn_backend(caf::actor_system& sys, backend::store_ptr store,
+                            caller_runs&) {
+  return spawn_backend(sys, std::move(store));
 }
 
 backend_actor spawn_backends(caf::actor_system& sys,
                              const session_factory& factory,
-                             std::size_t sessions, caller_runs& unit) {
-  return internal::spawn_router(sys, factory, sessions, &unit);
+                             std::size_t sessions, caller_runs&) {
+  return spawn_backends(sys, factory, sessions);
 }
 
 } // namespace leasehold

@@ -322,9 +322,9 @@ result<held_lease> client::acquire(std::string_view work_id,
       caf_scope callback_scope;
       post_anon(owner->lease(), cancel_acquire{ticket, false});
     }};
-  auto won = answer.get();
-  if (!won)
-    return owner->translate(won.error());
+  auto won = owner->end_call(*answer, max_duration);
+  if (!won.ok())
+    return won.why();
   return held_lease{
     std::make_unique<held_lease::impl>(owner, std::move(*won), options)};
 }

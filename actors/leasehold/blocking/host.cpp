@@ -53,10 +53,9 @@ host::host(lease_options options, std::vector<backend::store_ptr> sessions)
     sessions.pop_back();
     return result;
   };
-  store_
-    = sessions.size() > 1
-        ? spawn_backends(sys_, next, sessions.size() - extra_sessions, callers_)
-        : spawn_backend(sys_, next(), callers_);
+  store_ = sessions.size() > 1
+             ? spawn_backends(sys_, next, sessions.size() - extra_sessions)
+             : spawn_backend(sys_, next());
   lease_ = *spawn_lease(sys_, store_, std::move(options));
 }
 

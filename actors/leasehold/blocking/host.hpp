@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/blocking.hpp"
+#include "leasehold/blocking/answer_slot.hpp"
 #include "leasehold/blocking/exit_wait.hpp"
 #include "leasehold/compat/callbacks.hpp"
 #include "leasehold/lease_actor.hpp"
@@ -110,26 +111,29 @@ public:
 
   /// Sends a request to the LEASE. Needs a caf_scope.
   template <class Answer, class Request>
-  std::future<caf::expected<Answer>> begin_call(Request request) {
-    auto promise = std::make_shared<std::promise<caf::expected<Answer>>>();
-    auto answer = promise->get_future();
+  auto begin_call(Request request) {
+    auto slot = std::make_shared<answer_slot<caf::expected<Answer>>>();
     leasehold::internal::ask_then<Answer>(
       lease_, std::move(request),
-      [promise](auto got) { promise->set_value(std::move(got)); });
-    return answer;
+      [slot](auto got) { slot->set(std::move(got)); });
+    return slot;
   }
 
-  /// One request, one answer. A timeout of CAF's would wake its clock twice.
-  template <class Answer, class Request>
-  result<Answer> ask(Request request) {
-    caf_scope scope;
-    auto answer = begin_call<Answer>(std::move(request));
-    if (answer.wait_for(answer_limit_) != std::future_status::ready)
-      return translate(caf::sec::request_timeout);
-    auto got = answer.get();
+  /// The limit is ours, because one of CAF's would wake its clock twice.
+  template <class Answer>
+  result<Answer> end_call(answer_slot<caf::expected<Answer>>& slot,
+                          duration limit) const {
+    auto got = slot.take(limit, caf::error{caf::sec::request_timeout});
     if (!got)
       return translate(got.error());
     return std::move(*got);
+  }
+
+  /// One request, one answer.
+  template <class Answer, class Request>
+  result<Answer> ask(Request request) {
+    caf_scope scope;
+    return end_call(*begin_call<Answer>(std::move(request)), answer_limit_);
   }
 
   template <class Request>

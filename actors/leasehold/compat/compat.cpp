@@ -44,6 +44,20 @@ caf::error detail::apply_settings(caf::actor_system_config& cfg,
   return cfg.parse(std::move(args), no_file);
 }
 
+void detail::pick_scheduler(caf::actor_system_config& cfg) {
+  std::string root = LEASEHOLD_CAF_017 ? "" : "caf.";
+  auto tuning
+    = caf::get_if<caf::settings>(&cfg.content, root + "work-stealing");
+  if (caf::get_if(&cfg.content, root + "scheduler.policy") != nullptr
+      || (tuning && !tuning->empty()))
+    return;
+#if LEASEHOLD_CAF_017
+  cfg.set("scheduler.policy", caf::atom("sharing"));
+#else
+  cfg.set("caf.scheduler.policy", "sharing");
+#endif
+}
+
 #if LEASEHOLD_CAF_017
 
 namespace {
@@ -102,16 +116,10 @@ caller_runs::turn::~turn() {
 
 void caller_runs::turn::run(int more) {
   auto waits = [this] { return waiter_ && !waiter_->has_next_message(); };
-  // A session lets each actor take a whole batch, but has its store to serve.
-  std::size_t messages = waiter_ ? 1 : 256;
-  auto now = [this] { return unit_->system().clock().now(); };
-  auto has_time = [&, end = now() + std::chrono::milliseconds{2}] {
-    return waiter_ || now() < end;
-  };
-  while (!jobs_.empty() && (waits() || more-- > 0) && has_time()) {
+  while (!jobs_.empty() && (waits() || more-- > 0)) {
     auto [job, home] = jobs_.front();
     jobs_.pop_front();
-    if (job->resume(unit_, messages) == caf::resumable::resume_later)
+    if (job->resume(unit_, 1) == caf::resumable::resume_later)
       jobs_.emplace_back(job, home);
     else
       caf::intrusive_ptr_release(job);

@@ -9,6 +9,8 @@ namespace leasehold::internal {
 
 namespace {
 
+thread_local bool is_thread_lent = false;
+
 /// Hands the actors that a job wakes to the scheduler.
 executor* scheduler_of(caf::actor_system& sys) {
 #if LEASEHOLD_CAF_017
@@ -66,7 +68,7 @@ struct job_slot {
 
 class on_own_thread : public placement {
 public:
-  explicit on_own_thread(caf::actor_system& sys) {
+  explicit on_own_thread(caf::actor_system& sys) : sys_(sys) {
     // A detached actor lends its thread, which the system knows and awaits.
     sys.spawn<caf::detached + caf::hidden>([&sys, slot = slot_] {
       while (auto* job = slot->take())
@@ -86,6 +88,9 @@ public:
     }
     // The job may end, and with it this object, before the call returns.
     auto slot = slot_;
+    if (std::exchange(is_thread_lent, false)
+        && job->resume(scheduler_of(sys_), 1) != caf::resumable::resume_later)
+      return caf::intrusive_ptr_release(job);
     {
       std::lock_guard guard{slot->mtx};
       slot->job = job;
@@ -98,6 +103,7 @@ public:
   }
 
 private:
+  caf::actor_system& sys_;
   std::shared_ptr<job_slot> slot_ = std::make_shared<job_slot>();
 };
 
@@ -108,6 +114,14 @@ bool has_virtual_time(caf::actor_system& sys) {
   auto before = real_clock::now();
   auto shown = sys.clock().now();
   return shown < before || shown > real_clock::now();
+}
+
+lent_thread::lent_thread() noexcept {
+  is_thread_lent = true;
+}
+
+lent_thread::~lent_thread() {
+  is_thread_lent = false;
 }
 
 placement::~placement() = default;

@@ -40,17 +40,15 @@ placement_ptr own_thread(caf::actor_system& sys);
 /// no observer and set no timer.
 placement_ptr senders_thread(caf::actor_system& sys);
 
-/// Runs only placed actors, such as LEASE and RENEWAL. For a system in which
-/// others may block, and must not hold up a session.
-class caller_runs_placed : public caller_runs {
+/// The first actor with an own thread that is woken in this scope handles that
+/// one message at once, on this thread. For messages that run no user's code.
+class lent_thread {
 public:
-  using caller_runs::caller_runs;
+  lent_thread() noexcept;
+  ~lent_thread();
 
-#if LEASEHOLD_CAF_017
-  void exec_later(caf::resumable* job) override {
-    system().scheduler().enqueue(job);
-  }
-#endif
+  lent_thread(const lent_thread&) = delete;
+  lent_thread& operator=(const lent_thread&) = delete;
 };
 
 /// Stands in for the scheduler during one call, and keeps what CAF schedules.

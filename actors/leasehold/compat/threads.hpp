@@ -54,8 +54,7 @@ public:
 
     /// Call it before waiting for the reply. Runs actors until they are idle,
     /// or until the reply has arrived and `more` further messages are handled.
-    /// For a detached actor, `more` counts runs of actors, within 2 ms. Other
-    /// threads do the rest.
+    /// Other threads do the rest.
     void run(int more = 0);
 
   private:

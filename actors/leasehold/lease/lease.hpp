@@ -113,6 +113,8 @@ private:
 
   void send_keep(const held& x);
 
+  void send_drop(const held& x);
+
   void spawn_renewal();
 
   /// Replaces a crashed RENEWAL and passes it all held leases.

@@ -236,7 +236,13 @@ void lease::prune() {
 }
 
 void lease::send_keep(const held& x) {
+  lent_thread scope;
   post(this, keep{x.tok, x.hold, x.window, x.terms, x.managed}).send(renewal_);
+}
+
+void lease::send_drop(const held& x) {
+  lent_thread scope;
+  post(this, drop_hold{x.hold_id, {}}).send(renewal_);
 }
 
 void lease::spawn_renewal() {

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/lease/outbox.hpp"
 
+#include "leasehold/backend/batch_wait.hpp"
 #include "leasehold/backend/router.hpp"
 
 #include <algorithm>
 #include <array>
 #include <exception>
+#include <numeric>
+#include <span>
+#include <unordered_set>
 #include <utility>
 
 namespace leasehold::internal {
@@ -19,12 +23,36 @@ std::size_t load_of(const backend::operation& op) {
 
 template <class T>
 std::vector<T> take_at(std::vector<T>& all,
-                       const std::vector<std::size_t>& positions) {
+                       std::span<const std::size_t> positions) {
   std::vector<T> result;
   result.reserve(positions.size());
   for (auto i : positions)
     result.push_back(std::move(all[i]));
   return result;
+}
+
+/// If `positions` has both releases and acquires, moves the acquires to its end
+/// and returns their number. In a request of their own, a session can keep them
+/// for its next batch.
+std::size_t set_acquires_apart(const std::vector<backend::operation>& ops,
+                               std::vector<std::size_t>& positions) {
+  auto is = [&ops](backend::op_kind kind) {
+    return [&ops, kind](std::size_t i) { return ops[i].kind == kind; };
+  };
+  auto is_acquire = is(backend::op_kind::acquire);
+  if (positions.size() < batch_wait::least_calls
+      || std::ranges::none_of(positions, is_acquire)
+      || std::ranges::none_of(positions, is(backend::op_kind::release)))
+    return 0;
+  // Operations on one work ID stay together.
+  std::unordered_set<std::string_view> work_ids;
+  for (auto i : positions)
+    if (!work_ids.insert(ops[i].work_id).second)
+      return 0;
+  return static_cast<std::size_t>(
+    positions.end()
+    - std::stable_partition(positions.begin(), positions.end(),
+                            std::not_fn(is_acquire)));
 }
 
 } // namespace
@@ -125,15 +153,28 @@ bool outbox::send_request() {
   }
   if (ops.empty())
     return false;
+  send_by_session(std::move(ops), std::move(then));
+  return true;
+}
+
+void outbox::send_by_session(std::vector<backend::operation> ops,
+                             std::vector<on_outcome> then) {
   auto* sessions
     = ops.size() > 1 ? shared_by<const session_map>(store()) : nullptr;
-  auto parts
-    = sessions != nullptr ? sessions->parts_of(ops) : session_map::partition{};
-  for (auto& [session, positions] : parts)
-    send(take_at(ops, positions), take_at(then, positions));
-  if (parts.empty())
-    send(std::move(ops), std::move(then));
-  return true;
+  if (sessions == nullptr)
+    return send(std::move(ops), std::move(then));
+  auto parts = sessions->parts_of(ops);
+  if (parts.empty()) {
+    auto& all = parts[0] = std::vector<std::size_t>(ops.size());
+    std::iota(all.begin(), all.end(), 0);
+  }
+  for (auto& [session, positions] : parts) {
+    auto acquires = set_acquires_apart(ops, positions);
+    std::span all{positions};
+    for (auto part : {all.first(all.size() - acquires), all.last(acquires)})
+      if (!part.empty())
+        send(take_at(ops, part), take_at(then, part));
+  }
 }
 
 void outbox::send(std::vector<backend::operation> ops,

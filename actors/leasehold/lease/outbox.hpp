@@ -94,6 +94,9 @@ private:
   /// Returns false if nothing may be sent.
   bool send_request();
 
+  void send_by_session(std::vector<backend::operation> ops,
+                       std::vector<on_outcome> then);
+
   void send(std::vector<backend::operation> ops, std::vector<on_outcome> then);
 
   void on_reply(const std::vector<on_outcome>& then, store_reply& reply,

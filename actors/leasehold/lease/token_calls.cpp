@@ -268,7 +268,7 @@ void lease::stop(held& x) {
     return;
   }
   x.stopped = true;
-  post(this, drop_hold{x.hold_id, {}}).send(renewal_);
+  send_drop(x);
   if (x.hold)
     send_exit(x.hold, caf::error{});
 }

@@ -77,10 +77,9 @@ running_pools::running_pools(const config::file& settings, pool_context context)
                              + render(err));
   sys_ = std::make_unique<caf::actor_system>(cfg_);
   auto open = [this] { return context_.watch.watch(context_.source.open()); };
-  auto& unit = short_path_.emplace(sys_.get());
   store_ = context_.source.single_writer()
-             ? spawn_backend(*sys_, open(), unit)
-             : spawn_backends(*sys_, open, settings.store.sessions, unit);
+             ? spawn_backend(*sys_, open())
+             : spawn_backends(*sys_, open, settings.store.sessions);
   context_.log.write(log_level::info, "starting",
                      {{"holder", context_.watch.holder_id()},
                       {"store", context_.source.display()},

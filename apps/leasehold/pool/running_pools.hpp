@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/compat/placement.hpp"
 #include "leasehold/config/options.hpp"
 #include "leasehold/messages.hpp"
 #include "leasehold/observer.hpp"
@@ -123,7 +122,6 @@ private:
   retired_filter retired_{context_.source};
   fleet_watch fleet_{context_, settings_.store};
   program_config cfg_;
-  std::optional<internal::caller_runs_placed> short_path_;
   std::unique_ptr<caf::actor_system> sys_;
   backend_actor store_;
   vacuum_actor vacuum_;

@@ -182,15 +182,9 @@ private:
   }
 
   backend_actor spawn_store(caf::actor_system& sys) {
-    auto spawn = [&](auto&... unit) {
-      return source_.single_writer()
-               ? spawn_backend(sys, source_.open(), unit...)
-               : spawn_backends(
-                 sys, [this] { return source_.open(); }, 1, unit...);
-    };
-    // Reading that file may block the worker, which must delay no renewal.
-    return settings_.state_out.empty() ? spawn(lone_replies_.emplace(&sys))
-                                       : spawn();
+    auto open = [this] { return source_.open(); };
+    return source_.single_writer() ? spawn_backend(sys, open())
+                                   : spawn_backends(sys, open, 1);
   }
 
   template <class Handle>
@@ -429,7 +423,6 @@ private:
   // These start threads, which use everything above.
   process::supervisor children_;
   config_base<caf::id_block::leasehold, caf::id_block::leasehold_app> cfg_;
-  std::optional<caller_runs> lone_replies_;
   std::optional<caf::actor_system> sys_;
   std::vector<caf::actor> actors_;
   lease_actor lease_;

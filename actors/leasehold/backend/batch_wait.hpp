@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/backend/flow_limit.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+
+namespace leasehold::internal {
+
+/// The rule by which batches fill: a session that has answered several calls
+/// waits for as many new ones, but no longer than those took. See ADR 74.
+class batch_wait {
+public:
+  /// A span, or a point on the actor clock.
+  using time = std::chrono::nanoseconds;
+
+  /// Smaller batches gain nothing from a wait.
+  static constexpr std::size_t least_calls = 4;
+  static constexpr time longest = std::chrono::milliseconds{2};
+
+  enum class verdict : std::uint8_t { go, wait, filled };
+
+  /// Returns whether a wait begins. The next `judge` must then count only what
+  /// had arrived before these calls were answered.
+  bool begin(std::size_t calls, time took, time now) {
+    answered_ = wanted_ = 0;
+    if (calls < least_calls || calls >= statement_rows || took <= time::zero())
+      return false;
+    if (skips_ > 0) {
+      --skips_;
+      return false;
+    }
+    answered_ = calls;
+    until_ = now + std::min(took, longest);
+    return true;
+  }
+
+  /// What to do with so many queued operations.
+  verdict judge(std::size_t queued, time now) {
+    if (answered_ > 0)
+      wanted_ = std::min(queued + std::exchange(answered_, 0), statement_rows);
+    if (wanted_ == 0)
+      return verdict::go;
+    if (queued < wanted_ && now < until_)
+      return verdict::wait;
+    if (queued >= std::exchange(wanted_, 0)) {
+      misses_ = std::max(misses_ - 1, 0);
+      return verdict::filled;
+    }
+    // Callers that arrive by chance gain nothing, so each wait in vain doubles
+    // the number of batches that go without one, up to 64.
+    misses_ = std::min(misses_ + 1, 8);
+    skips_ = (1 << misses_) / 4;
+    return verdict::go;
+  }
+
+  time until() const noexcept {
+    return until_;
+  }
+
+private:
+  std::size_t answered_ = 0;
+  std::size_t wanted_ = 0;
+  time until_{0};
+  int misses_ = 0;
+  int skips_ = 0;
+};
+
+} // namespace leasehold::internal
