@@ -304,7 +304,7 @@ BOOST_AUTO_TEST_CASE(a_member_that_tidies_up_does_not_hide_the_history) {
   };
   next.fleet.schedule.emplace("0 3 * * *");
   join("a");
-  advance(5s);
+  advance(15s);
   script->filter = nullptr;
   BOOST_TEST(deleted == 1);
   BOOST_TEST(probes == 2);
