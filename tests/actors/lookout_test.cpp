@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/backend/lookout.hpp"
 #include "leasehold/compat/inbox.hpp"
 
 #include "support/fleet_world.hpp"
@@ -108,6 +109,24 @@ BOOST_AUTO_TEST_CASE(a_lost_look_of_a_pool_that_has_ended_stops_no_other) {
   answer_it();
   advance(1s);
   BOOST_TEST(heard->wishes == "+pause");
+}
+
+BOOST_AUTO_TEST_CASE(a_busy_scheduler_does_not_move_the_end_of_a_look) {
+  auto reader = fleet::lookout_for(sys, store, 5s);
+  holds_next = true;
+  auto took = duration::max();
+  spawn_fn([&](caf::event_based_actor* me) {
+    post(me, internal::look_request{})
+      .request(reader->actor, caf::infinite)
+      .then([&](const internal::look_reply& x) {
+        took = x.got->ended - x.got->began;
+      });
+  });
+  advance(1s);
+  internal::answer_once(held, nullptr, caf::make_message(held_reply), nullptr);
+  set_time(now() + 3s);
+  run();
+  BOOST_TEST((took == 1s));
 }
 
 BOOST_AUTO_TEST_CASE(one_pool_of_a_process_deletes_a_lapsed_member) {

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/lookout.hpp"
 
-#include "leasehold/backend/actor_port.hpp"
 #include "leasehold/backend/failed_with.hpp"
+#include "leasehold/backend/store_requests.hpp"
+#include "leasehold/compat/callbacks.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/support/no_fork.hpp"
 
@@ -18,14 +19,30 @@ using internal::look_reply;
 using internal::look_request;
 
 using lookout_impl = lookout_actor::extend_with<typed_actor<
-  // To itself: begin a look; an alarm is due.
-  caf::result<void>(internal::flush), caf::result<void>(internal::wake)>>;
+  // To itself: begin a look; the store has answered; an alarm is due.
+  caf::result<void>(internal::flush), caf::result<void>(look_reply),
+  caf::result<void>(internal::wake)>>;
+
+moment time_in(caf::actor_system& sys) {
+  return std::chrono::floor<moment>(sys.clock().now().time_since_epoch());
+}
+
+look_reply completed_look(look x, caf::expected<backend::listing> got,
+                          moment now) {
+  x.ended = now;
+  x.records = got ? std::move(*got)
+                  : internal::failed_with<backend::listing>(
+                    ec::unavailable, render(got.error()));
+  x.all = to_view_by_group(x.records);
+  if (x.has_members)
+    x.stale = leftovers(x.records);
+  return {std::make_shared<look>(std::move(x))};
+}
 
 class fleet_reader : public lookout_impl::base {
 public:
   fleet_reader(caf::actor_config& cfg, backend_actor store, duration limit)
-    : lookout_impl::base(cfg), io_(std::make_unique<actor_port<lookout_impl>>(
-                                 this, std::move(store), limit)) {
+    : lookout_impl::base(cfg), store_(std::move(store)), limit_(limit) {
     // nop
   }
 
@@ -49,14 +66,15 @@ protected:
         return promise;
       },
       [this](const internal::flush&) { begin(); },
-      [this](const internal::wake&) { io_->on_wake(); },
+      [this](const look_reply& x) { conclude(x.got); },
+      [this](const internal::wake&) { give_up_if_overdue(); },
     };
   }
 
   void on_exit() override {
     for_open_.clear();
     for_next_.clear();
-    io_.reset();
+    store_ = nullptr;
   }
 
 private:
@@ -72,25 +90,46 @@ private:
 
   void begin() {
     for_open_ = std::exchange(for_next_, {});
-    open_ = std::make_shared<look>();
+    open_ = std::make_unique<look>();
     open_->serial = ++serial_;
-    open_->began = io_->now();
+    open_->began = time_in(system());
     open_->has_members = std::ranges::any_of(for_open_, &reader::needs_members);
     auto query = view_query();
     if (!open_->has_members)
       query.prefix = wish_prefix;
-    io_->list(std::move(query), [this](auto& got) { conclude(got); });
+    // A fallback: the store normally reports its own timeout first.
+    alarm_.set(0, clock().now() + limit_ + std::chrono::seconds{1});
+    alarm_.arm(this, lookout_impl{this});
+    // Readers reckon the store's clock from the time of the answer, so that
+    // time must be taken without a wait for the scheduler.
+    internal::ask_then<backend::listing>(
+      store_,
+      list_request{std::move(query), internal::limit_for(this, store_, limit_)},
+      [self = lookout_impl{this}, x = *open_](auto got) {
+        post_anon(self, completed_look(x, std::move(got),
+                                       time_in(self->home_system())));
+      });
   }
 
-  void conclude(backend::listing& got) {
-    auto x = std::exchange(open_, nullptr);
-    x->ended = io_->now();
-    x->records = std::move(got);
-    x->all = to_view_by_group(x->records);
-    if (x->has_members) {
-      x->stale = leftovers(x->records);
+  void give_up_if_overdue() {
+    if (alarm_.pop_due(clock().now()))
+      conclude(
+        completed_look(*open_,
+                       internal::failed_with<backend::listing>(
+                         ec::unavailable, "the store did not answer within "
+                                            + format_duration(limit_)),
+                       time_in(system()))
+          .got);
+    alarm_.arm(this, lookout_impl{this});
+  }
+
+  void conclude(const std::shared_ptr<const look>& x) {
+    if (!open_ || open_->serial != x->serial)
+      return;
+    open_.reset();
+    alarm_.clear();
+    if (x->has_members)
       last_whole_ = x;
-    }
     // A store that refuses to list the members may still list the wishes.
     auto code = x->records.code;
     auto suits_all = !x->has_members || code == ec::none || is_outage(code);
@@ -107,10 +146,12 @@ private:
       begin();
   }
 
-  std::unique_ptr<actor_port<lookout_impl>> io_;
+  backend_actor store_;
+  duration limit_;
+  internal::alarms<int> alarm_;
   std::uint64_t serial_ = 0;
   /// The look in flight, the last one, and the last one with members.
-  std::shared_ptr<look> open_;
+  std::unique_ptr<look> open_;
   std::shared_ptr<const look> last_;
   std::shared_ptr<const look> last_whole_;
   std::vector<reader> for_open_;
@@ -138,20 +179,18 @@ std::shared_ptr<const lookout> lookout_for(caf::actor_system& sys,
     &sys, caf::actor_cast<caf::strong_actor_ptr>(store).get(), limit}];
   auto result = known.lock();
   if (!result) {
-    auto now = std::chrono::floor<moment>(sys.clock().now().time_since_epoch());
-    result.reset(new lookout{sys.spawn<fleet_reader>(store, limit), now},
-                 end_lookout);
+    result.reset(
+      new lookout{sys.spawn<fleet_reader>(store, limit), time_in(sys)},
+      end_lookout);
     known = result;
   }
   return result;
 }
 
 look_reply failed_look(const caf::error& why, moment now) {
-  auto x = std::make_shared<look>();
-  x->began = x->ended = now;
-  x->records
-    = internal::failed_with<backend::listing>(ec::unavailable, render(why));
-  return {x};
+  look x;
+  x.began = now;
+  return completed_look(std::move(x), why, now);
 }
 
 } // namespace leasehold::fleet

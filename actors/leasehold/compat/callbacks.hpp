@@ -18,6 +18,9 @@ void ask_then(const Handle& whom, Request request, F then) {
   static_assert(caf::detail::tl_subset_of<typename wanted::signatures,
                                           typename Handle::signatures>::value,
                 "the interface has no such request with this reply");
+  if (!whom)
+    return then(
+      caf::expected<Reply>{caf::make_error(caf::sec::request_receiver_down)});
   auto receive = [fn = std::move(then)](inbox& self, envelope& got,
                                         executor*) mutable {
     if (!got.id.is_response())
