@@ -54,7 +54,7 @@ struct fixture : test::world<caf::id_block::leasehold> {
       auto op = backend::operation::acquire(
         id.empty() ? std::to_string(++ids) : id, "ann", 1s);
       op.kind = kind;
-      post_anon(store, store_request{{op}});
+      post(self, store_request{{op}}).send(store);
     }
   }
 
@@ -110,6 +110,12 @@ BOOST_AUTO_TEST_CASE(renewals_and_full_batches_neither_wait_nor_cause_a_wait) {
   BOOST_TEST(after(op_kind::acquire, 1) == "[a]");
   after(op_kind::acquire, 256);
   BOOST_TEST(after(op_kind::acquire, 1) == "[a]");
+}
+
+BOOST_AUTO_TEST_CASE(a_request_without_a_sender_does_not_wait) {
+  after(op_kind::acquire, 8);
+  post_anon(store, store_request{{backend::operation::forget({})}});
+  BOOST_TEST(after(0s) == "[f]");
 }
 
 BOOST_AUTO_TEST_CASE(waits_in_vain_become_rare) {

@@ -90,6 +90,20 @@ BOOST_AUTO_TEST_CASE(nothing_is_acquired_for_another_process) {
   BOOST_TEST(data.list({}).rows.empty());
 }
 
+BOOST_AUTO_TEST_CASE(a_deadline_on_the_clock_of_another_process_is_ignored) {
+  auto sessions = spawn_backends(
+    server.sys, [this] { return data.share(); }, 2);
+  for (auto units = 0; const auto& each : {store, sessions}) {
+    store_request request{{}, 1};
+    while (request.ops.size() < 16)
+      request.ops.push_back(
+        backend::operation::acquire(std::to_string(++units), "a", 1s));
+    auto reply = ask<store_reply>(from_afar(each), request);
+    BOOST_TEST(
+      std::ranges::all_of(reply.value().outcomes, &backend::outcome::ok));
+  }
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 } // namespace middleman_test

@@ -105,11 +105,15 @@ const char* backend_serializer::name() const {
 backend_serializer::behavior_type backend_serializer::make_behavior() {
   return {
     [this](store_request& request) -> caf::result<store_reply> {
-      auto promise = make_response_promise<store_reply>();
       plan_flush();
       request.not_after = limit_here(this, request.not_after);
-      queue_.push_back(
-        {std::move(request), promise, is_remote(this, current_sender())});
+      // A request without a sender may be the last before an exit message.
+      auto is_urgent = !current_sender()
+                       || count_of(request.ops, backend::op_kind::renew) > 0;
+      auto remote_sender = is_remote(this, current_sender());
+      // Last, because a promise takes the sender out of the message.
+      auto promise = make_response_promise<store_reply>();
+      queue_.push_back({std::move(request), promise, remote_sender, is_urgent});
       return promise;
     },
     [this](const list_request& request) -> caf::result<backend::listing> {
@@ -213,16 +217,16 @@ void backend_serializer::plan_flush() {
 void backend_serializer::on_flush() {
   expects_flush_ = false;
   std::size_t queued = 0;
-  auto has_renewal = false;
+  auto is_urgent = false;
   for (auto x = queue_.begin(); x != queue_.end() && queued < statement_rows;
        ++x) {
     queued += x->request.ops.size();
-    has_renewal |= count_of(x->request.ops, backend::op_kind::renew) > 0;
+    is_urgent |= x->is_urgent;
   }
   auto verdict = wait_.judge(queued, clock().now().time_since_epoch());
   if (queue_.empty())
     return;
-  if (verdict == batch_wait::verdict::wait && !has_renewal) {
+  if (verdict == batch_wait::verdict::wait && !is_urgent) {
     alarm_.set(0, caf::actor_clock::time_point{wait_.until()});
     return alarm_.arm(this, backend_impl{this});
   }

@@ -47,6 +47,8 @@ private:
     store_request request;
     caf::typed_response_promise<store_reply> promise;
     bool remote_sender = false;
+    /// It ends a batch_wait.
+    bool is_urgent = false;
     bool was_put_last = false;
   };
 

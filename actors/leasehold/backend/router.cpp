@@ -108,7 +108,6 @@ session_map::parts_of(const std::vector<backend::operation>& ops) const {
 caf::result<store_reply> router::split(store_request& request,
                                        const session_map::partition& parts) {
   auto whole = std::make_shared<gathering>();
-  whole->promise = make_response_promise<store_reply>();
   whole->reply.outcomes.resize(request.ops.size());
   whole->missing = parts.size();
   // The parts come from here.
@@ -121,6 +120,8 @@ caf::result<store_reply> router::split(store_request& request,
           drop_reasons(whole->reply);
         whole->promise.deliver(std::move(whole->reply));
       };
+  // Only now, because a promise takes the sender out of the message.
+  whole->promise = make_response_promise<store_reply>();
   for (auto& [index, indexes] : parts) {
     store_request part;
     part.not_after = not_after;
