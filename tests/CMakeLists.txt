@@ -29,7 +29,8 @@ add_subdirectory(bench/limit)
 # Only so that clang-tidy knows their flags.
 if(NOT LEASEHOLD_BUILD_BENCH)
   add_library(gate_cost OBJECT EXCLUDE_FROM_ALL
-    bench/checkpoint_time.cpp bench/entity_bars.cpp bench/gate_cost.cpp)
+    bench/callers.cpp bench/checkpoint_time.cpp bench/entity_bars.cpp
+    bench/gate_cost.cpp)
   target_link_libraries(gate_cost PRIVATE leasehold::actors)
 endif()
 

@@ -144,7 +144,7 @@ std::vector<load_figures> no_figures(const caller_plan& plan) {
 }
 
 void take_failure(load_report& to, const caf::error& err) {
-  if (to.code != ec::none)
+  if (to.code != ec::none && (is_outage(to.code) || !is_outage(code_of(err))))
     return;
   to.code = code_of(err);
   to.also = also_of(err);
@@ -161,6 +161,9 @@ load_report run_callers(caf::actor_system& sys, const caller_plan& plan,
     parts.push_back(done.get_future());
     sys.spawn<bench_caller>(&plan, own, &done);
   }
+  // If one has thrown, the others still use the plan.
+  for (auto& x : parts)
+    x.wait();
   load_report sum;
   sum.figures = no_figures(plan);
   for (auto& x : parts)

@@ -42,7 +42,7 @@ struct caller_plan {
 /// Empty figures for each of the plan's calls.
 std::vector<load_figures> no_figures(const caller_plan& plan);
 
-/// Keeps the first failure.
+/// Keeps the first outage, or else the first failure.
 void take_failure(load_report& to, const caf::error& err);
 
 /// Divides `units` among so many actors, and waits for their end.

@@ -25,9 +25,9 @@ using std::chrono::steady_clock;
 // Longer than any measurement takes to begin.
 constexpr duration bench_ttl = 1min;
 
-// Leases are taken and deleted so many at a time, so that a stop or an outage
-// spares the rest.
-constexpr std::size_t chore_batch = 1000;
+// For each reply, CAF searches all open requests of an actor. So a larger batch
+// is divided among several actors.
+constexpr std::size_t most_open_calls = 1000;
 
 double cpu_seconds() {
   rusage use{};
@@ -122,7 +122,7 @@ std::size_t delete_records(caf::actor_system& sys, const lease_actor& lease,
   // After an outage, each further round would wait for the store as long.
   auto answers = [](const load_report& x) { return !is_outage(x.code); };
   std::erase_if(units, is_gone);
-  run_callers(sys, {lease, {bench_call::forget}, chore_batch, {}, answers},
+  run_callers(sys, {lease, {bench_call::forget}, most_open_calls, {}, answers},
               units, 1);
   std::erase_if(units, is_gone);
   return units.size();
@@ -144,27 +144,34 @@ load_report run_calls(caf::actor_system& sys,
     return !has_failed && !stop && steady_clock::now() < end;
   };
   auto state = made_up_state(options.state_bytes, options.has_json_states);
-  caller_plan plan{us.lease(),    {bench_call::acquire, bench_call::release},
-                   options.batch, state,
-                   goes_on,       true};
+  auto parts = (options.batch + most_open_calls - 1) / most_open_calls;
+  auto actors = options.callers * parts;
+  caller_plan plan{us.lease(),
+                   {bench_call::acquire, bench_call::release},
+                   options.batch / parts,
+                   state,
+                   goes_on,
+                   true};
   load_report report;
   if (kind != load_kind::cycle) {
     plan.calls
       = {kind == load_kind::renew ? bench_call::renew : bench_call::checkpoint};
     report = run_callers(
-      sys, {us.lease(), {bench_call::acquire}, chore_batch, {}, goes_on}, units,
-      1);
+      sys, {us.lease(), {bench_call::acquire}, most_open_calls, {}, goes_on},
+      units, 1);
   }
+  report.figures = no_figures(plan);
   // The first round does not count: it may have had to connect.
   end = {};
   if (!has_failed && !stop)
-    report = run_callers(sys, plan, units, options.callers);
-  report.figures = no_figures(plan);
+    report = run_callers(sys, plan, units, actors);
+  for (auto& x : report.figures)
+    x.took.clear();
   if (!has_failed && !stop) {
     stopwatch watch;
     watch.start();
     end = watch.began() + options.span;
-    report = run_callers(sys, plan, units, options.callers);
+    report = run_callers(sys, plan, units, actors);
     watch.finish(report.figures);
   }
   report.left_behind = delete_records(sys, us.lease(), std::move(units));

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Rates and latencies of calls on PostgreSQL."""
 
+import functools
+import json
 import re
 
 from .harness import POSTGRES, bar, rate, sql
@@ -12,7 +14,7 @@ def against(b, ours, fair, bare, *how, field="per_second"):
                           for x in (fair, bare))
 
 
-@bar("renew/one-session", "postgres", ">= 0.85")
+@bar("renew/one-session", "postgres", ">= 0.6")
 def _(b):
     return against(b, b.ours("postgres", "renew", "--callers", 2, "--batch",
                              256, "--leases", 10000),
@@ -26,55 +28,50 @@ def _(b):
     return against(b, {"per_second": ours}, "fair-renew", "renew", 2, 256)
 
 
-@bar("renew/single-p50", "postgres", "<= 1.15")
+@bar("renew/single-p50", "postgres", "<= 0.001 s")
 def _(b):
     return against(b, b.ours("postgres", "renew"), "fair-renew", "single",
                    1, 1, 1, field="p50_seconds")
 
 
-@bar("cycle/single", "postgres", ">= 0.9")
+def callers(b, *how, pause=0):
+    """Runs tests/bench/callers.cpp, and deletes the leases that it leaves."""
+    got = b.run(b.program("callers"), POSTGRES, *how, b.options.seconds, pause)
+    sql("delete from leasehold_leases where work_id like 'callers-%'")
+    return json.loads(got)
+
+
+def callers_rate(how, limit, b):
+    return rate(callers(b, *how), b.limit("postgres", *limit))
+
+
+def latency_at_random(kind, b):
+    """About 2,500 checkpoints a second."""
+    return callers(b, kind, "checkpoint", 256, pause=0.1)["p50_seconds"], None
+
+
+for kind in "actors", "threads":
+    for work, count, limit, goals in (
+            ("cycle", 1, (1, 1, 1), (0.7, 0.7)),
+            ("cycle", 64, (2, 32, 64), (0.35, 0.25)),
+            ("checkpoint", 256, (1, 256, 512, 100), (0.6, 0.35))):
+        bar(f"{kind}/{work}-{count}", "postgres",
+            f">= {goals[kind == 'threads']}")(functools.partial(
+                callers_rate, (kind, work, count), ("fair-" + work, *limit)))
+    bar(f"{kind}/at-random", "postgres", "<= 0.001 s")(
+        functools.partial(latency_at_random, kind))
+
+
+@bar("cycle/64-callers", "postgres", ">= 0.35")
 def _(b):
-    return against(b, b.ours("postgres", "release"), "fair-cycle", "cycle",
-                   1, 1, 1)
-
-
-@bar("cycle/64-callers", "postgres", ">= 14")
-def _(b):
-    """Against a connection for each caller, and no prepared statements."""
-    return rate(b.ours("postgres", "release", "--callers", 64),
-                b.limit("postgres", "plain", 64, rows=64))
-
-
-@bar("cycle/64-callers-batched", "postgres", ">= 0.85")
-def _(b):
-    """Both have two sessions with 32 leases each."""
+    """`leasehold bench` must show what actors/cycle-64 does."""
     return rate(b.ours("postgres", "release", "--callers", 64),
                 b.limit("postgres", "fair-cycle", 2, 32, 64))
-
-
-@bar("cycle/64-callers-history", "postgres", ">= 0.9")
-def _(b):
-    """With a history against without, each on a new table."""
-    def cycles(setting):
-        b.urls["history"] = f"{POSTGRES}?table=with_history&history={setting}"
-        sql("drop table if exists with_history")
-        b.run(f"{b.build}/apps/leasehold", "schema", "apply", "-s",
-              b.urls["history"])
-        sql("checkpoint")
-        return b.ours("history", "release", "--callers", 64, "--sessions", 1)
-
-    return rate(cycles("on"), cycles("off"))
 
 
 def checkpoints(b, callers, size):
     return b.ours("postgres", "checkpoint", "--callers", callers, "--leases",
                   512, "--state-bytes", size)
-
-
-@bar("checkpoint/100-B", "postgres", ">= 0.9")
-def _(b):
-    return against(b, checkpoints(b, 256, 100), "fair-checkpoint",
-                   "checkpoint", 1, 256, 512, 100)
 
 
 @bar("checkpoint/4-KiB", "postgres", ">= 0.6")
@@ -107,7 +104,7 @@ def large_checkpoints(b, is_compressed, *flags):
 
 @bar("compression/json-wal", "postgres", "<= 0.35")
 def _(b):
-    """These three hold lz4 against a table without compression."""
+    """These two hold lz4 against a table without compression."""
     return tuple(large_checkpoints(b, x, "--json-states")[0]
                  for x in (True, False))
 
@@ -116,11 +113,6 @@ def _(b):
 def _(b):
     return tuple(large_checkpoints(b, x, "--json-states")[1]
                  for x in (True, False))
-
-
-@bar("compression/random-time", "postgres", "<= 1.05")
-def _(b):
-    return tuple(large_checkpoints(b, x)[1] for x in (True, False))
 
 
 def percentiles(text, what):

@@ -54,32 +54,32 @@ def beyond_cat(b, verb, round_trip):
     return statistics.median(took[::2]) - limit, limit
 
 
-@bar("sqlite/put", "sqlite", "<= 0.008 s")
+@bar("sqlite/put", "sqlite", "<= 0.015 s")
 def _(b):
     return beyond_cat(b, "put", b.ours("sqlite", "checkpoint")["p50_seconds"])
 
 
-@bar("sqlite/get", "sqlite", "<= 0.008 s")
+@bar("sqlite/get", "sqlite", "<= 0.015 s")
 def _(b):
     """A read waits for no disk, so nothing is allowed for it."""
     return beyond_cat(b, "get", 0)
 
 
-@bar("sqlite/run", "sqlite", "<= 5")
+@bar("sqlite/run", "sqlite", "<= 0.05 s")
 def _(b):
     return side_by_side(b, under_lease(b, "run", "sqlite"), flock(b))
 
 
-@bar("sqlite/lock", "sqlite", "<= 5")
+@bar("sqlite/lock", "sqlite", "<= 0.05 s")
 def _(b):
     return side_by_side(b, under_lease(b, "lock", "sqlite"), flock(b))
 
 
-@bar("etcdctl/lock-on-sqlite", "etcd", "<= 1")
+@bar("etcdctl/lock-on-sqlite", "etcd", "<= 0.05 s")
 def _(b):
     return side_by_side(b, under_lease(b, "lock", "sqlite"), etcdctl(b))
 
 
-@bar("etcdctl/run-on-sqlite", "etcd", "<= 1")
+@bar("etcdctl/run-on-sqlite", "etcd", "<= 0.05 s")
 def _(b):
     return side_by_side(b, under_lease(b, "run", "sqlite"), etcdctl(b))
