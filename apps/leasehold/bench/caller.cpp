@@ -15,9 +15,9 @@ namespace {
 class bench_caller : public caf::event_based_actor {
 public:
   bench_caller(caf::actor_config& cfg, const caller_plan* plan,
-               std::span<bench_unit> units, std::promise<load_report>* done)
+               std::span<bench_unit> units, std::promise<load_report>* answer)
     : caf::event_based_actor(cfg), plan_(*plan), units_(units),
-      done_(std::move(*done)) {
+      done_(std::move(*answer)) {
     report_.figures = no_figures(plan_);
   }
 
