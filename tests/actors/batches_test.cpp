@@ -94,12 +94,12 @@ BOOST_AUTO_TEST_CASE(callers_that_return_join_those_that_came_meanwhile) {
   BOOST_TEST(after(op_kind::checkpoint, 1) == "[cccccc]");
 }
 
-BOOST_AUTO_TEST_CASE(a_wait_lasts_as_long_as_the_batch_and_2_ms_at_most) {
+BOOST_AUTO_TEST_CASE(a_wait_lasts_as_long_as_the_batch_and_5_ms_at_most) {
   for (auto took : {1ms, 50ms}) {
     takes = took;
     after(op_kind::acquire, 4);
     send(op_kind::acquire, 1);
-    BOOST_TEST(after(std::min(took, 2ms) - 1us) == "");
+    BOOST_TEST(after(std::min(took, 5ms) - 1us) == "");
     BOOST_TEST(after(1us) == "[a]");
   }
 }

@@ -20,7 +20,7 @@ public:
 
   /// Smaller batches gain nothing from a wait.
   static constexpr std::size_t least_calls = 4;
-  static constexpr time longest = std::chrono::milliseconds{2};
+  static constexpr time longest = std::chrono::milliseconds{5};
 
   enum class verdict : std::uint8_t { go, wait, filled };
 

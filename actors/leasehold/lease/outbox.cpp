@@ -170,6 +170,8 @@ void outbox::send_by_session(std::vector<backend::operation> ops,
   }
   for (auto& [session, positions] : parts) {
     auto acquires = set_acquires_apart(ops, positions);
+    if (parts.size() == 1 && acquires == 0)
+      return send(std::move(ops), std::move(then));
     std::span all{positions};
     for (auto part : {all.first(all.size() - acquires), all.last(acquires)})
       if (!part.empty())
