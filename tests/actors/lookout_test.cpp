@@ -124,7 +124,7 @@ BOOST_AUTO_TEST_CASE(a_busy_scheduler_does_not_move_the_end_of_a_look) {
   });
   advance(1s);
   internal::answer_once(held, nullptr, caf::make_message(held_reply), nullptr);
-  set_time(now() + 3s);
+  set_time(sys.clock().now() + 3s);
   run();
   BOOST_TEST((took == 1s));
 }
