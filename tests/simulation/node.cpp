@@ -142,6 +142,7 @@ protected:
           for (auto& whom : listeners_)
             post(this, freed{ids}).send(whom);
       },
+      [](const internal::wake&) {},
     };
   }
 
