@@ -18,8 +18,8 @@ BUGS = {
         "auto until = (BUG ? options_.clock->now() : sent.window) + lasts"),
     "renewal_survives_release": (
         "actors/leasehold/lease/token_calls.cpp",
-        "post(this, drop_hold{x.hold_id, {}})",
-        "if (!BUG) post(this, drop_hold{x.hold_id, {}})"),
+        "send_drop(x);",
+        "if (!BUG) send_drop(x);"),
     "waiter_is_forgotten": (
         "actors/leasehold/lease/acquirer.cpp",
         "// Free from the first millisecond after the expiry on.",
