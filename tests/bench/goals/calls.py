@@ -55,10 +55,10 @@ for kind in "actors", "threads":
             ("cycle", 1, (1, 1, 1), (0.7, 0.7)),
             ("cycle", 64, (2, 32, 64), (0.35, 0.25)),
             ("checkpoint", 256, (1, 256, 512, 100), (0.6, 0.35))):
-        bar(f"{kind}/{work}-{count}", "postgres",
+        bar(f"callers/{kind}-{work}-{count}", "postgres",
             f">= {goals[kind == 'threads']}")(functools.partial(
                 callers_rate, (kind, work, count), ("fair-" + work, *limit)))
-    bar(f"{kind}/at-random", "postgres", "<= 0.001 s")(
+    bar(f"callers/{kind}-at-random", "postgres", "<= 0.001 s")(
         functools.partial(latency_at_random, kind))
 
 
