@@ -54,7 +54,7 @@ router::behavior_type router::make_behavior() {
       return post(this, std::move(request)).delegate(to);
     },
     [this](sweep_request& request) -> caf::result<backend::sweep_result> {
-      return post(this, std::move(request)).delegate(bulk_);
+      return post(this, request).delegate(bulk_);
     },
     [this](const watch_freed& request) { post(this, request).send(bulk_); },
   };

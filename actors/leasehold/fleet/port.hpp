@@ -3,7 +3,7 @@
 
 #include "leasehold/backend/store.hpp"
 #include "leasehold/fleet/look.hpp"
-#include "leasehold/protocol/private_messages.hpp"
+#include "leasehold/fleet/look_messages.hpp"
 
 #include <functional>
 #include <vector>

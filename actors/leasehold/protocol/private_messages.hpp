@@ -7,6 +7,7 @@
 #include "leasehold/duration.hpp"
 #include "leasehold/error.hpp"
 #include "leasehold/exit_mode.hpp"
+#include "leasehold/fleet/look_messages.hpp"
 #include "leasehold/run_note.hpp"
 #include "leasehold/token.hpp"
 
@@ -15,10 +16,6 @@
 #include <string>
 #include <string_view>
 #include <utility>
-
-namespace leasehold::fleet {
-struct look;
-} // namespace leasehold::fleet
 
 namespace leasehold::internal {
 
@@ -128,21 +125,6 @@ struct await_releases {
   std::function<bool(const std::string&)> covers{};
   /// Do not repeat them any more, and end all waits for them.
   bool gives_up = false;
-};
-
-/// To a LOOKOUT. Any look that begins after this request arrives will do; the
-/// last two fields say which earlier one will.
-struct look_request {
-  bool needs_members = false;
-  std::uint64_t after_serial = 0;
-  /// The earliest start, on the actor clock.
-  duration not_before{0};
-};
-
-struct look_reply {
-  std::shared_ptr<const fleet::look> got;
-  /// This reader, and no other, is to delete the look's stale records.
-  bool tidies = false;
 };
 
 /// How a single run ended.

@@ -213,9 +213,11 @@ load_report run_handoffs(caf::actor_system& sys,
     auto began = steady_clock::now();
     auto released = post(self, release_request{held, exit_mode::finished})
                       .request(parties[holder].lease(), caf::infinite);
+    // NOLINTNEXTLINE(performance-move-const-arg): CAF 1.x needs an rvalue.
     std::move(next).receive(take, fail);
     if (counts)
       took.push_back(duration_cast<duration>(steady_clock::now() - began));
+    // NOLINTNEXTLINE(performance-move-const-arg): CAF 1.x needs an rvalue.
     std::move(released).receive([](const confirmation&) {}, fail);
     holder = 1 - holder;
   }
