@@ -35,6 +35,7 @@ void each_note_field(Note& x, F&& f) {
   f("since", x.skipped_us);
   f("unstarted", x.is_unstarted);
   f("overdue", x.is_overdue);
+  f("afresh", x.is_afresh);
   f("standing", x.standing);
   f("pool", x.pool);
   f("by", x.by);
@@ -61,6 +62,17 @@ void each_standing_field(Standing& x, F&& f) {
     f(*time, second_us);
 }
 
+/// These follow, each as a comma, a letter and a number. Earlier versions read
+/// such an item as 0.
+template <class Standing, class F>
+void each_lettered_field(Standing& x, F&& f) {
+  f('s', x.spent_attempts, 1);
+  f('g', x.had_given_up, 1);
+  f('q', x.quarantine_limit, 1);
+  f('h', x.failed_on, 1);
+  f('t', x.failed_after, second_us);
+}
+
 std::string standing_text(const unit_standing& x) {
   std::string text;
   auto add = [&text](auto value, std::int64_t unit) {
@@ -73,8 +85,17 @@ std::string standing_text(const unit_standing& x) {
     add(x.settled[i].first, second_us);
     add(x.settled[i].second, second_us);
   }
-  return text.substr(0,
-                     std::max<std::size_t>(text.find_last_not_of(',') + 1, 1));
+  text.resize(std::max<std::size_t>(text.find_last_not_of(',') + 1, 1));
+  auto add_lettered = [&text](char letter, auto value, std::int64_t unit) {
+    if (auto number = duration{value}.count() / unit; number != 0)
+      text.append({',', letter}).append(std::to_string(number));
+  };
+  each_lettered_field(x, add_lettered);
+  for (auto [letter, tokens] :
+       {std::pair{'c', &x.crashes}, {'a', &x.crashed_attempts}})
+    for (std::size_t i = 0; i < std::min(tokens->size(), x.max_crashes); ++i)
+      add_lettered(letter, (*tokens)[i], 1);
+  return text;
 }
 
 /// Writes `key=value&key=value`, without the fields that have their default.
@@ -82,7 +103,11 @@ struct note_writer {
   std::string text;
 
   void add(std::string_view key, const std::string& value) {
-    text.append(text.empty() ? "" : "&").append(key).append("=").append(value);
+    if (text.size() + key.size() + value.size() + 2 <= max_note_bytes)
+      text.append(text.empty() ? "" : "&")
+        .append(key)
+        .append("=")
+        .append(value);
   }
 
   void operator()(std::string_view key, run_ending x) {
@@ -186,6 +211,9 @@ void read_note_value(std::string_view text, std::optional<unit_standing>& to) {
       std::min<std::int64_t>(number, 80 * max_duration.count() / unit) * unit);
   };
   auto& x = to.emplace();
+  auto lettered
+    = text.substr(std::min(text.find_first_not_of(",0123456789"), text.size()));
+  text.remove_suffix(lettered.size());
   each_standing_field(x, take);
   while (!text.empty() && x.settled.size() < x.max_stretches) {
     auto& stretch = x.settled.emplace_back();
@@ -193,6 +221,22 @@ void read_note_value(std::string_view text, std::optional<unit_standing>& to) {
     take(stretch.second, second_us);
     if (stretch.second == 0)
       x.settled.pop_back();
+  }
+  for (text = lettered; !text.empty();) {
+    auto letter = text.front();
+    text.remove_prefix(1);
+    std::int64_t number = 0;
+    take(number, 1);
+    auto& tokens = letter == 'c' ? x.crashes : x.crashed_attempts;
+    if ((letter == 'c' || letter == 'a') && number != 0
+        && tokens.size() < x.max_crashes)
+      tokens.push_back(number);
+    each_lettered_field(
+      x, [&]<class T>(char name, T& field, std::int64_t unit) {
+        if (name == letter)
+          field = static_cast<T>(
+            std::min<std::int64_t>(number, max_duration.count() / unit) * unit);
+      });
   }
 }
 
@@ -298,6 +342,8 @@ run_note with_start(run_note note, const run_note& start) {
   note.skipped = start.skipped;
   note.skipped_us = start.skipped_us;
   note.standing = start.standing;
+  note.is_afresh = start.is_afresh;
+  note.late_after = std::max(note.late_after, start.late_after);
   return note;
 }
 

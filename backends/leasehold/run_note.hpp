@@ -104,7 +104,24 @@ struct unit_standing {
   /// order. They tell what is left to do when the clock goes back.
   std::vector<std::pair<std::int64_t, std::int64_t>> settled = {};
 
+  // The causes of the failures. Messages to other processes leave them out.
+
+  /// The tokens of the last crashes in `failures`, and in `attempts`. Their
+  /// holders may yet report a loss.
+  std::vector<std::int64_t> crashes = {};
+  std::vector<std::int64_t> crashed_attempts = {};
+  /// What `attempts` and `has_given_up` were before a pool last gave up.
+  std::uint32_t spent_attempts = 0;
+  bool had_given_up = false;
+  /// The limit at which the failures in a row have caused a quarantine.
+  std::uint32_t quarantine_limit = 0;
+  /// A digest of the holder of all failed attempts; 0 if there were several.
+  std::uint32_t failed_on = 0;
+  /// The longest time that a run took to fail.
+  duration failed_after{0};
+
   static constexpr std::size_t max_stretches = 5;
+  static constexpr std::size_t max_crashes = 4;
 
   friend bool operator==(const unit_standing&, const unit_standing&) = default;
 };
@@ -139,7 +156,8 @@ struct run_note {
   std::int64_t due_us = 0;
   std::int64_t next_us = 0;
   duration period{0};
-  /// The unit is late if no success follows within this time.
+  /// The unit is late if no success follows within this time. In a pool, it
+  /// counts from the due time.
   duration late_after{0};
   /// Counts the runs of a pool for one due time, from 1; 0 if it is not known.
   std::uint32_t attempt = 0;
@@ -155,6 +173,8 @@ struct run_note {
   std::string output = {};
   /// Set by the library.
   std::optional<unit_standing> standing = {};
+  /// Its state belongs to it and its retries, and a success clears that.
+  bool is_afresh = false;
 
   friend bool operator==(const run_note&, const run_note&) = default;
 };

@@ -30,6 +30,25 @@ BOOST_AUTO_TEST_CASE(a_run_is_kept_with_its_holder_times_state_and_note) {
   BOOST_TEST((runs[0].note == run_note{}));
 }
 
+BOOST_AUTO_TEST_CASE(a_release_clears_the_state_only_if_it_takes_effect) {
+  auto clearing = [](const token& tok) {
+    auto op = operation::release(tok, exit_mode::finished);
+    op.state.emplace();
+    return op;
+  };
+  auto first = take("job", "ann");
+  BOOST_TEST(checkpoint(first, "12345") == ec::none);
+  BOOST_TEST(run(operation::release(first, exit_mode::finished)).ok());
+  BOOST_TEST(run(clearing(first)).code == ec::lease_expired);
+  auto second = take("job", "bob");
+  BOOST_TEST(run(clearing(first)).code == ec::fenced);
+  BOOST_TEST(history_of("job").front().state_bytes == 5u);
+  BOOST_TEST(run(clearing(second)).ok());
+  BOOST_TEST(history_of("job").front().state_bytes == 0u);
+  BOOST_TEST(
+    (acquire("job", "ann").previous == prior{{}, exit_mode::finished, "bob"}));
+}
+
 // contract 338
 BOOST_AUTO_TEST_CASE(each_way_to_end_is_told_apart) {
   end_run(acquire_if({}));

@@ -148,6 +148,10 @@ outcome release(record& rec, const operation& op, std::int64_t now) {
     return answer(ec::none, now, rec);
   if (rec.released() || rec.expires_us <= now)
     return answer(ec::lease_expired, now, rec);
+  if (op.is_clearing_release()) {
+    rec.state.reset();
+    rec.external_state_bytes = 0;
+  }
   rec.exit = op.exit;
   rec.details.reason = op.reason;
   rec.note = op.note;

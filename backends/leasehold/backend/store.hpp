@@ -109,7 +109,8 @@ struct operation {
   /// not repeatable.
   std::int64_t request = 0;
 
-  /// checkpoint: absent and empty both clear the stored state.
+  /// checkpoint: absent and empty both clear the stored state. release: an
+  /// empty one clears it in the same step. Earlier versions ignore that.
   std::optional<std::string> state;
 
   /// checkpoint: grows with each checkpoint of one token, so that a delayed
@@ -161,6 +162,11 @@ struct operation {
 
   bool is_annotation() const noexcept {
     return kind == op_kind::read && !note.empty();
+  }
+
+  /// Whether it is a release that also clears the state.
+  bool is_clearing_release() const noexcept {
+    return kind == op_kind::release && state && state->empty();
   }
 
   friend bool operator==(const operation&, const operation&) = default;

@@ -318,12 +318,18 @@ private:
                  ? large_checkpoint(chunk)
                  : apply("checkpoint", chunk);
       case op_kind::release:
-        return apply("release", chunk);
+        return release(chunk);
       case op_kind::fence:
         return apply("fence", chunk);
       default:
         return apply("forget", chunk);
     }
+  }
+
+  statement_fault release(const indexes& chunk) {
+    auto clears = std::ranges::any_of(
+      chunk, [this](auto i) { return ops_[i].is_clearing_release(); });
+    return apply(clears ? "release clearing" : "release", chunk);
   }
 
   statement_fault renew(const indexes& chunk) {
@@ -392,6 +398,8 @@ private:
       if (kind == op_kind::release || kind == op_kind::fence
           || op.is_annotation())
         rows.add_hex(op.note);
+      if (op.is_clearing_release())
+        rows.add(1);
     }
     return rows.finish();
   }

@@ -309,7 +309,7 @@ private:
 
   reply run_release(const indexes& chunk, bool defers_flush) {
     binary_array modes{pg_type::text};
-    binary_array notify{pg_type::bigint};
+    binary_array flags{pg_type::bigint};
     binary_array reasons{pg_type::text};
     for (auto i : chunk) {
       modes.add(std::string_view{to_string(ops_[i].exit)});
@@ -318,10 +318,11 @@ private:
       else
         reasons.add(std::string_view{to_string(ops_[i].reason)});
       // Nobody needs to hear of a lease that this call takes again.
-      notify.add(std::int64_t{!is_acquired_next(ops_[i])});
+      flags.add(std::int64_t{(is_acquired_next(ops_[i]) ? 0 : 1)
+                             + (ops_[i].is_clearing_release() ? 2 : 0)});
     }
     return run_on(chunk, defers_flush ? "release unflushed" : "release",
-                  tokens_of(chunk), modes, notify, reasons, notes_of(chunk));
+                  tokens_of(chunk), modes, flags, reasons, notes_of(chunk));
   }
 
   reply run_change(op_kind kind, const indexes& chunk) {

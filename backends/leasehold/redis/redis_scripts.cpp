@@ -290,11 +290,13 @@ function run.renew(key, expires, exit, owner, ttl)
   return store(key, later(expires, ttl), '', owner)
 end
 
-function run.release(key, expires, exit, owner, mode, again, reason, note)
+function run.release(key, expires, exit, owner, mode, again, reason, note,
+    clears)
   if again == '1' and exit == mode then return expires end
   if exit ~= '' or tonumber(expires) <= now then
     return {'expired', owner, expires}
   end
+  if clears == '1' then redis.call('HSET', key, 'state', '') end
   -- Another program's key in this place must not cost the release.
   if reason ~= '' then
     redis.pcall('HSET', key, 'exit_token', string.match(owner, '^%d+'),
@@ -349,7 +351,7 @@ local function apply(key, kind, who, ...)
   return run[kind](key, expires, exit, owner, ...)
 end
 
-local words = {acquire = 6, read = 2, checkpoint = 5, renew = 3, release = 6,
+local words = {acquire = 6, read = 2, checkpoint = 5, renew = 3, release = 7,
   forget = 2, fence = 4, annotate = 3}
 local first = 3
 for i = 4, #KEYS do

@@ -277,6 +277,7 @@ private:
         words.add(op.repeat ? "1" : "0");
         words.add(stored_reason(op.reason));
         words.add(op.note);
+        words.add(op.is_clearing_release() ? "1" : "0");
         break;
       default:
         if (op.is_annotation())

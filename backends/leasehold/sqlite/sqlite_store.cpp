@@ -360,6 +360,8 @@ private:
       return answer(ec::none, now, row.number, row.expires_us);
     if (row.released() || row.expires_us <= now)
       return answer(ec::lease_expired, now, row.number, row.expires_us);
+    if (op.is_clearing_release())
+      checkpoint(op, row, now);
     sql_->expires_us = now - 1000;
     sql_->exit = to_string(op.exit);
     sql_->reason = stored_reason(op.reason);

@@ -137,7 +137,7 @@ set @lh_state = null;
 
 -- release
 -- A row ends with exit mode, whether it is a repeat, reason, whether it is a
--- success, and note.
+-- success, and note. With `clearing`, a 1 after that clears the state.
 set @lh_now = timestampdiff(microsecond, '1970-01-01', utc_timestamp(6)),
   @lh_out = null;
 start transaction;
@@ -171,6 +171,54 @@ update json_table(@lh_out, '$[*]' columns (
     l.success_ended_at = if(g.s, @lh_now, l.success_ended_at),
     l.run_note_token = l.fencing_token, l.run_note = unhex(nullif(g.w, ''))
   where g.r = 0;
+commit;
+select @lh_now as now;
+select g.o as ord, g.r as answer, g.e as expires_at
+  from json_table(@lh_out, '$[*]' columns (
+    o int path '$[0]', r int path '$[2]', e bigint path '$[3]')) g;
+
+-- release clearing
+set @lh_now = timestampdiff(microsecond, '1970-01-01', utc_timestamp(6)),
+  @lh_out = null;
+start transaction;
+select json_arrayagg(json_array(j.o, j.i,
+    case when j.a <> 0 and l.exit_mode = j.m then 2
+      when l.exit_mode is not null or l.expires_at <= @lh_now then 1
+      else 0 end,
+    if(l.exit_mode is not null or l.expires_at <= @lh_now, l.expires_at,
+      @lh_now - 1000), j.m, j.y, j.s, j.w, j.c))
+  from json_table('[[0,"6a6f62","616e6e",1,"finished",0,"",1,""]]',
+    '$[*]' columns (o int path '$[0]',
+    i varchar(1024) character set latin1 path '$[1]',
+    h varchar(1024) character set latin1 path '$[2]',
+    n bigint path '$[3]', m varchar(16) character set ascii path '$[4]',
+    a int path '$[5]', y varchar(16) character set ascii path '$[6]',
+    s int path '$[7]', w varchar(1536) character set latin1 path '$[8]',
+    c int path '$[9]')) j
+  straight_join `leasehold_leases` l force index (primary)
+    on l.work_id = unhex(j.i)
+  where l.holder_id = unhex(j.h) and l.fencing_token = j.n
+  for update /*!80020 of l */ into @lh_out;
+update json_table(@lh_out, '$[*]' columns (
+    i varchar(1024) character set latin1 path '$[1]', r int path '$[2]',
+    e bigint path '$[3]', m varchar(16) character set ascii path '$[4]',
+    y varchar(16) character set ascii path '$[5]', s int path '$[6]',
+    w varchar(1536) character set latin1 path '$[7]')) g
+  straight_join `leasehold_leases` l force index (primary)
+    on l.work_id = unhex(g.i)
+  set l.exit_mode = g.m, l.expires_at = g.e, l.updated_at = @lh_now,
+    l.exit_token = l.fencing_token, l.exit_reason = nullif(g.y, ''),
+    l.success_began_at = if(g.s, l.acquired_at, l.success_began_at),
+    l.success_ended_at = if(g.s, @lh_now, l.success_ended_at),
+    l.run_note_token = l.fencing_token, l.run_note = unhex(nullif(g.w, ''))
+  where g.r = 0;
+update json_table(@lh_out, '$[*]' columns (
+    i varchar(1024) character set latin1 path '$[1]', r int path '$[2]',
+    c int path '$[8]')) g
+  straight_join `leasehold_leases` l force index (primary)
+    on l.work_id = unhex(g.i)
+  set l.checkpoint = null, l.checkpoint_bytes = null
+  where g.r = 0 and g.c = 1;
 commit;
 select @lh_now as now;
 select g.o as ord, g.r as answer, g.e as expires_at

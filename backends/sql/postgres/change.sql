@@ -86,10 +86,12 @@ where l.work_id between i.work_id and i.work_id
 returning i.ord, l.expires_at, l.updated_at as now;
 
 -- release
--- `notify` is 1 to announce the release. `unflushed` skips the wait for the disk.
+-- In `flags`, 1 announces the release and 2 clears the state.
+-- `unflushed` skips the wait for the disk.
 prepare lh_release as
 update "leasehold_leases" l
 set exit_mode = i.mode,
+  checkpoint = case when i.flags & 2 = 0 then l.checkpoint end,
   expires_at = statement_timestamp() - interval '1 millisecond',
   updated_at = statement_timestamp(),
   exit_token = i.number, exit_reason = i.reason,
@@ -100,17 +102,18 @@ set exit_mode = i.mode,
   run_note_token = i.number, run_note = nullif(i.note, '')
 from (select $1::text, $2::text, $3::bigint, $4::text, $5::bigint,
     $6::text, $7::text, 1::bigint)
-  as i(work_id, holder_id, number, mode, notify, reason, note, ord)
+  as i(work_id, holder_id, number, mode, flags, reason, note, ord)
 where l.work_id between i.work_id and i.work_id
   and l.holder_id = i.holder_id and l.fencing_token = i.number
   and l.exit_mode is null and l.expires_at > statement_timestamp()
 returning i.ord, l.expires_at, l.updated_at as now,
-  case when i.notify > 0 then pg_notify('leasehold_2c84ce7f5c3a4f4c', l.work_id)::text end;
+  case when i.flags & 1 > 0 then pg_notify('leasehold_2c84ce7f5c3a4f4c', l.work_id)::text end;
 
 -- release many
 prepare lh_release_many as
 update "leasehold_leases" l
 set exit_mode = i.mode,
+  checkpoint = case when i.flags & 2 = 0 then l.checkpoint end,
   expires_at = statement_timestamp() - interval '1 millisecond',
   updated_at = statement_timestamp(),
   exit_token = i.number, exit_reason = i.reason,
@@ -122,17 +125,18 @@ set exit_mode = i.mode,
 from (select unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]),
     unnest($4::text[]), unnest($5::bigint[]), unnest($6::text[]),
     unnest($7::text[]), generate_series(1, cardinality($1)))
-  as i(work_id, holder_id, number, mode, notify, reason, note, ord)
+  as i(work_id, holder_id, number, mode, flags, reason, note, ord)
 where l.work_id between i.work_id and i.work_id
   and l.holder_id = i.holder_id and l.fencing_token = i.number
   and l.exit_mode is null and l.expires_at > statement_timestamp()
 returning i.ord, l.expires_at, l.updated_at as now,
-  case when i.notify > 0 then pg_notify('leasehold_2c84ce7f5c3a4f4c', l.work_id)::text end;
+  case when i.flags & 1 > 0 then pg_notify('leasehold_2c84ce7f5c3a4f4c', l.work_id)::text end;
 
 -- release unflushed
 prepare lh_release_unflushed as
 update "leasehold_leases" l
 set exit_mode = i.mode,
+  checkpoint = case when i.flags & 2 = 0 then l.checkpoint end,
   expires_at = statement_timestamp() - interval '1 millisecond',
   updated_at = statement_timestamp(),
   exit_token = i.number, exit_reason = i.reason,
@@ -143,12 +147,12 @@ set exit_mode = i.mode,
   run_note_token = i.number, run_note = nullif(i.note, '')
 from (select $1::text, $2::text, $3::bigint, $4::text, $5::bigint,
     $6::text, $7::text, 1::bigint)
-  as i(work_id, holder_id, number, mode, notify, reason, note, ord)
+  as i(work_id, holder_id, number, mode, flags, reason, note, ord)
 where l.work_id between i.work_id and i.work_id
   and l.holder_id = i.holder_id and l.fencing_token = i.number
   and l.exit_mode is null and l.expires_at > statement_timestamp()
 returning i.ord, l.expires_at, l.updated_at as now,
-  case when i.notify > 0 then pg_notify('leasehold_2c84ce7f5c3a4f4c', l.work_id)::text end,
+  case when i.flags & 1 > 0 then pg_notify('leasehold_2c84ce7f5c3a4f4c', l.work_id)::text end,
   (select set_config('synchronous_commit', 'off', true));
 
 -- flush
