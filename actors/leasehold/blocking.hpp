@@ -246,6 +246,8 @@ struct run_options {
   /// A run that lasts longer is stopped, and fails with work_failed and
   /// deadline_exceeded. Zero or less means no limit.
   duration time_limit{0};
+  /// A success clears the state, so that only retries and successors resume.
+  bool afresh = false;
 };
 
 /// A run that succeeded.
@@ -321,6 +323,9 @@ struct pool_options {
   failure_policy failures{};
   /// How long a stop lets running work go on before it asks the work to stop.
   duration finish{0};
+  /// A success clears the state, so that only retries and successors resume.
+  /// Each due time also begins without a state.
+  bool afresh = false;
 };
 
 /// How many units retired or died. A pool also succeeds if it was stopped, or

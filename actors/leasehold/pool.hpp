@@ -38,6 +38,9 @@ struct pool_options {
   /// Replaces `failures`, for a policy that changes while the pool runs. Called
   /// from several threads at once. May be null.
   std::function<failure_policy()> current_failures{};
+  /// A success clears the state, so that only retries and successors resume.
+  /// Each due time also begins without a state.
+  bool afresh = false;
 };
 
 /// The first problem, in this order: pool_lease_required, pool_empty_work_ids,

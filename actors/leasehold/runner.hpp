@@ -78,6 +78,8 @@ struct runner_options {
   /// A run that lasts longer is stopped, and fails with work_failed and
   /// deadline_exceeded. Zero or less means no limit.
   duration time_limit{0};
+  /// A success clears the state, so that only retries and successors resume.
+  bool afresh = false;
 };
 
 /// The first problem, in this order: worker_lease_required,

@@ -1,51 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "support/fleet_world.hpp"
+#include "support/failure_world.hpp"
 
 namespace fleet_failures_test {
 
 using namespace leasehold;
 using namespace std::chrono_literals;
 
-/// The store's clock starts at 08:00 UTC.
-struct fixture : test::fleet_world {
-  fixture() {
-    next.fleet.name = "p";
-    next.timing.backoff = 10s;
-  }
-
-  void join_all(std::string_view holders) {
-    for (auto name : holders)
-      join(std::string{name});
-    advance(3s);
-  }
-
-  /// Returns how long that took, in whole seconds; 100 if it does not come.
-  int await_start() {
-    int waited = 0;
-    for (auto before = starts; starts == before && waited < 100; ++waited)
-      advance(1001ms);
-    return waited;
-  }
-
-  int fail_and_await() {
-    tell("w", failed("no"));
-    return await_start();
-  }
-
-  std::string holder() {
-    return jobs.at("w").tok.holder_id();
-  }
-
-  std::string condition() {
-    return to_string(report_of("w").condition);
-  }
-
-  fleet::trigger_report trigger() {
-    return fleet::trigger(admin, {"w"}, waiting).value();
-  }
-};
-
-BOOST_FIXTURE_TEST_SUITE(fleet_failures_suite, fixture)
+BOOST_FIXTURE_TEST_SUITE(fleet_failures_suite, test::failure_world)
 
 // contract 368, 369
 BOOST_AUTO_TEST_CASE(the_pause_grows_in_the_whole_fleet_and_others_try_first) {

@@ -373,15 +373,18 @@ BOOST_AUTO_TEST_CASE(what_is_asked_of_a_fleet_arrives_whole) {
   check_wire<2>(resume_report{{wanted}, {wanted, wanted}});
   check_wire<8>(handover_request{
     {"w"}, "a", "b", "by", "why", duration{1}, duration{2}, duration{3000}});
-  check_wire<5>(trigger_request{"w", "by", "why", true, duration{1}});
-  check_wire<5>(trigger_report{
+  check_wire<7>(
+    trigger_request{"w", "by", "why", true, duration{1}, {"v"}, "p"});
+  check_wire<5>(reset_request{"w", "by", "why", {"u", "v"}, "p"});
+  check_wire<3>(
+    reset_report{true, 1, {{"w", ec::lease_held, "held", true, 2}}});
+  check_wire<6>(trigger_report{
     "a",
     1,
     true,
     run_ending::failed,
     {.attempt = 2,
-     .output = "x",
-     .standing = unit_standing{.failures = 3, .settled = {{4, 5}}}}});
+    {{"w", ec::paused, "why", "a", 1, true}}});
   check_wire<3>(reset_request{"w", "by", "why"});
   check_wire<2>(reset_report{true, 1});
   check_wire<5>(

@@ -78,6 +78,9 @@
   X(request_is_answered_twice, "an answered request also fails")               \
   X(backoff_is_local, "only the member that has failed backs off")             \
   X(crash_is_no_attempt, "a run that crashes is not counted")                  \
+  X(night_inherits_a_state, "a due time resumes one that was given up")        \
+  X(loss_stays_a_crash, "the report of a loss undoes nothing")                 \
+  X(broken_member_gives_up, "one member uses up all attempts")                 \
   X(skips_are_silent, "due times are left out without a word")                 \
   X(wrong_clock_is_final, "a clock that was ahead cancels later nights")       \
   X(clock_repeats_a_night, "what is done is due again after a step back")      \

@@ -210,8 +210,9 @@ private:
     possible result{{x.won->state}, !x.won->knows_state};
     std::vector<const call*> writes;
     for (auto* w : x.calls)
-      if (w->op == op_kind::checkpoint && w->got != answer::refused
-          && effect_of(*w).low <= to)
+      if ((w->op == op_kind::checkpoint
+           || (w->op == op_kind::release && w->sequence != 0))
+          && w->got != answer::refused && effect_of(*w).low <= to)
         writes.push_back(w);
     // A delayed or repeated one does not undo a later one.
     if (std::ranges::count(writes, 0, &call::sequence) == 0)

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A hundred nights of jobs that fail, hang and crash, with restarts around the
-// due time, edited schedules, and steps of the store's clock.
+// due time, edited schedules, steps of the store's clock, a broken member and
+// members that are cut off. Each job checks the state that it starts with.
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/pool.hpp"
@@ -24,6 +25,7 @@ public:
   explicit due_scene(const run_options& how)
     : how_(how), luck_(dice{how.seed}.next()) {
     wanted_.work_ids = {"export", "invoices"};
+    wanted_.afresh = true;
     wanted_.timing = {.idle = 3s, .backoff = 4s, .grace = 1s};
     wanted_.failures = {.max_backoff = 16s,
                         .attempts = static_cast<std::uint32_t>(luck_.below(4)),
@@ -45,6 +47,7 @@ public:
       go_to_night(day);
       disturb();
       pass(until_morning(day));
+      check_causes();
     }
     // One quiet night settles what is still owed.
     trouble_ = 0;
@@ -79,6 +82,7 @@ public:
 private:
   static constexpr std::int64_t nights = 100;
   static constexpr std::size_t members = 3;
+  static constexpr int steps = 3;
 
   /// A work ID, with a due time or a day.
   using key = std::pair<std::string, std::int64_t>;
@@ -88,6 +92,11 @@ private:
     std::set<std::int64_t> runs;
     /// By the store's clock.
     std::int64_t retry_us = 0;
+    /// Those since the last checkpoint, and the token that has stored it.
+    std::size_t in_a_row = 0;
+    std::int64_t writer = 0;
+    /// How many steps that checkpoint has.
+    int stored = 0;
   };
 
   // -- what happens -----------------------------------------------------------
@@ -113,6 +122,8 @@ private:
 
   void go_to_night(std::int64_t day) {
     true_day_ = day;
+    if (trouble_ == 0 || luck_.chance(0.1))
+      broken_ = trouble_ == 0 || luck_.chance(0.5) ? "" : "node-0";
     step_clock(duration{day * day_us - outside().store_time()} + 2h - 20s);
   }
 
@@ -125,7 +136,9 @@ private:
     pass(std::chrono::milliseconds{luck_.between(5'000, 30'000)});
     auto who = luck_.below(members);
     auto lasts = luck_.between(second, 40 * second);
-    switch (luck_.below(9)) {
+    auto event = luck_.below(10);
+    is_quiet_ = event > 7;
+    switch (event) {
       case 0:
         wanted_.fleet.schedule.emplace(
           std::array{"0 2 * * *", "1 2 * * *", "59 1 * * *"}.at(
@@ -151,6 +164,9 @@ private:
       case 5:
       case 6:
         return mislead(duration{lasts / microsecond});
+      case 7:
+        cuts_next_run_ = true;
+        return;
       default:
         return;
     }
@@ -191,6 +207,8 @@ private:
     auto number = job.tok.number();
     if (!at.is_dead)
       check_start(due, number);
+    auto done = at.is_dead ? 0 : check_state(due, job.found.state);
+    auto place = static_cast<std::size_t>(job.tok.holder_id().back() - '0');
     self->attach_functor([this, &at, due, number, window = job.window] {
       if (at.is_dead && window->held() && failed_.contains(due))
         failed_[due].runs.insert(number);
@@ -200,14 +218,45 @@ private:
 
     auto fate
       = at.luck.chance(trouble_) ? at.luck.below(3) : std::uint64_t{succeeds};
-    if (fate != hangs)
-      post(self, 1).delay(at.pause(0.01, 0.4)).send(caf::actor{self});
-    return {[self, job, fate](int) {
-      finish(self, job,
-             fate == succeeds ? succeeded()
-             : fate == fails  ? failed("not today")
-                              : work_result{ec::work_threw, "boom", {}});
+    // Its fate may strike before each step, and after the last.
+    auto last = fate == succeeds
+                  ? steps
+                  : static_cast<int>(at.luck.between(done, steps));
+    if (job.tok.holder_id() == broken_) {
+      fate = fails;
+      last = done;
+    }
+    if (!at.is_dead && std::exchange(cuts_next_run_, false)) {
+      fault hit{at.luck.chance(0.7) ? fault_kind::cut : fault_kind::crash, 0,
+                at.luck.between(10 * second, 50 * second), place};
+      outside().after(at.luck.between(0, 2 * second),
+                      [this, hit] { strike(hit); });
+    }
+    auto go_on = [self, &at](int count) {
+      post(self, count).delay(at.pause(0.01, 0.1)).send(caf::actor{self});
+    };
+    go_on(done);
+    return {[=, this](int count) {
+      if (count < last) {
+        steps_[due].insert(++count);
+        checkpoint(self, job, std::to_string(count) + rfc3339(due.second))
+          .then([=](const confirmation&) { go_on(count); },
+                [](const caf::error&) {});
+      } else if (fate != hangs) {
+        finish(self, job,
+               fate == succeeds ? succeeded()
+               : fate == fails  ? failed("not today")
+                                : work_result{ec::work_threw, "boom", {}});
+      }
     }};
+  }
+
+  void strike(const fault& hit) {
+    is_quiet_ = false;
+    if (hit.kind == fault_kind::crash)
+      return stage_->begin(hit);
+    outside().begin(hit);
+    outside().after(hit.lasts, [this, hit] { outside().end(hit); });
   }
 
   // -- invariants -------------------------------------------------------------
@@ -228,6 +277,44 @@ private:
       complain("backoff", " began inside its backoff");
   }
 
+  /// Returns how many steps are done. A state is that and its due time.
+  int check_state(const key& due, const std::optional<std::string>& state) {
+    auto done = state ? state->front() - '0' : 0;
+    if (state && state->substr(1) != rfc3339(due.second))
+      stage_->complain("afresh", due.first,
+                       "the run due at " + rfc3339(due.second)
+                         + " found the state of " + state->substr(1));
+    if (done < failed_[due].stored)
+      stage_->complain("resume", due.first,
+                       "the run due at " + rfc3339(due.second)
+                         + " lost its progress");
+    return done;
+  }
+
+  /// A night may be given up neither for a loss nor for one member's failures.
+  void check_causes() {
+    auto got = outside().list_now(fleet::overview_query());
+    auto most = wanted_.failures.attempts;
+    for (auto& x : fleet::to_overview(got, fleet::to_view(got)).units) {
+      auto due_us = x.standing.tried_us;
+      std::erase_if(x.runs, [](auto& run) { return run.is_detached; });
+      if (most == 0 || x.standing.spent_attempts != most
+          || due_us / day_us != true_day_ || x.runs.back().note.due_us == due_us
+          || x.runs.back().note.due_us == 0)
+        continue;
+      std::multiset<std::string> holders;
+      for (auto& run : x.runs)
+        if (is_failure(run.ending) && run.note.due_us == due_us
+            && !(run.ending == run_ending::lost && run.note.standing
+                 && run.note.standing->is_open))
+          holders.insert(run.holder_id);
+      if (holders.size() < most)
+        stage_->complain("cause", x.work_id, "a loss has used up an attempt");
+      if (is_quiet_ && most > 1 && holders.count(broken_) == most)
+        stage_->complain("cause", x.work_id, "only the broken member tried it");
+    }
+  }
+
   void audit(const backend::operation& op, const backend::outcome& got) {
     auto note = decode_note(op.note);
     auto today = outside().store_time() / day_us;
@@ -244,17 +331,27 @@ private:
         x && !x->is_open && x->has_given_up && x->attempts == 0)
       settled_.emplace(op.work_id, note.due_us / day_us);
     auto pos = due_of_.find(op.number);
+    if (op.kind == backend::op_kind::checkpoint && op.state
+        && pos != due_of_.end()) {
+      auto& x = failed_[pos->second];
+      x.in_a_row = 0;
+      x.writer = op.number;
+      x.stored = std::max(x.stored, op.state->front() - '0');
+    }
     if (op.kind != backend::op_kind::release || pos == due_of_.end()
         || op.reason != release_reason::none)
       return;
     auto& due = pos->second;
     if (op.exit == exit_mode::finished) {
       done_.insert(due);
+      if (steps_[due].size() != steps)
+        stage_->complain("steps", op.work_id, "a success has left steps out");
       settled_.emplace(op.work_id, due.second / day_us);
     } else if (auto& x = failed_[due]; x.runs.insert(op.number).second) {
       x.retry_us = got.now_us
                    + (wanted_.timing.backoff.count()
-                      << std::min<std::size_t>(x.runs.size() - 1, 2));
+                      << std::min<std::size_t>(x.in_a_row, 2));
+      x.in_a_row += x.writer == op.number ? 0u : 1u;
     }
   }
 
@@ -276,6 +373,13 @@ private:
   std::map<std::int64_t, key> due_of_;
   std::map<key, failures> failed_;
   std::set<key> done_;
+  std::map<key, std::set<int>> steps_;
+  /// The member on which all runs fail, if there is one.
+  std::string broken_;
+  /// The holder of the next run is cut off or crashes, at any of its steps.
+  bool cuts_next_run_ = false;
+  /// No member has been disturbed tonight.
+  bool is_quiet_ = true;
   /// The days with a success or a last attempt, and those that a history
   /// reports as skipped or moved.
   std::set<key> settled_;

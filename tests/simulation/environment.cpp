@@ -156,7 +156,10 @@ void environment::send(std::size_t who, std::vector<backend::operation> ops,
       c.state = *op.state;
     if (op.kind == op_kind::release)
       c.exit = op.exit;
-    c.sequence = op.sequence;
+    // A release that clears the state is its last write.
+    c.sequence = op.is_clearing_release()
+                   ? std::numeric_limits<std::int32_t>::max()
+                   : op.sequence;
     c.reason = op.reason;
     story_.calls.push_back(std::move(c));
   }

@@ -163,9 +163,21 @@ BUGS = {
         "if (!last || facts_",
         "if (!last || (BUG && last->holder_id != rules_.holder_id) || facts_"),
     "crash_is_no_attempt": (
+        "actors/leasehold/fleet/counting.cpp",
+        "add_to(x.attempts,",
+        "if (!BUG || run.ending != run_ending::crashed) add_to(x.attempts,"),
+    "night_inherits_a_state": (
+        "actors/leasehold/pool/next_run.cpp",
+        "|= facts_.has_history",
+        "|= !BUG && facts_.has_history"),
+    "loss_stays_a_crash": (
         "actors/leasehold/fleet/standing.cpp",
-        "x.attempts +=",
-        "if (!BUG) x.attempts +="),
+        "if (uncount_crash(",
+        "if (!BUG && uncount_crash("),
+    "broken_member_gives_up": (
+        "actors/leasehold/pool/next_run.cpp",
+        "if (!facts_.has_other_member",
+        "if (BUG || !facts_.has_other_member"),
     "skips_are_silent": (
         "actors/leasehold/pool/next_run.cpp",
         "++note.skipped;",

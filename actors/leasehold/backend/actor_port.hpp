@@ -42,6 +42,9 @@ public:
     // nop
   }
 
+  /// Called after each callback. May be null.
+  std::function<void()> after_answer;
+
   const backend_actor& store() const {
     return requests_.store();
   }
@@ -71,15 +74,19 @@ public:
 
   void execute(std::vector<backend::operation> ops, on_outcomes then) override {
     requests_.send(self_, Handle{self_}, std::move(ops),
-                   [fn = std::move(then)](store_reply& x) { fn(x.outcomes); });
+                   [this, fn = std::move(then)](store_reply& x) {
+                     pass_on(fn, x.outcomes);
+                   });
   }
 
   void get_look(internal::look_request terms, on_look then) override {
     post(self_, terms)
       .request(looks().actor, caf::infinite)
-      .then(
-        [then](const internal::look_reply& reply) { then(reply); },
-        [this, then](const caf::error& why) { then(failed_look(why, now())); });
+      .then([this,
+             then](const internal::look_reply& reply) { pass_on(then, reply); },
+            [this, then](const caf::error& why) {
+              pass_on(then, failed_look(why, now()));
+            });
   }
 
   moment next_poll(duration interval) override {
@@ -107,6 +114,13 @@ public:
 private:
   static constexpr std::uint64_t tick = 0;
 
+  template <class F, class Answer>
+  void pass_on(const F& then, Answer&& got) {
+    then(std::forward<Answer>(got));
+    if (after_answer)
+      after_answer();
+  }
+
   const lookout& looks() {
     if (!lookout_)
       lookout_ = lookout_for(self_->system(), store(), limit_);
@@ -121,7 +135,7 @@ private:
   void answer(std::uint64_t id, backend::listing& got) {
     alarms_.clear(id);
     if (auto node = lists_.extract(id))
-      node.mapped()(got);
+      pass_on(node.mapped(), got);
   }
 
   void give_up(std::uint64_t id, std::string detail) {

@@ -22,6 +22,7 @@ rendezvous::start(host& owner, std::string_view work_id,
   runner_options setup{owner.lease(), std::move(work), options.cleanup,
                        options.grace, owner.random};
   setup.time_limit = options.time_limit;
+  setup.afresh = options.afresh;
   setup.policy = std::move(policy);
   setup.policy.repeat = [self](auto&, const run_report& got, bool) {
     self->answer(got);

@@ -181,6 +181,7 @@ result<pool_outcome> client::run_pool(std::vector<std::string> work_ids,
   real.timing = {options.idle,    options.rerun, options.backoff,
                  options.cleanup, options.grace, options.finish};
   real.failures = options.failures;
+  real.afresh = options.afresh;
   real.max_held = options.max_held;
   real.observer = std::move(options.observer);
   real.fleet = std::move(options.fleet);

@@ -40,6 +40,11 @@ blocking::result<resume_report> resume(backend::store& store,
                                        const resume_request& request,
                                        const waiter& wait = wait_unless());
 
+/// Withdraws only the pause that was made with `is_exact`.
+blocking::result<resume_report>
+resume_exactly(backend::store& store, const std::string& work_id,
+               const waiter& wait = wait_unless());
+
 /// Returns when every unit has a result, at most about 10 s after the timeout.
 /// The wish ends with the call, or within 10 s if the caller dies; a drain
 /// stays. Fails before it stops anything if `from` is unknown, or if `to` is no

@@ -110,6 +110,15 @@ struct options {
   std::uint32_t places = 0;
   /// The name of the semaphore that has those places; empty = `name`.
   std::string semaphore{};
+  /// A unit is late if it has not succeeded this long after it was due. With 0,
+  /// it is late if it has not begun after a tenth of its interval, or an hour.
+  duration late_after{0};
+  /// So long after a due time, no run begins or is retried for it; 0 = no
+  /// limit.
+  duration deadline{0};
+  /// Replaces `rerun`: a unit runs only after a trigger, with one attempt
+  /// unless the failure_policy allows more.
+  bool only_triggered = false;
 };
 
 } // namespace leasehold::fleet

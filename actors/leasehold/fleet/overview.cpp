@@ -9,6 +9,7 @@
 #include "leasehold/support/enum_names.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <set>
 
 namespace leasehold::fleet {
@@ -21,7 +22,7 @@ constexpr std::size_t most_named_units = 200'000;
 
 bool expects_runs(const run_note& x) {
   return x.rerun.count() != 0 || x.next_us != 0 || x.period.count() != 0
-         || x.late_after.count() != 0
+         || x.late_after.count() != 0 || x.attempt != 0
          || (x.standing && x.standing->owed_us != 0 && !x.pool.empty());
 }
 
@@ -31,11 +32,37 @@ struct due_time {
   std::int64_t slack_us = 0;
 };
 
+/// How long a pool may leave a unit waiting that runs at this interval.
+std::int64_t slack_of(const run_note& expected, std::int64_t interval_us) {
+  return (expected.late_after.count() != 0
+            ? expected.late_after
+            : std::clamp(duration{interval_us / 10}, least_lateness,
+                         most_lateness))
+    .count();
+}
+
+/// How long after its due time a unit is late although it is held.
+duration slack_while_held(const unit_report& x, const run_note& expected,
+                          const due_time& due) {
+  if (expected.late_after.count() != 0)
+    return duration{due.slack_us};
+  if (expected.next_us != 0)
+    return duration{expected.next_us - expected.due_us} + least_lateness;
+  // Work with a shorter pause may be a service, which need never end.
+  auto interval = std::max(expected.rerun, expected.period);
+  if (interval < std::chrono::minutes{1} || !x.record)
+    return max_duration;
+  auto& last = x.record->details;
+  return std::max(
+    {interval, most_lateness,
+     10
+       * std::clamp(duration{last.success_ended_us - last.success_began_us},
+                    duration{0}, max_duration)});
+}
+
 due_time due_time_of(const unit_report& x, const run_note& expected) {
   auto success = x.record ? x.record->details : backend::row_details{};
-  auto slack = [](std::int64_t interval_us) {
-    return std::max<std::int64_t>(interval_us / 10, least_lateness.count());
-  };
+  auto slack = std::bind_front(slack_of, std::cref(expected));
   if (auto& known = x.standing; known.owed_us != 0 && known.covered_us == 0
                                 && expected.rerun.count() == 0)
     return {known.owed_us + known.offset.count(),
@@ -62,6 +89,14 @@ due_time due_time_of(const unit_report& x, const run_note& expected) {
   return {};
 }
 
+/// How long an attempt must last to outweigh a failure after `length`.
+duration time_to_recover(duration length, bool is_repeated) {
+  if (length >= long_run)
+    return std::chrono::minutes{10};
+  return std::clamp(2 * length, least_lateness,
+                    is_repeated ? long_run : most_lateness);
+}
+
 /// A failure stands until a success, or until an attempt has clearly outlasted
 /// it. Stopping an attempt early proves nothing.
 bool is_failing(const std::vector<run_record>& runs, std::int64_t now_us) {
@@ -71,11 +106,28 @@ bool is_failing(const std::vector<run_record>& runs, std::int64_t now_us) {
     if (is_success(x.ending) || x.is_detached || x.ending == run_ending::reset)
       return false;
     if (x.ending == run_ending::failed)
-      return longest_us
-             < std::max<std::int64_t>(least_lateness.count(), 2 * length_us);
+      return duration{longest_us} < time_to_recover(
+               duration{length_us},
+               &x != &runs.back() && (&x)[1].ending == run_ending::failed);
     longest_us = std::max(longest_us, length_us);
   }
   return false;
+}
+
+/// Since when an unfinished unit has waited for a holder; 0 if it does not.
+std::int64_t waiting_since(const unit_report& x, const run_note& expected,
+                           std::int64_t now_us) {
+  if (x.runs.empty() || is_success(x.runs[0].ending))
+    return 0;
+  auto& last = x.runs[0];
+  // After a mark, only the due time counts, if there is one.
+  auto is_wanted = is_mark(last.ending)
+                     ? expected.rerun.count() != 0 && x.due_us == 0
+                     : expected.rerun.count() != 0 || expected.next_us != 0
+                         || last.ending == run_ending::handed_over;
+  return (is_wanted && x.due_us <= now_us) || x.standing.is_triggered
+           ? last.ended_us
+           : 0;
 }
 
 std::optional<run_progress> progress_of(const unit_report& x,
@@ -151,6 +203,8 @@ std::optional<run_note> unit_judge::expectation(const unit_report& x) const {
       return std::nullopt;
     live = pool->second.first;
   }
+  if (live != nullptr && live->only_triggered)
+    return run_note{.pool = live->pool};
   if (live == nullptr || (live->rerun.count() == 0 && live->next_us == 0))
     return result;
   // A due time that is still open may be older than the pool's latest.
@@ -158,6 +212,7 @@ std::optional<run_note> unit_judge::expectation(const unit_report& x) const {
   result = {};
   result.pool = live->pool;
   result.rerun = live->rerun;
+  result.late_after = live->late_after;
   result.due_us = live->due_us;
   result.next_us = live->next_us;
   if (live->next_us == 0 || due_time_of(x, result).at_us != live->due_us)
@@ -186,54 +241,51 @@ void unit_judge::decide(unit_report& x, std::int64_t now_us) const {
   auto is_paused = pause_of(all_, x.work_id) != nullptr;
   auto failing
     = is_failing(x.runs, now_us) || (!held && x.standing.failures > 1);
-  auto due = due_time_of(x, expected);
+  auto named = named_.find(x.work_id);
+  auto awaits_trigger = named != named_.end() && named->second->only_triggered;
+  auto due = awaits_trigger ? due_time{} : due_time_of(x, expected);
   x.due_us = due.at_us;
-  auto overdue_us = due.at_us == 0 ? 0 : now_us - due.at_us - due.slack_us;
   auto pool = pools_.find(x.pool);
-  x.awaits_place = !held && due.at_us <= now_us && pool != pools_.end()
+  x.awaits_place = !held && !awaits_trigger && due.at_us <= now_us
+                   && pool != pools_.end()
                    && !pool->second.first->semaphore.empty()
                    && (!x.pool.empty() || named_.contains(x.work_id));
   auto is_moving = last != nullptr
                    && (last->ending == run_ending::stopped
                        || last->ending == run_ending::handed_over)
                    && now_us - last->ended_us <= least_lateness.count();
-  // A run may take as long as it likes, but not into the next due time.
-  if ((held || is_moving || x.awaits_place) && !failing)
-    overdue_us = expected.next_us != 0
-                   ? overdue_us + due.slack_us - least_lateness.count()
-                       - (expected.next_us - expected.due_us)
-                   : 0;
-  x.is_late = (overdue_us > 0 || (x.has_skipped && !held)
+  if ((held || is_moving) && !failing)
+    due.slack_us = slack_while_held(x, expected, due).count();
+  auto waits_us = waiting_since(x, expected, now_us);
+  if (last == nullptr && named != named_.end() && due.at_us == 0
+      && !awaits_trigger)
+    waits_us = x.due_us = named->second->started_us;
+  auto has_waited = !held && waits_us != 0
+                    && now_us - waits_us > slack_of(
+                         expected, x.awaits_place ? expected.rerun.count() : 0);
+  x.is_late = ((due.at_us != 0 ? now_us - due.at_us > due.slack_us
+                               : has_waited && x.awaits_place)
+               || (x.has_skipped && !held)
                || (x.is_misdated && (!x.pool.empty() || due.at_us != 0)))
               && !is_paused;
+  if (x.is_late && x.due_us == 0)
+    x.due_us = waits_us;
   auto is_lapsed = x.record && !held && x.record->exit == exit_mode::none;
-  // When it began to wait for a holder, if it waits.
-  std::int64_t waits_us = 0;
-  if (last != nullptr && !is_success(last->ending) && !is_mark(last->ending)
-      && (expected.rerun.count() != 0 || expected.next_us != 0
-          || last->ending == run_ending::handed_over)
-      && due.at_us <= now_us)
-    waits_us = last->ended_us;
-  if (auto named = named_.find(x.work_id);
-      last == nullptr && named != named_.end() && due.at_us == 0)
-    waits_us = x.due_us = named->second->started_us;
   // Earlier versions keep the lease of such a unit.
   if (held ? last != nullptr
                && (last->ending == run_ending::quarantined
                    || (x.standing.is_quarantined && !last->note.standing))
            : x.standing.is_quarantined)
     x.condition = unit_condition::quarantined;
-  else if (is_paused && !held)
-    x.condition = unit_condition::paused;
   else if (x.standing.has_given_up
            && (expected.next_us != 0 || x.standing.owed_us != 0
                || (x.standing.attempts == 0 && (failing || !held))))
     x.condition = unit_condition::failed;
+  else if (is_paused && !held)
+    x.condition = unit_condition::paused;
   else if (failing)
     x.condition = unit_condition::failing;
-  else if (is_lapsed
-           || (!held && !x.awaits_place && waits_us != 0
-               && now_us - waits_us > least_lateness.count()))
+  else if (is_lapsed || (has_waited && !x.awaits_place))
     x.condition = unit_condition::uncovered;
   else if (x.is_late)
     x.condition = unit_condition::late;

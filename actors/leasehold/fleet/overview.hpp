@@ -51,6 +51,9 @@ inline bool is_trouble(unit_condition x) noexcept {
 /// Work is late after a tenth of its interval, but not before this.
 inline constexpr duration least_lateness = std::chrono::seconds{10};
 
+/// Nor later than this, unless its pool has `late_after`.
+inline constexpr duration most_lateness = std::chrono::hours{1};
+
 /// What the holder of a shard of entities reported last; 0 without a holder.
 struct shard_load {
   std::uint64_t active_entities = 0;

@@ -3,6 +3,7 @@
 
 #include "leasehold/fleet/options.hpp"
 #include "leasehold/fleet/records.hpp"
+#include "leasehold/run_history.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <algorithm>
@@ -47,6 +48,18 @@ bool is_place_of_pool(const view& all, std::string_view work_id) {
          && std::ranges::count(all.members, work_id.substr(0, end),
                                &member::semaphore)
               > 0;
+}
+
+bool is_place(const view& all, const backend::row& record) {
+  auto end = record.work_id.rfind('#');
+  if (end == std::string::npos
+      || !internal::parse_number<std::uint32_t>(record.work_id.substr(end + 1)))
+    return false;
+  // A pool gives its places back as unused, which leaves no line.
+  auto lines = lines_of(record, all.now_us);
+  return is_place_of_pool(all, record.work_id) || lines.empty()
+         || std::ranges::any_of(
+           lines, [](auto& x) { return x.note.reason == place_remark; });
 }
 
 place_choice choose_place(const std::string& name, std::uint32_t places,

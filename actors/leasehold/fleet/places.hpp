@@ -22,6 +22,9 @@ bool is_waiter(std::string_view work_id);
 /// Whether a lease is a place that a member takes for its units.
 bool is_place_of_pool(const view& all, std::string_view work_id);
 
+/// The same for a row with its history, also if no such member is running.
+bool is_place(const view& all, const backend::row& record);
+
 /// What one contender makes of the records of a semaphore.
 struct place_choice {
   /// The place to try; empty if all are taken, or promised to earlier waiters.

@@ -34,6 +34,9 @@ void each_key(member& x, F&& f) {
   f("schedule-id", x.schedule_id);
   f("semaphore", x.semaphore);
   f("stopping", x.stopping);
+  f("late-after", x.late_after);
+  f("only-triggered", x.only_triggered);
+  f("own-failures", x.own_failures);
   f("roster", x.roster);
 }
 

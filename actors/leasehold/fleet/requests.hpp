@@ -146,8 +146,29 @@ struct trigger_request {
   std::string reason{};
   /// Also wait for the end of the run, however long that takes.
   bool wait = false;
-  /// How long a member may take to start it.
+  /// How long a member may take to start it. With several units, the time
+  /// counts only while none of them runs.
   duration timeout = std::chrono::seconds{30};
+  /// In place of `work_id`: these units, and all with this prefix unless it is
+  /// empty. The report then has only `units`.
+  std::vector<std::string> work_ids{};
+  std::string prefix{};
+};
+
+/// One unit of several. A request for it alone would have failed with `code`
+/// and `detail`, or else reported the rest.
+struct triggered_unit {
+  std::string work_id{};
+  ec code = ec::none;
+  std::string detail{};
+  std::string holder_id{};
+  std::int64_t number = 0;
+  bool was_running = false;
+  run_ending ending = run_ending::running;
+  run_note note{};
+
+  friend bool operator==(const triggered_unit&, const triggered_unit&)
+    = default;
 };
 
 struct trigger_report {
@@ -157,6 +178,8 @@ struct trigger_report {
   bool was_running = false;
   run_ending ending = run_ending::running;
   run_note note{};
+  /// In byte order of their work IDs.
+  std::vector<triggered_unit> units{};
 };
 
 /// Clears the failures of a unit that is not running, which ends a backoff or a
@@ -166,6 +189,21 @@ struct reset_request {
   /// Who asks, and why. At most 512 bytes each.
   std::string by{};
   std::string reason{};
+  /// In place of `work_id`: these units, and all with this prefix unless it is
+  /// empty. The report then has only `units`.
+  std::vector<std::string> work_ids{};
+  std::string prefix{};
+};
+
+/// As triggered_unit.
+struct reset_unit {
+  std::string work_id{};
+  ec code = ec::none;
+  std::string detail{};
+  bool is_changed = false;
+  std::uint32_t failures = 0;
+
+  friend bool operator==(const reset_unit&, const reset_unit&) = default;
 };
 
 struct reset_report {
@@ -173,6 +211,8 @@ struct reset_report {
   bool is_changed = false;
   /// The count before.
   std::uint32_t failures = 0;
+  /// In byte order of their work IDs.
+  std::vector<reset_unit> units{};
 };
 
 /// Asks for the members and wishes.

@@ -2,51 +2,12 @@
 #include "leasehold/fleet/standing.hpp"
 
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/support/digest.hpp"
 
 #include <algorithm>
 
 namespace leasehold::fleet {
 
 namespace {
-
-/// An outage is not the fault of the unit, and a lease that was abandoned
-/// without a note was given up on purpose.
-bool counts_as_failure(const run_record& run) {
-  return is_failure(run.ending) && run.ending != run_ending::lost
-         && (run.ending != run_ending::failed || run.note != run_note{});
-}
-
-/// Single runs and earlier versions write no standing, and a crash leaves that
-/// of the start. So the end of each run is applied to the last standing.
-void count_run(unit_past& past, const run_record& run) {
-  auto& x = past.standing;
-  auto& note = run.note;
-  if (!note.standing && note.next_us != 0) {
-    if (std::exchange(x.tried_us, note.due_us) != note.due_us)
-      x.attempts = 0;
-    x.owed_us = note.due_us;
-  }
-  auto is_open = std::exchange(x.is_open, false) || !note.standing;
-  past.failed_us = 0;
-  if (is_success(run.ending)) {
-    forgive(x);
-    if (note.next_us != 0)
-      settle(x, note.due_us, note.next_us);
-    else if (x.owed_us != 0 && run.began_us >= x.owed_us && note.attempt == 0)
-      x.covered_us = run.began_us;
-  } else if (run.ending == run_ending::broken || !note.by.empty()) {
-    forgive(x);
-  } else if (!is_open) {
-    past.failed_us = run.updated_us;
-  } else if (counts_as_failure(run)) {
-    ++x.failures;
-    x.attempts += note.attempt != 0 || note.next_us != 0 ? 1u : 0u;
-    x.is_triggered = false;
-    x.pause = {};
-    past.failed_us = run.updated_us;
-  }
-}
 
 /// Marks keep an exit that a holder has declared.
 prior predecessor(const run_record& run, exit_mode kept) {
@@ -60,6 +21,47 @@ prior predecessor(const run_record& run, exit_mode kept) {
                                                 : release_reason::none};
 }
 
+/// A process that keeps fewer runs may have cut the standing off. The last
+/// failure, which a record keeps in any case, then stands in for it.
+bool needs_last_failure(const std::vector<run_record>& lines,
+                        const backend::row& record) {
+  return std::ranges::all_of(lines, [&](const run_record& x) {
+    return x.is_detached ? x.note.standing
+                             && record.details.success_ended_us <= x.updated_us
+                         : !x.note.standing;
+  });
+}
+
+/// Later lines have counted a run as a crash until its holder reported a loss.
+void take_back_losses(unit_past& past,
+                      const std::vector<const run_record*>& losses,
+                      bool is_at_mark) {
+  for (auto* lost : losses)
+    if (uncount_crash(past.standing, *lost) && lost->note.standing && is_at_mark
+        && past.last && past.last->number == lost->number)
+      past.standing.is_triggered = lost->note.standing->is_triggered;
+}
+
+void add_run(unit_past& past, const run_record& run) {
+  auto has_failed = count_run(past.standing, run);
+  past.failed_us = has_failed ? run.updated_us : 0;
+  if (run.ending == run_ending::crashed)
+    past.crashed_us = run.ended_us;
+  if (run.note.is_afresh) {
+    past.has_spent_state = false;
+    past.is_interrupted = !has_failed;
+  }
+  if (is_success(run.ending)) {
+    past.has_spent_state
+      = run.ending == run_ending::succeeded && run.state_bytes != 0;
+    if (past.last && is_failure(past.last->ending)
+        && past.last->holder_id != run.holder_id)
+      past.mended = past.last->number;
+  }
+  past.found.reset();
+  past.last = run;
+}
+
 } // namespace
 
 unit_past past_of(const backend::row& record, std::int64_t now_us) {
@@ -67,19 +69,25 @@ unit_past past_of(const backend::row& record, std::int64_t now_us) {
   auto lines = lines_of(record, now_us);
   std::ranges::reverse(lines);
   auto success_us = record.details.success_began_us;
+  std::vector<const run_record*> losses;
   for (auto& run : lines) {
-    if (run.is_detached || (run.ended_us == 0 && !run.note.standing))
+    // With a closed standing, it had failed before its release was lost.
+    if (run.ending == run_ending::lost
+        && (!run.note.standing || run.note.standing->is_open))
+      losses.push_back(&run);
+    if (run.is_detached ? !needs_last_failure(lines, record)
+                        : run.ended_us == 0 && !run.note.standing)
       continue;
-    past.lines += run.ended_us != 0 ? 1u : 0u;
+    past.lines += run.ended_us != 0 && !run.is_detached ? 1u : 0u;
     past.seen_us = run.seen_us;
-    if (run.note.standing)
+    if (run.note.standing) {
       past.standing = *run.note.standing;
+      take_back_losses(past, losses, is_mark(run.ending));
+    }
     if (run.ending == run_ending::scheduled)
       past.pool = run.note.pool;
     if (!is_mark(run.ending)) {
-      count_run(past, run);
-      past.found.reset();
-      past.last = std::move(run);
+      add_run(past, run);
     } else if (past.last) {
       past.found = predecessor(*past.last, record.previous_exit);
       if (run.ending == run_ending::reset)
@@ -91,6 +99,16 @@ unit_past past_of(const backend::row& record, std::int64_t now_us) {
   return past;
 }
 
+bool turn_to_present(unit_past& past, std::int64_t now_us) {
+  auto& x = past.standing;
+  auto next_us = past.last ? past.last->note.next_us : 0;
+  auto due_us = std::max(x.owed_us, next_us <= now_us ? next_us : 0);
+  if (due_us > now_us || due_us <= x.tried_us)
+    return false;
+  turn_to(x, due_us);
+  return true;
+}
+
 bool awaits_first_run(const backend::row& record, std::int64_t now_us) {
   return runs_of(record, now_us).empty() && !lines_of(record, now_us).empty();
 }
@@ -99,86 +117,6 @@ backend::list_query past_query(std::string_view work_id) {
   auto query = holder_query(work_id);
   query.with_history = true;
   return query;
-}
-
-std::uint32_t state_digest(const std::optional<std::string>& state) {
-  return state && !state->empty()
-           ? static_cast<std::uint32_t>(internal::digest_of(*state)) | 2
-           : 1;
-}
-
-void note_progress(unit_standing& x, std::uint32_t state) {
-  if (auto before = std::exchange(x.state, 0); before != 0 && before != state)
-    x.failures = 0;
-}
-
-void forgive(unit_standing& x) {
-  x.failures = x.attempts = x.state = 0;
-  x.has_given_up = x.is_quarantined = x.is_triggered = false;
-  x.pause = {};
-}
-
-void settle(unit_standing& x, std::int64_t due_us, std::int64_t next_us) {
-  x.owed_us = next_us;
-  x.attempts = 0;
-  auto& all = x.settled;
-  // What a clock has run this far ahead to must be done again in its time.
-  // But if most was done there, it is more likely behind now.
-  auto is_far = [due_us](auto& stretch) {
-    return duration{stretch.first - due_us} > std::chrono::days{30};
-  };
-  duration near{0};
-  duration far{0};
-  for (auto& stretch : all)
-    (is_far(stretch) ? far : near) += duration{stretch.second - stretch.first};
-  if (near >= far)
-    std::erase_if(all, is_far);
-  auto pos = std::ranges::find_if(
-    all, [due_us](auto& stretch) { return stretch.second >= due_us; });
-  if (pos == all.end() || pos->first > due_us)
-    all.insert(pos, {due_us, due_us});
-  if (all.size() > x.max_stretches) {
-    all[1].first = all[0].first;
-    all.erase(all.begin());
-  }
-}
-
-duration backoff_after(std::uint32_t failures, duration first,
-                       const failure_policy& policy) {
-  auto most = std::clamp(policy.max_backoff, first, max_duration);
-  for (; failures > 1 && first < most; --failures)
-    first *= 2;
-  return std::min(first, most);
-}
-
-bool judge_failure(unit_standing& x, run_note& failure,
-                   const failure_policy& policy) {
-  auto counted = [](std::uint32_t count, const char* word) {
-    return std::to_string(count) + word + (count == 1 ? "" : "s");
-  };
-  // Between due times, a triggered run has one attempt.
-  auto is_extra = failure.standing && failure.standing->is_triggered
-                  && failure.due_us < failure.standing->owed_us
-                  && x.attempts != 0;
-  if (policy.quarantine_after != 0 && x.failures >= policy.quarantine_after
-      && !failure.is_unstarted) {
-    if (std::exchange(x.is_quarantined, true))
-      return false;
-    failure.ending = run_ending::quarantined;
-    failure.detail += "; " + counted(x.failures, " time") + " in a row";
-  } else if (is_extra) {
-    x.attempts = 0;
-  } else if (policy.attempts != 0 && x.attempts >= policy.attempts) {
-    failure.detail += "; gave up after " + counted(x.attempts, " attempt");
-    x.attempts = 0;
-    if (failure.next_us != 0)
-      settle(x, failure.due_us, failure.next_us);
-  } else {
-    return false;
-  }
-  x.has_given_up = true;
-  x.pause = {};
-  return true;
 }
 
 backend::operation mark(const token& tok, exit_mode found,

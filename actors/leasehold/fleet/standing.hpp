@@ -3,8 +3,7 @@
 // The failures and due times of a unit, as its history tells them (ADR 60).
 #pragma once
 
-#include "leasehold/failure_policy.hpp"
-#include "leasehold/run_history.hpp"
+#include "leasehold/fleet/counting.hpp"
 
 namespace leasehold::fleet {
 
@@ -24,37 +23,28 @@ struct unit_past {
   std::size_t lines = 0;
   /// The real predecessor of the next run, if marks came after it.
   std::optional<prior> found = {};
+  /// When the lease of the last crash lapsed.
+  std::int64_t crashed_us = 0;
+  /// The token of the last failed run whose successor succeeded elsewhere.
+  std::int64_t mended = 0;
+  /// A success has left a state, and no run has begun afresh since.
+  bool has_spent_state = false;
+  /// The last run with `afresh` has not failed.
+  bool is_interrupted = false;
 };
 
 /// For a row with its details and history.
 unit_past past_of(const backend::row& record, std::int64_t now_us);
+
+/// For a single run, which knows no schedule: turns to a due time that has come
+/// since the last attempt. Returns whether there is one.
+bool turn_to_present(unit_past& past, std::int64_t now_us);
 
 /// Whether the record only says when its unit is to run for the first time.
 bool awaits_first_run(const backend::row& record, std::int64_t now_us);
 
 /// Selects such a row.
 backend::list_query past_query(std::string_view work_id);
-
-/// For unit_standing::state; never 0.
-std::uint32_t state_digest(const std::optional<std::string>& state);
-
-/// Clears the count if the state has changed since the last run began.
-void note_progress(unit_standing& x, std::uint32_t state);
-
-/// Clears the failures.
-void forgive(unit_standing& x);
-
-/// Records that a due time needs no further run.
-void settle(unit_standing& x, std::int64_t due_us, std::int64_t next_us);
-
-/// The pause after the last of so many failures in a row.
-duration backoff_after(std::uint32_t failures, duration first,
-                       const failure_policy& policy);
-
-/// Applies the policy after `failure`, which `x` includes. Returns whether that
-/// gives the unit up, and then says so in the detail.
-bool judge_failure(unit_standing& x, run_note& failure,
-                   const failure_policy& policy);
 
 /// Releases a lease whose holder has run no work, and leaves `note` as a mark.
 backend::operation mark(const token& tok, exit_mode found,

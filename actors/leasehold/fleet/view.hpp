@@ -64,6 +64,12 @@ struct member {
   /// It takes nothing new, and leaves when its runs have ended. A FLEET tells
   /// another process only that it is `drained`.
   bool stopping = false;
+  /// As in its options. A FLEET tells another process none of these three.
+  duration late_after{0};
+  bool only_triggered = false;
+  /// If it takes work last: how many runs in a row could not start on it, or
+  /// failed on it and then succeeded elsewhere.
+  std::uint32_t own_failures = 0;
 
   friend bool operator==(const member&, const member&) = default;
 };
@@ -76,8 +82,8 @@ enum class wish_kind : std::uint8_t {
   /// The pools that holder `subject` was running at `since_us` take only units
   /// that nobody else takes.
   drain,
-  /// A member runs the unit `subject` now, unless a run has begun after the
-  /// grant in `units`.
+  /// A member runs each of `units` now, unless a run has begun after the grant
+  /// that is named there. A single unit is also the `subject`.
   trigger,
 };
 

@@ -34,6 +34,38 @@ void drop_ended(session& steps, grants& running, const wish& pause) {
       });
 }
 
+blocking::result<resume_report> end_wishes(backend::store& store,
+                                           const resume_request& request,
+                                           bool only_exact,
+                                           const waiter& wait) {
+  return attempt([&] {
+    check_text("prefix", request.prefix);
+    check_text("holder ID", request.holder_id);
+    auto is_pause = request.holder_id.empty();
+    if (!is_pause && !request.prefix.empty())
+      reject("a prefix and a holder were given; resume one at a time");
+    auto& subject = is_pause ? request.prefix : request.holder_id;
+    session steps{store, wait};
+    resume_report report;
+    for (auto& x : to_view(steps.list(view_query())).wishes) {
+      if (x.kind != (is_pause ? wish_kind::pause : wish_kind::drain))
+        continue;
+      if (x.subject == subject && (x.is_exact || !only_exact)) {
+        steps.warn_on_failure(
+          "the " + to_string(x.kind)
+          + " may be in force still: resume again to be sure");
+        steps.withdraw(x);
+        report.withdrawn.push_back(x);
+      } else if (is_pause
+                 && ((!only_exact && x.subject.starts_with(subject))
+                     || (!x.is_exact && subject.starts_with(x.subject)))) {
+        report.remaining.push_back(x);
+      }
+    }
+    return report;
+  });
+}
+
 } // namespace
 
 waiter wait_unless(std::stop_token stop) {
@@ -130,32 +162,13 @@ pause(backend::store& store, const pause_request& request, const waiter& wait) {
 blocking::result<resume_report> resume(backend::store& store,
                                        const resume_request& request,
                                        const waiter& wait) {
-  return attempt([&] {
-    check_text("prefix", request.prefix);
-    check_text("holder ID", request.holder_id);
-    auto is_pause = request.holder_id.empty();
-    if (!is_pause && !request.prefix.empty())
-      reject("a prefix and a holder were given; resume one at a time");
-    auto& subject = is_pause ? request.prefix : request.holder_id;
-    session steps{store, wait};
-    resume_report report;
-    for (auto& x : to_view(steps.list(view_query())).wishes) {
-      if (x.kind != (is_pause ? wish_kind::pause : wish_kind::drain))
-        continue;
-      if (x.subject == subject) {
-        steps.warn_on_failure(
-          "the " + to_string(x.kind)
-          + " may be in force still: resume again to be sure");
-        steps.withdraw(x);
-        report.withdrawn.push_back(x);
-      } else if (is_pause
-                 && (x.subject.starts_with(subject)
-                     || (!x.is_exact && subject.starts_with(x.subject)))) {
-        report.remaining.push_back(x);
-      }
-    }
-    return report;
-  });
+  return end_wishes(store, request, false, wait);
+}
+
+blocking::result<resume_report> resume_exactly(backend::store& store,
+                                               const std::string& work_id,
+                                               const waiter& wait) {
+  return end_wishes(store, {work_id}, true, wait);
 }
 
 } // namespace leasehold::fleet

@@ -5,6 +5,8 @@
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/row_finder.hpp"
 #include "leasehold/fleet/unit_list.hpp"
+#include "leasehold/support/digest.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -32,6 +34,23 @@ backend::listing session::list(const backend::list_query& query) {
 
 void session::each_held(const std::string& prefix,
                         const std::function<void(const backend::row&)>& visit) {
+  each_unit(prefix, [&](const backend::row& x) {
+    if (is_held(x, now_us_))
+      visit(x);
+  });
+}
+
+void session::each_past(std::vector<std::string> work_ids,
+                        const row_finder::on_row& visit) {
+  for (row_finder finder{std::move(work_ids)}; !finder.done();) {
+    auto query = finder.query();
+    query.with_details = query.with_history = true;
+    finder.take(list(query), visit);
+  }
+}
+
+void session::each_unit(const std::string& prefix,
+                        const std::function<void(const backend::row&)>& visit) {
   backend::list_query query;
   query.prefix = prefix;
   query.limit = page_rows;
@@ -39,8 +58,7 @@ void session::each_held(const std::string& prefix,
     auto page = list_without_entities(
       query, [this](const backend::list_query& x) { return list(x); });
     for (auto& x : page.rows)
-      if (is_held(x, page.now_us) && !x.work_id.starts_with(reserved_prefix)
-          && !is_waiter(x.work_id))
+      if (!x.work_id.starts_with(reserved_prefix) && !is_waiter(x.work_id))
         visit(x);
     if (page.rows.size() < page_rows)
       return;
@@ -123,6 +141,15 @@ void check_period(const char* what, duration x) {
 void check_work_id(std::string_view id) {
   if (auto problem = work_id_problem(id); !problem.empty())
     reject("work ID " + printable(id) + " " + std::string{problem});
+}
+
+std::string trigger_subject(const wish& x) {
+  if (x.units.size() == 1)
+    return x.units.begin()->first;
+  std::uint64_t digest = 0;
+  for (auto& each : x.units)
+    digest += internal::digest_of(each.first);
+  return "group " + internal::hex_digits(digest);
 }
 
 bool is_member(const view& all, std::string_view holder_id) {

@@ -2,9 +2,11 @@
 #pragma once
 
 #include "leasehold/fleet/control.hpp"
+#include "leasehold/fleet/row_finder.hpp"
 
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 
 namespace leasehold::fleet {
@@ -23,6 +25,14 @@ public:
   }
 
   backend::listing list(const backend::list_query& query);
+
+  /// Visits the records whose work IDs begin with `prefix`.
+  void each_unit(const std::string& prefix,
+                 const std::function<void(const backend::row&)>& visit);
+
+  /// Visits the records of these units, with their histories.
+  void each_past(std::vector<std::string> work_ids,
+                 const row_finder::on_row& visit);
 
   /// Visits the held leases whose work IDs begin with `prefix`.
   void each_held(const std::string& prefix,
@@ -83,6 +93,29 @@ void check_period(const char* what, duration x);
 void check_work_id(std::string_view id);
 
 bool is_member(const view& all, std::string_view holder_id);
+
+/// Whether a trigger or a reset is for several units.
+template <class Request>
+bool is_for_several(const Request& x) {
+  return !x.work_ids.empty() || !x.prefix.empty();
+}
+
+/// Checks such a request, and returns the units that it names.
+template <class Request>
+std::set<std::string> checked_names(const Request& x) {
+  std::set names(x.work_ids.begin(), x.work_ids.end());
+  if (!is_for_several(x) || !x.work_id.empty())
+    names.insert(x.work_id);
+  for (auto& id : names)
+    check_work_id(id);
+  check_text("prefix", x.prefix);
+  check_text("name", x.by);
+  check_text("reason", x.reason);
+  return names;
+}
+
+/// The `subject` of a trigger for these units.
+std::string trigger_subject(const wish& x);
 
 /// Returns what `steps` returns or throws.
 template <class F>

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An operator's calls about one unit: run it now, and clear its failures.
+// An operator's call to run units now.
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/overview.hpp"
+#include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet_actor/session.hpp"
@@ -17,142 +18,207 @@ namespace {
 constexpr duration shortest_hold = 1s;
 // How long a run that was cut short may wait for its successor.
 constexpr duration successor_limit = 10s;
+// Every member reads the wish with each poll.
+constexpr std::size_t most_triggered = 10'000;
 
 class trigger_call {
 public:
   trigger_call(session steps, const trigger_request& request)
-    : steps_(std::move(steps)), request_(request),
-      title_(printable(request.work_id)) {
+    : steps_(std::move(steps)),
+      request_(request), call_{
+                           wish_kind::trigger, {}, request.by, request.reason} {
     // nop
   }
 
-  trigger_report run() {
-    auto all = to_view(steps_.list(view_query()));
-    auto got = steps_.list(past_query(request_.work_id));
-    auto record = got.rows.empty() ? backend::row{} : got.rows.front();
-    check(all, record);
-    // Any other holder may only use it as a lock.
-    auto is_running
-      = is_held(record, got.now_us) && is_member(all, record.holder_id);
-    after_ = record.number - (is_running ? 1 : 0);
-    wish call{wish_kind::trigger, request_.work_id, request_.by,
-              request_.reason};
-    call.units[request_.work_id].number = after_;
-    write(call, request_.timeout);
-    auto started = attempt([&] { return await_start(call); });
-    // If this fails, the wish lapses.
-    (void)attempt([&] {
-      if (steps_.stands(call))
-        steps_.withdraw(call);
-      return true;
-    });
-    if (!started.ok())
-      throw blocking::failure{started.why()};
-    auto last = request_.wait ? await_end(*started) : *started;
-    return {last.holder_id, last.number, started->number == record.number,
-            last.ending, last.note};
+  std::vector<triggered_unit> run() {
+    choose_units();
+    if (!call_.units.empty())
+      start_units();
+    while (request_.wait && read_runs() > 0)
+      steps_.rest(1000 + units_.size());
+    std::vector<triggered_unit> result;
+    result.reserve(units_.size());
+    for (auto& [id, x] : units_)
+      result.push_back(std::move(x.report));
+    return result;
   }
 
 private:
-  void check(const view& all, const backend::row& record) const {
-    if (auto* paused = pause_of(all, request_.work_id))
-      throw blocking::failure{ec::paused, ec::none,
-                              title_ + " is " + describe(*paused)
-                                + "; resume it first"};
+  struct followed {
+    triggered_unit report;
+    /// The token of its record at the request.
+    std::int64_t found = 0;
+    /// When a run was last seen.
+    std::int64_t seen_us = 0;
+    bool has_ended = false;
+
+    bool awaits_start() const {
+      return report.code == ec::none && report.number == 0;
+    }
+  };
+
+  void choose_units() {
+    auto named = checked_names(request_);
+    auto all = to_view(steps_.list(view_query()));
+    unit_judge judge{all};
+    auto ids = named;
+    if (auto& prefix = request_.prefix; !prefix.empty()) {
+      for (auto& [id, who] : judge.named())
+        if (id.starts_with(prefix))
+          ids.insert(id);
+      steps_.each_unit(prefix, [&](const backend::row& x) {
+        if (x.exit != exit_mode::retired && judge.may_be_run(x.work_id)
+            && !is_place_of_pool(all, x.work_id))
+          ids.insert(x.work_id);
+        else if (!named.contains(x.work_id))
+          ids.erase(x.work_id);
+      });
+    }
+    if (ids.empty())
+      reject("no running pool has a unit that starts with "
+             + printable(request_.prefix)
+             + "; check the prefix, or start its pool");
+    if (ids.size() > most_triggered)
+      reject(std::to_string(ids.size())
+             + " units are too many for one trigger; choose at most "
+             + std::to_string(most_triggered));
+    steps_.each_past({ids.begin(), ids.end()}, [&](auto& id, auto* found) {
+      auto record = found != nullptr ? *found : backend::row{};
+      auto& x = units_[id] = {check(all, judge, id, record), record.number};
+      // Any other holder may only use it as a lock.
+      auto is_running
+        = is_held(record, steps_.now_us()) && is_member(all, record.holder_id);
+      if (x.awaits_start())
+        call_.units[id].number = record.number - (is_running ? 1 : 0);
+    });
+  }
+
+  static triggered_unit check(const view& all, const unit_judge& judge,
+                              const std::string& id,
+                              const backend::row& record) {
+    auto title = printable(id);
+    if (auto* paused = pause_of(all, id))
+      return {id, ec::paused,
+              title + " is " + describe(*paused) + "; resume it first"};
     if (record.exit == exit_mode::retired)
-      reject(title_ + " is retired; forget its record to run it again");
+      return {id, ec::invalid_argument,
+              title + " is retired; forget its record to run it again"};
     // The pool of a unit that has a record may be restarting.
-    if (record.number == 0 && !unit_judge{all}.may_be_run(request_.work_id))
-      reject("no running pool has the unit " + title_
-             + "; check its name, or start its pool");
+    if (record.number == 0 && !judge.may_be_run(id))
+      return {id, ec::invalid_argument,
+              "no running pool has the unit " + title
+                + "; check its name, or start its pool"};
     if (auto runs = runs_of(record, all.now_us);
         is_held(record, all.now_us) && !runs.empty()
         && runs.front().ending == run_ending::quarantined)
-      reject(printable(record.holder_id) + " keeps the lease of " + title_
-             + " in quarantine; break that lease first");
+      return {id, ec::invalid_argument,
+              printable(record.holder_id) + " keeps the lease of " + title
+                + " in quarantine; break that lease first"};
+    return {id};
   }
 
-  /// The runs since the request, oldest first.
-  std::vector<run_record> read_runs() {
-    std::vector<run_record> runs;
-    for (auto& record : steps_.list(past_query(request_.work_id)).rows)
-      runs = runs_of(record, steps_.now_us());
-    std::erase_if(runs, [this](const run_record& x) {
-      return x.number <= after_ || is_mark(x.ending)
-             || (x.ended_us == 0 && !x.note.standing
-                 && steps_.now_us() - x.began_us < shortest_hold.count());
+  void start_units() {
+    call_.subject = trigger_subject(call_);
+    write(request_.timeout);
+    auto waited = attempt([this] {
+      await_starts();
+      return true;
     });
-    std::ranges::reverse(runs);
-    return runs;
+    // If this fails, the wish lapses.
+    (void)attempt([this] {
+      if (steps_.stands(call_))
+        steps_.withdraw(call_);
+      return true;
+    });
+    if (!waited.ok())
+      throw blocking::failure{waited.why()};
+    for (auto& [id, x] : units_)
+      if (x.awaits_start())
+        x.report = {id, ec::deadline_exceeded,
+                    "no member started " + printable(id) + " within "
+                      + format_duration(request_.timeout)
+                      + "; a single run or a lock may hold it, or its pool is "
+                        "down, full, "
+                        "drained or of an earlier version"};
   }
 
-  void write(wish& call, duration period) {
-    call.since_us = 0;
-    steps_.write(call, period,
+  void write(duration period) {
+    steps_.write(call_, period,
                  "the unit may start all the same: see its history");
   }
 
-  run_record await_start(wish& call) {
+  void await_starts() {
     auto is_alike
-      = [id = record_id(call)](auto& x) { return record_id(x) == id; };
-    for (auto until_us = call.until_us, polls = std::int64_t{1};
+      = [id = record_id(call_)](auto& x) { return record_id(x) == id; };
+    auto limit_us = request_.timeout.count();
+    for (auto until_us = call_.until_us, polls = std::int64_t{1};
          steps_.now_us() < until_us; ++polls) {
-      steps_.rest();
-      if (auto runs = read_runs(); !runs.empty())
-        return runs.front();
+      steps_.rest(units_.size() - 1);
+      read_runs();
+      if (std::ranges::none_of(units_,
+                               [](auto& x) { return x.second.awaits_start(); }))
+        return;
+      // The rest may be waiting for the room that these runs take up.
+      until_us = std::max<std::int64_t>(until_us, seen_us_ + limit_us);
       // Another caller may have replaced the wish, and then withdrawn it.
       if (polls % 20 == 0
           && std::ranges::none_of(to_view(steps_.list(view_query())).wishes,
-                                  is_alike)
-          && steps_.now_us() < until_us)
-        write(call, duration{until_us - steps_.now_us()});
+                                  is_alike))
+        call_.since_us = 0;
+      if (steps_.now_us() < until_us
+          && (call_.since_us == 0 || until_us - call_.until_us > limit_us / 4))
+        write(duration{until_us - steps_.now_us()});
     }
-    throw blocking::failure{
-      ec::deadline_exceeded, ec::not_delivered,
-      "no member started " + title_ + " within "
-        + format_duration(request_.timeout)
-        + "; a single run or a lock may hold it, or its pool is down, full, "
-          "drained or of an earlier version"};
   }
 
-  run_record await_end(run_record last) {
-    for (auto seen_us = steps_.now_us();; steps_.rest(1000)) {
-      for (auto& x : read_runs()) {
-        last = std::move(x);
-        if (is_success(last.ending)
-            || (is_failure(last.ending) && last.ending != run_ending::lost))
-          return last;
-        if (last.ended_us == 0)
-          seen_us = steps_.now_us();
-      }
-      if (steps_.now_us() - seen_us >= successor_limit.count())
-        return last;
+  /// Returns how many units have no final result.
+  std::size_t read_runs() {
+    std::vector<std::string> ids;
+    for (auto& [id, x] : units_)
+      if (x.report.code == ec::none && !x.has_ended)
+        ids.push_back(id);
+    std::size_t left = 0;
+    steps_.each_past(std::move(ids), [&](auto& id, auto* record) {
+      auto& x = units_.at(id);
+      if (record != nullptr)
+        follow(x, runs_of(*record, steps_.now_us()));
+      x.has_ended |= !x.awaits_start()
+                     && steps_.now_us() - x.seen_us >= successor_limit.count();
+      left += x.has_ended ? 0u : 1u;
+    });
+    return left;
+  }
+
+  void follow(followed& x, std::vector<run_record> runs) {
+    auto& report = x.report;
+    std::ranges::reverse(runs);
+    for (auto& run : runs) {
+      if (x.has_ended || run.number <= call_.units.at(report.work_id).number
+          || is_mark(run.ending)
+          || (run.ended_us == 0 && !run.note.standing
+              && steps_.now_us() - run.began_us < shortest_hold.count()))
+        continue;
+      if (x.awaits_start() || run.ended_us == 0)
+        seen_us_ = x.seen_us = steps_.now_us();
+      report.was_running |= run.number == x.found;
+      report.holder_id = run.holder_id;
+      report.number = run.number;
+      report.ending = run.ending;
+      report.note = run.note;
+      x.has_ended
+        = is_success(run.ending)
+          || (is_failure(run.ending) && run.ending != run_ending::lost);
     }
   }
 
   session steps_;
   const trigger_request& request_;
-  std::string title_;
-  /// Only runs with a greater token answer the request.
-  std::int64_t after_ = 0;
+  /// Only runs with greater tokens than those in its units answer the request.
+  wish call_;
+  std::map<std::string, followed> units_;
+  /// When a run of any unit was last seen.
+  std::int64_t seen_us_ = 0;
 };
-
-/// The standing after a reset; nothing if that would change nothing.
-std::optional<unit_standing> cleared(const backend::listing& got,
-                                     reset_report& report) {
-  if (got.rows.empty())
-    return std::nullopt;
-  auto past = past_of(got.rows.front(), got.now_us);
-  auto& x = past.standing;
-  report.failures = x.failures;
-  auto is_ahead = !x.settled.empty() && x.settled.back().second > got.now_us;
-  if (x.failures == 0 && !x.has_given_up && past.failed_us == 0 && !is_ahead)
-    return std::nullopt;
-  forgive(x);
-  if (is_ahead)
-    x.settled.clear();
-  return x;
-}
 
 } // namespace
 
@@ -160,60 +226,19 @@ blocking::result<trigger_report> trigger(backend::store& store,
                                          const trigger_request& request,
                                          const waiter& wait) {
   return attempt([&] {
-    check_work_id(request.work_id);
-    check_text("name", request.by);
-    check_text("reason", request.reason);
     check_period("timeout", request.timeout);
     if (request.timeout == 0s)
       reject("a timeout of 0 leaves no member time to start; use a longer one");
-    return trigger_call{{store, wait}, request}.run();
-  });
-}
-
-blocking::result<reset_report>
-reset(backend::store& store, const reset_request& request, const waiter& wait) {
-  return attempt([&] {
-    auto& id = request.work_id;
-    check_work_id(id);
-    check_text("name", request.by);
-    check_text("reason", request.reason);
-    session steps{store, wait};
-    reset_report report;
-    auto before = steps.list(past_query(id));
-    if (before.rows.empty())
-      reject("there is no record of " + printable(id) + "; check its name");
-    if (!before.rows.front().history)
-      reject(
-        "this store keeps no count of failures; apply its schema, or trigger "
-        + printable(id) + " instead");
-    if (!cleared(before, report))
-      return report;
-    run_note note{.ending = run_ending::reset,
-                  .by = request.by.empty() ? "operator" : request.by,
-                  .reason = request.reason};
-    auto op = backend::operation::acquire(id, note.by, writer_ttl);
-    auto got = steps.apply(op);
-    for (auto end = got.now_us + shortest_hold.count();
-         got.code == ec::lease_held && got.now_us < end; got = steps.apply(op))
-      steps.rest();
-    if (got.code == ec::lease_held)
-      got.detail = printable(id) + " is running on " + printable(got.holder_id)
-                   + "; reset it when that run has ended";
-    auto tok = internal::token_access::make(id, note.by,
-                                            steps.or_throw(got).number, 0);
-    note.standing = cleared(steps.list(past_query(id)), report);
-    steps.or_throw(steps.apply(mark(tok, got.previous.exit, note)));
-    report.is_changed = true;
-    // Members that have given the unit up for themselves do not poll its
-    // record. A trigger that every run has answered makes them read it.
-    if (past_of(before.rows.front(), before.now_us).standing.has_given_up)
-      (void)attempt([&] {
-        wish hint{wish_kind::trigger, id, note.by, "it was reset"};
-        hint.units[id] = {};
-        steps.write(hint, writer_ttl, {});
-        return true;
-      });
-    return report;
+    auto units = trigger_call{{store, wait}, request}.run();
+    if (is_for_several(request))
+      return trigger_report{.units = std::move(units)};
+    auto& x = units.front();
+    if (x.code != ec::none)
+      throw blocking::failure{
+        x.code, x.code == ec::deadline_exceeded ? ec::not_delivered : ec::none,
+        x.detail};
+    return trigger_report{x.holder_id, x.number, x.was_running, x.ending,
+                          x.note};
   });
 }
 

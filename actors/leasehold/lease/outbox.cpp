@@ -116,6 +116,12 @@ void outbox::keep_note(backend::operation op) {
   std::pair key{op.number, op.work_id};
   if (unsent_notes_.size() < most)
     unsent_notes_.insert_or_assign(std::move(key), std::move(op));
+  // A unit may be given up unless the report of its loss arrives, and this
+  // holder may have nothing else to send.
+  if (note_retry_.size() == 0 && !is_closed_) {
+    note_retry_.set(0, self_->clock().now() + std::chrono::seconds{2});
+    note_retry_.arm(self_, lease_impl{self_});
+  }
 }
 
 void outbox::on_flush() {
@@ -240,6 +246,11 @@ void outbox::fail_waiting(ec code, const std::string& detail) {
 
 void outbox::on_wake() {
   requests_.look(self_, lease_impl{self_});
+  // The others follow once the store answers.
+  if (note_retry_.pop_due(self_->clock().now()) && !unsent_notes_.empty())
+    send_note(std::move(unsent_notes_.extract(unsent_notes_.begin()).mapped()),
+              {});
+  note_retry_.arm(self_, lease_impl{self_});
 }
 
 void outbox::close() {

@@ -6,6 +6,7 @@
 #include "leasehold/event_stream.hpp"
 #include "leasehold/lease_options.hpp"
 #include "leasehold/messages.hpp"
+#include "leasehold/protocol/alarms.hpp"
 
 #include <deque>
 #include <functional>
@@ -121,6 +122,7 @@ private:
   /// When the store last answered, or else when the wait for it began.
   caf::actor_clock::time_point last_progress_;
   std::map<lease_key, backend::operation> unsent_notes_;
+  alarms<int> note_retry_;
 };
 
 } // namespace leasehold::internal

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The calls of a LEASE that take a token.
+#include "leasehold/backend/due.hpp"
 #include "leasehold/lease/lease.hpp"
 #include "leasehold/protocol/run_end.hpp"
 
@@ -145,6 +146,8 @@ caf::result<confirmation> lease::release(release_request& request) {
   }
   auto op = backend::operation::release(request.tok, request.exit, repeat);
   op.reason = request.reason;
+  if (request.note.is_afresh && is_success(request.exit, request.reason))
+    op.state.emplace();
   auto op_note = op.note = encode_note(request.note);
   // Cannot be left to the store: an invalid mode must not stop the renewal.
   if (!valid)
@@ -214,7 +217,8 @@ caf::result<confirmation> lease::forget(forget_request& request) {
 caf::result<prior> lease::annotate(const token& tok, run_note note) {
   auto promise = make_response_promise<prior>();
   if (auto* entry = find(tok)) {
-    if (!note.standing && entry->note && entry->note->standing)
+    if (!note.standing && entry->note
+        && (entry->note->standing || entry->note->is_afresh))
       note = with_start(std::move(note), *entry->note);
     entry->note = std::make_unique<run_note>(note);
   }

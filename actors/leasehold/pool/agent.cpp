@@ -32,6 +32,10 @@ constexpr std::uint32_t greedy_first_units = 8;
 // interrupted for the sake of a broken machine.
 constexpr duration failure_memory = 5min;
 
+// So long after its last failure, a member that takes work last tries a unit
+// as the others do, to show that it is mended.
+constexpr duration trial_pause = 30s;
+
 // How often successors try units that are being handed over.
 constexpr duration handover_poll = 50ms;
 
@@ -51,9 +55,8 @@ agent::settings with_defaults(agent::settings how) {
 
 } // namespace
 
-agent::agent(port& io, pool_side& pool, dispatcher& permits, settings how)
-  : io_(io), pool_(pool), permits_(permits),
-    how_(with_defaults(std::move(how))),
+agent::agent(port& io, dispatcher& permits, settings how)
+  : io_(io), permits_(permits), how_(with_defaults(std::move(how))),
     view_poller_(io, reserved_prefix, how_.wanted.poll,
                  [this](const view_poller::news& x) { on_read(x); }),
     membership_(io,
@@ -61,28 +64,23 @@ agent::agent(port& io, pool_side& pool, dispatcher& permits, settings how)
                            most_record_polls * how_.wanted.poll),
                 how_.random,
                 [this](const backend::outcome& x) { on_membership(x); }),
-    scan_(io, pool, permits,
+    scan_(io, permits,
           {how_.holder_id, how_.idle,
            how_.wanted.poll
              * (is_greedy() ? greedy_takeover_polls : takeover_polls),
            how_.random}),
-    planner_(io, pool,
+    planner_(io, permits,
              {how_.wanted, view_poller_, how_.holder_id, how_.ttl,
-              how_.observer, how_.random, [this] { return rules(); },
-              how_.max_held != 0, [this](unit& x) { review(x); },
-              [this] {
-                warn(
-                  "each process keeps its own count of failures and due times",
-                  ec::store_failed,
-                  "the store keeps no history of runs; apply its schema, "
-                  "and leave history= at 2 or more");
-              }}) {
+              how_.observer, how_.random, how_.rerun, how_.backoff,
+              how_.failures, how_.max_held != 0, track_}) {
   self_.pool = how_.wanted.name;
   self_.holder_id = how_.holder_id;
   self_.contact = how_.contact;
   self_.version = LEASEHOLD_VERSION;
   self_.weight = std::max(how_.wanted.weight, 1u);
   self_.semaphore = how_.wanted.semaphore;
+  self_.late_after = how_.wanted.late_after;
+  self_.only_triggered = how_.wanted.only_triggered;
 }
 
 // -- the life of the pool -----------------------------------------------------
@@ -149,7 +147,24 @@ void agent::tick() {
     if (polled_us_ && !gathering_)
       scan_.tick();
   }
-  pool_.proceed();
+}
+
+std::vector<orders::any> agent::take_orders() {
+  auto found = planner_.take_findings();
+  if (found.misses_history)
+    warn("each process keeps its own count of failures and due times",
+         ec::store_failed,
+         "the store keeps no history of runs; apply its schema, and leave "
+         "history= at 2 or more");
+  for (auto index : found.allowed)
+    review(permits_.units[index]);
+  for (auto& x : found.checked)
+    if (x.why.code != ec::none)
+      answer_grant(std::move(x));
+    else
+      view_poller_.check(
+        std::bind_front(&agent::answer_grant, this, std::move(x)));
+  return std::exchange(orders_, {});
 }
 
 void agent::on_freed(const std::vector<std::string>& work_ids) {
@@ -162,12 +177,11 @@ void agent::on_freed(const std::vector<std::string>& work_ids) {
   for (auto& id : work_ids) {
     if (id.starts_with(reserved_prefix))
       view_changed = true;
-    else if (auto* x = pool_.find_unit(id))
+    else if (auto* x = permits_.find(id))
       may_be_free(*x);
   }
   if (view_changed)
     view_poller_.refresh();
-  pool_.proceed();
 }
 
 // -- its slots ----------------------------------------------------------------
@@ -178,24 +192,31 @@ void agent::admit(unit& x) {
   if (is_barred)
     planner_.on_barred(x);
   if (is_barred || !planner_.allows(x)) {
-    x.queued_on_time = false;
     permits_.step(x, unit_events::bar{});
     return;
   }
   if (!x.state.is_wanted())
     x.wanted_since = io_.now();
-  permits_.step(
-    x, unit_events::queue{is_invited(all, *x.id, how_.holder_id)
-                          || (planner_.is_urgent(x) && !plan_.drained)});
+  permits_.step(x,
+                unit_events::queue{is_invited(all, *x.id, how_.holder_id)
+                                   || (planner_.is_urgent(x) && !plan_.drained
+                                       && !track_.takes_work_last())});
 }
 
-run_rules agent::rules() const {
-  return {how_.wanted,
-          how_.holder_id,
-          how_.rerun,
-          how_.backoff,
-          how_.failures ? how_.failures() : failure_policy{},
-          plan_.members > 1 ? how_.wanted.poll + how_.idle : 0s};
+void agent::on_verdict(const unit& x, internal::run_verdict verdict) {
+  using enum internal::run_verdict;
+  if (verdict == succeeded)
+    track_.on_success();
+  else if (verdict != none && how_.failures)
+    track_.on_failure(*x.id, x.number, verdict == unstarted, x.granted_at,
+                      io_.now());
+  // Until the next poll, it could fail many more units.
+  if (verdict == unstarted && polled_us_ && !self_.stopping
+      && self_.own_failures == 0) {
+    track_.review(view_poller_.seen(), self_, io_.now());
+    if (track_.takes_work_last())
+      replan();
+  }
 }
 
 void agent::review(unit& x) {
@@ -208,7 +229,7 @@ void agent::review(unit& x) {
     admit(x);
   } else if (x.state.phase == unit_phase::acquiring) {
     if (x.state.waits && (permits_.limit || is_barred()))
-      pool_.recall(x);
+      orders_.emplace_back(orders::recall{x.index});
   } else if (x.state.phase == unit_phase::running && !all.wishes.empty()) {
     auto notice = handover_poll + (store_notifies_ ? 0s : how_.wanted.poll);
     if (auto* cause = interruption(all, *x.id, x.number,
@@ -222,19 +243,13 @@ void agent::on_grant(const internal::slot_asks& what) {
   permits_.step(granted, unit_events::follow{unit_phase::checking});
   granted.number = what.number;
   granted.failed_at = long_ago;
+  granted.granted_at = io_.now();
   if (what.due_ignored == ec::schema_outdated)
     warn("rerun applies to each process, not to each unit", what.due_ignored,
          std::string{explain(what.due_ignored)});
   // The caller of a handover withdraws it as soon as it sees the grant.
   granted.pinned = is_named_successor(granted);
-  planner_.check(
-    granted, what, [this, what](veto why, internal::slot_start start) {
-      if (why.code != ec::none)
-        answer_grant(what, why, start);
-      else
-        view_poller_.check(std::bind_front(&agent::answer_grant, this, what,
-                                           std::move(why), std::move(start)));
-    });
+  planner_.check(granted, what);
 }
 
 bool agent::is_named_successor(const unit& x) const {
@@ -242,10 +257,10 @@ bool agent::is_named_successor(const unit& x) const {
          && !is_evacuated(view_poller_.seen(), *x.id);
 }
 
-void agent::answer_grant(const internal::slot_asks& what, veto why,
-                         const internal::slot_start& start) {
+void agent::answer_grant(orders::answer what) {
   auto& x = permits_.units[what.index];
-  if (x.state.phase != unit_phase::checking || x.number != what.number)
+  auto& why = what.why;
+  if (x.state.phase != unit_phase::checking || x.number != what.start.number)
     return;
   x.pinned = x.pinned || is_named_successor(x);
   if (why.code == ec::none)
@@ -254,7 +269,7 @@ void agent::answer_grant(const internal::slot_asks& what, veto why,
             : view_poller_.verdict(*x.id, how_.holder_id);
   if (why.code == ec::none)
     planner_.on_start(x);
-  pool_.answer(x, std::move(why), start);
+  orders_.emplace_back(std::move(what));
 }
 
 bool agent::on_sleep(const internal::slot_sleeps& what) {
@@ -264,7 +279,6 @@ bool agent::on_sleep(const internal::slot_sleeps& what) {
     = std::exchange(x.seen, is_held ? sighting::elsewhere : sighting::none);
   if (what.cause == ec::work_failed)
     x.failed_at = io_.now();
-  x.queued_on_time = false;
   auto is_planned = how_.failures && planner_.on_sleep(x, what);
   auto parks = is_held && permits_.limit;
   if (!parks && !is_planned && what.pause > 0s)
@@ -291,7 +305,8 @@ void agent::interrupt(unit& x, veto why) {
     *x.id,
     why.code == ec::paused ? release_reason::pause : release_reason::handover,
     why.detail);
-  pool_.interrupt(x, std::move(why));
+  orders_.emplace_back(
+    orders::interrupt{x.index, {x.number, why.code, std::move(why.detail)}});
 }
 
 // -- what the store says ------------------------------------------------------
@@ -303,6 +318,8 @@ void agent::on_read(const view_poller::news& what) {
     on_failure(what.got.records);
     return;
   }
+  // A store may answer reads while it refuses writes.
+  planner_.note_outage(membership_.outage_at());
   planner_.note_time(view_poller_.store_now());
   if (what.former != nullptr) {
     announce(*what.former);
@@ -331,6 +348,8 @@ void agent::on_read(const view_poller::news& what) {
 }
 
 void agent::on_failure(const backend::listing& got) {
+  if (is_outage(got.code))
+    planner_.note_outage(io_.now());
   if (!is_outage(got.code)) {
     if (got.also != ec::schema_missing || how_.wanted.schedule)
       warn("members and wishes cannot be read", got.code, got.detail);
@@ -343,7 +362,6 @@ void agent::on_failure(const backend::listing& got) {
     // yet.
     scan_.delay_takeovers_from(io_.now());
   }
-  pool_.proceed();
 }
 
 void agent::on_membership(const backend::outcome& got) {
@@ -354,7 +372,6 @@ void agent::on_membership(const backend::outcome& got) {
          got.code, got.detail);
   if (refused_ && !plan_.drained)
     set_limit(std::nullopt);
-  pool_.proceed();
 }
 
 void agent::warn(const std::string& part, ec code, const std::string& detail) {
@@ -371,7 +388,8 @@ void agent::announce(const std::vector<wish>& former) {
       if (!known.contains({x.kind, x.subject, x.since_us})) {
         how_.wanted.observer->on_wish(x, in_force);
         if (in_force && x.kind == wish_kind::trigger && how_.failures)
-          follow_trigger(x.subject);
+          for (auto& each : x.units)
+            follow_trigger(each.first);
       }
   };
   tell(former, view_poller_.seen().wishes, false);
@@ -425,9 +443,19 @@ void agent::replan() {
     self_.held += x.state.has_grant() && x.state.veto == ec::none ? 1u : 0u;
     waiting += x.state.is_wanted() ? 1u : 0u;
     failing += now - x.failed_at < failure_memory ? 1u : 0u;
+    if (x.state.phase == unit_phase::running)
+      track_.on_running(x.granted_at, now);
   }
+  track_.review(view_poller_.seen(), self_, now);
+  self_.own_failures = track_.own_failures();
+  scan_.comes_last = track_.takes_work_last();
+  // The shares of the others grow, also in earlier versions.
+  self_.max_held = scan_.comes_last ? std::max(self_.held, 1u) : how_.max_held;
   auto before = std::exchange(
     plan_, plan_share(view_poller_.seen(), self_, how_.wanted.share, gave_us_));
+  if (scan_.comes_last && !plan_.drained)
+    plan_.limit = now - track_.failed_at() < trial_pause ? 0u : 1u;
+  planner_.head_start = plan_.members > 1 ? how_.wanted.poll + how_.idle : 0s;
   if (plan_.epoch != before.epoch || gathering_)
     epoch_began_ = now;
   if (plan_.members != before.members || plan_.share != before.share)
@@ -450,7 +478,7 @@ void agent::replan() {
 void agent::describe_work() {
   auto& all = view_poller_.seen();
   if (auto& times = how_.wanted.schedule; !times) {
-    self_.rerun = how_.rerun;
+    self_.rerun = self_.only_triggered ? 0s : how_.rerun;
   } else if (all.now_us >= self_.next_us || all.now_us < self_.due_us) {
     self_.due_us = times->latest(all.now_us);
     self_.next_us = times->next(all.now_us);
@@ -523,7 +551,7 @@ void agent::follow_handovers() {
   std::int64_t count = 0;
   for (auto& each : view_poller_.seen().wishes) {
     for (auto& [id, what] : each.units) {
-      auto* x = pool_.find_unit(id);
+      auto* x = permits_.find(id);
       if (x == nullptr || each.kind != wish_kind::handover)
         continue;
       ++count;
@@ -544,17 +572,18 @@ void agent::follow_handovers() {
     }
   }
   if (!awaited.empty())
-    pool_.hint(std::move(awaited));
+    orders_.emplace_back(orders::hint{std::move(awaited)});
   handovers_at_
     = count == 0 ? not_planned : io_.now() + handover_poll * (1 + count / 200);
 }
 
 void agent::follow_trigger(const std::string& work_id) {
-  pool_.revive(work_id);
-  if (auto* x = pool_.find_unit(work_id)) {
+  if (auto* x = permits_.find(work_id)) {
     planner_.call(*x);
     if (x->state.is_waiting())
       admit(*x);
+  } else {
+    orders_.emplace_back(orders::revive{work_id});
   }
 }
 

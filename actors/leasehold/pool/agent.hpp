@@ -34,7 +34,7 @@ public:
     pool_observer_ptr observer;
   };
 
-  agent(port& io, pool_side& pool, dispatcher& permits, settings how);
+  agent(port& io, dispatcher& permits, settings how);
 
   // -- the life of the pool ---------------------------------------------------
 
@@ -59,6 +59,9 @@ public:
 
   void tick();
 
+  /// After each call, and each answer of the store.
+  std::vector<orders::any> take_orders();
+
   void on_freed(const std::vector<std::string>& work_ids);
 
   // -- its slots --------------------------------------------------------------
@@ -74,7 +77,12 @@ public:
   /// Its slot has ended.
   void forget(const unit& x) {
     planner_.forget(x);
+    track_.forget(*x.id);
   }
+
+  void on_verdict(const unit& x, internal::run_verdict verdict);
+
+  void follow_trigger(const std::string& work_id);
 
   /// Applies the wishes and the limit to a unit in any phase.
   void review(unit& x);
@@ -87,9 +95,8 @@ public:
 private:
   bool is_named_successor(const unit& x) const;
 
-  /// Lets the work start, unless `why` or a wish forbids it.
-  void answer_grant(const internal::slot_asks& what, veto why,
-                    const internal::slot_start& start);
+  /// Lets the work start, unless the planner or a wish forbids it.
+  void answer_grant(orders::answer what);
 
   void on_read(const view_poller::news& what);
 
@@ -117,9 +124,6 @@ private:
 
   void follow_handovers();
 
-  void follow_trigger(const std::string& work_id);
-  run_rules rules() const;
-
   void may_be_free(unit& x);
 
   void interrupt(unit& x, veto why);
@@ -131,13 +135,14 @@ private:
   }
 
   port& io_;
-  pool_side& pool_;
   dispatcher& permits_;
   settings how_;
   view_poller view_poller_;
   membership membership_;
   free_unit_scan scan_;
+  track_record track_;
   planner planner_;
+  std::vector<orders::any> orders_;
   member self_;
   share_plan plan_;
   /// The digest of the units in `self_.roster`.

@@ -5,10 +5,18 @@
 
 namespace leasehold::fleet {
 
+unit* dispatcher::find(const std::string& work_id) {
+  auto pos = index_of.find(work_id);
+  return pos != index_of.end() && units[pos->second].has_slot
+           ? &units[pos->second]
+           : nullptr;
+}
+
 void dispatcher::open(unit& x) {
   x = {.id = x.id,
        .index = x.index,
        .state = {},
+       .has_slot = true,
        .digest = internal::digest_of(*x.id)};
 }
 

@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -28,7 +29,7 @@ enum class sighting : std::uint8_t {
 /// A unit as its POOL knows it: its state, and the history that decides when it
 /// gets a permit and whether it is handed over.
 struct unit {
-  /// Owned by the pool; null if this index is vacant.
+  /// A key of `index_of`; null if this index is vacant.
   const std::string* id = nullptr;
   std::uint32_t index = 0;
   /// Only the dispatcher changes it. It lags behind that of an active SLOT.
@@ -38,8 +39,7 @@ struct unit {
   bool told_elsewhere = false;
   /// An operator has sent its run here.
   bool pinned = false;
-  /// See unit_facts::is_queued.
-  bool queued_on_time = false;
+  bool has_slot = false;
   std::uint64_t turn = 0;
   /// Of its ID; 0 once it is retired or removed.
   std::uint64_t digest = 0;
@@ -48,6 +48,7 @@ struct unit {
   /// The epoch in which it was last handed over for the balance.
   std::uint64_t given_in = 0;
   moment added{0};
+  moment granted_at{0};
   moment wanted_since{0};
   moment freed_at = long_ago;
   moment failed_at = long_ago;
@@ -66,10 +67,14 @@ public:
 
   /// By index.
   std::vector<unit> units;
+  std::unordered_map<std::string, std::uint32_t> index_of;
 
   /// Unlike max_held it counts units that have yielded, and yields to urgent
   /// ones.
   std::optional<std::uint32_t> limit;
+
+  /// Null unless the unit has a SLOT.
+  unit* find(const std::string& work_id);
 
   /// A new SLOT has started, and rests.
   void open(unit& x);

@@ -22,10 +22,8 @@ constexpr duration routine_interval = 60s;
 
 } // namespace
 
-free_unit_scan::free_unit_scan(port& io, pool_side& pool, dispatcher& permits,
-                               settings how)
-  : io_(io), pool_(pool), permits_(permits), how_(std::move(how)),
-    pause_(how_.idle) {
+free_unit_scan::free_unit_scan(port& io, dispatcher& permits, settings how)
+  : io_(io), permits_(permits), how_(std::move(how)), pause_(how_.idle) {
   // nop
 }
 
@@ -81,7 +79,7 @@ void free_unit_scan::read_page() {
     }
     // If the store refuses the list, all units seem free and are tried in turn.
     finder_->take(page, [&](const std::string& id, const backend::row* record) {
-      auto* x = pool_.find_unit(id);
+      auto* x = permits_.find(id);
       if (x != nullptr && x->state.is_wanted() && x->freed_at < began_)
         classify(*x, record, page.now_us);
     });
@@ -101,7 +99,6 @@ void free_unit_scan::classify(unit& x, const backend::row* record,
     if (is_held(*record, now_us)) {
       permits_.step(x, unit_events::park{});
       x.seen = sighting::elsewhere;
-      x.queued_on_time = false;
       if (has_room_)
         next_at_ = std::min(next_at_, expiry + 1ms);
       return;
@@ -117,6 +114,8 @@ void free_unit_scan::classify(unit& x, const backend::row* record,
                       && now - std::max(x.wanted_since, takeovers_from_)
                            >= how_.takeover_delay);
   }
+  if (comes_last)
+    free_since += how_.takeover_delay;
   if (cannot_wait || now - free_since >= how_.takeover_delay) {
     permits_.step(x, unit_events::queue{.urgent = true});
     return;
@@ -137,7 +136,6 @@ void free_unit_scan::finish() {
       permits_.step(x, unit_events::queue{});
   }
   io_.wake_at(next_at_);
-  pool_.proceed();
 }
 
 } // namespace leasehold::fleet

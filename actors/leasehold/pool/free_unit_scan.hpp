@@ -2,7 +2,7 @@
 #pragma once
 
 #include "leasehold/fleet/row_finder.hpp"
-#include "leasehold/pool/pool_side.hpp"
+#include "leasehold/pool/dispatcher.hpp"
 #include "leasehold/random.hpp"
 
 #include <optional>
@@ -24,7 +24,7 @@ public:
     random_source_ptr random;
   };
 
-  free_unit_scan(port& io, pool_side& pool, dispatcher& permits, settings how);
+  free_unit_scan(port& io, dispatcher& permits, settings how);
 
   /// Schedules the next scan, after each poll.
   void plan(std::uint32_t waiting, std::uint64_t held_by_others,
@@ -40,6 +40,9 @@ public:
 
   void tick();
 
+  /// The other members get twice as long to take a free unit.
+  bool comes_last = false;
+
 private:
   void read_page();
 
@@ -48,7 +51,6 @@ private:
   void finish();
 
   port& io_;
-  pool_side& pool_;
   dispatcher& permits_;
   settings how_;
   std::optional<row_finder> finder_;

@@ -103,6 +103,8 @@ void membership::report() {
         expires_us_ = got.expires_us;
       } else if (got.code == ec::fenced || got.code == ec::lease_expired) {
         record_ = {};
+      } else if (is_outage(got.code)) {
+        outage_at_ = io_.now();
       }
       auto was_refused = is_refused_;
       is_refused_ = is_refusal(got.code) || (was_refused && !got.ok());

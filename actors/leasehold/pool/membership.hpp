@@ -55,6 +55,11 @@ public:
     return is_busy() ? asked_at_ : io_.now();
   }
 
+  /// When a report last failed to reach the store.
+  moment outage_at() const {
+    return outage_at_;
+  }
+
 private:
   /// Reuses a lapsed record if there is one, so that records do not pile up
   /// where nobody may delete them.
@@ -79,6 +84,7 @@ private:
   token record_;
   std::int64_t expires_us_ = 0;
   moment join_at_ = long_ago;
+  moment outage_at_ = long_ago;
   moment tidy_at_ = long_ago;
   moment preserve_at_ = long_ago;
   int in_flight_ = 0;

@@ -16,6 +16,8 @@ namespace {
 constexpr duration start_tolerance = 1min;
 // A clock that is far behind for a moment must not reopen old gaps.
 constexpr duration reopening_reach = 7 * 24h;
+// Past the deadline, a run that was stopped goes on only within this time.
+constexpr duration resume_tolerance = 5min;
 constexpr std::uint32_t most_counted_skips = 100;
 
 /// The steps that return bool return true once they have decided.
@@ -24,6 +26,8 @@ public:
   run_planning(const run_rules& rules, const unit_facts& facts)
     : rules_(rules), facts_(facts), x_(facts.past.standing) {
     out_.note.pool = rules.pool.name;
+    out_.note.late_after = rules.pool.late_after;
+    out_.has_spent_state = facts.past.has_spent_state;
     // No success since the record was read.
     if (auto began_us = facts.details.success_began_us; began_us < facts.now_us)
       out_.rule.at_us = began_us + 1;
@@ -47,7 +51,8 @@ private:
 
   bool wait(std::int64_t until_us, bool is_watched) {
     out_.until_us = until_us;
-    out_.is_watched = is_watched;
+    // The report of a loss may reopen what was given up.
+    out_.is_watched = is_watched || !x_.crashed_attempts.empty();
     return true;
   }
 
@@ -72,24 +77,61 @@ private:
     if (is_forced())
       return false;
     if (auto& last = facts_.past.last; last && facts_.past.failed_us != 0) {
-      auto failure = last->note;
-      if (failure.detail.empty())
-        failure.detail = "the run of " + printable(last->holder_id) + " "
-                         + to_string(last->ending);
+      auto failure = last_note();
       // Or else a unit whose pauses outlast its interval would never give up.
       auto policy = rules_.policy;
       if (failure.next_us != 0 && x_.failures >= policy.attempts
           && facts_.now_us - x_.offset.count() >= failure.next_us)
         policy.attempts = std::min(policy.attempts, x_.attempts);
-      if (judge_failure(x_, failure, policy)) {
-        failure.pool = rules_.pool.name;
-        failure.skipped = 0;
-        out_.note = failure;
-        return leave_mark(run_ending::gave_up, failure.detail);
-      }
+      if (judge_failure(x_, failure, policy))
+        return awaits_report(failure) ? wait(never_us, true) : give_up(failure);
     }
     out_.is_quarantined = x_.is_quarantined;
     return x_.is_quarantined && wait(never_us, true);
+  }
+
+  run_note last_note() const {
+    auto last = facts_.past.last.value_or(run_record{});
+    if (last.note.detail.empty())
+      last.note.detail = "the run of " + printable(last.holder_id) + " "
+                         + to_string(last.ending);
+    return last.note;
+  }
+
+  bool give_up(const run_note& last) {
+    out_.note = last;
+    out_.note.pool = rules_.pool.name;
+    out_.note.skipped = 0;
+    return leave_mark(run_ending::gave_up, last.detail);
+  }
+
+  bool is_within(duration time, std::int64_t from_us) const {
+    return internal::end_of_pause(from_us, time, facts_.now_us) > facts_.now_us;
+  }
+
+  /// A holder that was cut off looks crashed until it reaches the store again.
+  bool awaits_report(const run_note& failure) const {
+    auto would_miss = rules_.pool.missed == missed_mode::skip
+                      && failure.next_us != 0
+                      && facts_.now_us >= failure.next_us;
+    return rests_on_crashes(x_) && !would_miss
+           && is_within(rules_.report_time,
+                        std::max(facts_.past.crashed_us, facts_.in_touch_us));
+  }
+
+  /// The fault may be this member's, so it must not be the one to give up.
+  bool leaves_attempt_to_others() const {
+    if (!facts_.has_other_member || !is_last_attempt(x_, rules_.policy))
+      return false;
+    auto has_failed_here
+      = x_.failed_on == holder_digest(rules_.holder_id) && x_.attempts != 0;
+    auto from_us = std::max(
+      facts_.suspect_us,
+      has_failed_here ? std::max(retry_us(), facts_.past.seen_us) : 0);
+    // Before a deadline, an attempt here is better than none.
+    auto time
+      = std::min(last_attempt_wait, duration{deadline_us() - from_us} / 2);
+    return from_us != 0 && is_within(time, from_us);
   }
 
   /// When the pause after the last failure ends; 0 if there is none.
@@ -114,14 +156,19 @@ private:
       wait(until_us, true);
       return;
     }
+    if (!is_forced() && leaves_attempt_to_others()) {
+      wait(never_us, true);
+      return;
+    }
     auto& last = facts_.past.last;
     out_.act = action::run;
     out_.is_urgent = is_forced()
                      || (last && last->ending == run_ending::failed
                          && last->holder_id != rules_.holder_id);
+    if (facts_.is_called || x_.attempts == 0)
+      clear_attempts(x_);
     if (facts_.is_called) {
-      x_.failures = x_.attempts = 0;
-      x_.is_quarantined = false;
+      clear_failures(x_);
       x_.is_triggered = true;
     }
   }
@@ -134,6 +181,10 @@ private:
     x_.settled.clear();
     if (is_forced())
       return false;
+    // It is watched, so that a member takes over from a holder that crashes.
+    if (rules_.pool.only_triggered)
+      return x_.attempts == 0 && wait(never_us, true);
+    out_.has_spent_state |= has_ended_round_ && !facts_.past.is_interrupted;
     out_.rule = {.since_end = rules_.rerun};
     auto ended_us = facts_.details.success_ended_us;
     auto due_us = internal::end_of_pause(ended_us, rules_.rerun, facts_.now_us);
@@ -183,9 +234,37 @@ private:
                                     (next_us_ - due_us_) / 2);
   }
 
+  std::int64_t deadline_us() const {
+    auto limit = rules_.pool.deadline;
+    return limit > 0s ? due_us_ + limit.count() : never_us;
+  }
+
+  bool is_past_deadline() const {
+    auto& last = facts_.past.last;
+    auto goes_on = x_.tried_us == due_us_ && last && facts_.past.failed_us == 0
+                   && (last->ended_us == 0
+                       || (last->ending != run_ending::failed
+                           && is_within(resume_tolerance, last->ended_us)));
+    return facts_.now_us > deadline_us() && !goes_on && !is_forced();
+  }
+
+  bool give_up_at_deadline() {
+    auto last = last_note();
+    last.detail += "; gave up at its deadline of "
+                   + format_duration(rules_.pool.deadline);
+    last.due_us = due_us_;
+    last.next_us = next_us_;
+    clear_attempts(x_);
+    settle(x_, due_us_, next_us_);
+    x_.has_given_up = true;
+    x_.pause = {};
+    return give_up(last);
+  }
+
   bool is_early() {
     // A trigger repeats the due time that was given up.
-    if (x_.has_given_up && x_.tried_us != 0 && x_.tried_us < x_.owed_us) {
+    if (x_.has_given_up && x_.tried_us < x_.owed_us
+        && facts_.details.success_began_us < x_.tried_us) {
       out_.note.due_us = x_.tried_us;
       out_.note.next_us = x_.owed_us;
     }
@@ -195,8 +274,8 @@ private:
   }
 
   bool aim_at_due_time() {
-    if (std::exchange(x_.tried_us, due_us_) != due_us_)
-      x_.attempts = 0;
+    out_.has_spent_state |= facts_.has_history && x_.tried_us != due_us_;
+    turn_to(x_, due_us_);
     x_.owed_us = out_.note.due_us = due_us_;
     out_.note.next_us = next_us_;
     return false;
@@ -218,7 +297,7 @@ private:
     else if (now_us_ > missed_us())
       out_.rule.missed_us = due_us_;
     if (!facts_.has_history)
-      return aim_at_due_time();
+      return is_past_deadline() ? is_early() : aim_at_due_time();
     settle(x_, times.latest(due_us_ - 1), due_us_);
     return leave_mark(run_ending::scheduled, {});
   }
@@ -271,9 +350,15 @@ private:
                      || (last && last->ending == run_ending::handed_over
                          && last->ended_us >= due_us_);
     auto is_settled = first_open(times, due_us_) != due_us_;
-    auto is_missed = rules_.pool.missed == missed_mode::skip && !has_begun
-                     && now_us_ > missed_us() && !facts_.is_queued
-                     && !is_forced();
+    if (is_past_deadline() && x_.tried_us == due_us_ && !is_settled && last)
+      return give_up_at_deadline();
+    auto has_waited = facts_.is_queued
+                      || (facts_.batch_us == due_us_
+                          && !(last && last->ended_us > missed_us()));
+    auto is_missed
+      = is_past_deadline()
+        || (rules_.pool.missed == missed_mode::skip && !has_begun
+            && now_us_ > missed_us() && !has_waited && !is_forced());
     auto& note = out_.note;
     for (auto time_us = x_.owed_us; time_us < (is_missed ? next_us_ : due_us_)
                                     && note.skipped < most_counted_skips;

@@ -13,6 +13,9 @@ namespace leasehold::fleet {
 
 inline constexpr auto never_us = std::numeric_limits<std::int64_t>::max();
 
+/// How long a member leaves a last attempt to the others.
+inline constexpr duration last_attempt_wait = std::chrono::minutes{10};
+
 /// The same for all units of a pool.
 struct run_rules {
   const options& pool;
@@ -22,6 +25,9 @@ struct run_rules {
   failure_policy policy;
   /// How much longer than the others a member waits after its own failure.
   duration head_start;
+  /// How long a holder that looks crashed gets to report a loss, before its
+  /// unit is given up.
+  duration report_time{0};
 };
 
 /// What is known of one unit.
@@ -42,6 +48,14 @@ struct unit_facts {
   bool is_queued = false;
   /// A trigger is waiting for a run.
   bool is_called = false;
+  /// The due time for which other units in the same queue have begun.
+  std::int64_t batch_us = 0;
+  /// Since when this member has reached the store without an outage.
+  std::int64_t in_touch_us = 0;
+  /// Another member has the unit, and takes work.
+  bool has_other_member = false;
+  /// The last failure of any unit here, if this member takes work last.
+  std::int64_t suspect_us = 0;
 };
 
 struct next_run {
@@ -61,6 +75,8 @@ struct next_run {
   backend::due_rule rule = {};
   /// Of the start of the run, or of the mark.
   run_note note = {};
+  /// run: see slot_start.
+  bool has_spent_state = false;
 };
 
 next_run plan_run(const run_rules& rules, const unit_facts& facts);

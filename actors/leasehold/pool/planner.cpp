@@ -3,9 +3,7 @@
 
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/row_finder.hpp"
-#include "leasehold/protocol/call_repeats.hpp"
-#include "leasehold/protocol/run_end.hpp"
-#include "leasehold/support/text.hpp"
+#include "leasehold/protocol/invariant.hpp"
 
 namespace leasehold::fleet {
 
@@ -20,54 +18,69 @@ constexpr duration per_watched_row = 2ms;
 constexpr duration longest_watch_pause = 30s;
 // A smaller step back of the store's clock may be a slow answer.
 constexpr duration least_clock_step = 10s;
-constexpr std::size_t marks_at_once = 200;
-constexpr duration mark_retry = 500ms;
-constexpr int most_probes = 5;
+// See run_rules::report_time, which is the ttl within these limits.
+constexpr duration least_report_time = 5s;
+constexpr duration most_report_time = 30s;
+
+/// Whether only the record's own line has the quarantine. A grant to a process
+/// that keeps no history would drop it; an unused one saves it.
+bool has_unsaved_quarantine(const backend::row& record, std::int64_t now_us) {
+  auto lines = lines_of(record, now_us);
+  return !lines.empty() && lines[0].number == record.number
+         && record.exit != exit_mode::none
+         && (lines[0].ending == run_ending::quarantined
+             || lines[0].ending == run_ending::gave_up);
+}
 
 } // namespace
 
-planner::planner(port& io, pool_side& pool, settings how)
-  : io_(io), pool_(pool), how_(std::move(how)) {
+planner::planner(port& io, dispatcher& permits, settings how)
+  : io_(io), permits_(permits), how_(std::move(how)) {
   // nop
+}
+
+bool planner::needs_entries() const {
+  return how_.pool.schedule || how_.pool.only_triggered
+         || how_.track.takes_work_last();
 }
 
 // -- what the agent asks ------------------------------------------------------
 
 bool planner::allows(const unit& x) {
-  if (!how_.pool.schedule && !entries_.contains(*x.id))
+  if (!needs_entries() && !entries_.contains(*x.id))
     return true;
-  auto at = entries_[*x.id].at;
-  if (at == stage::unknown)
+  auto stage = entries_[*x.id].state.stage;
+  if (stage == plan_stage::unknown)
     look(*x.id);
-  return at == stage::allowed;
+  return stage == plan_stage::allowed;
 }
 
 bool planner::is_urgent(const unit& x) const {
   auto pos = entries_.find(*x.id);
-  return pos != entries_.end() && pos->second.is_urgent;
+  return pos != entries_.end() && pos->second.state.is_urgent;
 }
 
 backend::due_rule planner::rule_for(const unit& x) const {
   auto pos = entries_.find(*x.id);
-  return pos != entries_.end()
-           ? pos->second.rule
-           : backend::due_rule{.since_end = how_.rules().rerun};
+  return pos != entries_.end() ? pos->second.rule
+                               : backend::due_rule{.since_end = how_.rerun};
 }
 
-void planner::check(const unit& x, const internal::slot_asks& grant,
-                    on_checked then) {
-  if (grant.state == 0 && !entries_.contains(*x.id))
-    return then({}, {grant.number});
-  checks_.emplace(*x.id, [this, id = *x.id, grant,
-                          reply = std::move(then)](auto* record, auto& got) {
-    auto* own = pool_.find_unit(id);
+void planner::check(const unit& x, const internal::slot_asks& grant) {
+  if (grant.state == 0 && !needs_entries() && !entries_.contains(*x.id))
+    return found_.checked.push_back({grant.index, {}, {grant.number}});
+  checks_.emplace(*x.id, [this, id = *x.id, grant](auto* record, auto& got) {
+    auto* own = permits_.find(id);
     if (own == nullptr || is_outage(got.code))
-      return reply({ec::unavailable, got.detail}, {});
+      return found_.checked.push_back(
+        {grant.index, {ec::unavailable, got.detail}, {grant.number}});
     auto facts = facts_of(*own, record, &grant);
-    auto plan = plan_run(how_.rules(), facts);
-    if (plan.act != next_run::action::run)
-      return reply({ec::handover}, {});
-    reply({}, {grant.number, std::move(plan.note), facts.past.found});
+    auto plan = plan_run(rules(), facts);
+    found_.checked.push_back(
+      {grant.index,
+       {plan.act == next_run::action::run ? ec::none : ec::handover},
+       {grant.number, std::move(plan.note), facts.past.found,
+        plan.has_spent_state}});
   });
   read_next();
 }
@@ -84,42 +97,40 @@ bool planner::on_sleep(const unit& x, const internal::slot_sleeps& what) {
   if (!has_failed && !entries_.contains(*x.id))
     return false;
   auto& known = entries_[*x.id];
-  known.is_urgent = false;
-  if (what.cause == ec::lease_held)
+  if (what.cause == ec::lease_held) {
+    step(*x.id, plan_event::refuse);
     return false;
+  }
   if (has_failed)
     known.rests_until = io_.now() + what.pause;
-  if (what.cause == ec::not_due && known.asks_store)
-    known.refused_us = known.rule.at_us;
-  doubt(x);
-  return has_failed || known.is_called;
+  if (what.cause == ec::not_due && known.asked_us != 0)
+    known.refused_us = known.asked_us;
+  step(*x.id, plan_event::rest);
+  // Its record shows whether another member has done better.
+  if (how_.track.follows(*x.id))
+    allows(x);
+  return has_failed || known.state.is_called;
 }
 
 void planner::on_barred(const unit& x) {
-  auto pos = entries_.find(*x.id);
-  if (pos == entries_.end())
+  if (entries_.contains(*x.id))
+    step(*x.id, plan_event::bar);
+  else
     allows(x);
-  else if (pos->second.at == stage::allowed)
-    doubt(x);
-}
-
-void planner::doubt(const unit& x) {
-  if (auto pos = entries_.find(*x.id);
-      pos != entries_.end() && pos->second.at != stage::reading)
-    enter(*x.id, stage::unknown);
+  if (how_.pool.schedule && pause_of(how_.fleet.seen(), *x.id) != nullptr)
+    entries_[*x.id].paused_us = store_now();
 }
 
 void planner::call(const unit& x) {
   auto rule = rule_for(x);
   auto& known = entries_[*x.id];
   known.rule = rule;
-  known.is_called = true;
   known.rests_until = long_ago;
-  doubt(x);
+  step(*x.id, plan_event::call);
 }
 
 void planner::forget(const unit& x) {
-  enter(*x.id, stage::unknown);
+  step(*x.id, plan_event::rest);
   entries_.erase(*x.id);
 }
 
@@ -134,15 +145,6 @@ void planner::note_time(std::int64_t now_us) {
   skew_us_ = now_us - io_.now().count();
   while (went_back && !alarms_.empty())
     look(std::string{alarms_.begin()->second});
-}
-
-void planner::repeat_calls() {
-  if (io_.now() >= repeat_at_) {
-    repeat_at_ = not_planned;
-    for (auto& repeat : std::exchange(repeats_, {}))
-      repeat();
-  }
-  io_.wake_at(repeat_at_);
 }
 
 void planner::tick() {
@@ -166,6 +168,16 @@ void planner::tick() {
 
 // -- decisions ----------------------------------------------------------------
 
+run_rules planner::rules() const {
+  return {how_.pool,
+          how_.holder_id,
+          how_.rerun,
+          how_.backoff,
+          how_.failures ? how_.failures() : failure_policy{},
+          head_start,
+          std::clamp(how_.ttl, least_report_time, most_report_time)};
+}
+
 unit_facts planner::facts_of(unit& x, const backend::row* record,
                              const internal::slot_asks* grant) {
   auto& known = entries_[*x.id];
@@ -173,6 +185,7 @@ unit_facts planner::facts_of(unit& x, const backend::row* record,
   auto is_retired = false;
   if (record != nullptr) {
     facts.past = past_of(*record, facts.now_us);
+    how_.track.on_mended(*x.id, facts.past.mended);
     is_retired = (grant != nullptr ? record->previous_exit : record->exit)
                  == exit_mode::retired;
     if (!is_retired)
@@ -184,7 +197,7 @@ unit_facts planner::facts_of(unit& x, const backend::row* record,
   auto last = facts.past.last ? facts.past.last->number : 0;
   if (lacks_history_ || drops_history_) {
     if (how_.pool.schedule || known.rests_until != long_ago)
-      how_.on_missing_history();
+      found_.misses_history = true;
     if (facts.past.last && is_success(facts.past.last->ending))
       known.rests_until = long_ago;
   }
@@ -193,44 +206,79 @@ unit_facts planner::facts_of(unit& x, const backend::row* record,
   if (!facts.has_history)
     facts.past = {};
   if (grant != nullptr) {
-    known.state = std::max(grant->state, 1u);
-    known.state_of = last;
+    known.digest = std::max(grant->state, 1u);
+    known.digest_of = last;
   }
-  facts.state = known.state_of == last ? known.state : 0;
-  facts.known_us = facts.now_us - (io_.now() - x.added).count();
+  facts.state = known.digest_of == last ? known.digest : 0;
   facts.refused_us = known.refused_us;
-  facts.is_queued = x.queued_on_time;
   for (auto& each : how_.fleet.seen().wishes)
     if (each.kind == wish_kind::trigger && each.units.contains(*x.id))
       facts.is_called
-        = std::max(last, known.started) <= each.units.at(*x.id).number;
+        |= std::max(last, known.started) <= each.units.at(*x.id).number;
+  add_pool_facts(x, known, facts);
   return facts;
 }
 
-void planner::enter(const std::string& id, stage at, std::int64_t until_us,
-                    bool is_watched) {
+void planner::add_pool_facts(const unit& x, const entry& known,
+                             unit_facts& facts) {
+  auto store_time
+    = [&](moment when) { return facts.now_us - (io_.now() - when).count(); };
+  facts.known_us = store_time(x.added);
+  facts.in_touch_us = store_time(std::max(x.added, outage_at_));
+  facts.has_other_member = how_.track.has_other_member(*x.id);
+  if (how_.track.takes_work_last())
+    facts.suspect_us = store_time(how_.track.failed_at());
+  if (!how_.has_queue)
+    return;
+  if (auto& last = facts.past.last;
+      last && last->note.standing && !last->note.standing->is_triggered)
+    batch_us_
+      = std::max(batch_us_ > facts.now_us ? 0 : batch_us_, last->note.due_us);
+  facts.is_queued = known.state.is_queued;
+  facts.batch_us = known.paused_us < batch_us_ ? batch_us_ : 0;
+}
+
+bool planner::is_at(const std::string& id, plan_stage stage) const {
+  auto pos = entries_.find(id);
+  return pos != entries_.end() && pos->second.state.stage == stage;
+}
+
+void planner::step(const std::string& id, plan_event event) {
   auto& known = entries_[id];
-  known.at = at;
-  alarms_.erase({std::exchange(known.until_us, until_us), id});
+  auto after = next_plan_state(known.state, event);
+  // Such a unit is read again, and no work starts without a check.
+  if (!after) {
+    internal::broken("the planner takes only legal steps", id);
+    watched_.insert(id);
+  }
+  known.state = after.value_or(plan_state{plan_stage::waiting});
+  if (known.state.stage == plan_stage::waiting)
+    return;
+  alarms_.erase({std::exchange(known.until_us, never_us), id});
+  watched_.erase(id);
+}
+
+void planner::wait(const std::string& id, std::int64_t until_us,
+                   bool is_watched) {
+  step(id, plan_event::wait);
+  entries_[id].until_us = until_us;
   if (until_us != never_us)
     alarms_.emplace(until_us, id);
   if (is_watched && watched_.empty())
     watch_at_ = std::max(watch_at_, io_.now() + how_.pool.poll);
   if (is_watched)
     watched_.insert(id);
-  else
-    watched_.erase(id);
 }
 
 void planner::look(const std::string& id) {
-  enter(id, stage::reading);
+  step(id, plan_event::look);
   looks_.emplace(id, [this, id](auto* record, auto& got) {
-    auto* x = pool_.find_unit(id);
-    if (x == nullptr || !entries_.contains(id))
+    auto* x = permits_.find(id);
+    if (x == nullptr || !is_at(id, plan_stage::reading))
       return;
     // Without a schedule, a pool can do without lists.
     if (got.code != ec::none && (how_.pool.schedule || is_outage(got.code)))
-      enter(id, stage::waiting, never_us, true);
+      wait(id, never_us, true);
     else
       take(*x, record);
   });
@@ -241,9 +289,8 @@ void planner::take(unit& x, const backend::row* record) {
   using action = next_run::action;
   auto& id = *x.id;
   auto facts = facts_of(x, record, nullptr);
-  auto plan = plan_run(how_.rules(), facts);
+  auto plan = plan_run(rules(), facts);
   auto& known = entries_[id];
-  known.is_called = false;
   auto is_taken = record != nullptr && is_held(*record, facts.now_us);
   if (auto left = known.rests_until - io_.now();
       !facts.has_history && !facts.is_called && left > 0s)
@@ -253,159 +300,25 @@ void planner::take(unit& x, const backend::row* record) {
   if (plan.act == action::wait) {
     if (std::exchange(known.told_us, plan.until_us) != plan.until_us)
       how_.pool.observer->on_waiting(id, plan.is_quarantined);
-    return enter(id, stage::waiting, plan.until_us, plan.is_watched);
+    if (!plan.is_quarantined || !facts.has_history || record == nullptr
+        || !has_unsaved_quarantine(*record, facts.now_us))
+      return wait(id, plan.until_us, plan.is_watched);
+    plan.act = action::mark;
   }
   known.rule = plan.rule;
-  known.asks_store = plan.asks_store;
-  if (plan.act == action::mark && !(is_taken && facts.past.last))
+  known.asked_us = plan.asks_store ? plan.rule.at_us : 0;
+  if (plan.act == action::mark && !(is_taken && facts.past.last)) {
+    step(id, plan_event::mark);
     return unmarked_.push_back(id);
-  enter(id, stage::allowed);
+  }
+  step(id, is_taken         ? plan_event::stand_by
+           : plan.is_urgent ? plan_event::urge
+                            : plan_event::allow);
   known.told_us = 0;
-  known.is_urgent = plan.is_urgent && !is_taken;
-  x.queued_on_time = how_.has_queue && !is_taken;
-  if (!how_.pool.schedule && facts.has_history && !plan.is_urgent
+  if (!needs_entries() && facts.has_history && !plan.is_urgent
       && plan.note.standing == unit_standing{})
     entries_.erase(id);
-  how_.admit(x);
-}
-
-// -- marks --------------------------------------------------------------------
-
-void planner::probe_history() {
-  using backend::operation;
-  ++writing_;
-  auto id
-    = std::string{member_prefix} + internal::hex_digits(how_.random->next());
-  auto on_written = [this, id](std::vector<backend::outcome>& outcomes) {
-    auto code = outcomes[outcomes.front().ok() ? 1 : 0].code;
-    auto tok = internal::token_access::make(id, how_.holder_id,
-                                            outcomes.back().number, 0);
-    // A member of an earlier version may have deleted or taken the lapsed
-    // record in between. The probe has then shown nothing.
-    auto has_past
-      = code == ec::none && outcomes.back().previous.exit != exit_mode::none;
-    io_.list(
-      past_query(id), [this, tok, code, has_past](const backend::listing& got) {
-        auto is_spoiled
-          = code == ec::lease_held || (code == ec::none && !has_past);
-        has_probed_ = !is_outage(code) && !is_outage(got.code)
-                      && (!is_spoiled || ++spoiled_probes_ == most_probes);
-        // A node hides the history of such a record.
-        for (auto& x : got.rows)
-          if (has_past && x.history != "")
-            drops_history_ = past_of(x, got.now_us).lines == 0;
-        io_.execute({operation::forget(tok)}, [this](auto&) { end_probe(); });
-      });
-  };
-  io_.execute({operation::acquire(id, how_.holder_id, -1s),
-               operation::acquire(id, how_.holder_id, writer_ttl)},
-              on_written);
-}
-
-void planner::end_probe() {
-  --writing_;
-  if (!has_probed_ || drops_history_)
-    for (auto& id : std::exchange(unmarked_, {}))
-      if (entries_.contains(id))
-        enter(id, stage::waiting, has_probed_ ? 0 : never_us, true);
-  tick();
-  read_next();
-  pool_.proceed();
-}
-
-void planner::insist(std::vector<backend::operation> ops, moment until,
-                     const port::on_outcomes& then) {
-  auto sent = ops;
-  io_.execute(std::move(sent), [this, ops = std::move(ops), until,
-                                then](auto& outcomes) mutable {
-    auto code = &backend::outcome::code;
-    if (until == not_planned
-        && std::ranges::count(outcomes, ec::unknown_outcome, code) > 0)
-      until = io_.now() + std::min(how_.ttl, internal::longest_release_wait);
-    if (until == not_planned || io_.now() >= until
-        || std::ranges::none_of(outcomes, is_outage, code))
-      return then(outcomes);
-    for (auto& op : ops)
-      op.repeat = op.kind == backend::op_kind::release;
-    repeats_.emplace_back(
-      [this, ops, until, then] { insist(ops, until, then); });
-    io_.wake_at(repeat_at_ = std::min(repeat_at_, io_.now() + mark_retry));
-  });
-}
-
-void planner::acquire_for_marks() {
-  if (is_stopping)
-    unmarked_.clear();
-  if (unmarked_.empty() || writing_ > 0)
-    return;
-  if (!has_probed_)
-    return probe_history();
-  std::vector<backend::operation> ops;
-  for (; !unmarked_.empty() && ops.size() < marks_at_once;
-       unmarked_.pop_back()) {
-    auto& op = ops.emplace_back(
-      backend::operation::acquire(unmarked_.back(), how_.holder_id, how_.ttl));
-    op.request = static_cast<std::int64_t>(how_.random->next() >> 1) | 1;
-    if (auto pos = entries_.find(op.work_id);
-        pos != entries_.end() && pos->second.asks_store)
-      op.due = pos->second.rule;
-  }
-  writing_ = ops.size();
-  insist(ops, not_planned,
-         [this, ops](std::vector<backend::outcome>& outcomes) {
-           for (std::size_t i = 0; i < ops.size(); ++i) {
-             auto& id = ops[i].work_id;
-             if (auto& got = outcomes[i]; got.ok()) {
-               write_mark(internal::token_access::make(id, how_.holder_id,
-                                                       got.number, 0),
-                          got.previous);
-               continue;
-             }
-             --writing_;
-             if (!entries_.contains(id))
-               continue;
-             auto is_over
-               = outcomes[i].code == ec::not_due && outcomes[i].expires_us == 0;
-             if (is_over)
-               entries_[id].refused_us = ops[i].due.at_us;
-             enter(id, stage::waiting, is_over ? 0 : never_us, true);
-           }
-           read_next();
-           tick();
-           pool_.proceed();
-         });
-}
-
-void planner::write_mark(const token& tok, const prior& found) {
-  internal::slot_asks grant{.number = tok.number(),
-                            .state = state_digest(found.state),
-                            .is_new = found.exit == exit_mode::none};
-  checks_.emplace(tok.work_id(), [this, tok, grant,
-                                  exit = found.exit](auto* record, auto&) {
-    next_run plan;
-    if (auto* x = pool_.find_unit(tok.work_id()); x && record != nullptr)
-      plan = plan_run(how_.rules(), facts_of(*x, record, &grant));
-    auto is_needed = plan.act == next_run::action::mark;
-    insist(
-      {is_needed ? mark(tok, exit, plan.note) : internal::undo(tok, exit)},
-      io_.now() + std::min(how_.ttl, internal::longest_release_wait),
-      [this, tok, note = plan.note](auto& outcomes) mutable {
-        --writing_;
-        auto is_written = outcomes.front().ok();
-        auto& standing = note.standing;
-        if (note.ending == run_ending::gave_up && standing
-            && (is_written || outcomes.front().code == ec::unknown_outcome)) {
-          if (standing->is_quarantined)
-            note.ending = run_ending::quarantined;
-          how_.observer->on_slot_gave_up(tok, note);
-        }
-        if (entries_.contains(tok.work_id()))
-          enter(tok.work_id(), stage::waiting, is_written ? 0 : never_us, true);
-        tick();
-        read_next();
-        pool_.proceed();
-      });
-  });
+  found_.allowed.push_back(x.index);
 }
 
 // -- reads --------------------------------------------------------------------
@@ -433,7 +346,9 @@ void planner::read_page(const std::shared_ptr<read_queue>& batch,
   io_.list(std::move(query), [this, batch, finder](backend::listing& page) {
     if (page.code == ec::none)
       note_time(page.now_us);
-    else if (!is_outage(page.code))
+    else if (is_outage(page.code))
+      note_outage(io_.now());
+    else
       lacks_history_ = true;
     rows_read_ += page.rows.size();
     finder->take(page, [&](const std::string& id, const backend::row* record) {
@@ -446,7 +361,6 @@ void planner::read_page(const std::shared_ptr<read_queue>& batch,
       read_page(batch, finder);
     }
     tick();
-    pool_.proceed();
   });
 }
 

@@ -3,8 +3,11 @@
 
 #include "leasehold/fleet/view_poller.hpp"
 #include "leasehold/observer.hpp"
+#include "leasehold/pool/dispatcher.hpp"
 #include "leasehold/pool/next_run.hpp"
-#include "leasehold/pool/pool_side.hpp"
+#include "leasehold/pool/orders.hpp"
+#include "leasehold/pool/plan_state.hpp"
+#include "leasehold/pool/track_record.hpp"
 #include "leasehold/random.hpp"
 
 #include <map>
@@ -27,18 +30,25 @@ public:
     duration ttl;
     pool_observer_ptr observer;
     random_source_ptr random;
-    std::function<run_rules()> rules;
+    duration rerun;
+    duration backoff;
+    /// Null if failures are not counted.
+    std::function<failure_policy()> failures;
     /// Units may have to wait for their turn.
     bool has_queue;
-    /// Called when `allows` has turned true.
-    std::function<void(unit&)> admit;
-    std::function<void()> on_missing_history;
+    track_record& track;
   };
 
-  /// Gets the start of a run, unless the veto has a code.
-  using on_checked = std::function<void(veto, internal::slot_start)>;
+  /// What it has found out since the agent last asked.
+  struct findings {
+    /// The indexes of units for which `allows` has turned true.
+    std::vector<std::uint32_t> allowed;
+    /// The results of `check`.
+    std::vector<orders::answer> checked;
+    bool misses_history = false;
+  };
 
-  planner(port& io, pool_side& pool, settings how);
+  planner(port& io, dispatcher& permits, settings how);
 
   /// Whether the unit may try its lease.
   bool allows(const unit& x);
@@ -48,7 +58,12 @@ public:
   /// For an attempt that begins now.
   backend::due_rule rule_for(const unit& x) const;
 
-  void check(const unit& x, const internal::slot_asks& grant, on_checked then);
+  /// Decides again, under the lease.
+  void check(const unit& x, const internal::slot_asks& grant);
+
+  findings take_findings() {
+    return std::exchange(found_, {});
+  }
 
   /// Nothing has vetoed its grant.
   void on_start(const unit& x);
@@ -67,7 +82,14 @@ public:
   /// After each answer of the store.
   void note_time(std::int64_t now_us);
 
+  void note_outage(moment when) {
+    outage_at_ = std::max(outage_at_, when);
+  }
+
   void tick();
+
+  /// See run_rules.
+  duration head_start{0};
 
   /// On each tick, also after the pool has stopped: see `insist`.
   void repeat_calls();
@@ -81,22 +103,20 @@ public:
   }
 
 private:
-  enum class stage : std::uint8_t { unknown, reading, waiting, allowed };
-
   struct entry {
-    stage at = stage::unknown;
-    bool is_urgent = false;
-    bool asks_store = false;
-    /// A trigger has come since the record was read.
-    bool is_called = false;
+    plan_state state;
     backend::due_rule rule = {};
+    /// The due time that `rule` leaves to the store's decision, if any.
+    std::int64_t asked_us = 0;
+    /// When a pause last held it back.
+    std::int64_t paused_us = 0;
     std::int64_t until_us = never_us;
     /// The end of the wait that the observer has heard of.
     std::int64_t told_us = 0;
     std::int64_t refused_us = 0;
     /// The digest of the state that the run with this token has left.
-    std::uint32_t state = 0;
-    std::int64_t state_of = 0;
+    std::uint32_t digest = 0;
+    std::int64_t digest_of = 0;
     /// For a store without history: the last run here, and the end of its
     /// backoff.
     std::int64_t started = 0;
@@ -114,12 +134,26 @@ private:
   unit_facts facts_of(unit& x, const backend::row* record,
                       const internal::slot_asks* grant);
 
-  void enter(const std::string& id, stage at, std::int64_t until_us = never_us,
-             bool is_watched = false);
-  /// Has the record read before the next attempt.
-  void doubt(const unit& x);
+  void add_pool_facts(const unit& x, const entry& known, unit_facts& facts);
+
+  run_rules rules() const;
+
+  /// Whether it decides about all units, and not only those that have failed.
+  bool needs_entries() const;
+
+  /// Answers of the store may outlast the SLOT that they were meant for.
+  bool is_at(const std::string& id, plan_stage stage) const;
+
+  void step(const std::string& id, plan_event event);
+  void wait(const std::string& id, std::int64_t until_us, bool is_watched);
   void look(const std::string& id);
   void take(unit& x, const backend::row* record);
+
+  void read_next();
+  void read_page(const std::shared_ptr<read_queue>& batch,
+                 const std::shared_ptr<row_finder>& finder);
+
+  // -- marks.cpp --------------------------------------------------------------
 
   /// Finds out whether the store would keep a mark. One that it drops would
   /// look like an attempt to its due rule.
@@ -128,9 +162,8 @@ private:
   void acquire_for_marks();
   void write_mark(const token& tok, const prior& found);
 
-  void read_next();
-  void read_page(const std::shared_ptr<read_queue>& batch,
-                 const std::shared_ptr<row_finder>& finder);
+  /// Has the record read again: at once, or with the next poll.
+  void end_mark(const std::string& id, bool at_once);
 
   /// A mark holds its unit without a LEASE, so this repeats its calls in an
   /// outage `until` then. For not_planned, only once an outcome is unknown.
@@ -138,8 +171,12 @@ private:
               const port::on_outcomes& then);
 
   port& io_;
-  pool_side& pool_;
+  dispatcher& permits_;
   settings how_;
+  findings found_;
+  moment outage_at_ = long_ago;
+  /// The latest due time for which a unit is known to have begun.
+  std::int64_t batch_us_ = 0;
   std::vector<std::function<void()>> repeats_;
   moment repeat_at_ = not_planned;
   std::map<std::string, entry> entries_;

@@ -2,86 +2,19 @@
 #include "leasehold/pool.hpp"
 
 #include "leasehold/backend/actor_port.hpp"
-#include "leasehold/fleet/places.hpp"
-#include "leasehold/fleet/records.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/pool/agent.hpp"
 #include "leasehold/pool/fixed_pool.hpp"
 #include "leasehold/protocol/alarms.hpp"
-#include "leasehold/settings/overrides.hpp"
 #include "leasehold/slot/place.hpp"
 #include "leasehold/slot/slot.hpp"
 
 #include <memory>
 #include <optional>
-#include <string_view>
-#include <unordered_map>
-#include <unordered_set>
 #include <utility>
 
 namespace leasehold {
-
-namespace {
-
-caf::error bad(ec code, std::string detail = {}) {
-  return fail(code, std::move(detail), ec::config_invalid);
-}
-
-/// The first problem with a list of work IDs by itself.
-caf::error check(const std::vector<std::string>& work_ids) {
-  if (work_ids.empty())
-    return bad(ec::pool_empty_work_ids);
-  for (auto& work_id : work_ids) {
-    if (auto problem = fleet::work_id_problem(work_id); !problem.empty())
-      return bad(ec::pool_empty_work_id,
-                 "work ID " + printable(work_id) + " " + std::string{problem});
-  }
-  std::unordered_set<std::string_view> seen;
-  for (auto& work_id : work_ids) {
-    if (!seen.insert(work_id).second)
-      return bad(ec::pool_duplicate_work_id,
-                 "duplicate work ID " + printable(work_id));
-  }
-  return {};
-}
-
-caf::error check(const fleet::options& x, const lease_actor& lease) {
-  if (auto problem = identifier_problem(x.name);
-      !x.name.empty() && !problem.empty())
-    return bad(ec::pool_config_invalid,
-               "pool name " + printable(x.name) + " " + std::string{problem});
-  if (x.weight > fleet::max_weight)
-    return bad(ec::pool_config_invalid, "a weight of "
-                                          + std::to_string(x.weight)
-                                          + " is out of range; use 1 to "
-                                          + std::to_string(fleet::max_weight));
-  if (auto problem = fleet::semaphore_problem(
-        x.semaphore.empty() ? x.name : x.semaphore, x.places);
-      x.places != 0 && !problem.empty())
-    return bad(ec::pool_config_invalid,
-               problem + " (fleet.semaphore, or else fleet.name)");
-  if ((x.schedule || x.places != 0 || x.weight != 0
-       || x.share != fleet::share_mode::greedy)
-      && (!x.enabled || fleet::facts_of(lease) == nullptr))
-    return bad(
-      ec::pool_config_invalid,
-      "shares, schedules and places need a fleet; leave fleet.enabled on and "
-      "use an actor from spawn_lease");
-  return {};
-}
-
-} // namespace
-
-caf::error check(const pool_options& options) {
-  if (!options.lease)
-    return bad(ec::pool_lease_required);
-  if (auto err = check(options.work_ids))
-    return err;
-  if (!options.work)
-    return bad(ec::pool_work_fn_required);
-  return check(options.fleet, options.lease);
-}
 
 namespace internal {
 
@@ -105,7 +38,7 @@ using pool_impl = pool_actor::extend_with<typed_actor<
 /// See pool_actor. Hands out permits (max_held), keeps the pauses of all slots
 /// behind one timer, and counts how slots end. If it is killed before them,
 /// they are stopped as by stop_pool and end by themselves.
-class pool : public pool_impl::base, private fleet::pool_side {
+class pool : public pool_impl::base {
 public:
   pool(caf::actor_config& cfg, pool_options options)
     : pool_impl::base(cfg),
@@ -115,11 +48,19 @@ public:
                  send_exit(slots_[x.index].actor, fail(ec::work_threw));
                }),
       watches_(this) {
-    shared_ = share({std::move(options.lease), std::move(options.work),
-                     options.timing, std::move(options.observer),
-                     std::move(options.random), true, options.fleet.name,
-                     options.fleet.schedule.has_value(),
-                     options.fleet.places != 0, options.current_failures});
+    slot_options each{std::move(options.lease),
+                      std::move(options.work),
+                      options.timing,
+                      std::move(options.observer),
+                      std::move(options.random),
+                      true,
+                      options.fleet.name,
+                      options.fleet.schedule || options.fleet.only_triggered,
+                      options.fleet.places != 0,
+                      options.current_failures};
+    each.afresh = options.afresh;
+    each.late_after = options.fleet.late_after;
+    shared_ = share(std::move(each));
     auto* facts = fleet::facts_of(shared_->lease);
     if (auto& x = options.fleet; x.places != 0 && facts != nullptr)
       // A place must outlast the lease of its unit, which ends the work.
@@ -133,12 +74,14 @@ public:
     if (options.fleet.enabled && facts != nullptr
         && io_.emplace(this, *facts).store())
       agent_.emplace(
-        *io_, static_cast<fleet::pool_side&>(*this), permits_,
+        *io_, permits_,
         fleet::agent::settings{std::move(options.fleet), facts->holder_id,
                                facts->contact, options.max_held, facts->ttl,
                                shared_->timing.idle, shared_->timing.rerun,
                                shared_->random, shared_->timing.backoff,
                                shared_->failures, shared_->observer});
+    if (agent_)
+      io_->after_answer = [this] { proceed(); };
     slots_.reserve(options.work_ids.size());
     permits_.units.reserve(options.work_ids.size());
     for (auto& work_id : options.work_ids)
@@ -190,14 +133,22 @@ protected:
       },
       [this](const remove_work& x) { return remove(x); },
       [this](const slot_is& x) {
-        follow(x.index, {x.phase, x.yielded});
+        follow(x.index, {x.phase, x.yielded}, x.verdict);
       },
       [this](const slot_sleeps& x) { on_sleep(x); },
-      [this](const slot_asks& x) { agent_->on_grant(x); },
-      [this](const freed& x) { agent_->on_freed(x.work_ids); },
+      [this](const slot_asks& x) {
+        agent_->on_grant(x);
+        obey_agent();
+      },
+      [this](const freed& x) {
+        agent_->on_freed(x.work_ids);
+        proceed();
+      },
       [this](const wake&) {
-        if (agent_ && io_->on_wake())
+        if (agent_ && io_->on_wake()) {
           agent_->tick();
+          proceed();
+        }
         while (auto index = alarms_.pop_due(clock().now()))
           if (*index == place_alarm)
             on_place(nullptr);
@@ -321,26 +272,28 @@ private:
   }
 
   caf::error add(const std::vector<std::string>& work_ids) {
-    if (auto err = check(work_ids))
+    if (auto err = check_work_ids(work_ids))
       return err;
     auto is_in = [this](const std::string& work_id) {
-      auto pos = index_of_.find(work_id);
-      if (pos == index_of_.end())
+      auto pos = permits_.index_of.find(work_id);
+      if (pos == permits_.index_of.end())
         return false;
       auto& x = slots_[pos->second];
       return x.leaving.empty() || x.returns;
     };
     for (auto& work_id : work_ids)
       if (is_in(work_id))
-        return bad(ec::pool_duplicate_work_id,
-                   "work ID " + printable(work_id) + " is already in the pool");
+        return fail(ec::pool_duplicate_work_id,
+                    "work ID " + printable(work_id) + " is already in the pool",
+                    ec::config_invalid);
     for (auto& work_id : work_ids)
       put(work_id);
     return {};
   }
 
   void put(const std::string& work_id) {
-    if (auto pos = index_of_.find(work_id); pos != index_of_.end()) {
+    if (auto pos = permits_.index_of.find(work_id);
+        pos != permits_.index_of.end()) {
       // It is on its way out.
       slots_[pos->second].returns = true;
       return;
@@ -354,7 +307,7 @@ private:
       vacant_.pop_back();
     }
     permits_.units[index]
-      = {&index_of_.emplace(work_id, index).first->first, index};
+      = {&permits_.index_of.emplace(work_id, index).first->first, index};
     if (running_ && !stopping_) {
       // All other units had ended, and the pool was about to.
       if (agent_ && agent_->has_finished())
@@ -366,13 +319,13 @@ private:
 
   caf::result<removed_work> remove(const remove_work& request) {
     for (auto& work_id : request.work_ids)
-      if (index_of_.count(work_id) == 0)
+      if (permits_.index_of.count(work_id) == 0)
         return fail(ec::invalid_argument,
                     "work ID " + printable(work_id) + " is not in the pool");
     auto call = std::make_shared<removal>();
     for (auto& work_id : request.work_ids) {
-      auto pos = index_of_.find(work_id);
-      if (pos == index_of_.end())
+      auto pos = permits_.index_of.find(work_id);
+      if (pos == permits_.index_of.end())
         continue; // A duplicate.
       auto& x = slots_[pos->second];
       if (!x.leaving.empty() && x.leaving.back() == call)
@@ -399,7 +352,7 @@ private:
   void erase(std::uint32_t index) {
     auto work_id = *std::exchange(permits_.units[index], {}).id;
     slots_[index] = {};
-    index_of_.erase(work_id);
+    permits_.index_of.erase(work_id);
     vacant_.push_back(index);
   }
 
@@ -417,10 +370,13 @@ private:
     request_permit(unit);
   }
 
-  void follow(std::uint32_t index, unit_events::follow report) {
+  void follow(std::uint32_t index, unit_events::follow report,
+              run_verdict verdict) {
     permits_.step(permits_.units[index], report);
-    if (agent_)
+    if (agent_) {
+      agent_->on_verdict(permits_.units[index], verdict);
       agent_->review(permits_.units[index]);
+    }
     auto& seat = slots_[index].seat;
     if (seat && report.phase == unit_phase::running)
       seat->is_used = true;
@@ -430,7 +386,7 @@ private:
   }
 
   void on_sleep(const slot_sleeps& x) {
-    follow(x.index, {unit_phase::resting});
+    follow(x.index, {unit_phase::resting}, x.verdict);
     if (stopping_ || permits_.units[x.index].state.stop)
       return;
     if (agent_ && !agent_->on_sleep(x)) {
@@ -455,6 +411,7 @@ private:
 
   /// With a semaphore, each permit takes a place: `seat`, or a new one.
   void hand_out_permits(std::shared_ptr<place> seat = nullptr) {
+    obey_agent();
     // After a run, other waiters have their turn.
     if (seat
         && (seat->is_used || !seat->held.window->held() || stopping_
@@ -521,44 +478,42 @@ private:
     finish_if_all_ended();
   }
 
-  void revive(const std::string& work_id) override {
-    auto pos = index_of_.find(work_id);
-    if (pos == index_of_.end() || stopping_ || slots_[pos->second].actor
+  void obey_agent() {
+    if (agent_)
+      for (auto& each : agent_->take_orders())
+        std::visit([this](auto& x) { this->obey(x); }, each);
+  }
+
+  void obey(const fleet::orders::revive& order) {
+    auto& work_id = order.work_id;
+    auto pos = permits_.index_of.find(work_id);
+    if (pos == permits_.index_of.end() || stopping_ || slots_[pos->second].actor
         || permits_.units[pos->second].state.phase != unit_phase::dead)
       return;
     ++alive_;
     start_slot(pos->second);
-  }
-
-  fleet::unit* find_unit(const std::string& work_id) override {
-    auto pos = index_of_.find(work_id);
-    if (pos == index_of_.end() || !slots_[pos->second].actor)
-      return nullptr;
-    return &permits_.units[pos->second];
+    agent_->follow_trigger(work_id);
   }
 
   // If an observer throws in the slot, CAF 1.1 would end a named sender too.
-  void recall(const fleet::unit& x) override {
+  void obey(const fleet::orders::recall& x) {
     post_anon(slots_[x.index].actor, slot_recall{ec::lease_held});
   }
 
-  void answer(const fleet::unit& x, fleet::veto why,
-              slot_start start) override {
-    start.number = x.number;
-    answer_grant(slots_[x.index].actor, std::move(start), std::move(why));
+  void obey(fleet::orders::answer& x) {
+    answer_grant(slots_[x.index].actor, std::move(x.start), std::move(x.why));
   }
 
-  void interrupt(const fleet::unit& x, fleet::veto why) override {
-    post_anon(slots_[x.index].actor,
-              slot_interrupt{x.number, why.code, std::move(why.detail)});
+  void obey(fleet::orders::interrupt& x) {
+    post_anon(slots_[x.index].actor, std::move(x.what));
   }
 
-  void hint(std::vector<std::string> work_ids) override {
-    post(this, freed{std::move(work_ids)})
+  void obey(fleet::orders::hint& x) {
+    post(this, freed{std::move(x.work_ids)})
       .send(caf::actor_cast<freed_sink>(shared_->lease));
   }
 
-  void proceed() override {
+  void proceed() {
     hand_out_permits();
     finish_if_all_ended();
   }
@@ -569,6 +524,7 @@ private:
     // A new slot must not inherit its pause or its place in the queue.
     alarms_.clear(index);
     auto& unit = permits_.units[index];
+    unit.has_slot = false;
     if (auto seat = std::exchange(x.seat, nullptr))
       vacate(*seat);
     if (agent_)
@@ -600,7 +556,7 @@ private:
   void finish_if_all_ended() {
     if (!running_ && exit_reason_ && !awaits_releases())
       return quit(exit_reason_);
-    if (!running_ || alive_ > 0 || (index_of_.empty() && !stopping_))
+    if (!running_ || alive_ > 0 || (permits_.index_of.empty() && !stopping_))
       return;
     if (place_request_.ticket != 0 || vacating_ > 0 || awaits_releases()
         || (agent_ && !agent_->finish(is_hurried())))
@@ -617,7 +573,7 @@ private:
     auto promise = std::exchange(promise_, {});
     if (lease_is_gone_)
       promise.deliver(gone_error());
-    else if (result.dead > 0 && result.dead == index_of_.size())
+    else if (result.dead > 0 && result.dead == permits_.index_of.size())
       promise.deliver(fail(ec::pool_all_slots_dead));
     else
       promise.deliver(result);
@@ -637,7 +593,6 @@ private:
   std::shared_ptr<const slot_options> shared_;
   watches watches_;
   std::vector<slot_entry> slots_;
-  std::unordered_map<std::string, std::uint32_t> index_of_;
   /// Indexes without a unit.
   std::vector<std::uint32_t> vacant_;
   std::uint32_t alive_ = 0;
@@ -657,24 +612,5 @@ pool_actor spawn_fixed_pool(caf::actor_system& sys, pool_options options) {
 }
 
 } // namespace internal
-
-spawned<pool_actor> spawn_pool(caf::actor_system& sys, pool_options options) {
-  if (auto err = check(options))
-    return err;
-  auto& timing = options.timing;
-  if (auto err = internal::apply_overrides(sys, {{"idle", &timing.idle},
-                                                 {"rerun", &timing.rerun},
-                                                 {"backoff", &timing.backoff},
-                                                 {"cleanup", &timing.cleanup},
-                                                 {"grace", &timing.grace}}))
-    return err;
-  if (!options.current_failures)
-    options.current_failures = [policy = options.failures] { return policy; };
-  auto& x = options.fleet;
-  x.semaphore = x.places == 0 ? "" : x.semaphore.empty() ? x.name : x.semaphore;
-  if (x.places != 0 && (options.max_held == 0 || options.max_held > x.places))
-    options.max_held = x.places;
-  return internal::spawn_fixed_pool(sys, std::move(options));
-}
 
 } // namespace leasehold

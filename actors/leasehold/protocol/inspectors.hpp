@@ -324,17 +324,62 @@ inspect_result<Inspector> inspect(Inspector& f, handover_request& x) {
 }
 LEASEHOLD_INSTANTIATE_INSPECT(LEASEHOLD_INSPECT_LINKAGE, handover_request)
 
-LEASEHOLD_INSPECT(trigger_request, field("work_id", x.work_id),
-                  field("by", x.by), field("reason", x.reason),
-                  field("wait", x.wait), field("timeout", x.timeout))
-LEASEHOLD_INSPECT(trigger_report, field("holder_id", x.holder_id),
-                  field("number", x.number),
+LEASEHOLD_INSPECT_EXTENDED(trigger_request, x.wait,
+                           (field("work_ids", x.work_ids),
+                            field("prefix", x.prefix)),
+                           field("work_id", x.work_id), field("by", x.by),
+                           field("reason", x.reason), field("wait", tag),
+                           field("timeout", x.timeout))
+LEASEHOLD_INSPECT(triggered_unit, field("work_id", x.work_id),
+                  field("code", x.code), field("detail", x.detail),
+                  field("holder_id", x.holder_id), field("number", x.number),
                   field("was_running", x.was_running),
                   field("ending", x.ending), field("note", x.note))
-LEASEHOLD_INSPECT(reset_request, field("work_id", x.work_id), field("by", x.by),
-                  field("reason", x.reason))
-LEASEHOLD_INSPECT(reset_report, field("is_changed", x.is_changed),
+LEASEHOLD_INSPECT_EXTENDED(trigger_report, x.was_running,
+                           (field("units", x.units)),
+                           field("holder_id", x.holder_id),
+                           field("number", x.number), field("was_running", tag),
+                           field("ending", x.ending), field("note", x.note))
+
+// As in handover_request: the prefix and each further unit follow the work ID,
+// behind a NUL.
+template <class Inspector>
+inspect_result<Inspector> inspect(Inspector& f, reset_request& x) {
+  auto names = x.work_id;
+  if (!x.prefix.empty() || !x.work_ids.empty())
+    names += '\0' + x.prefix;
+  for (auto& id : x.work_ids)
+    names += '\0' + id;
+  auto apply = [&] {
+    return fields(f, x, field("work_id", names), field("by", x.by),
+                  field("reason", x.reason));
+  };
+  if constexpr (is_loading<Inspector>) {
+    auto result = apply();
+    std::size_t at = 0;
+    auto next = [&] {
+      auto end = std::min(names.find('\0', at), names.size());
+      auto start = std::min(std::exchange(at, end + 1), end);
+      return names.substr(start, end - start);
+    };
+    x.work_id = next();
+    x.prefix = next();
+    for (x.work_ids.clear(); at <= names.size();)
+      x.work_ids.push_back(next());
+    return result;
+  } else {
+    return apply();
+  }
+}
+LEASEHOLD_INSTANTIATE_INSPECT(LEASEHOLD_INSPECT_LINKAGE, reset_request)
+
+LEASEHOLD_INSPECT(reset_unit, field("work_id", x.work_id),
+                  field("code", x.code), field("detail", x.detail),
+                  field("is_changed", x.is_changed),
                   field("failures", x.failures))
+LEASEHOLD_INSPECT_EXTENDED(reset_report, x.is_changed,
+                           (field("units", x.units)), field("is_changed", tag),
+                           field("failures", x.failures))
 LEASEHOLD_INSPECT(handed_unit, field("work_id", x.work_id),
                   field("result", x.result), field("from", x.from),
                   field("to", x.to), field("took", x.took))

@@ -55,8 +55,8 @@ struct slot_asks {
   std::uint32_t index = 0;
   std::int64_t number = 0;
   ec due_ignored = ec::none;
-  /// A digest of the state, if the last run was no success; else 0, and the
-  /// unit has no failures.
+  /// A digest of the state, if the last run was no success or its state must
+  /// be cleared; else 0, and the unit has no failures.
   std::uint32_t state = 0;
   /// The unit has never had a holder.
   bool is_new = false;
@@ -70,6 +70,8 @@ struct slot_start {
   run_note note{};
   /// The real predecessor, if marks came after it. Has no state.
   std::optional<prior> found{};
+  /// The state is that of a success, or of another due time.
+  bool has_spent_state = false;
 };
 
 /// The other answer: release the grant unused.
@@ -95,11 +97,15 @@ bool from_string(std::string_view name, unit_phase& x);
 
 bool from_integer(std::uint8_t raw, unit_phase& x);
 
+/// What the run that has just ended says about this member.
+enum class run_verdict : std::uint8_t { none, succeeded, failed, unstarted };
+
 /// SLOT to POOL: the unit has moved on, and is still the SLOT's or has ended.
 struct slot_is {
   std::uint32_t index = 0;
   unit_phase phase{};
   bool yielded = false;
+  run_verdict verdict = run_verdict::none;
 };
 
 /// SLOT to POOL: the unit rests, and wants a permit after this pause.
@@ -110,6 +116,7 @@ struct slot_sleeps {
   /// not_due: the due time is done or missed. lease_held: another holder has
   /// it. work_failed: the work failed here.
   ec cause = ec::none;
+  run_verdict verdict = run_verdict::none;
 };
 
 /// A worker to its SLOT, see yield_place. The fencing token tells which run it

@@ -375,6 +375,9 @@ private:
         for (auto& record : got.rows) {
           auto past = fleet::past_of(record, got.now_us);
           fleet::note_progress(past.standing, what.state);
+          start.has_spent_state = options_->afresh
+                                  && (fleet::turn_to_present(past, got.now_us)
+                                      || past.has_spent_state);
           start.note.standing = std::move(past.standing);
           start.found = std::move(past.found);
         }
@@ -505,6 +508,7 @@ runner_impl spawn_runner_impl(caf::actor_system& sys, runner_options options,
   slot_options shared{
     std::move(options.lease), std::move(options.work),   timing,
     std::move(observer),      std::move(options.random), options.obeys_wishes};
+  shared.afresh = options.afresh;
   shared.reports_outages = options.policy.waits_out_outages;
   shared.waits_for_release = options.policy.waits_for_release;
   if (!on_term)

@@ -41,6 +41,11 @@ void slot::conclude() {
   if (state_.phase == unit_phase::returning
       && x.plan.release != exit_mode::none)
     x.plan.release = unused_exit(x.held.found.exit);
+  // Some stores keep no reasons, and the successor would take it for a success.
+  else if (options_->afresh && x.plan.release == exit_mode::finished
+           && x.result->reason != release_reason::none
+           && x.result->exit == exit_mode::none)
+    x.plan.release = exit_mode::abandoned;
   // Never renew after the work has ended; and a renewal in flight is ignored.
   post(this, stop_request{x.held.tok}).send(options_->lease);
   if (x.plan.release != exit_mode::none)
@@ -66,6 +71,7 @@ run_note slot::note() const {
     result.reason = fleet::place_remark;
   result.period = single_->call.at_most_every;
   result.standing = run_->start.standing;
+  result.is_afresh = run_->start.is_afresh;
   return result;
 }
 

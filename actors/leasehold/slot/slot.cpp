@@ -146,7 +146,9 @@ void slot::step(const unit_events::any& event, const run_report& cause,
   auto after = state_;
   auto tell_pool = [&] {
     if (pool_)
-      post(this, slot_is{index_, after.phase, after.yielded}).send(pool_);
+      post(this, slot_is{index_, after.phase, after.yielded,
+                         std::exchange(verdict_, {})})
+        .send(pool_);
   };
   // slot_asks and slot_sleeps tell of the other phases.
   if (after.is_active() && after.phase != unit_phase::checking
@@ -495,11 +497,13 @@ void slot::acquire() {
 void slot::check_wishes() {
   if (!admission_)
     return begin_attempt({});
+  auto& found = run_->held.found;
+  auto needs_past
+    = options_->failures
+      && (!follows_success(found) || (options_->afresh && found.state));
   post(this, slot_asks{index_, run_->held.tok.number(), run_->held.due_ignored,
-                       options_->failures && !follows_success(run_->held.found)
-                         ? fleet::state_digest(run_->held.found.state)
-                         : 0,
-                       run_->held.found.exit == exit_mode::none})
+                       needs_past ? fleet::state_digest(found.state) : 0,
+                       found.exit == exit_mode::none})
     .send(admission_);
 }
 
@@ -511,6 +515,7 @@ void slot::start_worker() {
   assignment job{held.tok,     held.found,      held.hold,
                  held.window,  options_->lease, slot_actor{slot_impl{this}},
                  run_->control};
+  run_->began = clock().now();
   auto& start = run_->start;
   job.info = {start.due_us, std::max(start.attempt, 1u),
               start.standing && start.standing->is_triggered};
@@ -594,7 +599,8 @@ void slot::rest(std::optional<duration> time) {
 }
 
 void slot::sleep(duration pause, ec cause) {
-  post(this, slot_sleeps{index_, pause, cause}).send(pool_);
+  post(this, slot_sleeps{index_, pause, cause, std::exchange(verdict_, {})})
+    .send(pool_);
 }
 
 } // namespace leasehold::internal

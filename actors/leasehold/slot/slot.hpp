@@ -27,6 +27,7 @@ struct slot_options {
 
   /// Of a pool, for the history.
   std::string pool = {};
+  /// Due times or triggers take the place of `rerun`.
   bool has_schedule = false;
   bool needs_place = false;
   /// Null if failures are not counted.
@@ -35,6 +36,8 @@ struct slot_options {
   bool reports_outages = false;
   /// See run_policy.
   bool waits_for_release = true;
+  bool afresh = false;
+  duration late_after{0};
 };
 
 /// Fills in the defaults and caps all durations at max_duration.
@@ -132,6 +135,7 @@ private:
     /// As they were at its start.
     failure_policy policy;
     run_note start;
+    time_point began;
     /// Its time limit, and the end of its time to finish after a stop.
     time_point overdue_at = time_point::max();
     time_point stop_at = time_point::max();
@@ -208,12 +212,19 @@ private:
 
   // -- the count of failures: attempts.cpp ------------------------------------
 
-  /// Notes the start of the run in the store, if a crash must be told from it.
+  /// Clears a state that does not belong to this run, and notes the start.
   void begin_attempt(slot_start start);
+
+  /// Tells the store, if a crash or a spent state must be told from this run.
+  void note_start(run_note start, bool follows_spent_state);
+
+  /// Gives the grant back if the request fails.
+  template <class Answer, class Request, class F>
+  void ask_before_start(Request request, F then);
 
   /// Finds out whether failed work has made progress, and concludes.
   void end_attempt();
-  void count_failure(bool has_progress);
+  void count_failure(const std::optional<std::string>& state);
 
   /// A stop does not wait out an outage only to count a failure.
   void limit_count();
@@ -238,6 +249,8 @@ private:
   std::uint32_t index_;
   unit_state state_;
   bool has_logged_stray_ = false;
+  /// Goes to the POOL with the next report.
+  run_verdict verdict_ = run_verdict::none;
   /// Null under a RUNNER.
   slot_keeper pool_;
   /// Null if wishes do not apply.

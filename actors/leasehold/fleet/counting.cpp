@@ -1,0 +1,251 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/fleet/counting.hpp"
+
+#include "leasehold/support/digest.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace leasehold::fleet {
+
+namespace {
+
+constexpr duration least_healthy_run = std::chrono::minutes{10};
+
+/// An outage is not the fault of the unit, and a lease that was abandoned
+/// without a note was given up on purpose.
+bool counts_as_failure(const run_record& run) {
+  return is_failure(run.ending) && run.ending != run_ending::lost
+         && (run.ending != run_ending::failed || run.note != run_note{});
+}
+
+/// Whether it was triggered between due times. It then has one attempt.
+bool is_extra_run(const run_note& note) {
+  return note.standing && note.standing->is_triggered
+         && note.due_us < note.standing->owed_us;
+}
+
+duration time_alive(const run_record& run) {
+  return duration{run.seen_us - run.began_us};
+}
+
+bool is_long_run(const unit_standing& x, const run_record& run) {
+  return x.owed_us == 0 && run.note.next_us == 0 && !run.note.is_overdue
+         && time_alive(run) >= std::max(long_run, run.note.rerun);
+}
+
+/// A run that has far outlasted the failures before it shows that their cause
+/// is gone.
+void clear_after_healthy_run(unit_standing& x, const run_record& run) {
+  if (x.is_quarantined || run.note.is_overdue)
+    return;
+  if (is_long_run(x, run) && run.note.rerun.count() != 0) {
+    auto was_triggered = x.is_triggered;
+    forgive(x);
+    x.is_triggered = was_triggered;
+  } else if (time_alive(run)
+             >= std::max(least_healthy_run, 2 * x.failed_after)) {
+    clear_failures(x);
+  }
+}
+
+void add_failure(unit_standing& x, const run_record& run) {
+  auto add_to
+    = [&run](std::uint32_t& count, std::vector<std::int64_t>& crashes) {
+        ++count;
+        if (run.ending == run_ending::crashed)
+          crashes.push_back(run.number);
+        if (crashes.size() > unit_standing::max_crashes)
+          crashes.erase(crashes.begin());
+      };
+  add_to(x.failures, x.crashes);
+  if (run.note.attempt != 0 || run.note.next_us != 0) {
+    auto holder = holder_digest(run.holder_id);
+    x.failed_on = x.attempts == 0 || x.failed_on == holder ? holder : 0;
+    add_to(x.attempts, x.crashed_attempts);
+  }
+  if (!is_long_run(x, run))
+    x.failed_after = std::max(x.failed_after, time_alive(run));
+  x.is_triggered = false;
+  x.pause = {};
+}
+
+/// Undoes `settle` for the due time of a run.
+void reopen(unit_standing& x, const run_note& note) {
+  constexpr duration tick = std::chrono::seconds{1};
+  x.owed_us = note.due_us;
+  for (auto [first, last] : std::exchange(x.settled, {})) {
+    if (first < note.due_us)
+      x.settled.emplace_back(
+        first, std::min<std::int64_t>(last, note.due_us - tick.count()));
+    if (last >= note.next_us)
+      x.settled.emplace_back(std::max(first, note.next_us), last);
+  }
+}
+
+} // namespace
+
+bool count_run(unit_standing& x, const run_record& run) {
+  auto& note = run.note;
+  // Single runs and earlier versions write no standing, and a crash leaves that
+  // of the start.
+  if (!note.standing && note.next_us != 0) {
+    turn_to(x, note.due_us);
+    x.owed_us = note.due_us;
+  }
+  auto is_open = std::exchange(x.is_open, false) || !note.standing;
+  if (is_success(run.ending)) {
+    forgive(x);
+    if (note.next_us != 0)
+      settle(x, note.due_us, note.next_us);
+    else if (x.owed_us != 0 && run.began_us >= x.owed_us && note.attempt == 0)
+      x.covered_us = run.began_us;
+    return false;
+  }
+  if (run.ending == run_ending::broken || !note.by.empty()) {
+    forgive(x);
+    return false;
+  }
+  if (!is_open) {
+    // Its holder has counted it. An earlier version overlooks its length.
+    if (is_long_run(x, run) && !x.has_given_up && note.rerun.count() != 0) {
+      x.failures = std::min(x.failures, 1u);
+      x.attempts = std::min(x.attempts, 1u);
+    }
+    return true;
+  }
+  auto state = x.state;
+  clear_after_healthy_run(x, run);
+  x.state = state;
+  if (counts_as_failure(run))
+    add_failure(x, run);
+  return counts_as_failure(run);
+}
+
+bool uncount_crash(unit_standing& x, const run_record& lost) {
+  auto was_failure = std::erase(x.crashes, lost.number) > 0;
+  if (was_failure && x.failures != 0 && --x.failures < x.quarantine_limit) {
+    x.quarantine_limit = 0;
+    if (std::exchange(x.is_quarantined, false))
+      x.has_given_up = x.had_given_up;
+  }
+  if (std::erase(x.crashed_attempts, lost.number) == 0)
+    return was_failure;
+  if (x.spent_attempts != 0) {
+    x.attempts = std::exchange(x.spent_attempts, 0);
+    x.has_given_up = x.had_given_up;
+    if (lost.note.next_us != 0 && !is_extra_run(lost.note))
+      reopen(x, lost.note);
+  }
+  x.attempts -= std::min(x.attempts, 1u);
+  return true;
+}
+
+bool judge_failure(unit_standing& x, run_note& failure,
+                   const failure_policy& policy) {
+  auto counted = [](std::uint32_t count, const char* word) {
+    return std::to_string(count) + word + (count == 1 ? "" : "s");
+  };
+  if (policy.quarantine_after != 0 && x.failures >= policy.quarantine_after
+      && !failure.is_unstarted) {
+    // A member with a higher limit may have run it since it was reported.
+    if (std::exchange(x.is_quarantined, true)
+        || x.quarantine_limit >= policy.quarantine_after)
+      return false;
+    x.quarantine_limit = policy.quarantine_after;
+    failure.ending = run_ending::quarantined;
+    failure.detail += "; " + counted(x.failures, " time") + " in a row";
+  } else if (is_extra_run(failure) && x.attempts != 0) {
+    x.spent_attempts = std::exchange(x.attempts, 0);
+  } else if (policy.attempts != 0 && x.attempts >= policy.attempts) {
+    failure.detail += "; gave up after " + counted(x.attempts, " attempt");
+    x.spent_attempts = std::exchange(x.attempts, 0);
+    if (failure.next_us != 0)
+      settle(x, failure.due_us, failure.next_us);
+  } else {
+    return false;
+  }
+  x.had_given_up = std::exchange(x.has_given_up, true);
+  x.pause = {};
+  return true;
+}
+
+bool is_last_attempt(const unit_standing& x, const failure_policy& policy) {
+  return x.attempts + 1 == policy.attempts
+         || x.failures + 1 == policy.quarantine_after;
+}
+
+std::uint32_t state_digest(const std::optional<std::string>& state) {
+  return state && !state->empty()
+           ? static_cast<std::uint32_t>(internal::digest_of(*state)) | 2
+           : 1;
+}
+
+std::uint32_t holder_digest(std::string_view holder_id) {
+  return std::max(static_cast<std::uint32_t>(internal::digest_of(holder_id)),
+                  1u);
+}
+
+void note_progress(unit_standing& x, std::uint32_t state) {
+  if (auto before = std::exchange(x.state, 0); before != 0 && before != state)
+    clear_failures(x);
+}
+
+void clear_failures(unit_standing& x) {
+  x.failures = x.quarantine_limit = 0;
+  x.is_quarantined = false;
+  x.crashes.clear();
+}
+
+void clear_attempts(unit_standing& x) {
+  x.attempts = x.spent_attempts = 0;
+  x.crashed_attempts.clear();
+}
+
+void forgive(unit_standing& x) {
+  clear_failures(x);
+  clear_attempts(x);
+  x.state = x.failed_on = 0;
+  x.has_given_up = x.had_given_up = x.is_triggered = false;
+  x.pause = x.failed_after = {};
+}
+
+void turn_to(unit_standing& x, std::int64_t due_us) {
+  if (std::exchange(x.tried_us, due_us) != due_us)
+    clear_attempts(x);
+}
+
+void settle(unit_standing& x, std::int64_t due_us, std::int64_t next_us) {
+  x.owed_us = next_us;
+  x.attempts = 0;
+  auto& all = x.settled;
+  // What a clock has run this far ahead to must be done again in its time.
+  // But if most was done there, it is more likely behind now.
+  auto is_far = [due_us](auto& stretch) {
+    return duration{stretch.first - due_us} > std::chrono::days{30};
+  };
+  duration near{0};
+  duration far{0};
+  for (auto& stretch : all)
+    (is_far(stretch) ? far : near) += duration{stretch.second - stretch.first};
+  if (near >= far)
+    std::erase_if(all, is_far);
+  auto pos = std::ranges::find_if(
+    all, [due_us](auto& stretch) { return stretch.second >= due_us; });
+  if (pos == all.end() || pos->first > due_us)
+    all.insert(pos, {due_us, due_us});
+  if (all.size() > x.max_stretches) {
+    all[1].first = all[0].first;
+    all.erase(all.begin());
+  }
+}
+
+duration backoff_after(std::uint32_t failures, duration first,
+                       const failure_policy& policy) {
+  auto most = std::clamp(policy.max_backoff, first, max_duration);
+  for (; failures > 1 && first < most; --failures)
+    first *= 2;
+  return std::min(first, most);
+}
+
+} // namespace leasehold::fleet

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An operator's call to clear the failures of units.
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/standing.hpp"
+#include "leasehold/fleet_actor/session.hpp"
+
+namespace leasehold::fleet {
+
+namespace {
+
+// A pool that only checks a unit gives it back within this time.
+constexpr duration longest_check = std::chrono::seconds{1};
+
+/// The standing after a reset; nothing if that would change nothing.
+std::optional<unit_standing> cleared(const backend::row& record,
+                                     std::int64_t now_us, reset_unit& report) {
+  auto past = past_of(record, now_us);
+  auto& x = past.standing;
+  report.failures = x.failures;
+  auto is_ahead = !x.settled.empty() && x.settled.back().second > now_us;
+  if (x.failures == 0 && !x.has_given_up && past.failed_us == 0 && !is_ahead)
+    return std::nullopt;
+  forgive(x);
+  if (is_ahead)
+    x.settled.clear();
+  return x;
+}
+
+/// Leaves the mark, unless the unit is running.
+void write_reset(session& steps, run_note note, reset_unit& report) {
+  auto& id = report.work_id;
+  auto op = backend::operation::acquire(id, note.by, writer_ttl);
+  auto got = steps.apply(op);
+  for (auto end = got.now_us + longest_check.count();
+       got.code == ec::lease_held && got.now_us < end; got = steps.apply(op))
+    steps.rest();
+  if (got.code == ec::lease_held) {
+    report.code = got.code;
+    report.detail = printable(id) + " is running on " + printable(got.holder_id)
+                    + "; reset it when that run has ended";
+    return;
+  }
+  auto tok
+    = internal::token_access::make(id, note.by, steps.or_throw(got).number, 0);
+  for (auto& record : steps.list(past_query(id)).rows)
+    note.standing = cleared(record, steps.now_us(), report);
+  steps.or_throw(steps.apply(mark(tok, got.previous.exit, note)));
+  report.is_changed = true;
+}
+
+std::vector<reset_unit> reset_each(session steps,
+                                   const reset_request& request) {
+  auto ids = checked_names(request);
+  if (!request.prefix.empty())
+    steps.each_unit(request.prefix, [&](auto& x) { ids.insert(x.work_id); });
+  if (ids.empty())
+    reject("no work ID starts with " + printable(request.prefix)
+           + "; check the prefix");
+  run_note note{.ending = run_ending::reset,
+                .by = request.by.empty() ? "operator" : request.by,
+                .reason = request.reason};
+  // Members that have given a unit up for themselves do not poll its record. A
+  // trigger that every run has answered makes them read it.
+  wish hint{wish_kind::trigger, {}, note.by, "it was reset"};
+  std::vector<reset_unit> result;
+  steps.each_past({ids.begin(), ids.end()}, [&](auto& id, auto* record) {
+    if (record == nullptr)
+      return result.push_back(
+        {id, ec::invalid_argument,
+         "there is no record of " + printable(id) + "; check its name"});
+    if (!record->history)
+      reject(
+        "this store keeps no count of failures; apply its schema, or trigger "
+        + printable(id) + " instead");
+    auto& report = result.emplace_back(reset_unit{id});
+    if (cleared(*record, steps.now_us(), report))
+      write_reset(steps, note, report);
+    if (report.is_changed
+        && past_of(*record, steps.now_us()).standing.has_given_up)
+      hint.units[id] = {};
+  });
+  hint.subject = trigger_subject(hint);
+  if (!hint.units.empty())
+    (void)attempt([&] {
+      steps.write(hint, writer_ttl, {});
+      return true;
+    });
+  return result;
+}
+
+} // namespace
+
+blocking::result<reset_report>
+reset(backend::store& store, const reset_request& request, const waiter& wait) {
+  return attempt([&] {
+    auto units = reset_each({store, wait}, request);
+    if (is_for_several(request))
+      return reset_report{.units = std::move(units)};
+    auto& x = units.front();
+    if (x.code != ec::none)
+      throw blocking::failure{x.code, ec::none, x.detail};
+    return reset_report{x.is_changed, x.failures};
+  });
+}
+
+} // namespace leasehold::fleet

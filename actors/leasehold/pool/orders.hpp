@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What an agent wants its POOL to do. The POOL collects these after each call.
+#pragma once
+
+#include "leasehold/fleet/wishes.hpp"
+#include "leasehold/protocol/private_messages.hpp"
+
+#include <variant>
+
+namespace leasehold::fleet::orders {
+
+/// Cancels the acquire of a SLOT.
+struct recall {
+  std::uint32_t index = 0;
+};
+
+/// Answers slot_asks: the work starts unless `why` has a code.
+struct answer {
+  std::uint32_t index = 0;
+  veto why;
+  internal::slot_start start;
+};
+
+/// Stops the work of a grant.
+struct interrupt {
+  std::uint32_t index = 0;
+  internal::slot_interrupt what;
+};
+
+/// Gives a unit that has failed for good a new SLOT, for a trigger.
+struct revive {
+  std::string work_id;
+};
+
+/// Makes the LEASE try these waiting acquires at once.
+struct hint {
+  std::vector<std::string> work_ids;
+};
+
+using any = std::variant<recall, answer, interrupt, revive, hint>;
+
+} // namespace leasehold::fleet::orders

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/pool/plan_state.hpp"
+
+namespace leasehold::fleet {
+
+std::optional<plan_state> next_plan_state(plan_state x, plan_event event) {
+  using enum plan_stage;
+  auto only_if = [](bool is_legal, plan_state after) {
+    return is_legal ? std::optional{after} : std::nullopt;
+  };
+  auto is_read = x.stage == reading;
+  // A read or a mark in flight leads to a new decision anyway.
+  auto is_busy = is_read || x.stage == marking;
+  auto in_doubt = is_busy ? x.stage : unknown;
+  switch (event) {
+    case plan_event::look:
+      return only_if(x.stage == unknown || x.stage == waiting,
+                     {.stage = reading, .is_called = x.is_called});
+    case plan_event::mark:
+      return only_if(is_read, {marking});
+    case plan_event::wait:
+      return only_if(is_busy, {waiting});
+    case plan_event::stand_by:
+      return only_if(is_read, {allowed});
+    case plan_event::allow:
+    case plan_event::urge:
+      return only_if(is_read, {.stage = allowed,
+                               .is_urgent = event == plan_event::urge,
+                               .is_queued = true});
+    case plan_event::call:
+      return plan_state{.stage = in_doubt, .is_called = true};
+    case plan_event::bar:
+      return x.stage == allowed ? plan_state{} : x;
+    case plan_event::refuse:
+      return plan_state{.stage = x.stage, .is_called = x.is_called};
+    case plan_event::rest:
+      return plan_state{.stage = in_doubt, .is_called = x.is_called};
+  }
+  return std::nullopt;
+}
+
+} // namespace leasehold::fleet

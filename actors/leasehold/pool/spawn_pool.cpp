@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Checks the options of a POOL, and fills in their defaults.
+#include "leasehold/backend/actor_port.hpp"
+#include "leasehold/fleet/places.hpp"
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/pool/fixed_pool.hpp"
+#include "leasehold/settings/overrides.hpp"
+
+#include <unordered_set>
+
+namespace leasehold {
+
+namespace {
+
+caf::error bad(ec code, std::string detail = {}) {
+  return fail(code, std::move(detail), ec::config_invalid);
+}
+
+caf::error check(const fleet::options& x, const lease_actor& lease) {
+  if (auto problem = identifier_problem(x.name);
+      !x.name.empty() && !problem.empty())
+    return bad(ec::pool_config_invalid,
+               "pool name " + printable(x.name) + " " + std::string{problem});
+  if (x.weight > fleet::max_weight)
+    return bad(ec::pool_config_invalid, "a weight of "
+                                          + std::to_string(x.weight)
+                                          + " is out of range; use 1 to "
+                                          + std::to_string(fleet::max_weight));
+  if (auto problem = fleet::semaphore_problem(
+        x.semaphore.empty() ? x.name : x.semaphore, x.places);
+      x.places != 0 && !problem.empty())
+    return bad(ec::pool_config_invalid,
+               problem + " (fleet.semaphore, or else fleet.name)");
+  if (x.only_triggered && x.schedule)
+    return bad(ec::pool_config_invalid,
+               "fleet.only_triggered rules out a schedule; remove one of them");
+  if (x.deadline > duration::zero() && (!x.schedule || x.deadline <= x.jitter))
+    return bad(
+      ec::pool_config_invalid,
+      "a deadline of " + format_duration(x.deadline)
+        + " needs a schedule with a shorter jitter; set one, or remove it");
+  if ((x.schedule || x.only_triggered || x.places != 0 || x.weight != 0
+       || x.share != fleet::share_mode::greedy)
+      && (!x.enabled || fleet::facts_of(lease) == nullptr))
+    return bad(ec::pool_config_invalid,
+               "shares, schedules, triggers and places need a fleet; leave "
+               "fleet.enabled on and "
+               "use an actor from spawn_lease");
+  return {};
+}
+
+} // namespace
+
+caf::error internal::check_work_ids(const std::vector<std::string>& work_ids) {
+  if (work_ids.empty())
+    return bad(ec::pool_empty_work_ids);
+  for (auto& work_id : work_ids) {
+    if (auto problem = fleet::work_id_problem(work_id); !problem.empty())
+      return bad(ec::pool_empty_work_id,
+                 "work ID " + printable(work_id) + " " + std::string{problem});
+  }
+  std::unordered_set<std::string_view> seen;
+  for (auto& work_id : work_ids) {
+    if (!seen.insert(work_id).second)
+      return bad(ec::pool_duplicate_work_id,
+                 "duplicate work ID " + printable(work_id));
+  }
+  return {};
+}
+
+caf::error check(const pool_options& options) {
+  if (!options.lease)
+    return bad(ec::pool_lease_required);
+  if (auto err = internal::check_work_ids(options.work_ids))
+    return err;
+  if (!options.work)
+    return bad(ec::pool_work_fn_required);
+  return check(options.fleet, options.lease);
+}
+
+spawned<pool_actor> spawn_pool(caf::actor_system& sys, pool_options options) {
+  if (auto err = check(options))
+    return err;
+  auto& timing = options.timing;
+  if (auto err = internal::apply_overrides(sys, {{"idle", &timing.idle},
+                                                 {"rerun", &timing.rerun},
+                                                 {"backoff", &timing.backoff},
+                                                 {"cleanup", &timing.cleanup},
+                                                 {"grace", &timing.grace}}))
+    return err;
+  if (!options.current_failures)
+    options.current_failures = [policy = options.failures] { return policy; };
+  auto& x = options.fleet;
+  if (x.only_triggered)
+    options.current_failures = [given = options.current_failures] {
+      auto policy = given();
+      policy.attempts = std::max(policy.attempts, 1u);
+      return policy;
+    };
+  x.deadline = std::min(x.deadline, max_duration);
+  x.late_after = std::clamp(x.late_after, duration::zero(),
+                            x.only_triggered ? duration::zero() : max_duration);
+  x.semaphore = x.places == 0 ? "" : x.semaphore.empty() ? x.name : x.semaphore;
+  if (x.places != 0 && (options.max_held == 0 || options.max_held > x.places))
+    options.max_held = x.places;
+  return internal::spawn_fixed_pool(sys, std::move(options));
+}
+
+} // namespace leasehold
