@@ -122,6 +122,19 @@ pools:
     # Each unit starts up to this long after its due time. Its delay follows
     # from its work ID, and is the same each time.
     #   jitter: 5m
+    # So long after a due time, no run begins or is retried for it. A run that
+    # has begun goes on. Off by default.
+    #   deadline: 4h
+    # Whether a unit runs only after `leasehold trigger`. Replaces rerun. It
+    # then gets one attempt, unless attempts is set.
+    only-triggered: false
+    # Whether a checkpoint serves only retries and successors. The run after a
+    # success then starts without one, and so does each due time.
+    afresh: false
+    # A unit is late if it has not succeeded this long after it was due. By
+    # default it is late if it has not begun after a tenth of its interval, or
+    # an hour at most.
+    # late-after: 3h
     # How many units run at once in all processes together. No limit by
     # default.
     # semaphore:

@@ -67,12 +67,16 @@ T& output(const char* name, T* place) {
 
 /// A struct of options, which may be null.
 template <class T>
-T sized(const char* name, const T* given) {
-  if (given != nullptr && given->size != sizeof(T))
+T sized(const char* name, const T* given, std::size_t former_size = sizeof(T)) {
+  if (given != nullptr && given->size != sizeof(T)
+      && given->size != former_size)
     refuse(std::string{name} + ".size is " + std::to_string(given->size)
            + ", but this library knows only " + std::to_string(sizeof(T))
            + "; set it to the size of the struct, or upgrade the library");
-  return given != nullptr ? *given : T{};
+  T result{};
+  if (given != nullptr)
+    std::memcpy(&result, given, given->size);
+  return result;
 }
 
 inline std::string text(const char* name, const char* given) {

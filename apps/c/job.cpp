@@ -20,7 +20,8 @@ blocking::run_options run_options_of(const leasehold_terms& terms,
           // Nothing can end the caller's work, so the lease has to outlast it.
           .grace = max_duration,
           .at_most_every = seconds("at_most_every", terms.at_most_every),
-          .places = terms.places};
+          .places = terms.places,
+          .afresh = terms.afresh != 0};
 }
 
 struct job_state {
@@ -136,7 +137,8 @@ int leasehold_request(leasehold_client* client, const char* work_id,
   return guarded([&] {
     auto& handle = output("job", job);
     handle = jobs::add(std::make_shared<job_state>(
-      *clients::get(client), text("work_id", work_id), sized("terms", terms)));
+      *clients::get(client), text("work_id", work_id),
+      sized("terms", terms, offsetof(leasehold_terms, afresh))));
   });
 }
 
@@ -165,7 +167,7 @@ int leasehold_acquire(leasehold_client* client, const char* work_id,
 
 int leasehold_lead(leasehold_client* client, const char* name,
                    leasehold_job** job, const leasehold_grant** grant) {
-  leasehold_terms terms{sizeof terms, /*wait=*/1, 0, 0, 0, 0};
+  leasehold_terms terms{sizeof terms, /*wait=*/1, 0, 0, 0, 0, 0};
   return leasehold_acquire(client, name, &terms, job, grant);
 }
 

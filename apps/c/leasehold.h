@@ -105,6 +105,7 @@ typedef struct leasehold_terms {
   double timeout;       /* none */
   double poll;          /* 1: between looks at the store while waiting */
   double at_most_every; /* fail with NOT_DUE after a more recent success */
+  int64_t afresh;       /* a success clears the checkpoint; since 0.3.0 */
 } leasehold_terms;
 
 /** Belongs to its job. Later versions may add fields at the end. */

@@ -30,7 +30,7 @@ static void send_invoices(const char* url, const char* holder, int stop_at) {
   leasehold_client* client;
   check(leasehold_open(url, &options, &client));
 
-  leasehold_terms terms = {.size = sizeof terms, .wait = 1};
+  leasehold_terms terms = {.size = sizeof terms, .wait = 1, .afresh = 1};
   leasehold_job* job;
   const leasehold_grant* grant;
   check(leasehold_acquire(client, "invoices", &terms, &job, &grant));

@@ -147,7 +147,8 @@ static napi_value request(call* c) {
                            .places = (uint32_t)whole_number(c, "places"),
                            .timeout = number(c, "timeout"),
                            .poll = number(c, "poll"),
-                           .at_most_every = number(c, "atMostEvery")};
+                           .at_most_every = number(c, "atMostEvery"),
+                           .afresh = whole_number(c, "afresh")};
   leasehold_job* job;
   if (has_thrown(c)
       || fails(c, leasehold_request(c->handle, name, &terms, &job)))

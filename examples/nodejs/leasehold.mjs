@@ -56,8 +56,9 @@ export async function open(url, settings = {}) {
       if (typeof work !== 'function') {
         throw failure('invalid_argument', 'no callback; call hold(name, {}, async job => ...)');
       }
-      allow(['wait', 'timeout', 'poll', 'places', 'atMostEvery'], options);
-      const job = addon.request({ ...options, wait: options.wait ? 1 : 0, handle, name });
+      allow(['wait', 'timeout', 'poll', 'places', 'atMostEvery', 'afresh'], options);
+      const flags = { wait: options.wait ? 1 : 0, afresh: options.afresh ? 1 : 0 };
+      const job = addon.request({ ...options, ...flags, handle, name });
       return Job.perform(runOf(job), work);
     },
     /** Asks all jobs to stop, and cancels present and future waits. A second stop gives up releases. */

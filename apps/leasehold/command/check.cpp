@@ -4,6 +4,7 @@
 
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/fleet/places.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/support/threads.hpp"
 #include "leasehold/text/document.hpp"
@@ -77,6 +78,9 @@ public:
       text += "; " + pos->second;
     }
     add(code, x.work_id, text);
+    if (pools_.insert(x.pool).second)
+      if (auto who = failing_members(all)[x.pool]; !who.empty())
+        members_ += who + "; ";
     if (x.success_us() != 0)
       oldest_ = std::max(oldest_.value_or(duration{0}),
                          duration{all.now_us - x.success_us()});
@@ -95,13 +99,22 @@ public:
   }
 
   plugin_code code() const {
+    return std::max(worst_unit(),
+                    members_.empty() ? plugin_ok : plugin_warning);
+  }
+
+  std::string text() const {
+    return members_ + units_text();
+  }
+
+  plugin_code worst_unit() const {
     return counts_[plugin_critical] > 0  ? plugin_critical
            : counts_[plugin_warning] > 0 ? plugin_warning
                                          : plugin_ok;
   }
 
-  std::string text() const {
-    auto worst = code();
+  std::string units_text() const {
+    auto worst = worst_unit();
     if (total() == 1)
       return texts_.at(worst).front();
     if (worst == plugin_ok)
@@ -170,6 +183,9 @@ private:
   duration warn_{0};
   std::optional<duration> oldest_;
   std::optional<std::map<std::string, std::string>> conflicts_;
+  /// The pools of the units, and the text about their failing members.
+  std::set<std::string> pools_;
+  std::string members_;
   std::array<std::size_t, plugin_words.size()> counts_{};
   std::array<std::vector<std::string>, plugin_words.size()> texts_;
 };
@@ -241,8 +257,8 @@ void check_all(const backend::store_source& source, const std::string& prefix,
     all.now_us = page.now_us;
     hide_reserved(page.rows, {});
     for (auto& x : page.rows) {
-      absent.erase(x.work_id);
-      result.take(judge.judge(std::move(x), page.now_us), all);
+      if (absent.erase(x.work_id) > 0 || !fleet::is_place(all, x))
+        result.take(judge.judge(std::move(x), page.now_us), all);
     }
     return true;
   };
@@ -330,7 +346,8 @@ Prints one line and exits as Nagios plugins do: 0 OK, 1 WARNING, 2 CRITICAL,
 With --within or --warn, the end of the last success decides; retired work is
 always OK. Without, a unit is CRITICAL if it is quarantined, failing, uncovered
 or late, and a WARNING if it is paused. Either way it is CRITICAL from its last
-attempt until a success, and a WARNING if members disagree about its schedule.
+attempt until a success, and a WARNING if members disagree about its schedule
+or one of them fails what others complete.
 
 As in other plugins, a number without a unit means seconds, and -c DURATION is
 --critical, unless a file has that name.

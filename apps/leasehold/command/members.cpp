@@ -44,9 +44,10 @@ void print_members(const globals& flags, const fleet::view& all) {
   for (auto& x : all.members)
     lines.push_back({or_dash(x.pool),
                      or_dash(x.holder_id),
-                     x.stopping  ? cell{"stopping", tone::attention}
-                     : x.drained ? cell{"drained", tone::attention}
-                                 : cell{"active"},
+                     x.stopping            ? cell{"stopping", tone::attention}
+                     : x.drained           ? cell{"drained", tone::attention}
+                     : x.own_failures != 0 ? cell{"failing", tone::bad}
+                                           : cell{"active"},
                      {std::to_string(x.held)},
                      {std::to_string(x.units)},
                      {std::to_string(x.weight)},
@@ -57,6 +58,8 @@ void print_members(const globals& flags, const fleet::view& all) {
   constexpr std::array<std::size_t, 4> minor{8, 6, 7, 9};
   print(to_table(lines, minor, {}, canvas_of(flags)));
   for (auto& [pool, text] : schedule_conflicts(all))
+    complain(text);
+  for (auto& [pool, text] : failing_members(all))
     complain(text);
   if (!flags.quiet)
     for (auto& wish : all.wishes)

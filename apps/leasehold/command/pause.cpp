@@ -33,6 +33,7 @@ struct pause_options {
 
 struct resume_options {
   fleet::resume_request request;
+  bool is_exact = false;
   bool all = false;
 };
 
@@ -139,18 +140,22 @@ int resume_work(const globals& flags, const resume_options& options) {
   auto source = choose_store(flags);
   require_leases(source, "resume");
   auto store = source.open();
-  auto got = require_value(source, fleet::resume(*store, options.request));
+  auto got = require_value(source, options.is_exact
+                                     ? fleet::resume_exactly(*store, prefix)
+                                     : fleet::resume(*store, options.request));
   if (!prefix.empty() && got.withdrawn.empty())
     reject_drained_holder(flags, try_view(source, *store), prefix);
   if (wants_document(flags)) {
     print_document(flags, {{"withdrawn", to_json(got.withdrawn)},
                            {"remaining", to_json(got.remaining)}});
   } else if (!flags.quiet) {
-    auto what = holder.empty() ? "pause of "
-                                   + (got.withdrawn.empty()
-                                        ? prefix_text(prefix)
-                                        : paused_text(got.withdrawn.front()))
-                               : "drain of " + printable(holder);
+    auto what
+      = holder.empty()
+          ? "pause of "
+              + (got.withdrawn.empty() ? paused_text(
+                   {.subject = prefix, .is_exact = options.is_exact})
+                                       : paused_text(got.withdrawn.front()))
+          : "drain of " + printable(holder);
     tell(got.withdrawn.empty() ? "there was no " + what : "ended the " + what);
     for (auto& x : got.remaining)
       tell(fmt::format("{}\n  end that with: {}", wish_text(x),
@@ -211,6 +216,8 @@ same work. Exits 1 if there are only such others.)");
   auto& options = set_action(*cmd, flags, run, resume_work);
   auto* prefix = cmd->add_option("prefix", options.request.prefix,
                                  "The prefix or work ID that was paused");
+  cmd->add_flag("--exact", options.is_exact, "Undo only pause --exact")
+    ->needs(prefix);
   auto* all
     = cmd->add_flag("--all", options.all, "Undo pause --all")->excludes(prefix);
   cmd

@@ -483,6 +483,8 @@ leasehold schema apply once. With --config, store.schema decides.)");
     "--at-most-every", words.at_most_every,
     "Exit with 0 instead of running if the last success, on any machine, began "
     "less than this long ago; waits for a present holder, who may yet fail");
+  cmd.add_flag("--afresh", words.settings.afresh,
+               "Resume only unfinished work: a success clears the checkpoint");
   cmd.add_option("--late-after", words.late_after,
                  "Show the work as late if no success follows within this time "
                  "(default: twice --at-most-every)");

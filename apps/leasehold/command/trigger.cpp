@@ -20,7 +20,7 @@ struct trigger_options {
   std::string start_within = "30s";
 };
 
-int exit_code_after(const fleet::trigger_report& x) {
+int exit_code_after(const fleet::triggered_unit& x) {
   switch (x.ending) {
     case run_ending::succeeded:
     case run_ending::retired:
@@ -45,7 +45,15 @@ int exit_code_after(const fleet::trigger_report& x) {
 template <class Request>
 backend::store_source sign_and_open(const globals& flags, Request& request,
                                     std::string_view verb) {
-  require_unit(request.work_id);
+  // An unset shell variable must not select all work.
+  if (request.work_ids.empty() && request.prefix.empty())
+    fail(exit_code::usage,
+         fmt::format("missing WORK; usage: leasehold {0} WORK..., or leasehold "
+                     "{0} --prefix PREFIX",
+                     verb));
+  for (auto& id : request.work_ids)
+    require_unit(id);
+  require_text("--prefix", request.prefix);
   require_text("--reason", request.reason);
   request.by = operator_name();
   auto source = choose_store(flags);
@@ -53,7 +61,81 @@ backend::store_source sign_and_open(const globals& flags, Request& request,
   return source;
 }
 
-int trigger_unit(const globals& flags, const trigger_options& options) {
+nlohmann::ordered_json unit_document(const fleet::triggered_unit& x) {
+  return {{"work_id", x.work_id},
+          {"holder_id", x.holder_id},
+          {"token", x.number},
+          {"was_running", x.was_running},
+          {"ending", to_string(x.ending)},
+          {"why", text_or_null(x.note.detail)},
+          {"stderr", text_or_null(x.note.output)}};
+}
+
+nlohmann::ordered_json unit_document(const fleet::reset_unit& x) {
+  return {{"work_id", x.work_id},
+          {"changed", x.is_changed},
+          {"failures", x.failures}};
+}
+
+void tell_result(const fleet::triggered_unit& x,
+                 const fleet::trigger_request& request) {
+  tell(fmt::format("{} {} on {} (token {})", printable(x.work_id),
+                   x.was_running ? "was running already" : "started",
+                   printable(x.holder_id), x.number));
+  auto& why = x.note.detail;
+  if (request.wait)
+    tell(ending_text(x.ending) + (why.empty() ? "" : ": " + on_one_line(why)));
+  if (request.wait && !x.note.output.empty())
+    tell(quoted_lines(x.note.output));
+}
+
+void tell_result(const fleet::reset_unit& x,
+                 const fleet::reset_request& request) {
+  if (x.is_changed || request.prefix.empty())
+    tell(printable(x.work_id)
+         + (x.is_changed ? " is reset, and runs when it is due"
+                         : " has no failures to clear"));
+}
+
+/// Returns the exit code for the first unit that was refused.
+template <class Request, class Unit>
+int print_results(const globals& flags, const Request& request,
+                  const std::vector<Unit>& units) {
+  auto is_single = request.work_ids.size() == 1;
+  auto done = nlohmann::ordered_json::array();
+  auto refused = done;
+  int result = exit_code::ok;
+  for (auto& x : units) {
+    if (x.code == ec::none) {
+      done.push_back(unit_document(x));
+      if (!wants_document(flags) && !flags.quiet)
+        tell_result(x, request);
+      continue;
+    }
+    if (result == exit_code::ok)
+      result = x.code == ec::paused             ? exit_code::paused
+               : x.code == ec::invalid_argument ? exit_code::usage
+                                                : exit_code::not_acquired;
+    if (is_single)
+      fail(result, x.detail);
+    complain(x.detail);
+    refused.push_back({{"work_id", x.work_id}, {"why", x.detail}});
+  }
+  if (wants_document(flags))
+    print_document(flags, is_single ? done.front()
+                                    : nlohmann::ordered_json{
+                                      {"units", done}, {"refused", refused}});
+  return result;
+}
+
+template <class Request>
+void add_unit_choice(CLI::App& cmd, Request& request) {
+  auto* work = cmd.add_option("work", request.work_ids, "The work IDs");
+  cmd.add_option("--prefix", request.prefix, "All units with this prefix")
+    ->excludes(work);
+}
+
+int trigger_units(const globals& flags, const trigger_options& options) {
   auto request = options.request;
   request.timeout = duration_flag("--start-within", options.start_within,
                                   std::chrono::seconds{1}, max_duration);
@@ -63,58 +145,35 @@ int trigger_unit(const globals& flags, const trigger_options& options) {
     = fleet::trigger(*source.open(), request, wait_unless_interrupted);
   if (answer.matches(ec::cancelled))
     fail(interrupted_exit, "interrupted; a run that has started goes on");
-  if (answer.matches(ec::paused))
-    fail(exit_code::paused, answer.why().detail);
-  if (answer.why().also == ec::not_delivered)
-    fail(exit_code::not_acquired, answer.why().detail);
   auto got = require_value(source, std::move(answer));
-  auto& why = got.note.detail;
-  if (wants_document(flags)) {
-    print_document(flags, {{"work_id", request.work_id},
-                           {"holder_id", got.holder_id},
-                           {"token", got.number},
-                           {"was_running", got.was_running},
-                           {"ending", to_string(got.ending)},
-                           {"why", text_or_null(why)},
-                           {"stderr", text_or_null(got.note.output)}});
-  } else if (!flags.quiet) {
-    tell(fmt::format("{} {} on {} (token {})", printable(request.work_id),
-                     got.was_running ? "was running already" : "started",
-                     printable(got.holder_id), got.number));
-    if (request.wait)
-      tell(ending_text(got.ending)
-           + (why.empty() ? "" : ": " + on_one_line(why)));
-    if (request.wait && !got.note.output.empty())
-      tell(quoted_lines(got.note.output));
-  }
-  return request.wait ? exit_code_after(got) : exit_code::ok;
+  auto code = print_results(flags, request, got.units);
+  for (auto& x : got.units)
+    if (request.wait && code == exit_code::ok)
+      code = exit_code_after(x);
+  return code;
 }
 
-int reset_unit(const globals& flags, const fleet::reset_request& options) {
+int reset_units(const globals& flags, const fleet::reset_request& options) {
   auto request = options;
   auto source = sign_and_open(flags, request, "reset");
-  auto answer = fleet::reset(*source.open(), request);
-  if (answer.matches(ec::lease_held))
-    fail(exit_code::not_acquired, answer.why().detail);
-  auto got = require_value(source, std::move(answer));
-  if (wants_document(flags))
-    print_document(flags, {{"work_id", request.work_id},
-                           {"changed", got.is_changed},
-                           {"failures", got.failures}});
-  else if (!flags.quiet)
-    tell(printable(request.work_id)
-         + (got.is_changed ? " is reset, and runs when it is due"
-                           : " has no failures to clear"));
-  return exit_code::ok;
+  auto got = require_value(source, fleet::reset(*source.open(), request));
+  auto code = print_results(flags, request, got.units);
+  if (!request.prefix.empty() && !wants_document(flags) && !flags.quiet)
+    tell(fmt::format(
+      "reset {} of {} units",
+      std::ranges::count(got.units, true, &fleet::reset_unit::is_changed),
+      got.units.size()));
+  return code;
 }
 
 } // namespace
 
 void add_trigger(CLI::App& app, globals& flags, chosen& run) {
-  auto* cmd = app.add_subcommand("trigger", "Have a pool run a unit now");
+  auto* cmd = app.add_subcommand("trigger", "Have a pool run units now");
   cmd->footer(R"(Examples:
   leasehold trigger nightly -c leasehold.yaml
   leasehold trigger nightly --wait --reason "input repaired"
+  leasehold trigger --prefix tenant-
 
 A member runs it with the pool's command, user and environment. That ends a
 backoff or a quarantine, and leaves the schedule as it is. If the unit is
@@ -123,10 +182,11 @@ running already, no second run starts.
 Exits 0 once it has started, 75 if no member started it in time, and 80 if it is
 paused. With --wait: 0 for a success, the command's exit code or 128 + signal
 for a failure, 124 after a timeout, 79 if its holder crashed, and 80 or 81 if it
-was stopped.)");
-  auto& options = set_action(*cmd, flags, run, trigger_unit);
+was stopped. Of several units, the first that did not start decides, or else the
+first without a success.)");
+  auto& options = set_action(*cmd, flags, run, trigger_units);
   auto& request = options.request;
-  cmd->add_option("work", request.work_id, "The work ID")->required();
+  add_unit_choice(*cmd, request);
   cmd->add_flag("--wait", request.wait, "Wait for the end of the run");
   cmd
     ->add_option("--start-within", options.start_within,
@@ -137,15 +197,16 @@ was stopped.)");
 }
 
 void add_reset(CLI::App& app, globals& flags, chosen& run) {
-  auto* cmd = app.add_subcommand("reset", "Clear the failures of a unit");
-  cmd->footer(R"(Example:
+  auto* cmd = app.add_subcommand("reset", "Clear the failures of units");
+  cmd->footer(R"(Examples:
   leasehold reset tenant-7 --reason "password renewed"
+  leasehold reset --prefix tenant-
 
 Ends a backoff or a quarantine; the unit runs when it is due. To run it now, use
 trigger. Also forgets due times that were run early because the store's clock
 was ahead. The checkpoint stays. Exits 75 while the unit is running.)");
-  auto& request = set_action(*cmd, flags, run, reset_unit);
-  cmd->add_option("work", request.work_id, "The work ID")->required();
+  auto& request = set_action(*cmd, flags, run, reset_units);
+  add_unit_choice(*cmd, request);
   cmd->add_option("--reason", request.reason, "Why; shown in the history");
 }
 

@@ -103,6 +103,8 @@ private:
     });
     if (all_.fleet.members.empty() && has_pools)
       rows += item(badge("no members", tone::bad), "No pool is running.");
+    for (auto& [pool, text] : failing_members(all_.fleet))
+      rows += item(badge("member", tone::bad), text);
     std::size_t count = 0;
     for (auto& x : loads_)
       if (x.has_crashed() && ++count <= items_per_kind)

@@ -77,7 +77,9 @@ std::string load_text(const holder_load& x, std::int64_t now_us) {
     result
       += fmt::format("{}, weight {}",
                      each->pool.empty() ? "a pool" : each->pool, each->weight);
-    if (each->max_held != 0 && !each->stopping)
+    if (each->own_failures != 0)
+      result += ", failing";
+    else if (each->max_held != 0 && !each->stopping)
       result += fmt::format(", at most {}", each->max_held);
     result += each->stopping  ? ", stopping; "
               : each->drained ? ", drained; "

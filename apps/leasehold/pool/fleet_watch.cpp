@@ -119,6 +119,9 @@ fleet::options fleet_watch::options_for(const config::pool& x,
   result.name = x.name;
   result.weight = x.weight;
   result.jitter = x.schedule.jitter;
+  result.deadline = x.schedule.deadline;
+  result.late_after = x.late_after;
+  result.only_triggered = x.only_triggered;
   result.places = x.places;
   result.semaphore = x.semaphore;
   if (x.share != config::share_mode::greedy)
@@ -130,8 +133,8 @@ fleet::options fleet_watch::options_for(const config::pool& x,
   if (x.schedule.missed == config::missed_mode::skip)
     result.missed = fleet::missed_mode::skip;
   // A schedule that a reload adds must fail on plain locks, not be ignored.
-  result.enabled
-    = has_fencing_tokens(context_.source) || result.schedule || x.places != 0;
+  result.enabled = has_fencing_tokens(context_.source) || result.schedule
+                   || x.places != 0 || x.only_triggered;
   result.observer = stream_events_to(
     {pool_reader{*this, x.name, result.schedule, watched.board},
      std::bind_front(&event_stream::on_event, watched.events)});

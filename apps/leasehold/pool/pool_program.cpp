@@ -5,12 +5,12 @@
 #include "leasehold/log/log_files.hpp"
 #include "leasehold/log/supervisor_log.hpp"
 #include "leasehold/pool/certificate_watch.hpp"
+#include "leasehold/pool/failure_hook.hpp"
 #include "leasehold/pool/reload.hpp"
 #include "leasehold/pool/running_pools.hpp"
 #include "leasehold/pool/service.hpp"
 #include "leasehold/pool/serving.hpp"
 #include "leasehold/pool/status_log.hpp"
-#include "leasehold/pool/workers.hpp"
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/signals.hpp"
 #include "leasehold/store/choice.hpp"
@@ -89,7 +89,7 @@ duration longest_stop(const config::file& settings) {
     for (const auto& x : *group)
       result = std::max(
         result, x.stop.finish + time_to_stop(x.stop.grace, true) + x.cleanup
-                  + (x.on_failure.empty() ? 0s : on_failure_limit));
+                  + (x.on_failure.empty() ? 0s : 2 * on_failure_limit));
   return result + slack;
 }
 

@@ -6,6 +6,7 @@
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/metrics/monitor.hpp"
 #include "leasehold/pool.hpp"
+#include "leasehold/pool/failure_hook.hpp"
 #include "leasehold/pool/reload.hpp"
 #include "leasehold/pool/workers.hpp"
 #include "leasehold/vacuum.hpp"
@@ -250,6 +251,7 @@ void running_pools::add_pool(const config::pool& x) {
     return failure_policy{now->max_backoff, now->attempts,
                           now->quarantine_after, now->timeout};
   };
+  slots.afresh = x.afresh;
   slots.max_held = x.max_held;
   slots.fleet = fleet_.options_for(x, watched);
   auto pool = checked(spawn_pool(*sys_, slots), x.name);

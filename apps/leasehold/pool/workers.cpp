@@ -30,31 +30,6 @@ process::output_mode to_process(config::output_mode mode) {
   }
 }
 
-process::child_spec spec_of(const config::pool& settings,
-                            const std::vector<std::string>& command,
-                            const std::string& work_id) {
-  auto& run = settings.run;
-  auto expand = [&work_id](const std::string& text) {
-    return internal::replace_all(text, "{work}", work_id);
-  };
-  process::child_spec spec;
-  for (auto& word : command)
-    spec.argv.push_back(expand(word));
-  spec.user = run.user;
-  spec.directory = run.directory;
-  for (auto& [name, value] : run.environment)
-    spec.environment.emplace_back(name, expand(value));
-  withhold_variables(spec, run);
-  spec.output = to_process(run.output);
-  spec.output_file = config::output_file_of(run, work_id);
-  spec.label = settings.name + "/" + work_id;
-  spec.stop_signal = settings.stop.signal;
-  for (auto& word : settings.stop.command)
-    spec.stop_command.push_back(expand(word));
-  set_limits(spec, settings.ttl, settings.stop.grace);
-  return spec;
-}
-
 /// The part of the plan that pools and elections share.
 child_plan plan_of(const pool_context& context, const settings_ptr& settings) {
   child_plan result;
@@ -104,6 +79,31 @@ child_plan plan_of(const pool_context& context, const settings_ptr& settings) {
 
 } // namespace
 
+process::child_spec spec_of(const config::pool& settings,
+                            const std::vector<std::string>& command,
+                            const std::string& work_id) {
+  auto& run = settings.run;
+  auto expand = [&work_id](const std::string& text) {
+    return internal::replace_all(text, "{work}", work_id);
+  };
+  process::child_spec spec;
+  for (auto& word : command)
+    spec.argv.push_back(expand(word));
+  spec.user = run.user;
+  spec.directory = run.directory;
+  for (auto& [name, value] : run.environment)
+    spec.environment.emplace_back(name, expand(value));
+  withhold_variables(spec, run);
+  spec.output = to_process(run.output);
+  spec.output_file = config::output_file_of(run, work_id);
+  spec.label = settings.name + "/" + work_id;
+  spec.stop_signal = settings.stop.signal;
+  for (auto& word : settings.stop.command)
+    spec.stop_command.push_back(expand(word));
+  set_limits(spec, settings.ttl, settings.stop.grace);
+  return spec;
+}
+
 worker_factory pool_workers(const pool_context& context, live_settings_ptr live,
                             const pool_watch& watched) {
   return [&context, live = std::move(live), watched](caf::actor_system& sys,
@@ -114,35 +114,6 @@ worker_factory pool_workers(const pool_context& context, live_settings_ptr live,
     plan.on_lost = [note = watched.on_lost](auto& x) { note(x.tok); };
     return spawn_child_worker(sys, std::move(job), std::move(plan),
                               context.children);
-  };
-}
-
-event_reader failure_hook(const pool_context& context, live_settings_ptr live,
-                          activity& busy) {
-  return [&context, &busy, live = std::move(live)](const event_view& x) {
-    auto settings = x.kind == event_kind::slot_gave_up ? live->get() : nullptr;
-    if (!settings || settings->on_failure.empty())
-      return;
-    auto spec = spec_of(*settings, settings->on_failure, x.tok.work_id());
-    add_failure_variables(spec, x.tok, *x.note);
-    spec.label += " on-failure";
-    spec.stop_command.clear();
-    spec.stop_before = spec.kill_before = std::chrono::milliseconds{100};
-    // A window that is never extended serves as its timeout.
-    auto& clock = system_window_clock();
-    spec.window
-      = std::make_shared<lease_window>(clock, clock.now() + on_failure_limit);
-    process::child_events events;
-    events.on_exit = [&context, &busy, settings,
-                      id = x.tok.work_id()](const process::child_exit& how) {
-      if (auto got = result_of(how, {}); got.code != ec::none)
-        context.log.write(
-          log_level::error, "on_failure_failed",
-          {{"pool", settings->name}, {"work", id}, {"detail", got.detail}});
-      busy.end(true);
-    };
-    busy.begin();
-    context.children.start(std::move(spec), std::move(events));
   };
 }
 

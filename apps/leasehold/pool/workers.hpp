@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The child processes of pools and elections, and `on-failure`.
+// The child processes of pools and elections.
 #pragma once
 
 #include "leasehold/pool/context.hpp"
-#include "leasehold/pool/keeper.hpp"
 #include "leasehold/pool/live_settings.hpp"
 #include "leasehold/work.hpp"
 
@@ -18,10 +17,9 @@ worker_factory pool_workers(const pool_context& context, live_settings_ptr live,
 worker_factory election_workers(const pool_context& context,
                                 live_settings_ptr live);
 
-inline constexpr std::chrono::seconds on_failure_limit{30};
-
-/// Runs `on-failure` for each unit that is given up. That counts as `busy`.
-event_reader failure_hook(const pool_context& context, live_settings_ptr live,
-                          activity& busy);
+/// One of the commands of a pool, with the surroundings that `run` gives it.
+process::child_spec spec_of(const config::pool& settings,
+                            const std::vector<std::string>& command,
+                            const std::string& work_id);
 
 } // namespace leasehold::app

@@ -229,8 +229,10 @@ private:
     };
     options.grace
       = time_to_stop(settings_.grace, !settings_.stop_command.empty());
-    if constexpr (std::is_same_v<Options, runner_options>)
+    if constexpr (std::is_same_v<Options, runner_options>) {
       options.time_limit = settings_.time_limit;
+      options.afresh = settings_.afresh;
+    }
     options.policy = {
       .reads_wishes_first = true,
       .waits_for_resume = settings_.waits_for_resume,

@@ -44,6 +44,7 @@ struct run_settings {
   /// Zero: none.
   duration late_after{0};
   duration time_limit{0};
+  bool afresh = false;
   std::uint32_t places = 0;
   bool keeps_stderr = false;
 

@@ -49,6 +49,22 @@ std::map<std::string, std::string> schedule_conflicts(const fleet::view& all) {
   return result;
 }
 
+std::map<std::string, std::string> failing_members(const fleet::view& all) {
+  std::map<std::string, std::string> result;
+  for (auto& x : all.members) {
+    if (x.own_failures == 0)
+      continue;
+    auto& text = result[x.pool];
+    text
+      += fmt::format("{}member {} of pool {} is failing and takes work last: "
+                     "{} runs in a row could not start on it, or failed on it "
+                     "and then succeeded elsewhere; see its log",
+                     text.empty() ? "" : "; ", printable(x.holder_id),
+                     printable(x.pool), x.own_failures);
+  }
+  return result;
+}
+
 std::string remedy_of(const fleet::unit_report& x, const fleet::view& all) {
   if (auto* paused = pause_of(all, x.work_id))
     return paused->subject.empty() ? "leasehold resume --all"
@@ -149,6 +165,7 @@ ordered_json to_json(const std::vector<fleet::member>& all) {
     item["held"] = x.held;
     item["drained"] = x.drained;
     item["stopping"] = x.stopping;
+    item["failing"] = x.own_failures != 0;
     item["schedule"] = text_or_null(x.schedule);
     item["started_at"] = rfc3339(x.started_us);
   }

@@ -30,6 +30,9 @@ std::string schedule_text(const std::string& schedule, std::int64_t now_us);
 /// By pool, how its members disagree about the schedule.
 std::map<std::string, std::string> schedule_conflicts(const fleet::view& all);
 
+/// By pool: names the members that fail what others can run. Safe to print.
+std::map<std::string, std::string> failing_members(const fleet::view& all);
+
 /// The command that mends the trouble of a unit; empty if it has none.
 std::string remedy_of(const fleet::unit_report& x, const fleet::view& all);
 

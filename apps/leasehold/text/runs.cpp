@@ -65,7 +65,9 @@ std::string late_text(const fleet::unit_report& x, std::int64_t now_us) {
     return why_text(*run);
   auto is_running = !x.runs.empty() && x.runs.front().ended_us == 0;
   return fmt::format("was due {}, and {}; {}", time_ago(x.due_us, now_us),
-                     is_running ? "is still running" : "nobody works on it",
+                     is_running       ? "is still running"
+                     : x.awaits_place ? "waits for a place in its semaphore"
+                                      : "nobody works on it",
                      x.success_us() == 0
                        ? "it has never succeeded"
                        : "its last success was "

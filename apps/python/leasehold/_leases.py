@@ -53,17 +53,18 @@ class Leases:
              timeout: float | timedelta | None = None,
              places: int | None = None,
              at_most_every: float | timedelta | None = None,
-             poll: float | timedelta = 1) -> Hold:
+             poll: float | timedelta = 1, afresh: bool = False) -> Hold:
         """Holds a lease for a `with` or `async with` block.
 
         Raises NotGranted unless it is free, or becomes so: `wait` waits for
         ever, and `timeout` for that long. `places` makes it a semaphore.
+        With `afresh`, a success clears the checkpoint.
         """
         terms = c.Terms(
             sizeof(c.Terms), bool(wait if timeout is None else timeout),
             c.positive("places", places, "places"),
             c.positive("timeout", timeout or None), c.positive("poll", poll),
-            c.positive("at_most_every", at_most_every))
+            c.positive("at_most_every", at_most_every), bool(afresh))
         return Hold(partial(self._request, c.text("work_id", work_id), terms))
 
     @contextmanager

@@ -82,7 +82,8 @@ bool is_unset(std::string_view key, const T& member) {
     return member <= T{}
            && is_one_of(key, {"sweep.older", "work.every", "progress.within",
                               "weight", "schedule.jitter", "semaphore.places",
-                              "stop.finish", "timeout", "attempts"});
+                              "stop.finish", "timeout", "attempts",
+                              "schedule.deadline", "late-after"});
 }
 
 /// A field visitor that formats the member of one option.
@@ -145,6 +146,8 @@ std::string value_of(const pool& x, std::string_view key) {
     return output_yaml(x.run);
   if (x.schedule == schedule_options{} ? key.starts_with("schedule.")
                                        : key == "rerun")
+    return {};
+  if (x.only_triggered && key == "rerun")
     return {};
   auto is_listed = x.source.range.empty() && x.source.file.empty()
                    && x.source.command.empty();

@@ -227,6 +227,23 @@ constexpr std::array options{
     "Each unit starts up to this long after its due time. Its delay follows "
     "from its work ID, and is the same each time.",
     "5m"},
+  option{"pools[].schedule.deadline", duration, "", "1s 36500d",
+    "So long after a due time, no run begins or is retried for it. A run that "
+    "has begun goes on. Off by default.",
+    "4h"},
+  option{"pools[].only-triggered", choice, "false", "true false",
+    "Whether a unit runs only after `leasehold trigger`. Replaces rerun. It "
+    "then gets one attempt, unless attempts is set.",
+    "false"},
+  option{"pools[].afresh", choice, "false", "true false",
+    "Whether a checkpoint serves only retries and successors. The run after a "
+    "success then starts without one, and so does each due time.",
+    "true"},
+  option{"pools[].late-after", duration, "", "1s 36500d",
+    "A unit is late if it has not succeeded this long after it was due. By "
+    "default it is late if it has not begun after a tenth of its interval, or "
+    "an hour at most.",
+    "3h"},
   option{"pools[].semaphore.places", count, "", "1 1000",
     "How many units run at once in all processes together. No limit by "
     "default.",

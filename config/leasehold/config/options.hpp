@@ -83,6 +83,8 @@ struct schedule_options {
   std::string timezone = "UTC";
   missed_mode missed = missed_mode::once;
   duration jitter{0};
+  /// 0: there is none.
+  duration deadline{0};
 
   bool operator==(const schedule_options&) const = default;
 };
@@ -127,6 +129,11 @@ struct pool {
   std::uint32_t places = 0;
   /// Empty: the name of the pool.
   std::string semaphore = {};
+  /// A success clears the checkpoint, and each due time begins without one.
+  bool afresh = false;
+  bool only_triggered = false;
+  /// 0: it follows from the interval.
+  duration late_after{0};
 };
 
 enum class schema_policy : std::uint8_t { check, apply, off };

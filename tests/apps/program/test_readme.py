@@ -45,9 +45,10 @@ class Readme(worlds.ProgramTest):
         self.assertLessEqual(len(invoices(first)), 6)
         self.assertEqual(without_numbers(first),
                          without_numbers(samples("README.md", "text")[0]))
+        self.assertFalse(self.world.show("invoices")["state_bytes"])
         self.world.run("run", "invoices", "--", "sh", "-c",
-                       "echo 4 | leasehold checkpoint put")
-        self.assertEqual(invoices(output()), [5])
+                       "echo 4 | leasehold checkpoint put; false")
+        self.assertEqual(invoices(output())[0], 5)
 
     def test_the_output_of_the_actor_is_that_of_the_example(self):
         with open(f"{worlds.ROOT}/examples/frozen-holder/expected.txt",

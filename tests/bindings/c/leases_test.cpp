@@ -67,6 +67,17 @@ BOOST_AUTO_TEST_CASE(a_wait_ends_at_its_timeout) {
     leasehold_code_name(code));
 }
 
+BOOST_AUTO_TEST_CASE(afresh_clears_the_state_unless_the_terms_end_before_it) {
+  auto terms = with(&leasehold_terms::afresh, 1);
+  for (auto size : {offsetof(leasehold_terms, afresh), sizeof terms}) {
+    terms.size = size;
+    BOOST_TEST(ok(leasehold_checkpoint(job, "1", 1)));
+    BOOST_TEST(ok(release()));
+    BOOST_REQUIRE(ok(acquire("work", terms)));
+    BOOST_TEST((grant->state == nullptr) == (size == sizeof terms));
+  }
+}
+
 BOOST_AUTO_TEST_CASE(only_a_success_makes_work_not_due) {
   auto hourly = with(&leasehold_terms::at_most_every, 3600);
   BOOST_TEST(ok(release(LEASEHOLD_ABANDONED, "it broke")));

@@ -70,6 +70,15 @@ class Blocks(HolderTest):
             self.assertEqual({one.work_id, two.work_id}, {"s#1", "s#2"})
             self.assertRaises(leasehold.LeaseHeld, third.__enter__)
 
+    def test_with_afresh_only_a_retry_resumes(self):
+        with self.assertRaises(KeyError):
+            with self.leases.hold("w", afresh=True) as job:
+                job.checkpoint(1)
+                raise KeyError
+        for state in 1, None:
+            with self.leases.hold("w", afresh=True) as job:
+                self.assertEqual(job.state, state)
+
     def test_paused_work_and_recent_work_do_not_begin(self):
         self.successor()
         self.assertRaises(leasehold.NotDue,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -16,11 +17,14 @@ public:
     text_.erase(0, text_.size() - last_of(text_).size());
   }
 
-  /// Without the line end after it, and without NUL.
+  /// Without the line end after it, without NUL, and without the rest of a
+  /// character that was cut.
   std::string text() const {
     std::lock_guard guard{mtx_};
     auto result = text_.substr(0, text_.find_last_not_of(" \t\r\n") + 1);
     std::erase(result, '\0');
+    auto is_rest = [](char c) { return (c & 0xC0) == 0x80; };
+    result.erase(result.begin(), std::ranges::find_if_not(result, is_rest));
     return result;
   }
 

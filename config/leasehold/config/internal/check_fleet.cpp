@@ -20,11 +20,17 @@ void check_schedule(const scope& options, const schedule_options& x) {
     try_parse(key, x.cron.c_str(), "UTC");
   if (options.has("schedule.timezone"))
     try_parse("schedule.timezone", "@daily", x.timezone.c_str());
-  for (auto* other :
-       {"schedule.timezone", "schedule.missed", "schedule.jitter"})
+  for (auto* other : {"schedule.timezone", "schedule.missed", "schedule.jitter",
+                      "schedule.deadline"})
     if (options.has(other) && options.is_missing(key))
       options.error(other, other, " requires schedule.cron, which ",
                     options.title, " does not have");
+  if (x.deadline > duration::zero() && x.deadline <= x.jitter)
+    options.error("schedule.deadline", "schedule.deadline (",
+                  format_duration(x.deadline),
+                  ") would pass before some units of ", options.title,
+                  " start; make it longer than schedule.jitter (",
+                  format_duration(x.jitter), ")");
   if (contains(x.cron, "TZ=") && options.has("schedule.timezone")
       && !contains(x.cron, x.timezone))
     options.error("schedule.timezone", "schedule.cron of ", options.title,
@@ -71,6 +77,8 @@ void check_failures(const scope& options, pool& x) {
                   format_duration(x.schedule.jitter),
                   ") is longer than the time between two runs of ",
                   options.title, "; use at most ", format_duration(*interval));
+  if (x.only_triggered)
+    return;
   if (x.attempts != 0 && x.schedule.cron.empty() && options.is_missing("rerun"))
     options.warning("attempts", options.title,
                     " gets new attempts after rerun, which is 1s; set rerun or "
@@ -80,6 +88,17 @@ void check_failures(const scope& options, pool& x) {
     options.warning("on-failure", options.title,
                     " retries without end, so on-failure does not run; set "
                     "attempts or quarantine.after");
+}
+
+void check_only_triggered(const scope& options) {
+  if (options.has("schedule.cron"))
+    options.error(
+      "only-triggered", options.title,
+      " has both only-triggered and a schedule; remove one of them");
+  for (auto* key : {"rerun", "late-after"})
+    if (options.own.values.contains(key))
+      options.warning(key, key, " has no effect, because ", options.title,
+                      " has only-triggered; remove it");
 }
 
 void check_semaphore(const scope& options, const pool& x) {
@@ -110,6 +129,8 @@ void check_fleet(const scope& options, pool& x) {
       !x.contact.empty() && !why.empty())
     options.error("contact", "contact ", why);
   check_schedule(options, x.schedule);
+  if (x.only_triggered)
+    check_only_triggered(options);
   check_failures(options, x);
   check_semaphore(options, x);
 }

@@ -99,6 +99,10 @@ void for_each_pool_field(Pool& x, Visitor visit) {
   visit("timeout", x.timeout);
   visit("attempts", x.attempts);
   visit("on-failure", x.on_failure);
+  visit("schedule.deadline", x.schedule.deadline);
+  visit("afresh", x.afresh);
+  visit("only-triggered", x.only_triggered);
+  visit("late-after", x.late_after);
 }
 
 } // namespace leasehold::config::internal

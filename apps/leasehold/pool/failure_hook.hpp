@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/pool/keeper.hpp"
+#include "leasehold/pool/workers.hpp"
+
+namespace leasehold::app {
+
+inline constexpr std::chrono::seconds on_failure_limit{30};
+
+/// Runs `on-failure` for each unit that is given up, a few at a time. That
+/// counts as `busy`.
+event_reader failure_hook(const pool_context& context, live_settings_ptr live,
+                          activity& busy);
+
+} // namespace leasehold::app
