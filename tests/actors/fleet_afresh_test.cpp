@@ -75,10 +75,11 @@ BOOST_AUTO_TEST_CASE(a_due_time_does_not_resume_one_that_was_given_up) {
   single.work = puppets();
   single.afresh = true;
   auto runner = track(*spawn_runner(sys, single));
-  for (const auto* expected : {"none", "by hand"}) {
+  for (const auto* expected : {"none", "by hand", "none"}) {
     call<run_result>(runner, run_work{"w"});
     BOOST_TEST(state() == expected);
     tell("w", failed("no", "by hand"));
+    advance(35s);
   }
 }
 
@@ -92,6 +93,26 @@ BOOST_AUTO_TEST_CASE(
   leave("a");
   join_all("b");
   BOOST_TEST(state() == "so far");
+  tell("w", failed("no"));
+  leave("b");
+  advance(1min);
+  BOOST_TEST(fleet::reset(admin, {"w"}, waiting).ok());
+  join_all("c");
+  BOOST_TEST(state() == "none");
+}
+
+// contract 393
+BOOST_AUTO_TEST_CASE(a_trigger_after_a_skipped_night_is_for_that_night) {
+  next.fleet.schedule.emplace("0 8 * * *");
+  next.fleet.deadline = 1h;
+  join_all("a");
+  auto due_us = jobs.at("w").info.due_us;
+  tell("w", failed_for_good("no", "Monday"));
+  store_skew = 26h;
+  advance(5s);
+  trigger();
+  BOOST_TEST(state() == "none");
+  BOOST_TEST((duration{jobs.at("w").info.due_us - due_us} == 24h));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -21,8 +21,9 @@ struct fixture : test::failure_world {
     for (int now = 0; now < seconds; ++now) {
       for (auto& [who, pool] : pools)
         for (auto& id : active(pool))
-          if (who == broken || now % length == 0)
-            tell(id, who == broken ? failed("no") : succeeded());
+          if (auto fails = broken.find(who) != broken.npos;
+              fails || now % length == 0)
+            tell(id, fails ? failed("no") : succeeded());
       advance(1s);
     }
   }
@@ -87,10 +88,9 @@ BOOST_AUTO_TEST_CASE(
   an_outage_of_the_store_causes_no_alert_whoever_is_back_first) {
   next.failures.attempts = 1;
   join_all("ab");
-  script->refuse = ec::unavailable;
+  refuse(ec::unavailable, ec::none, [](auto&) { return true; });
   advance(5min);
   cut_off(holder());
-  script->refuse = ec::none;
   advance(20s);
   script->filter = nullptr;
   BOOST_TEST(await_start() < 5);
@@ -220,6 +220,48 @@ BOOST_AUTO_TEST_CASE(the_planner_allows_a_unit_only_after_a_read) {
                     .stage
                   != allowed));
   }
+}
+
+// contract 396
+BOOST_AUTO_TEST_CASE(a_member_that_fails_everything_leaves_triggers_to_others) {
+  use_units(30, fleet::share_mode::greedy);
+  next.max_held = 1;
+  next.fleet.only_triggered = true;
+  join_all("ab");
+  auto got
+    = fleet::trigger(admin, {.wait = true, .prefix = "unit"}, [this](duration) {
+        play(1, 1, "b");
+        return true;
+      });
+  BOOST_TEST(got.ok());
+  BOOST_TEST(starts == 30);
+  BOOST_TEST(log->given_up.size() == 5u);
+  BOOST_TEST(named() == "b");
+}
+
+// contract 395, 396
+BOOST_AUTO_TEST_CASE(two_broken_members_wait_for_a_sound_one_that_restarts) {
+  use_units(20, fleet::share_mode::greedy);
+  next.max_held = 2;
+  next.failures.attempts = 3;
+  next.timing.rerun = 24h;
+  join_all("abc");
+  play(60, 1000, "bc");
+  BOOST_TEST(named() == "bc");
+  leave("a");
+  play(60, 1000, "bc");
+  BOOST_TEST(log->given_up.empty());
+}
+
+// contract 374
+BOOST_AUTO_TEST_CASE(without_a_history_a_due_time_keeps_to_its_attempts) {
+  script->lacks_history = true;
+  next.fleet.schedule.emplace("0 8 * * *");
+  next.failures.attempts = 2;
+  join_all("a");
+  BOOST_TEST(fail_and_await() == 10);
+  tell("w", failed("no"));
+  BOOST_TEST(log->given_up.size() == 1u);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -51,13 +51,13 @@ BOOST_AUTO_TEST_CASE(
   next.fleet.deadline = 1min;
   join("a");
   advance(3min);
+  BOOST_TEST(report_of("x").has_skipped);
   leave("a");
   join_all("b");
   BOOST_TEST(starts == 2);
   BOOST_TEST(fail_and_await() == 100);
   BOOST_TEST_REQUIRE(log->given_up.size() == 1u);
   BOOST_TEST(log->given_up[0] == "no; gave up at its deadline of 1m");
-  BOOST_TEST(report_of("x").has_skipped);
   store_skew = 24h - 4min;
   BOOST_TEST(await_start() < 100);
 }
@@ -147,6 +147,25 @@ BOOST_AUTO_TEST_CASE(periodic_work_that_hangs_or_gets_no_place_is_late) {
   BOOST_TEST(report_of("x").is_late);
   advance(1h);
   BOOST_TEST(condition() == "late");
+}
+
+// contract 341
+BOOST_AUTO_TEST_CASE(late_after_also_limits_a_first_run) {
+  next.fleet.late_after = 1min;
+  join_all("a");
+  BOOST_TEST(condition() == "running");
+  advance(1min);
+  BOOST_TEST(condition() == "late");
+}
+
+// contract 400
+BOOST_AUTO_TEST_CASE(a_prefix_finds_new_units_that_no_roster_has_room_for) {
+  next.fleet.only_triggered = true;
+  for (char c = 'a'; c <= 'z'; ++c)
+    next.work_ids.push_back('t' + std::string(400, c));
+  join_all("a");
+  BOOST_TEST(fleet::trigger(admin, {.prefix = "t"}, waiting).ok());
+  BOOST_TEST(starts == 26);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

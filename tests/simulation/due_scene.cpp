@@ -182,11 +182,12 @@ private:
     pass(time);
     step_clock(-error);
     pass(20s);
-    // A lease of the wrong time outlasts its holder. `check` says so, and names
-    // this remedy.
+    // A lease of the wrong time outlasts its holder. `check` then finds its
+    // unit late, and names this remedy.
     auto got = outside().list_now(fleet::overview_query());
     for (auto& x : fleet::to_overview(got, fleet::to_view(got)).units)
-      if (x.is_misdated && x.record && fleet::is_held(*x.record, got.now_us)) {
+      if (x.record
+          && fleet::is_held(*x.record, got.now_us + duration{11s}.count())) {
         outside().operate(fault_kind::fence, *x.record);
         failed_.clear();
       }
@@ -304,12 +305,15 @@ private:
         continue;
       std::multiset<std::string> holders;
       for (auto& run : x.runs)
-        if (is_failure(run.ending) && run.note.due_us == due_us
-            && !(run.ending == run_ending::lost && run.note.standing
+        if ((is_failure(run.ending) || is_failure(run.note.ending))
+            && run.note.due_us == due_us
+            && !(run.note.ending == run_ending::lost && run.note.standing
                  && run.note.standing->is_open))
           holders.insert(run.holder_id);
       if (holders.size() < most)
-        stage_->complain("cause", x.work_id, "a loss has used up an attempt");
+        stage_->complain("cause", x.work_id,
+                         "a loss has used up an attempt for "
+                           + rfc3339(due_us));
       if (is_quiet_ && most > 1 && holders.count(broken_) == most)
         stage_->complain("cause", x.work_id, "only the broken member tried it");
     }

@@ -72,8 +72,14 @@ due_time due_time_of(const unit_report& x, const run_note& expected) {
     return {is_done ? expected.next_us : expected.due_us,
             slack(expected.next_us - expected.due_us)};
   }
-  if (success.success_ended_us == 0)
-    return {};
+  if (success.success_ended_us == 0) {
+    // It was due when it first began.
+    auto limit = expected.late_after.count() != 0 ? expected.late_after
+                                                  : expected.period;
+    if (limit.count() == 0 || x.runs.empty())
+      return {};
+    return {x.runs.back().began_us, std::max(limit, least_lateness).count()};
+  }
   if (auto rerun = expected.rerun.count(); rerun != 0)
     return {success.success_ended_us + rerun, slack(rerun)};
   if (auto limit = expected.late_after; limit.count() != 0) {
@@ -124,6 +130,7 @@ std::int64_t waiting_since(const unit_report& x, const run_note& expected,
   auto is_wanted = is_mark(last.ending)
                      ? expected.rerun.count() != 0 && x.due_us == 0
                      : expected.rerun.count() != 0 || expected.next_us != 0
+                         || x.standing.attempts != 0
                          || last.ending == run_ending::handed_over;
   return (is_wanted && x.due_us <= now_us) || x.standing.is_triggered
            ? last.ended_us
@@ -320,7 +327,8 @@ unit_report unit_judge::judge(backend::row record, std::int64_t now_us) const {
   }
   record.state.reset();
   record.history.reset();
-  if (!result.runs.empty() || result.standing.owed_us == 0)
+  if (!result.runs.empty()
+      || (result.standing.owed_us == 0 && result.pool.empty()))
     result.record = std::move(record);
   decide(result, now_us);
   return result;

@@ -37,6 +37,7 @@ void each_key(member& x, F&& f) {
   f("late-after", x.late_after);
   f("only-triggered", x.only_triggered);
   f("own-failures", x.own_failures);
+  f("succeeding", x.is_succeeding);
   f("roster", x.roster);
 }
 

@@ -43,13 +43,17 @@ void take_back_losses(unit_past& past,
 }
 
 void add_run(unit_past& past, const run_record& run) {
+  if (run.note.next_us > run.note.due_us)
+    past.interval_us = run.note.next_us - run.note.due_us;
+  if (run.note.is_afresh && !run.note.standing)
+    turn_to_present(past, run.began_us);
   auto has_failed = count_run(past.standing, run);
   past.failed_us = has_failed ? run.updated_us : 0;
   if (run.ending == run_ending::crashed)
     past.crashed_us = run.ended_us;
   if (run.note.is_afresh) {
     past.has_spent_state = false;
-    past.is_interrupted = !has_failed;
+    past.spent_us = 0;
   }
   if (is_success(run.ending)) {
     past.has_spent_state
@@ -60,6 +64,17 @@ void add_run(unit_past& past, const run_record& run) {
   }
   past.found.reset();
   past.last = run;
+}
+
+void note_end_of_round(unit_past& past, const run_record& line) {
+  auto& x = past.standing;
+  auto rerun = line.note.rerun;
+  past.has_spent_state |= line.ending == run_ending::skipped;
+  // After a short `rerun`, the end of a quarantine is still a retry.
+  if (past.failed_us != 0 && rerun.count() != 0 && x.has_given_up
+      && (x.attempts == 0
+          || (x.is_quarantined && rerun >= std::chrono::minutes{1})))
+    past.spent_us = past.failed_us + rerun.count();
 }
 
 } // namespace
@@ -80,6 +95,7 @@ unit_past past_of(const backend::row& record, std::int64_t now_us) {
       continue;
     past.lines += run.ended_us != 0 && !run.is_detached ? 1u : 0u;
     past.seen_us = run.seen_us;
+    past.newest = run.number;
     if (run.note.standing) {
       past.standing = *run.note.standing;
       take_back_losses(past, losses, is_mark(run.ending));
@@ -95,14 +111,18 @@ unit_past past_of(const backend::row& record, std::int64_t now_us) {
     } else if (success_us == 0 && !record.state_bytes) {
       past.found.emplace();
     }
+    note_end_of_round(past, run);
   }
+  // Clocks round in their own ways, and the next round starts on time.
+  past.has_spent_state |= past.spent_us != 0 && past.spent_us <= now_us + 1000;
   return past;
 }
 
 bool turn_to_present(unit_past& past, std::int64_t now_us) {
   auto& x = past.standing;
-  auto next_us = past.last ? past.last->note.next_us : 0;
-  auto due_us = std::max(x.owed_us, next_us <= now_us ? next_us : 0);
+  auto due_us = x.owed_us;
+  if (due_us != 0 && due_us < now_us && past.interval_us != 0)
+    due_us = now_us - (now_us - due_us) % past.interval_us;
   if (due_us > now_us || due_us <= x.tried_us)
     return false;
   turn_to(x, due_us);

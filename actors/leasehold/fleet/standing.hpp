@@ -21,16 +21,21 @@ struct unit_past {
   std::int64_t seen_us = 0;
   /// How many lines have ended, marks included.
   std::size_t lines = 0;
+  /// The token of the newest line.
+  std::int64_t newest = 0;
   /// The real predecessor of the next run, if marks came after it.
   std::optional<prior> found = {};
   /// When the lease of the last crash lapsed.
   std::int64_t crashed_us = 0;
   /// The token of the last failed run whose successor succeeded elsewhere.
   std::int64_t mended = 0;
-  /// A success has left a state, and no run has begun afresh since.
+  /// No run has begun afresh since a success left a state, a due time was
+  /// skipped, or `rerun` passed after a giving up.
   bool has_spent_state = false;
-  /// The last run with `afresh` has not failed.
-  bool is_interrupted = false;
+  /// When the state will be spent for that last reason; 0 if never.
+  std::int64_t spent_us = 0;
+  /// Between the due time of the last scheduled run and the next.
+  std::int64_t interval_us = 0;
 };
 
 /// For a row with its details and history.

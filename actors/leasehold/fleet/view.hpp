@@ -64,12 +64,14 @@ struct member {
   /// It takes nothing new, and leaves when its runs have ended. A FLEET tells
   /// another process only that it is `drained`.
   bool stopping = false;
-  /// As in its options. A FLEET tells another process none of these three.
+  /// As in its options. A FLEET tells another process none of these four.
   duration late_after{0};
   bool only_triggered = false;
-  /// If it takes work last: how many runs in a row could not start on it, or
-  /// failed on it and then succeeded elsewhere.
+  /// How many failures in a row seem to be its own fault, if it takes work
+  /// last.
   std::uint32_t own_failures = 0;
+  /// No run has failed on it, or only within an hour of a success.
+  bool is_succeeding = false;
 
   friend bool operator==(const member&, const member&) = default;
 };

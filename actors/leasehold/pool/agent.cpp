@@ -206,12 +206,12 @@ void agent::admit(unit& x) {
 void agent::on_verdict(const unit& x, internal::run_verdict verdict) {
   using enum internal::run_verdict;
   if (verdict == succeeded)
-    track_.on_success();
+    track_.on_success(io_.now());
   else if (verdict != none && how_.failures)
     track_.on_failure(*x.id, x.number, verdict == unstarted, x.granted_at,
                       io_.now());
   // Until the next poll, it could fail many more units.
-  if (verdict == unstarted && polled_us_ && !self_.stopping
+  if (verdict >= failed && polled_us_ && !self_.stopping
       && self_.own_failures == 0) {
     track_.review(view_poller_.seen(), self_, io_.now());
     if (track_.takes_work_last())
@@ -448,6 +448,7 @@ void agent::replan() {
   }
   track_.review(view_poller_.seen(), self_, now);
   self_.own_failures = track_.own_failures();
+  self_.is_succeeding = track_.is_succeeding();
   scan_.comes_last = track_.takes_work_last();
   // The shares of the others grow, also in earlier versions.
   self_.max_held = scan_.comes_last ? std::max(self_.held, 1u) : how_.max_held;

@@ -121,10 +121,14 @@ private:
 
   /// The fault may be this member's, so it must not be the one to give up.
   bool leaves_attempt_to_others() const {
-    if (!facts_.has_other_member || !is_last_attempt(x_, rules_.policy))
+    auto is_extra = is_forced() && out_.note.due_us < x_.owed_us;
+    if (!facts_.has_other_member
+        || !(is_extra
+             || is_last_attempt(facts_.is_called ? unit_standing{} : x_,
+                                rules_.policy)))
       return false;
-    auto has_failed_here
-      = x_.failed_on == holder_digest(rules_.holder_id) && x_.attempts != 0;
+    auto has_failed_here = x_.failed_on == holder_digest(rules_.holder_id)
+                           && x_.attempts != 0 && !is_forced();
     auto from_us = std::max(
       facts_.suspect_us,
       has_failed_here ? std::max(retry_us(), facts_.past.seen_us) : 0);
@@ -156,12 +160,14 @@ private:
       wait(until_us, true);
       return;
     }
-    if (!is_forced() && leaves_attempt_to_others()) {
+    if (leaves_attempt_to_others()) {
       wait(never_us, true);
       return;
     }
     auto& last = facts_.past.last;
     out_.act = action::run;
+    if (rules_.pool.deadline > 0s && deadline_us() >= facts_.now_us)
+      out_.until_us = deadline_us() + 1;
     out_.is_urgent = is_forced()
                      || (last && last->ending == run_ending::failed
                          && last->holder_id != rules_.holder_id);
@@ -181,14 +187,20 @@ private:
     x_.settled.clear();
     if (is_forced())
       return false;
-    // It is watched, so that a member takes over from a holder that crashes.
     if (rules_.pool.only_triggered)
-      return x_.attempts == 0 && wait(never_us, true);
-    out_.has_spent_state |= has_ended_round_ && !facts_.past.is_interrupted;
+      return await_trigger();
     out_.rule = {.since_end = rules_.rerun};
     auto ended_us = facts_.details.success_ended_us;
     auto due_us = internal::end_of_pause(ended_us, rules_.rerun, facts_.now_us);
     return ended_us != 0 && due_us > facts_.now_us && wait(due_us, false);
+  }
+
+  bool await_trigger() {
+    // With a record, operators find it even if the roster is too long for it.
+    if (facts_.has_history && facts_.past.lines == 0 && !facts_.past.last)
+      return leave_mark(run_ending::scheduled, {});
+    // It is watched, so that a member takes over from a holder that crashes.
+    return x_.attempts == 0 && !facts_.owes_retry && wait(never_us, true);
   }
 
   bool follow(const schedule& times) {
@@ -262,9 +274,11 @@ private:
   }
 
   bool is_early() {
-    // A trigger repeats the due time that was given up.
+    // A trigger repeats the due time that was given up, or one skipped since.
     if (x_.has_given_up && x_.tried_us < x_.owed_us
         && facts_.details.success_began_us < x_.tried_us) {
+      if (facts_.past.has_spent_state)
+        turn_to(x_, std::max(x_.tried_us, due_us_));
       out_.note.due_us = x_.tried_us;
       out_.note.next_us = x_.owed_us;
     }

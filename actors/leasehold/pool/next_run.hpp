@@ -56,13 +56,15 @@ struct unit_facts {
   bool has_other_member = false;
   /// The last failure of any unit here, if this member takes work last.
   std::int64_t suspect_us = 0;
+  /// Without a history: it has failed here, and has attempts left.
+  bool owes_retry = false;
 };
 
 struct next_run {
   enum class action : std::uint8_t { wait, run, mark };
 
   action act = action::wait;
-  /// wait: when to decide again.
+  /// wait, run: when to decide again.
   std::int64_t until_us = never_us;
   /// wait: an operator may end it early, so its record must be polled.
   bool is_watched = false;

@@ -14,8 +14,7 @@ std::optional<plan_state> next_plan_state(plan_state x, plan_event event) {
   auto in_doubt = is_busy ? x.stage : unknown;
   switch (event) {
     case plan_event::look:
-      return only_if(x.stage == unknown || x.stage == waiting,
-                     {.stage = reading, .is_called = x.is_called});
+      return only_if(!is_busy, {.stage = reading, .is_called = x.is_called});
     case plan_event::mark:
       return only_if(is_read, {marking});
     case plan_event::wait:

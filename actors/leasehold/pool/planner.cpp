@@ -101,8 +101,10 @@ bool planner::on_sleep(const unit& x, const internal::slot_sleeps& what) {
     step(*x.id, plan_event::refuse);
     return false;
   }
-  if (has_failed)
+  if (has_failed) {
     known.rests_until = io_.now() + what.pause;
+    known.failed = x.number;
+  }
   if (what.cause == ec::not_due && known.asked_us != 0)
     known.refused_us = known.asked_us;
   step(*x.id, plan_event::rest);
@@ -185,18 +187,24 @@ unit_facts planner::facts_of(unit& x, const backend::row* record,
   auto is_retired = false;
   if (record != nullptr) {
     facts.past = past_of(*record, facts.now_us);
-    how_.track.on_mended(*x.id, facts.past.mended);
+    how_.track.on_read(*x.id, facts.past, how_.holder_id);
     is_retired = (grant != nullptr ? record->previous_exit : record->exit)
                  == exit_mode::retired;
     if (!is_retired)
       facts.details = record->details;
     lacks_history_ = !record->history;
+    // Lines from before the history was turned off stay in the record.
     if (grant != nullptr && !grant->is_new)
-      drops_history_ = record->history && facts.past.lines == 0;
+      drops_history_
+        = record->history
+          && (facts.past.lines == 0 || facts.past.newest < known.failed);
+    if (!drops_history_ && grant != nullptr)
+      known.failed = 0;
   }
   auto last = facts.past.last ? facts.past.last->number : 0;
   if (lacks_history_ || drops_history_) {
-    if (how_.pool.schedule || known.rests_until != long_ago)
+    if (how_.pool.schedule || how_.pool.only_triggered
+        || known.rests_until != long_ago)
       found_.misses_history = true;
     if (facts.past.last && is_success(facts.past.last->ending))
       known.rests_until = long_ago;
@@ -210,6 +218,7 @@ unit_facts planner::facts_of(unit& x, const backend::row* record,
     known.digest_of = last;
   }
   facts.state = known.digest_of == last ? known.digest : 0;
+  facts.owes_retry = !facts.has_history && known.rests_until != long_ago;
   facts.refused_us = known.refused_us;
   for (auto& each : how_.fleet.seen().wishes)
     if (each.kind == wish_kind::trigger && each.units.contains(*x.id))
@@ -258,12 +267,16 @@ void planner::step(const std::string& id, plan_event event) {
   watched_.erase(id);
 }
 
+void planner::look_at(const std::string& id, std::int64_t time_us) {
+  entries_[id].until_us = time_us;
+  if (time_us != never_us)
+    alarms_.emplace(time_us, id);
+}
+
 void planner::wait(const std::string& id, std::int64_t until_us,
                    bool is_watched) {
   step(id, plan_event::wait);
-  entries_[id].until_us = until_us;
-  if (until_us != never_us)
-    alarms_.emplace(until_us, id);
+  look_at(id, until_us);
   if (is_watched && watched_.empty())
     watch_at_ = std::max(watch_at_, io_.now() + how_.pool.poll);
   if (is_watched)
@@ -314,6 +327,7 @@ void planner::take(unit& x, const backend::row* record) {
   step(id, is_taken         ? plan_event::stand_by
            : plan.is_urgent ? plan_event::urge
                             : plan_event::allow);
+  look_at(id, plan.until_us);
   known.told_us = 0;
   if (!needs_entries() && facts.has_history && !plan.is_urgent
       && plan.note.standing == unit_standing{})

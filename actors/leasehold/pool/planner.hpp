@@ -121,6 +121,8 @@ private:
     /// backoff.
     std::int64_t started = 0;
     moment rests_until = long_ago;
+    /// The token of the last run that has failed here.
+    std::int64_t failed = 0;
   };
 
   /// Gets null if there is no record, or if the list has failed.
@@ -145,6 +147,7 @@ private:
   bool is_at(const std::string& id, plan_stage stage) const;
 
   void step(const std::string& id, plan_event event);
+  void look_at(const std::string& id, std::int64_t time_us);
   void wait(const std::string& id, std::int64_t until_us, bool is_watched);
   void look(const std::string& id);
   void take(unit& x, const backend::row* record);

@@ -13,6 +13,11 @@ namespace {
 
 // Fewer may be bad luck.
 constexpr std::uint32_t least_own_failures = 3;
+constexpr std::size_t least_failed_units = 5;
+constexpr duration success_memory = std::chrono::hours{1};
+// For so long, a member that has left is expected back.
+constexpr duration longest_restart = std::chrono::minutes{5};
+constexpr duration longest_poll = std::chrono::seconds{10};
 // Longer than a day, so that it lasts from one nightly run to the next.
 constexpr duration blame_memory = std::chrono::hours{26};
 constexpr duration least_sound_run = std::chrono::minutes{1};
@@ -22,8 +27,9 @@ constexpr std::size_t most_units_of_peer = 100'000;
 
 void track_record::on_failure(const std::string& work_id, std::int64_t number,
                               bool is_unstarted, moment began, moment now) {
-  if (streak_.tokens.insert_or_assign(work_id, number).second && is_unstarted)
-    ++streak_.unstarted;
+  streak_.tokens[work_id] = number;
+  if (is_unstarted)
+    streak_.unstarted.insert(work_id);
   streak_.longest = std::max(streak_.longest, now - began);
   streak_.failed_at = now;
 }
@@ -31,39 +37,86 @@ void track_record::on_failure(const std::string& work_id, std::int64_t number,
 void track_record::on_running(moment began, moment now) {
   if (streak_.failed_at != long_ago && began > streak_.failed_at
       && now - began > std::max(least_sound_run, 2 * streak_.longest))
-    on_success();
+    on_success(now);
 }
 
-void track_record::on_mended(const std::string& work_id, std::int64_t number) {
+void track_record::on_read(const std::string& work_id, const unit_past& past,
+                           const std::string& holder_id) {
   auto pos = streak_.tokens.find(work_id);
-  if (pos == streak_.tokens.end() || number < pos->second)
+  if (pos == streak_.tokens.end() || !past.last
+      || past.last->number <= pos->second)
     return;
-  // With a greater token, it has failed elsewhere too.
-  streak_.mended += number == pos->second ? 1u : 0u;
-  streak_.tokens.erase(pos);
+  auto has_failed_elsewhere
+    = past.failed_us != 0 && past.last->holder_id != holder_id;
+  if (past.mended == pos->second)
+    ++streak_.mended;
+  if (has_failed_elsewhere && past.last->note.is_unstarted)
+    streak_.unstarted.erase(work_id);
+  if (has_failed_elsewhere)
+    streak_.also_failed_on[work_id] = past.last->holder_id;
+  if (past.mended >= pos->second || is_success(past.last->ending))
+    forget(work_id);
 }
 
-void track_record::review(const view& all, const member& self, moment now) {
+bool track_record::is_succeeding() const {
+  return streak_.failed_at - succeeded_at_ < success_memory;
+}
+
+void track_record::review_peers(const view& all, const member& self,
+                                duration elapsed) {
   auto known = std::exchange(rosters_, {});
-  auto has_peers = has_twin_ = has_sound_peer_ = false;
+  for (auto& [holder, x] : twins_)
+    x.away_for += elapsed;
+  std::erase_if(twins_,
+                [](auto& x) { return x.second.away_for >= longest_restart; });
   for (auto& x : all.members) {
-    if (x.holder_id == self.holder_id || !are_peers(x, self))
+    if (x.holder_id == self.holder_id || !are_peers(x, self) || x.drained)
       continue;
-    has_peers = true;
-    if (x.drained || x.own_failures != 0)
-      continue;
-    has_sound_peer_ = true;
-    if (x.digest == self.digest
-        || (!x.roster.empty() && !is_whole_roster(x.roster))) {
-      has_twin_ = true;
+    if (x.own_failures != 0) {
+      twins_.erase(x.holder_id);
+    } else if (x.digest == self.digest
+               || (!x.roster.empty() && !is_whole_roster(x.roster))) {
+      // An older record may be that of this process's predecessor.
+      twins_[x.holder_id]
+        = {x.updated_us >= self.started_us ? duration{0} : longest_restart,
+           x.is_succeeding};
     } else if (auto node = known.extract(x.digest)) {
       rosters_.insert(std::move(node));
-    } else if (!x.roster.empty() && !streak_.tokens.empty()) {
+    } else if (!x.roster.empty() && streak_.failed_at != long_ago) {
       auto ids = decode_roster(x.roster, most_units_of_peer).work_ids;
       rosters_[x.digest] = {ids.begin(), ids.end()};
     }
   }
-  auto count = std::max(streak_.mended, has_peers ? streak_.unstarted : 0);
+}
+
+std::size_t track_record::failed_only_here() const {
+  std::set<std::string_view> sound;
+  for (auto& [holder, x] : twins_)
+    if (x.is_succeeding)
+      sound.insert(holder);
+  if (sound.empty())
+    return 0;
+  auto count = streak_.tokens.size();
+  for (auto& [work_id, holder] : streak_.also_failed_on)
+    count -= sound.count(holder);
+  return count;
+}
+
+void track_record::review(const view& all, const member& self, moment now) {
+  // During an outage of the store, nobody is away.
+  auto elapsed = std::min(now - std::exchange(reviewed_at_, now), longest_poll);
+  auto is_seen = std::ranges::count(all.members, self.id, &member::id) > 0;
+  review_peers(all, self, is_seen ? elapsed : duration{0});
+  auto has_peers
+    = !twins_.empty() || std::ranges::any_of(all.members, [&](auto& x) {
+        return x.holder_id != self.holder_id && are_peers(x, self);
+      });
+  // The others may be too busy to show in time that these units are well.
+  auto failed = is_succeeding() ? 0 : failed_only_here();
+  auto count = static_cast<std::uint32_t>(
+    streak_.mended
+    + std::max(streak_.mended + failed >= least_failed_units ? failed : 0,
+               has_peers ? streak_.unstarted.size() : 0));
   own_failures_
     = count >= least_own_failures && now - streak_.failed_at < blame_memory
         ? count
@@ -71,9 +124,9 @@ void track_record::review(const view& all, const member& self, moment now) {
 }
 
 bool track_record::has_other_member(const std::string& work_id) const {
-  return has_twin_ || std::ranges::any_of(rosters_, [&](auto& x) {
-           return x.second.contains(work_id);
-         });
+  return !twins_.empty() || std::ranges::any_of(rosters_, [&](auto& x) {
+    return x.second.contains(work_id);
+  });
 }
 
 } // namespace leasehold::fleet

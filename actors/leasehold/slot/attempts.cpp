@@ -153,6 +153,8 @@ void slot::count_failure(const std::optional<std::string>& state) {
   auto standing = x.start.standing.value_or(unit_standing{});
   standing.is_open = true;
   standing.state = fleet::state_digest(x.held.found.state);
+  if (x.start.due_us != 0)
+    standing.tried_us = x.start.due_us;
   x.start.attempt = standing.attempts + 1;
   auto& note = result.note = with_start(std::move(result.note), x.start);
   auto length = std::chrono::floor<duration>(clock().now() - x.began);

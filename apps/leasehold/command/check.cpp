@@ -80,7 +80,7 @@ public:
     add(code, x.work_id, text);
     if (pools_.insert(x.pool).second)
       if (auto who = failing_members(all)[x.pool]; !who.empty())
-        members_ += who + "; ";
+        members_ += "; " + who;
     if (x.success_us() != 0)
       oldest_ = std::max(oldest_.value_or(duration{0}),
                          duration{all.now_us - x.success_us()});
@@ -104,7 +104,7 @@ public:
   }
 
   std::string text() const {
-    return members_ + units_text();
+    return units_text() + members_;
   }
 
   plugin_code worst_unit() const {

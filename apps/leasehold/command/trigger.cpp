@@ -83,8 +83,12 @@ void tell_result(const fleet::triggered_unit& x,
                    x.was_running ? "was running already" : "started",
                    printable(x.holder_id), x.number));
   auto& why = x.note.detail;
+  auto has_attempts_left = x.ending == run_ending::failed && x.note.standing
+                           && x.note.standing->attempts != 0
+                           && !x.note.standing->has_given_up;
   if (request.wait)
-    tell(ending_text(x.ending) + (why.empty() ? "" : ": " + on_one_line(why)));
+    tell(ending_text(x.ending) + (why.empty() ? "" : ": " + on_one_line(why))
+         + (has_attempts_left ? "; its pool will try again" : ""));
   if (request.wait && !x.note.output.empty())
     tell(quoted_lines(x.note.output));
 }
@@ -93,7 +97,7 @@ void tell_result(const fleet::reset_unit& x,
                  const fleet::reset_request& request) {
   if (x.is_changed || request.prefix.empty())
     tell(printable(x.work_id)
-         + (x.is_changed ? " is reset, and runs when it is due"
+         + (x.is_changed ? " is reset, and runs when it is due or triggered"
                          : " has no failures to clear"));
 }
 
@@ -150,6 +154,12 @@ int trigger_units(const globals& flags, const trigger_options& options) {
   for (auto& x : got.units)
     if (request.wait && code == exit_code::ok)
       code = exit_code_after(x);
+  if (request.wait && got.units.size() > 1 && !wants_document(flags)
+      && !flags.quiet)
+    tell(fmt::format("{} of {} units succeeded",
+                     std::ranges::count_if(
+                       got.units, [](auto& x) { return is_success(x.ending); }),
+                     got.units.size()));
   return code;
 }
 

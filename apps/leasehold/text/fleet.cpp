@@ -56,11 +56,10 @@ std::map<std::string, std::string> failing_members(const fleet::view& all) {
       continue;
     auto& text = result[x.pool];
     text
-      += fmt::format("{}member {} of pool {} is failing and takes work last: "
-                     "{} runs in a row could not start on it, or failed on it "
-                     "and then succeeded elsewhere; see its log",
+      += fmt::format("{}member {} of pool {} is failing, and takes work last; "
+                     "see why with: leasehold history --failed --holder {}",
                      text.empty() ? "" : "; ", printable(x.holder_id),
-                     printable(x.pool), x.own_failures);
+                     printable(x.pool), shell_word(as_name(x.holder_id)));
   }
   return result;
 }

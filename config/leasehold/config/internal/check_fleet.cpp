@@ -84,7 +84,8 @@ void check_failures(const scope& options, pool& x) {
                     " gets new attempts after rerun, which is 1s; set rerun or "
                     "a schedule, or use quarantine.after to stop for good");
   if (!x.on_failure.empty() && options.is_missing("attempts")
-      && x.quarantine_after == 0 && x.run.permanent_codes.empty())
+      && x.schedule.deadline == 0s && x.quarantine_after == 0
+      && x.run.permanent_codes.empty())
     options.warning("on-failure", options.title,
                     " retries without end, so on-failure does not run; set "
                     "attempts or quarantine.after");
