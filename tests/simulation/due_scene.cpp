@@ -92,9 +92,8 @@ private:
     std::set<std::int64_t> runs;
     /// By the store's clock.
     std::int64_t retry_us = 0;
-    /// Those since the last checkpoint, and the token that has stored it.
+    /// Those since the last checkpoint.
     std::size_t in_a_row = 0;
-    std::int64_t writer = 0;
     /// How many steps that checkpoint has.
     int stored = 0;
   };
@@ -315,7 +314,8 @@ private:
                          "a loss has used up an attempt for "
                            + rfc3339(due_us));
       if (is_quiet_ && most > 1 && holders.count(broken_) == most)
-        stage_->complain("cause", x.work_id, "only the broken member tried it");
+        stage_->complain("cause", x.work_id,
+                         "only the broken member tried " + rfc3339(due_us));
     }
   }
 
@@ -339,7 +339,7 @@ private:
         && pos != due_of_.end()) {
       auto& x = failed_[pos->second];
       x.in_a_row = 0;
-      x.writer = op.number;
+      writers_.insert(op.number);
       x.stored = std::max(x.stored, op.state->front() - '0');
     }
     if (op.kind != backend::op_kind::release || pos == due_of_.end()
@@ -355,7 +355,7 @@ private:
       x.retry_us = got.now_us
                    + (wanted_.timing.backoff.count()
                       << std::min<std::size_t>(x.in_a_row, 2));
-      x.in_a_row += x.writer == op.number ? 0u : 1u;
+      x.in_a_row += writers_.contains(op.number) ? 0u : 1u;
     }
   }
 
@@ -377,6 +377,8 @@ private:
   std::map<std::int64_t, key> due_of_;
   std::map<key, failures> failed_;
   std::set<key> done_;
+  /// The tokens that have stored a checkpoint.
+  std::set<std::int64_t> writers_;
   std::map<key, std::set<int>> steps_;
   /// The member on which all runs fail, if there is one.
   std::string broken_;

@@ -61,7 +61,11 @@ void add_failure(unit_standing& x, const run_record& run) {
   add_to(x.failures, x.crashes);
   if (run.note.attempt != 0 || run.note.next_us != 0) {
     auto holder = holder_digest(run.holder_id);
-    x.failed_on = x.attempts == 0 || x.failed_on == holder ? holder : 0;
+    // A crash elsewhere may turn out to be a loss, so it proves nothing.
+    if (x.attempts == x.crashed_attempts.size())
+      x.failed_on = holder;
+    else if (x.failed_on != holder && run.ending != run_ending::crashed)
+      x.failed_on = 0;
     add_to(x.attempts, x.crashed_attempts);
   }
   if (!is_long_run(x, run))

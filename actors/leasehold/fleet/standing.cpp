@@ -42,7 +42,8 @@ void take_back_losses(unit_past& past,
       past.standing.is_triggered = lost->note.standing->is_triggered;
 }
 
-void add_run(unit_past& past, const run_record& run) {
+void add_run(unit_past& past, const run_record& run,
+             const backend::row& record) {
   if (run.note.next_us > run.note.due_us)
     past.interval_us = run.note.next_us - run.note.due_us;
   if (run.note.is_afresh && !run.note.standing)
@@ -56,8 +57,11 @@ void add_run(unit_past& past, const run_record& run) {
     past.spent_us = 0;
   }
   if (is_success(run.ending)) {
-    past.has_spent_state
-      = run.ending == run_ending::succeeded && run.state_bytes != 0;
+    // With `history=off`, later runs leave no lines.
+    auto is_last_success
+      = record.details.success_began_us < run.ended_us + 1000;
+    past.has_spent_state = run.ending == run_ending::succeeded
+                           && run.state_bytes != 0 && is_last_success;
     if (past.last && is_failure(past.last->ending)
         && past.last->holder_id != run.holder_id)
       past.mended = past.last->number;
@@ -103,7 +107,7 @@ unit_past past_of(const backend::row& record, std::int64_t now_us) {
     if (run.ending == run_ending::scheduled)
       past.pool = run.note.pool;
     if (!is_mark(run.ending)) {
-      add_run(past, run);
+      add_run(past, run, record);
     } else if (past.last) {
       past.found = predecessor(*past.last, record.previous_exit);
       if (run.ending == run_ending::reset)
