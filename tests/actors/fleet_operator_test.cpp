@@ -12,7 +12,7 @@ BOOST_FIXTURE_TEST_SUITE(fleet_operator_suite, test::failure_world)
 BOOST_AUTO_TEST_CASE(
   a_unit_that_runs_only_when_triggered_is_taken_over_and_retried) {
   next.fleet.only_triggered = true;
-  next.failures.attempts = 3;
+  next.failures.attempts = 4;
   join_all("abc");
   BOOST_TEST(await_start() == 100);
   BOOST_TEST(condition() == "idle");

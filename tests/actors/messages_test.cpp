@@ -384,33 +384,35 @@ BOOST_AUTO_TEST_CASE(what_is_asked_of_a_fleet_arrives_whole) {
     true,
     run_ending::failed,
     {.attempt = 2,
+     .output = "x",
+     .standing = unit_standing{.failures = 3, .settled = {{4, 5}}}},
     {{"w", ec::paused, "why", "a", 1, true}}});
-    check_wire<3>(reset_request{"w", "by", "why"});
-    check_wire<2>(reset_report{true, 1});
-    check_wire<5>(
-      handed_unit{"w", handover_result::lapsed, "a", "b", duration{1}});
-    check_wire<3>(internal::slot_give_back{1, ec::paused, "x"});
-    check_wire<3>(internal::slot_interrupt{1, ec::paused, "x"});
+  check_wire<5>(reset_request{"w", "by", "why"});
+  check_wire<3>(reset_report{true, 1});
+  check_wire<5>(
+    handed_unit{"w", handover_result::lapsed, "a", "b", duration{1}});
+  check_wire<3>(internal::slot_give_back{1, ec::paused, "x"});
+  check_wire<3>(internal::slot_interrupt{1, ec::paused, "x"});
 }
 
 BOOST_AUTO_TEST_CASE(what_carries_a_window_cannot_be_written) {
-    std::string bytes;
-    BOOST_TEST(!to_binary(grant{}, bytes));
-    BOOST_TEST(!to_binary(lock_grant{}, bytes));
-    BOOST_TEST(!to_binary(keep{}, bytes));
+  std::string bytes;
+  BOOST_TEST(!to_binary(grant{}, bytes));
+  BOOST_TEST(!to_binary(lock_grant{}, bytes));
+  BOOST_TEST(!to_binary(keep{}, bytes));
 }
 
 BOOST_AUTO_TEST_CASE(values_that_an_enum_does_not_have_are_refused) {
-    std::string bytes;
-    BOOST_TEST_REQUIRE(to_binary(
-      release_request{some_token(), static_cast<exit_mode>(99)}, bytes));
-    release_request request;
-    BOOST_TEST(!from_binary(bytes, request));
-    bytes.clear();
-    backend::outcome outcome;
-    outcome.code = static_cast<ec>(200);
-    BOOST_TEST_REQUIRE(to_binary(outcome, bytes));
-    BOOST_TEST(!from_binary(bytes, outcome));
+  std::string bytes;
+  BOOST_TEST_REQUIRE(to_binary(
+    release_request{some_token(), static_cast<exit_mode>(99)}, bytes));
+  release_request request;
+  BOOST_TEST(!from_binary(bytes, request));
+  bytes.clear();
+  backend::outcome outcome;
+  outcome.code = static_cast<ec>(200);
+  BOOST_TEST_REQUIRE(to_binary(outcome, bytes));
+  BOOST_TEST(!from_binary(bytes, outcome));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -234,7 +234,7 @@ constexpr std::array options{
   option{"pools[].only-triggered", choice, "false", "true false",
     "Whether a unit runs only after `leasehold trigger`. Replaces rerun. It "
     "then gets one attempt, unless attempts is set.",
-    "false"},
+    "true"},
   option{"pools[].afresh", choice, "false", "true false",
     "Whether a checkpoint serves only retries and successors. The run after a "
     "success then starts without one, and so does each due time.",

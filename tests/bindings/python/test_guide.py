@@ -19,8 +19,8 @@ class Guide(HolderTest):
         self.assertEqual(process.returncode, 0)
         self.assertEqual(self.last_run(work)["ending"], "stopped")
 
-    def test_finished_work_is_not_repeated(self):
-        self.assertEqual(self.output_of(PLAIN * 2).count("invoice"), 3)
+    def test_only_work_with_afresh_is_repeated(self):
+        self.assertEqual(self.output_of(PLAIN * 2).count("invoice"), 6)
         self.assertEqual(self.output_of(TRANSACTION * 2), "3 rows\n" * 2)
 
     def test_the_script_runs_under_the_program(self):
