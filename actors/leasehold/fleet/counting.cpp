@@ -40,8 +40,11 @@ void clear_after_healthy_run(unit_standing& x, const run_record& run) {
   if (x.is_quarantined || run.note.is_overdue)
     return;
   if (is_long_run(x, run) && run.note.rerun.count() != 0) {
+    // These two are about the run itself, and not about its past.
+    auto state = x.state;
     auto was_triggered = x.is_triggered;
     forgive(x);
+    x.state = state;
     x.is_triggered = was_triggered;
   } else if (time_alive(run)
              >= std::max(least_healthy_run, 2 * x.failed_after)) {
@@ -118,12 +121,11 @@ bool count_run(unit_standing& x, const run_record& run) {
     }
     return true;
   }
-  auto state = x.state;
   clear_after_healthy_run(x, run);
-  x.state = state;
-  if (counts_as_failure(run))
-    add_failure(x, run);
-  return counts_as_failure(run);
+  if (!counts_as_failure(run))
+    return false;
+  add_failure(x, run);
+  return true;
 }
 
 bool uncount_crash(unit_standing& x, const run_record& lost) {

@@ -15,6 +15,15 @@ namespace {
 constexpr std::string_view waiter_mark = "#wait-";
 constexpr std::size_t waiter_suffix_bytes = waiter_mark.size() + 16;
 
+/// The NAME of a work ID of the form "NAME#3"; else empty.
+std::string_view semaphore_of(std::string_view work_id) {
+  auto end = work_id.rfind('#');
+  auto has_number
+    = end != work_id.npos
+      && internal::parse_number<std::uint32_t>(work_id.substr(end + 1));
+  return work_id.substr(0, has_number ? end : 0);
+}
+
 } // namespace
 
 std::string semaphore_problem(const std::string& name, std::uint32_t places) {
@@ -42,18 +51,13 @@ bool is_waiter(std::string_view work_id) {
 }
 
 bool is_place_of_pool(const view& all, std::string_view work_id) {
-  auto end = work_id.rfind('#');
-  return end != work_id.npos && end != 0
-         && internal::parse_number<std::uint32_t>(work_id.substr(end + 1))
-         && std::ranges::count(all.members, work_id.substr(0, end),
-                               &member::semaphore)
-              > 0;
+  auto name = semaphore_of(work_id);
+  return !name.empty()
+         && std::ranges::count(all.members, name, &member::semaphore) > 0;
 }
 
 bool is_place(const view& all, const backend::row& record) {
-  auto end = record.work_id.rfind('#');
-  if (end == std::string::npos
-      || !internal::parse_number<std::uint32_t>(record.work_id.substr(end + 1)))
+  if (semaphore_of(record.work_id).empty())
     return false;
   // A pool gives its places back as unused, which leaves no line.
   auto lines = lines_of(record, all.now_us);

@@ -33,13 +33,12 @@ bool needs_last_failure(const std::vector<run_record>& lines,
 }
 
 /// Later lines have counted a run as a crash until its holder reported a loss.
-void take_back_losses(unit_past& past,
-                      const std::vector<const run_record*>& losses,
+void take_back_losses(unit_past& past, const std::vector<run_record>& losses,
                       bool is_at_mark) {
-  for (auto* lost : losses)
-    if (uncount_crash(past.standing, *lost) && lost->note.standing && is_at_mark
-        && past.last && past.last->number == lost->number)
-      past.standing.is_triggered = lost->note.standing->is_triggered;
+  for (auto& lost : losses)
+    if (uncount_crash(past.standing, lost) && lost.note.standing && is_at_mark
+        && past.last && past.last->number == lost.number)
+      past.standing.is_triggered = lost.note.standing->is_triggered;
 }
 
 void add_run(unit_past& past, const run_record& run,
@@ -67,7 +66,6 @@ void add_run(unit_past& past, const run_record& run,
       past.mended = past.last->number;
   }
   past.found.reset();
-  past.last = run;
 }
 
 void note_end_of_round(unit_past& past, const run_record& line) {
@@ -88,12 +86,12 @@ unit_past past_of(const backend::row& record, std::int64_t now_us) {
   auto lines = lines_of(record, now_us);
   std::ranges::reverse(lines);
   auto success_us = record.details.success_began_us;
-  std::vector<const run_record*> losses;
+  std::vector<run_record> losses;
   for (auto& run : lines) {
     // With a closed standing, it had failed before its release was lost.
     if (run.ending == run_ending::lost
         && (!run.note.standing || run.note.standing->is_open))
-      losses.push_back(&run);
+      losses.push_back(run);
     if (run.is_detached ? !needs_last_failure(lines, record)
                         : run.ended_us == 0 && !run.note.standing)
       continue;
@@ -116,6 +114,8 @@ unit_past past_of(const backend::row& record, std::int64_t now_us) {
       past.found.emplace();
     }
     note_end_of_round(past, run);
+    if (!is_mark(run.ending))
+      past.last = std::move(run);
   }
   // Clocks round in their own ways, and the next round starts on time.
   past.has_spent_state |= past.spent_us != 0 && past.spent_us <= now_us + 1000;

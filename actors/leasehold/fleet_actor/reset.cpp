@@ -9,9 +9,6 @@ namespace leasehold::fleet {
 
 namespace {
 
-// A pool that only checks a unit gives it back within this time.
-constexpr duration longest_check = std::chrono::seconds{1};
-
 /// The standing after a reset; nothing if that would change nothing.
 std::optional<unit_standing> cleared(const backend::row& record,
                                      std::int64_t now_us, reset_unit& report) {
@@ -31,10 +28,7 @@ std::optional<unit_standing> cleared(const backend::row& record,
 void write_reset(session& steps, run_note note, reset_unit& report) {
   auto& id = report.work_id;
   auto op = backend::operation::acquire(id, note.by, writer_ttl);
-  auto got = steps.apply(op);
-  for (auto end = got.now_us + longest_check.count();
-       got.code == ec::lease_held && got.now_us < end; got = steps.apply(op))
-    steps.rest();
+  auto got = steps.acquire_within(op, longest_check);
   if (got.code == ec::lease_held) {
     report.code = got.code;
     report.detail = printable(id) + " is running on " + printable(got.holder_id)

@@ -96,14 +96,19 @@ backend::outcome session::apply(const backend::operation& op) {
   return store_.execute({&op, 1}).front();
 }
 
+backend::outcome session::acquire_within(const backend::operation& op,
+                                         duration limit) {
+  auto got = apply(op);
+  for (auto end = got.now_us + limit.count();
+       got.code == ec::lease_held && got.now_us < end; got = apply(op))
+    rest();
+  return got;
+}
+
 token session::lock(const wish& x) {
   auto op = backend::operation::acquire(
     record_id(x), x.by.empty() ? "operator" : x.by, writer_ttl);
-  auto got = apply(op);
-  for (auto end = got.now_us + 2 * writer_ttl.count();
-       got.code == ec::lease_held && got.now_us < end; got = apply(op))
-    rest();
-  or_throw(got);
+  auto got = or_throw(acquire_within(op, 2 * writer_ttl));
   return internal::token_access::make(op.work_id, op.holder_id, got.number,
                                       got.expires_us);
 }

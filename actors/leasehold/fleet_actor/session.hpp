@@ -11,6 +11,9 @@
 
 namespace leasehold::fleet {
 
+/// A pool that only checks a unit gives it back within this time.
+inline constexpr duration longest_check = std::chrono::seconds{1};
+
 /// The steps that the calls of control.hpp share. All throw blocking::failure.
 class session {
 public:
@@ -58,6 +61,9 @@ public:
 
   /// Does not throw.
   backend::outcome apply(const backend::operation& op);
+
+  /// Repeats an acquire while the lease is held, for so long at most.
+  backend::outcome acquire_within(const backend::operation& op, duration limit);
 
   template <class Answer>
   Answer or_throw(Answer got) const {

@@ -14,8 +14,6 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// A grant that is younger and has no note may be about to be returned unused.
-constexpr duration shortest_hold = 1s;
 // How long a run that was cut short may wait for its successor.
 constexpr duration successor_limit = 10s;
 // Every member reads the wish with each poll.
@@ -138,8 +136,7 @@ private:
                     "no member started " + printable(id) + " within "
                       + format_duration(request_.timeout)
                       + "; a single run or a lock may hold it, or its pool is "
-                        "down, full, "
-                        "drained or of an earlier version"};
+                        "down, full, drained or of an earlier version"};
   }
 
   void write(duration period) {
@@ -196,7 +193,7 @@ private:
       if (x.has_ended || run.number <= call_.units.at(report.work_id).number
           || is_mark(run.ending)
           || (run.ended_us == 0 && !run.note.standing
-              && steps_.now_us() - run.began_us < shortest_hold.count()))
+              && steps_.now_us() - run.began_us < longest_check.count()))
         continue;
       if (x.awaits_start() || run.ended_us == 0)
         seen_us_ = x.seen_us = steps_.now_us();

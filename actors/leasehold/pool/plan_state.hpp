@@ -47,8 +47,6 @@ struct plan_state {
   bool is_queued = false;
   /// A trigger has come since the record was read.
   bool is_called = false;
-
-  friend bool operator==(const plan_state&, const plan_state&) = default;
 };
 
 /// Nothing if the step is illegal.

@@ -14,9 +14,7 @@
 #include <optional>
 #include <utility>
 
-namespace leasehold {
-
-namespace internal {
+namespace leasehold::internal {
 
 namespace {
 
@@ -611,6 +609,4 @@ pool_actor spawn_fixed_pool(caf::actor_system& sys, pool_options options) {
   return pool_actor{sys.spawn<pool>(std::move(options))};
 }
 
-} // namespace internal
-
-} // namespace leasehold
+} // namespace leasehold::internal

@@ -45,8 +45,7 @@ caf::error check(const fleet::options& x, const lease_actor& lease) {
       && (!x.enabled || fleet::facts_of(lease) == nullptr))
     return bad(ec::pool_config_invalid,
                "shares, schedules, triggers and places need a fleet; leave "
-               "fleet.enabled on and "
-               "use an actor from spawn_lease");
+               "fleet.enabled on and use an actor from spawn_lease");
   return {};
 }
 
