@@ -48,7 +48,8 @@ class Readme(worlds.ProgramTest):
         self.assertFalse(self.world.show("invoices")["state_bytes"])
         self.world.run("run", "invoices", "--", "sh", "-c",
                        "echo 4 | leasehold checkpoint put; false")
-        self.assertEqual(invoices(output())[0], 5)
+        # The first holder completes that run, so the second starts afresh.
+        self.assertEqual(invoices(output()), [5, 1, 2, 3, 4, 5])
 
     def test_the_output_of_the_actor_is_that_of_the_example(self):
         with open(f"{worlds.ROOT}/examples/frozen-holder/expected.txt",
