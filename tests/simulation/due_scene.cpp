@@ -303,8 +303,10 @@ private:
           || x.runs.back().note.due_us == 0)
         continue;
       std::multiset<std::string> holders;
+      // Older failures are those of a round under a wrong clock.
       for (auto& run : x.runs)
-        if ((is_failure(run.ending) || is_failure(run.note.ending))
+        if (holders.size() < most
+            && (is_failure(run.ending) || is_failure(run.note.ending))
             && run.note.due_us == due_us
             && !(run.note.ending == run_ending::lost && run.note.standing
                  && run.note.standing->is_open))
