@@ -109,157 +109,66 @@ public:
   virtual void on_event(const event_view& x) = 0;
 
   void on_acquire(std::string_view work_id, const token& tok,
-                  const prior& found, const result_info& info) override {
-    on_event({event_kind::acquire, tok, work_id, found, info});
-  }
+                  const prior& found, const result_info& info) override;
 
   void on_checkpoint(const token& tok, std::size_t state_bytes,
-                     const result_info& info) override {
-    on_event({.kind = event_kind::checkpoint,
-              .tok = tok,
-              .result = info,
-              .state_bytes = state_bytes});
-  }
+                     const result_info& info) override;
 
   void on_renew(const token& tok, int attempt, duration left,
-                const result_info& info) override {
-    on_event({.kind = event_kind::renew,
-              .tok = tok,
-              .result = info,
-              .attempt = attempt,
-              .window_left = left});
-  }
+                const result_info& info) override;
 
   void on_release(const token& tok, exit_mode mode,
-                  const result_info& info) override {
-    on_event(
-      {.kind = event_kind::release, .tok = tok, .result = info, .exit = mode});
-  }
+                  const result_info& info) override;
 
   void on_read_checkpoint(const token& tok, const prior& found,
-                          const result_info& info) override {
-    on_event({event_kind::read_checkpoint, tok, tok.work_id(), found, info});
-  }
+                          const result_info& info) override;
 
-  void on_forget(const token& tok, const result_info& info) override {
-    on_event({.kind = event_kind::forget, .tok = tok, .result = info});
-  }
+  void on_forget(const token& tok, const result_info& info) override;
 
-  void on_fenced(const token& tok, std::string_view operation) override {
-    on_event({.kind = event_kind::fenced,
-              .tok = tok,
-              .result = {.code = ec::fenced},
-              .operation = operation});
-  }
+  void on_fenced(const token& tok, std::string_view operation) override;
 
   void on_window_low(const token& tok, duration left, int attempts,
-                     std::string_view last_error) override {
-    on_event({.kind = event_kind::window_low,
-              .tok = tok,
-              .result = {.detail = last_error},
-              .attempt = attempts,
-              .window_left = left});
-  }
+                     std::string_view last_error) override;
 
-  void on_window_safe(const token& tok, duration left) override {
-    on_event(
-      {.kind = event_kind::window_safe, .tok = tok, .window_left = left});
-  }
+  void on_window_safe(const token& tok, duration left) override;
 
-  void on_lost(const token& tok, const loss_report& report) override {
-    on_event({.kind = event_kind::lost,
-              .tok = tok,
-              .result = {report.cause, report.also, report.last_error},
-              .attempt = static_cast<int>(report.attempts.size()),
-              .span = report.silent_for});
-  }
+  void on_lost(const token& tok, const loss_report& report) override;
 
-  void on_overrun(const token& tok, ec cause) override {
-    on_event({.kind = event_kind::overrun, .tok = tok, .result = {cause}});
-  }
+  void on_overrun(const token& tok, ec cause) override;
 
-  void on_slot_acquired(const token& tok, const prior& found) override {
-    on_event({.kind = event_kind::slot_acquired, .tok = tok, .found = found});
-  }
+  void on_slot_acquired(const token& tok, const prior& found) override;
 
   void on_slot_lost(const token& tok, ec cause,
-                    std::string_view detail) override {
-    on_event({.kind = event_kind::slot_lost,
-              .tok = tok,
-              .result = {.code = cause, .detail = detail}});
-  }
+                    std::string_view detail) override;
 
   void on_slot_backoff(std::string_view work_id, const token& tok, ec cause,
-                       std::string_view detail, duration pause) override {
-    on_event({.kind = event_kind::slot_backoff,
-              .tok = tok,
-              .work_id = work_id,
-              .result = {.code = cause, .detail = detail},
-              .span = pause});
-  }
+                       std::string_view detail, duration pause) override;
 
-  void on_slot_released(const token& tok, exit_mode mode) override {
-    on_event({.kind = event_kind::slot_released, .tok = tok, .exit = mode});
-  }
+  void on_slot_released(const token& tok, exit_mode mode) override;
 
-  void on_slot_retired(const token& tok) override {
-    on_event({.kind = event_kind::slot_retired, .tok = tok});
-  }
+  void on_slot_retired(const token& tok) override;
 
   void on_slot_dead(std::string_view work_id, ec cause,
-                    std::string_view detail) override {
-    on_event({.kind = event_kind::slot_dead,
-              .work_id = work_id,
-              .result = {.code = cause, .detail = detail}});
-  }
+                    std::string_view detail) override;
 
-  void on_slot_stuck(const token& tok, duration since) override {
-    on_event({.kind = event_kind::slot_stuck, .tok = tok, .span = since});
-  }
+  void on_slot_stuck(const token& tok, duration since) override;
 
   void on_entity_failed(std::string_view work_id, ec cause,
-                        std::string_view detail) override {
-    on_event({.kind = event_kind::entity_failed,
-              .work_id = work_id,
-              .result = {.code = cause, .detail = detail}});
-  }
+                        std::string_view detail) override;
 
-  void on_slot_gave_up(const token& tok, const run_note& last) override {
-    on_event({.kind = event_kind::slot_gave_up,
-              .tok = tok,
-              .result = {.code = ec::work_failed, .detail = last.detail},
-              .note = &last});
-  }
+  void on_slot_gave_up(const token& tok, const run_note& last) override;
 
-  void on_elected(const token& tok, const prior& found) override {
-    on_event({.kind = event_kind::elected, .tok = tok, .found = found});
-  }
+  void on_elected(const token& tok, const prior& found) override;
 
-  void on_lost(const token& tok, ec cause, std::string_view detail) override {
-    on_event({.kind = event_kind::leader_lost,
-              .tok = tok,
-              .result = {.code = cause, .detail = detail}});
-  }
+  void on_lost(const token& tok, ec cause, std::string_view detail) override;
 
-  void on_relinquished(const token& tok, exit_mode mode) override {
-    on_event({.kind = event_kind::relinquished, .tok = tok, .exit = mode});
-  }
+  void on_relinquished(const token& tok, exit_mode mode) override;
 
   void on_term_failed(const token& tok, ec cause,
-                      std::string_view detail) override {
-    on_event({.kind = event_kind::term_failed,
-              .tok = tok,
-              .result = {.code = cause, .detail = detail}});
-  }
+                      std::string_view detail) override;
 
   void on_sweep(duration retention, bool include_expired, std::uint64_t deleted,
-                const result_info& info) override {
-    on_event({.kind = event_kind::sweep,
-              .result = info,
-              .span = retention,
-              .include_expired = include_expired,
-              .deleted = deleted});
-  }
+                const result_info& info) override;
 };
 
 /// Same rules as event_adapter::on_event.
@@ -272,52 +181,24 @@ using event_reader = std::function<void(const event_view&)>;
 ///     lease_options.observer = pool_options.observer = events;
 class event_stream final : public event_adapter, public fleet::observer {
 public:
-  explicit event_stream(std::vector<event_reader> readers)
-    : readers_(std::move(readers)) {
-    // nop
-  }
+  explicit event_stream(std::vector<event_reader> readers);
 
-  void on_event(const event_view& x) override {
-    for (auto& read : readers_)
-      read(x);
-  }
+  void on_event(const event_view& x) override;
 
-  void on_view(const fleet::view& all) override {
-    on_event({.kind = event_kind::fleet_view, .view = &all});
-  }
+  void on_view(const fleet::view& all) override;
 
-  void on_share(std::uint32_t members, std::uint32_t share) override {
-    on_event(
-      {.kind = event_kind::fleet_share, .members = members, .share = share});
-  }
+  void on_share(std::uint32_t members, std::uint32_t share) override;
 
-  void on_wish(const fleet::wish& wish, bool in_force) override {
-    on_event(
-      {.kind = event_kind::fleet_wish, .wish = &wish, .in_force = in_force});
-  }
+  void on_wish(const fleet::wish& wish, bool in_force) override;
 
-  void on_elsewhere(std::string_view work_id) override {
-    on_event({.kind = event_kind::fleet_elsewhere, .work_id = work_id});
-  }
+  void on_elsewhere(std::string_view work_id) override;
 
   void on_interrupt(std::string_view work_id, release_reason reason,
-                    std::string_view detail) override {
-    on_event({.kind = event_kind::fleet_interrupt,
-              .work_id = work_id,
-              .result = {.detail = detail},
-              .reason = reason});
-  }
+                    std::string_view detail) override;
 
-  void on_warning(ec code, std::string_view detail) override {
-    on_event({.kind = event_kind::fleet_warning,
-              .result = {.code = code, .detail = detail}});
-  }
+  void on_warning(ec code, std::string_view detail) override;
 
-  void on_waiting(std::string_view work_id, bool is_quarantined) override {
-    on_event({.kind = event_kind::fleet_waiting,
-              .work_id = work_id,
-              .in_force = is_quarantined});
-  }
+  void on_waiting(std::string_view work_id, bool is_quarantined) override;
 
 private:
   const std::vector<event_reader> readers_;
@@ -326,8 +207,6 @@ private:
 using event_stream_ptr = std::shared_ptr<event_stream>;
 
 /// An event_stream, ready to be assigned to all kinds of observer.
-inline event_stream_ptr stream_events_to(std::vector<event_reader> readers) {
-  return std::make_shared<event_stream>(std::move(readers));
-}
+event_stream_ptr stream_events_to(std::vector<event_reader> readers);
 
 } // namespace leasehold

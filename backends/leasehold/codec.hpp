@@ -117,9 +117,7 @@ namespace codec {
 
 /// Strings, as they are.
 struct raw {
-  codec_result<std::string> encode(const std::string& value) const {
-    return value;
-  }
+  codec_result<std::string> encode(const std::string& value) const;
 
   template <class T>
   requires std::same_as<T, std::string> codec_result<T>

@@ -1,0 +1,11 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/codec.hpp"
+
+namespace leasehold {
+
+// In the header, it would instantiate a variant in each file that includes it.
+codec_result<std::string> codec::raw::encode(const std::string& value) const {
+  return value;
+}
+
+} // namespace leasehold
