@@ -59,7 +59,8 @@ struct entity_options {
   /// One entity may have half of them.
   std::uint32_t max_pending = 20'000;
 
-  /// Active entities in this process.
+  /// Active entities in this process. The one that has been idle longest makes
+  /// room for another.
   std::uint32_t max_active = 250'000;
 
   /// The relative size of this process's share of the shards, up to 1000.
@@ -88,9 +89,14 @@ spawned<region_actor> spawn_entities(caf::actor_system& sys,
 
 namespace detail {
 
-caf::actor entity_handle(const region_actor& region, std::string id);
+caf::actor entity_handle(const region_actor& region, std::string id,
+                         duration timeout);
 
-caf::actor entity_handle(const assignment& job, std::string id);
+caf::actor entity_handle(const assignment& job, std::string id,
+                         duration timeout);
+
+caf::actor entity_handle(const assignment& job, const std::string& type,
+                         std::string id, duration timeout);
 
 spawned<caf::actor> singleton_handle(caf::actor_system& sys,
                                      const lease_actor& lease,
@@ -102,26 +108,83 @@ inline constexpr bool is_one_or_none = sizeof...(Ts) <= 1;
 void store_then_reply(caf::local_actor* self, const assignment& job,
                       std::optional<std::string> state, caf::message reply);
 
+/// An actor that does the same for the request that is delegated to it.
+caf::actor store_then_receiver(caf::local_actor* self, const assignment& job,
+                               std::optional<std::string> state,
+                               caf::message reply);
+
+void mark_deleted(const assignment& job);
+
+template <class T>
+concept response_promise = requires(T x) {
+  x.pending();
+  x.deliver(caf::error{});
+};
+
 } // namespace detail
 
 /// A handle to the entity `id`, valid wherever and whenever that runs. It is
 /// cheap to make, and keeps the REGION alive. Send other processes the ID, not
 /// the handle.
+///
+/// Its requests are answered within `timeout`; zero means that of the REGION.
+/// Those of an entity are answered before its own caller stops waiting.
 /// @throws std::invalid_argument if `region` is null.
 template <class Handle = caf::actor>
-Handle entity(const region_actor& region, std::string id) {
-  return caf::actor_cast<Handle>(detail::entity_handle(region, std::move(id)));
+Handle entity(const region_actor& region, std::string id,
+              duration timeout = {}) {
+  return caf::actor_cast<Handle>(
+    detail::entity_handle(region, std::move(id), timeout));
 }
 
-/// In an entity: the same for another one of its type.
+/// In an entity: a handle to another one of its type.
 /// @throws std::invalid_argument if `job` is not that of an entity.
 template <class Handle = caf::actor>
-Handle entity(const assignment& job, std::string id) {
-  return caf::actor_cast<Handle>(detail::entity_handle(job, std::move(id)));
+Handle entity(const assignment& job, std::string id, duration timeout = {}) {
+  return caf::actor_cast<Handle>(
+    detail::entity_handle(job, std::move(id), timeout));
+}
+
+/// In an entity or a singleton: a handle to an entity of any type in the same
+/// store. This process needs no REGION of that type.
+/// @throws std::invalid_argument in other workers, or if `type` is invalid.
+template <class Handle = caf::actor>
+Handle entity(const assignment& job, const std::string& type, std::string id,
+              duration timeout = {}) {
+  return caf::actor_cast<Handle>(
+    detail::entity_handle(job, type, std::move(id), timeout));
 }
 
 /// In an entity: its own ID. Empty in other workers.
 std::string entity_id(const assignment& job);
+
+/// In an entity: the time on the store's clock, by which its alarm comes.
+/// @throws std::invalid_argument if `job` is not that of an entity.
+entity_time entity_now(const assignment& job);
+
+/// In an entity: sets its one alarm, or moves it. A time that has passed means
+/// now. Returns the time of the alarm.
+///
+/// The alarm is stored before the next checkpoint, and before the reply to the
+/// current request. From that reply on, the entity gets an entity_alarm at
+/// least once and not early, in whichever process holds it by then.
+/// @throws std::invalid_argument if `job` is not that of an entity, or if its
+///         type and ID together are longer than 450 bytes.
+entity_time set_entity_alarm(const assignment& job, entity_time when);
+
+/// Sets the alarm to a time of another precision.
+template <class Duration>
+entity_time set_entity_alarm(const assignment& job,
+                             std::chrono::sys_time<Duration> when) {
+  return set_entity_alarm(job, std::chrono::ceil<duration>(when));
+}
+
+/// Sets the alarm to `delay` from now.
+entity_time set_entity_alarm(const assignment& job, duration delay);
+
+/// In an entity: removes its alarm, if it has one.
+/// @throws std::invalid_argument if `job` is not that of an entity.
+void cancel_entity_alarm(const assignment& job);
 
 /// Makes the workers of a pool, a runner or a leader singletons that `reach`
 /// can send to. A stop waits for the request that one is handling, within the
@@ -141,8 +204,7 @@ spawned<Handle> reach(caf::actor_system& sys, const lease_actor& lease,
 }
 
 /// Stores `state`, and only then answers the current request with `reply`, or
-/// with nothing. Return its result from the handler; in a continuation, use
-/// `checkpoint` and a promise.
+/// with nothing. Return its result from the handler.
 ///
 /// If that fails, the worker ends, because its memory is ahead of the store.
 /// The request then fails with unknown_outcome, or with the store's refusal.
@@ -172,6 +234,62 @@ template <class Self, class T, codec_for<T> Codec, class... Reply>
   auto why = internal::as_caf_error(bytes.error());
   self->quit(why);
   return why;
+}
+
+/// In a continuation: stores `state`, and only then delivers `reply` to the
+/// `promise` that the handler has returned. It fails as the forms above do.
+template <class Self, detail::response_promise Promise, class... Reply,
+          class = std::enable_if_t<detail::is_one_or_none<Reply...>>>
+void store_then(Self* self, const assignment& job, Promise promise,
+                std::optional<std::string> state, Reply... reply) {
+  static_assert(
+    ((std::is_same_v<
+        Promise,
+        caf::
+          response_promise> || std::is_same_v<Reply, caf::error> || std::is_same_v<Promise, caf::typed_response_promise<Reply>>)&&...),
+    "the reply of store_then must have the type of its promise");
+  auto receiver = detail::store_then_receiver(
+    self, job, std::move(state), caf::make_message(std::move(reply)...));
+  if (promise.pending())
+    promise.delegate(receiver, true);
+  else
+    post_anon(receiver, true);
+}
+
+/// In a continuation: stores a value that `codec` encodes, and then replies.
+template <class Self, detail::response_promise Promise, class T,
+          codec_for<T> Codec, class... Reply>
+void store_then(Self* self, const assignment& job, Promise promise,
+                const T& value, const Codec& codec, Reply... reply) {
+  auto bytes = encode(value, codec);
+  if (bytes)
+    return store_then(self, job, std::move(promise),
+                      std::optional{std::move(*bytes)}, std::move(reply)...);
+  auto why = internal::as_caf_error(bytes.error());
+  self->quit(why);
+  promise.deliver(why);
+}
+
+/// In an entity: ends it, deletes its state, its alarm and its record, and only
+/// then answers with `reply`. Return its result from the handler. A later
+/// message starts a new entity.
+/// @throws std::invalid_argument if `job` is not that of an entity.
+template <class Self, class... Reply>
+[[nodiscard]] auto delete_entity(Self* self, const assignment& job,
+                                 Reply... reply) {
+  detail::mark_deleted(job);
+  auto result = store_then(self, job, std::nullopt, std::move(reply)...);
+  self->quit();
+  return result;
+}
+
+/// In a continuation: deletes the entity, and then replies.
+template <class Self, detail::response_promise Promise, class... Reply>
+void delete_entity(Self* self, const assignment& job, Promise promise,
+                   Reply... reply) {
+  detail::mark_deleted(job);
+  store_then(self, job, std::move(promise), std::nullopt, std::move(reply)...);
+  self->quit();
 }
 
 } // namespace leasehold

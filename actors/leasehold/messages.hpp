@@ -537,6 +537,19 @@ struct stop_entities {
   stop_mode how = stop_mode::stop;
 };
 
+/// A time on the clock of the store.
+using entity_time = std::chrono::sys_time<duration>;
+
+/// The request that wakes an entity: see set_entity_alarm. The alarm is done
+/// when the entity has answered without an error.
+struct entity_alarm {
+  /// The time that it was due, in microseconds since the Unix epoch.
+  std::int64_t due_us = 0;
+
+  /// 1, plus the times that its handler has failed.
+  std::uint32_t attempt = 1;
+};
+
 /// The leases of the shards and entities are released.
 struct entities_stopped {};
 

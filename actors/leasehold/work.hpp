@@ -14,6 +14,7 @@ namespace leasehold {
 
 namespace detail {
 
+class entity_link;
 class gate;
 class worker_family;
 
@@ -75,6 +76,10 @@ public:
   detail::worker_family& family() noexcept {
     return *family_;
   }
+
+  /// Null unless the worker is an entity or a singleton. Their HOST sets it
+  /// before the worker starts.
+  std::shared_ptr<detail::entity_link> link;
 
 private:
   lease_window_ptr window_;

@@ -33,6 +33,15 @@ namespace leasehold {
 /// something is broken: a LEASE answers within its own store timeout, or ends.
 inline constexpr auto checkpoint_answer_limit = std::chrono::minutes{2};
 
+namespace detail {
+
+/// The receiver of a checkpoint of `state`. It is the LEASE, unless an entity's
+/// new alarm must be stored first.
+lease_actor checkpoint_receiver(const assignment& job,
+                                const std::optional<std::string>& state);
+
+} // namespace detail
+
 /// Stores progress from an actor worker and extends the lease; both or neither.
 /// Absent or empty state clears what is stored. Returns CAF's response handle:
 ///
@@ -46,9 +55,10 @@ inline constexpr auto checkpoint_answer_limit = std::chrono::minutes{2};
 template <class Self>
 auto checkpoint(Self* self, const assignment& job,
                 std::optional<std::string> state) {
+  auto receiver = detail::checkpoint_receiver(job, state);
   return post(self, checkpoint_request{job.tok, std::move(state),
                                        internal::make_repeats()})
-    .request(job.lease, caf::infinite);
+    .request(receiver, caf::infinite);
 }
 
 namespace detail {

@@ -38,7 +38,8 @@ leasehold_add_test(fleet
 
 leasehold_add_test(entities
   SOURCES application_test.cpp causes_test.cpp children_test.cpp
-          entities_test.cpp
+          entities_test.cpp entity_alarms_test.cpp entity_limits_test.cpp
+          entity_state_test.cpp
   LINK leasehold::testing
   LABELS unit)
 

@@ -298,7 +298,7 @@ BOOST_AUTO_TEST_CASE(an_error_of_an_entity_is_an_answer_and_misuse_is_named) {
   BOOST_TEST(!matches(own, ec::unknown_outcome));
   BOOST_TEST(!has(render(own), "no answer"));
   BOOST_TEST(matches(caf::sec::request_timeout, ec::unknown_outcome));
-  BOOST_TEST(has(render(kit.ask<int>(whom, true).error()), "use checkpoint"));
+  BOOST_TEST(has(render(kit.ask<int>(whom, true).error()), "the promise"));
   const auto& job = kit.start("w", reachable(worker_from(work)));
   BOOST_TEST(has(render(kit.ask<int>(job.worker, 1).error()), "`reach`"));
 }

@@ -2,7 +2,8 @@
 //
 // entity_bars [CAF-OPTION...] URL [PART]: requests to entities in another
 // process, beside plain CAF requests and `leasehold bench`; and what an entity
-// costs. The parts are rate, single, first, stored and memory.
+// costs. The parts are rate, single, first, stored and memory; and for alarms
+// punctual, backlog, moved and distant.
 #include "leasehold/leasehold.hpp"
 #include "leasehold/network/peers.hpp"
 
@@ -19,6 +20,7 @@
 #include <filesystem>
 #include <fstream>
 #include <latch>
+#include <mutex>
 #include <thread>
 
 using namespace leasehold;
@@ -35,6 +37,42 @@ caf::behavior echo(caf::event_based_actor* self, const assignment& job) {
   return {[](int n) { return n; },
           [self, job](bool) {
             return store_then(self, job, std::string(state_bytes, 'x'), 0);
+          }};
+}
+
+/// The store is on this machine, so this is also its time.
+std::int64_t wall_us(duration later) {
+  return (std::chrono::system_clock::now() + later).time_since_epoch() / 1us;
+}
+
+/// What the alarms of this process have seen.
+struct {
+  std::mutex mtx;
+  std::vector<duration> delays;
+  stopwatch::time_point first;
+  stopwatch::time_point last;
+} rung;
+
+/// A number is the time of its alarm. `true` moves that to an hour from now.
+caf::behavior sleeper(caf::event_based_actor* self, const assignment& job) {
+  auto store
+    = [=] { return store_then(self, job, std::string(state_bytes, 'x'), 0); };
+  return {[=](std::int64_t at_us) {
+            set_entity_alarm(job, entity_time{duration{at_us}});
+            return store();
+          },
+          [=](bool moves) {
+            if (moves)
+              set_entity_alarm(job, 1h);
+            return store();
+          },
+          [=](const entity_alarm& x) {
+            std::lock_guard guard{rung.mtx};
+            rung.last = stopwatch::now();
+            if (rung.delays.empty())
+              rung.first = rung.last;
+            rung.delays.emplace_back(wall_us(0s) - x.due_us);
+            return store();
           }};
 }
 
@@ -177,6 +215,111 @@ void measure_memory(caf::actor_system& sys, const lease_actor& lease) {
               (allocated_after(active, 10 * active) - before) / (10 * active));
 }
 
+/// Entities with alarms, in this process.
+class alarm_bench {
+public:
+  alarm_bench(caf::actor_system& sys, const lease_actor& lease,
+              const char* type, duration idle = 2min)
+    : sys_(sys), options_{.type = type,
+                          .lease = lease,
+                          .make = worker_from(sleeper),
+                          .idle = idle},
+      region_(*spawn_entities(sys, options_)) {
+    ask_all(-callers, callers, false);
+  }
+
+  /// Its entities have ended by the time of their alarms.
+  void punctual() {
+    constexpr int count = 2000;
+    auto all = to_entities(region_, 0, count, wall_us(5s));
+    for (int i = 0; auto& x : all)
+      x.second += 5000 * std::int64_t{i++};
+    rate(sys_, all, 1);
+    auto delays = await(count);
+    std::printf(
+      "delay of 99 %% of alarms: %.1f ms (at most 100; the least is %.1f)\n",
+      static_cast<double>(delays[count * 99 / 100] / 1.0ms),
+      static_cast<double>(delays[0] / 1.0ms));
+  }
+
+  /// The handlers of both kinds store a state.
+  void backlog() {
+    constexpr int count = 100'000;
+    ask_all(0, count, false);
+    restart(0);
+    auto first_requests = ask_all(0, count, false);
+    auto at_us = wall_us(static_cast<int>(8 * count / first_requests) * 1s);
+    ask_all(0, count, at_us);
+    restart(at_us);
+    await(count);
+    auto alarms = count / static_cast<double>((rung.last - rung.first) / 1.0s);
+    // The table ages meanwhile, so the baseline is taken before and after.
+    restart(0);
+    first_requests = (first_requests + ask_all(0, count, false)) / 2;
+    std::printf("alarms that are due at once, against first requests: %.2f (at "
+                "least 0.5; %.0f/s)\n",
+                alarms / first_requests, alarms);
+  }
+
+  void moved() {
+    auto rate_if = [&](bool moves) {
+      return rate(sys_, to_entities(region_, moves ? 1 : 0, 1, moves), 2000);
+    };
+    std::printf("stored requests that move an alarm, against others: %.2f (at "
+                "least 0.8)\n",
+                median([&] { return rate_if(true) / rate_if(false); }));
+  }
+
+  void distant() {
+    auto allocated_with = [&](int count) {
+      ask_all(0, count, wall_us(7 * 24h));
+      restart(0);
+      std::this_thread::sleep_for(10s);
+      auto heap = ::mallinfo2();
+      return static_cast<double>(heap.uordblks + heap.hblkhd);
+    };
+    auto before = allocated_with(callers);
+    std::printf(
+      "memory for each of a million alarms next week: %.1f bytes (none)\n",
+      (allocated_with(1'000'000) - before) / 1e6);
+  }
+
+private:
+  /// Returns the requests per second.
+  template <class T>
+  double ask_all(int first, int count, T what) {
+    auto began = stopwatch::now();
+    for (auto i = first; i < first + count; i += callers)
+      rate(sys_, to_entities(region_, i, callers, what), 1);
+    return count / static_cast<double>((stopwatch::now() - began) / 1.0s);
+  }
+
+  /// Nobody serves the type until that time.
+  void restart(std::int64_t at_us) {
+    latency<entities_stopped>(sys_, 1, [&] {
+      return std::pair{region_, stop_entities{}};
+    });
+    std::this_thread::sleep_for(duration{at_us - wall_us(0s)});
+    region_ = *spawn_entities(sys_, options_);
+    ask_all(-callers, callers, false);
+  }
+
+  /// Returns the delays in ascending order.
+  static std::vector<duration> await(std::size_t count) {
+    for (;; std::this_thread::sleep_for(100ms)) {
+      std::lock_guard guard{rung.mtx};
+      if (rung.delays.size() >= count) {
+        std::ranges::sort(rung.delays);
+        return std::exchange(rung.delays, {});
+      }
+    }
+  }
+
+  caf::actor_system& sys_;
+  entity_options options_;
+  region_actor region_;
+};
+
 void measure(peer_system<>& sys, std::uint16_t port) {
   const auto& words = sys.arguments();
   auto wants
@@ -223,6 +366,14 @@ void measure(peer_system<>& sys, std::uint16_t port) {
   }
   if (wants("memory"))
     measure_memory(sys, lease);
+  if (wants("punctual"))
+    alarm_bench{sys, lease, "punctual", 1s}.punctual();
+  if (wants("moved"))
+    alarm_bench{sys, lease, "moved"}.moved();
+  if (wants("backlog"))
+    alarm_bench{sys, lease, "backlog"}.backlog();
+  if (wants("distant"))
+    alarm_bench{sys, lease, "distant", 1ms}.distant();
 }
 
 } // namespace

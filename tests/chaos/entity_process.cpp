@@ -6,7 +6,8 @@
 //   entity_process send RATE ENTITIES moves|faults
 //
 // The sender prints how many requests it has made after each line of input.
-// At the end of the input it checks the history.
+// At the end of the input it checks the history, and waits for all alarms.
+#include "leasehold/compat/callbacks.hpp"
 #include "leasehold/fleet/shards.hpp"
 #include "leasehold/leasehold.hpp"
 #include "leasehold/network/peers.hpp"
@@ -27,11 +28,28 @@ namespace {
 
 constexpr const char* entity_type = "list";
 
+std::atomic<int> alarms_set = 0;
+std::atomic<int> alarms_failed = 0;
+
 caf::behavior lister(caf::event_based_actor* self, const assignment& job) {
+  auto due = std::make_shared<entity_time>(
+    duration{std::stoll(job.found.state.value_or("0"))});
   return {[=, state = job.found.state.value_or("")](std::int64_t id) mutable {
-    auto reply = apply_request(state, id);
-    return store_then(self, job, state, reply);
-  }};
+            auto reply = apply_request(state, id);
+            return store_then(self, job, state, reply);
+          },
+          // Other entities of the type only have an alarm, and its time as
+          // their state.
+          [=](std::int32_t delay_ms) {
+            *due = set_entity_alarm(job, delay_ms * 1ms);
+            return store_then(
+              self, job, std::to_string(due->time_since_epoch().count()), true);
+          },
+          [=](entity_alarm) -> caf::result<void> {
+            if (entity_now(job) < *due)
+              return caf::unit;
+            return delete_entity(self, job);
+          }};
 }
 
 instant now() {
@@ -69,8 +87,18 @@ public:
     auto dice = seeded_random(1);
     auto began = now();
     for (std::int64_t sent = 0; !stop.stop_requested();) {
-      for (auto due = (now() - began) * rate / 1'000'000; sent < due; ++sent)
+      for (auto due = (now() - began) * rate / 1'000'000; sent < due; ++sent) {
         send(dice->next() % entities);
+        // Each alarm is set, and then moved.
+        if (sent % 10 == 0)
+          internal::ask_then<bool>(
+            entity<actor_with<caf::result<bool>(std::int32_t)>>(
+              region_, "alarm-" + std::to_string(sent / 20)),
+            static_cast<std::int32_t>(dice->next() % 2000),
+            [](const caf::expected<bool>& got) {
+              ++(got ? alarms_set : alarms_failed);
+            });
+      }
       std::this_thread::sleep_for(1ms);
     }
   }
@@ -89,8 +117,9 @@ public:
   bool report(const backend::listing& records, std::size_t skipped) {
     std::lock_guard guard{mtx_};
     for (const auto& row : records.rows)
-      story_.states.emplace(fleet::entity_id_in(row.work_id),
-                            row.state.value_or(""));
+      if (!fleet::entity_id_in(row.work_id).starts_with("alarm-"))
+        story_.states.emplace(fleet::entity_id_in(row.work_id),
+                              row.state.value_or(""));
     auto found = check(story_);
     for (std::size_t i = 0; i < std::min<std::size_t>(found.size(), 10); ++i)
       std::cerr << found[i].rule << ' ' << found[i].work << ": "
@@ -105,9 +134,11 @@ public:
     std::cout << R"({"replies": )" << counts[ec::none]
               << R"(, "not_delivered": )" << counts[ec::not_delivered]
               << R"(, "unknown_outcome": )" << counts[ec::unknown_outcome]
-              << R"(, "longest_ms": )" << longest / 1000
+              << R"(, "alarms_set": )" << alarms_set << R"(, "alarms_failed": )"
+              << alarms_failed << R"(, "longest_ms": )" << longest / 1000
               << R"(, "violations": )" << found.size() << "}" << std::endl;
-    return found.empty();
+    return found.empty() && alarms_set > 0
+           && (alarms_failed == 0 || !must_succeed_);
   }
 
 private:
@@ -122,15 +153,28 @@ private:
   caf::strong_actor_ptr answers_;
 };
 
-backend::listing read_records() {
+backend::listing read_records(const std::string& id_prefix) {
   auto source = std::get<backend::store_source>(backend::store_source::parse(
     internal::environment_value("LEASEHOLD_STORE"),
     backend::options_for(1min, default_max_state_bytes)));
   auto got = source.open()->list(
-    {.prefix = std::string{entity_prefix}, .with_state = true});
+    {.prefix = fleet::entity_work_id(entity_type, id_prefix),
+     .with_state = true});
   if (got.code != ec::none)
     throw std::runtime_error{got.detail};
   return got;
+}
+
+/// Waits until each entity with a stored time has deleted itself.
+void await_alarms() {
+  for (auto end = now() + 2min / 1us;; std::this_thread::sleep_for(200ms)) {
+    auto rows = read_records("alarm-").rows;
+    std::erase_if(rows, [](auto& x) { return !x.state; });
+    if (rows.empty())
+      return;
+    if (now() > end)
+      throw std::runtime_error{"no alarm has come for " + rows.front().work_id};
+  }
 }
 
 } // namespace
@@ -160,7 +204,8 @@ int main(int argc, char** argv) try {
       std::cout << all.count() - entities << std::endl;
   }
   all.await_answers();
-  return all.report(read_records(), entities) ? 0 : 1;
+  await_alarms();
+  return all.report(read_records(""), entities) ? 0 : 1;
 
 } catch (const std::exception& error) {
 

@@ -6,6 +6,7 @@
 #include "leasehold/config/load.hpp"
 #include "leasehold/etcd/cluster_clock.hpp"
 #include "leasehold/etcd/entry.hpp"
+#include "leasehold/fleet/entity_records.hpp"
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/pool/next_run.hpp"
 #include "leasehold/process/checkpoint/checkpoint_protocol.hpp"
@@ -153,6 +154,11 @@ void stored_runs(std::string_view text) {
                        .state = 1});
   HOLDS(plan.until_us > now_us
         && encode_note(plan.note).size() <= max_note_bytes);
+  auto alarm = fleet::decode_alarm(record.state);
+  HOLDS(fleet::decode_alarm(encode(alarm)) == alarm);
+  HOLDS(fleet::marker_in(text).at_us >= 0
+        && fleet::decode_roster(text).size() <= text.size()
+        && fleet::decode_complaint(text).number >= 0);
   if (auto times = fleet::schedule::from_text(text))
     HOLDS(times->next(now_us) > now_us);
   if (auto stored = backend::record_from(text))

@@ -52,8 +52,10 @@ CAF_INTERNALS = (r"CAF_(MAJOR|MINOR|PATCH)?_?VERSION|LEASEHOLD_CAF_017"
 UNTYPED = (r"\bobject_of<|actor_cast<[^>]*\*>|\bmake_message(_id)?\("
            r"|\binbox::make\b|\banswer_once\(|\banonymous_mail\("
            r"|->enqueue\(|(?<![\w.>])(?<!void )deliver\(")
-# Entities pass users' messages of any type on.
-MAY_BE_UNTYPED = (COMPAT, "actors/leasehold/entities")
+# These take users' messages of any type, or answer for another actor.
+MAY_BE_UNTYPED = (COMPAT, "actors/leasehold/entities.hpp",
+                  *(f"actors/leasehold/entities/{name}.cpp"
+                    for name in ("courier", "directory", "store_then")))
 # The test kit does this while no actor runs.
 TEST_KIT_HOOK = "object_of<lease>(whom)->mark_fenced(tok);"
 

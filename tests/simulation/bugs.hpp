@@ -76,6 +76,12 @@
   X(moving_shard_drops_requests, "what waits in a handover is not returned")   \
   X(deadline_is_forgotten, "a request waits for its answer for ever")          \
   X(request_is_answered_twice, "an answered request also fails")               \
+  X(state_overtakes_its_alarm, "a checkpoint does not wait for the alarm")     \
+  X(move_is_final_at_once, "the old alarm goes before the state is stored")    \
+  X(each_marker_wakes, "an alarm also comes at the time that it had before")   \
+  X(failed_alarm_is_done, "an alarm whose handler fails does not come again")  \
+  X(markers_are_read_once,                                                     \
+    "a new holder overlooks what lies behind its cursor")                      \
   X(backoff_is_local, "only the member that has failed backs off")             \
   X(crash_is_no_attempt, "a run that crashes is not counted")                  \
   X(night_inherits_a_state, "a due time resumes one that was given up")        \

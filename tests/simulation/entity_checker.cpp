@@ -25,6 +25,7 @@ public:
     check_sequence(what.delivered, "delivered");
     for (std::int64_t id = 0; id < std::ssize(calls_); ++id)
       check_answer(id);
+    check_alarms(what);
     std::ranges::stable_sort(found, {}, &violation::at);
   }
 
@@ -58,6 +59,22 @@ private:
     std::ranges::sort(ids);
     if (auto twin = std::ranges::adjacent_find(ids); twin != ids.end())
       complain("at-most-once", *twin, "was " + verb + " twice");
+  }
+
+  void check_alarms(const entity_history& what) {
+    for (const auto& x : what.alarms) {
+      if (x.set_by < 0 || x.may_be_another || call(x.set_by).reply == 0)
+        continue;
+      if (auto at_us = what.alarm_times.at(x.set_by);
+          at_us == 0 || x.store_us < at_us)
+        complain("alarm-early", x.set_by,
+                 "was confirmed, and then an alarm came before its own");
+    }
+    for (const auto& [entity, state] : what.states)
+      if (auto id = what.alarm_setter(state);
+          !what.has_alarm_come(id)
+          && what.alarm_times.at(id) < what.alarms_until_us)
+        complain("alarm-comes", id, "is stored, but its alarm never came");
   }
 
   void check_answer(std::int64_t id) {
@@ -98,6 +115,22 @@ private:
 };
 
 } // namespace
+
+std::int64_t entity_history::alarm_setter(const std::string& state) const {
+  std::int64_t last = -1;
+  std::istringstream in{state};
+  for (std::int64_t id = 0; in >> id;)
+    if (alarm_times.contains(id))
+      last = id;
+  return last;
+}
+
+bool entity_history::has_alarm_come(std::int64_t set_by) const {
+  auto at_us = set_by < 0 ? 0 : alarm_times.at(set_by);
+  return at_us == 0 || std::ranges::any_of(alarms, [&](const alarm_call& x) {
+           return x.set_by == set_by && x.has_succeeded && x.store_us >= at_us;
+         });
+}
 
 std::int64_t apply_request(std::string& state, std::int64_t request) {
   state += std::to_string(request) + ' ';

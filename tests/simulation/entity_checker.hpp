@@ -32,6 +32,16 @@ struct entity_call {
   std::int64_t reply = 0;
 };
 
+/// An entity has got its alarm.
+struct alarm_call {
+  /// The request that has set the alarm, by the state of the entity; or -1.
+  std::int64_t set_by = -1;
+  /// A later request, whose state was not stored, has set another one.
+  bool may_be_another = false;
+  std::int64_t store_us = 0;
+  bool has_succeeded = false;
+};
+
 /// A request is known by its index in `calls`.
 struct entity_history {
   /// In the order in which they were sent.
@@ -39,6 +49,18 @@ struct entity_history {
 
   /// The requests that entities began, in that order. May be left empty.
   std::vector<std::int64_t> delivered;
+
+  /// The time for which a request has set the alarm; 0 if it has cancelled it.
+  std::map<std::int64_t, std::int64_t> alarm_times;
+  std::vector<alarm_call> alarms;
+  /// Each alarm before this time of the store must have come in the end.
+  std::int64_t alarms_until_us = 0;
+
+  /// The last request in a state that has set or cancelled the alarm, or -1.
+  std::int64_t alarm_setter(const std::string& state) const;
+
+  /// Whether the alarm of that request has been handled at or after its time.
+  bool has_alarm_come(std::int64_t set_by) const;
 
   /// By entity, what the store has in the end.
   std::map<std::string, std::string> states;

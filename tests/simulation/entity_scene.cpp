@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The scene "entities": all processes send to a few entities, and perhaps to a
-// singleton, which all but the first of them serve.
+// singleton, which all but the first of them serve. Requests set, move and
+// cancel alarms.
 #include "leasehold/entities.hpp"
 #include "leasehold/fleet/shards.hpp"
 #include "leasehold/pool.hpp"
@@ -28,6 +29,10 @@ struct entity_play {
   ticks trouble_until = 0;
   ticks healed_at = 0;
   ticks last_call_at = 0;
+  /// By entity, the last request that has set or cancelled its alarm.
+  std::map<std::string, std::int64_t> last_setter;
+  /// How far the store's clock may be set back in all.
+  std::int64_t clock_back_us = 0;
   entity_history story;
   simulated_peers::address_book addresses;
 };
@@ -45,7 +50,8 @@ public:
 protected:
   caf::behavior make_behavior() override {
     at_.note(mark_kind::begin, job_.tok);
-    return {[this](std::int64_t id) { return handle(id); }};
+    return {[this](std::int64_t id) { return handle(id); },
+            [this](const entity_alarm& x) { return wake_up(x); }};
   }
 
   void on_exit() override {
@@ -68,11 +74,52 @@ private:
     }
     if (at_.luck.chance(0.01) && at_.outside.now() < play_.trouble_until)
       finish(this, job_, succeeded());
+    if (!entity_id(job_).empty() && at_.outside.now() < 50 * second
+        && at_.luck.chance(0.5))
+      change_alarm(id);
     auto reply = apply_request(state_, id);
     if (planted != bug::reply_comes_before_the_store)
       return store_then(this, job_, state_, reply);
     checkpoint(this, job_, state_).then([](const confirmation&) {});
     return reply;
+  }
+
+  void change_alarm(std::int64_t id) {
+    auto& story = play_.story;
+    auto before = story.alarm_setter(state_);
+    auto now = entity_now(job_);
+    auto last
+      = entity_time{duration{before < 0 ? 0 : story.alarm_times[before]}};
+    // An alarm that is due stays, so that the checker sees if it is lost.
+    if (last <= now && !story.has_alarm_come(before))
+      return;
+    play_.last_setter[entity_id(job_)] = id;
+    story.alarm_times[id] = 0;
+    if (at_.luck.chance(0.1))
+      return cancel_entity_alarm(job_);
+    auto when = last > now && at_.luck.chance(0.7)
+                  ? last + duration{at_.luck.between(0, 200'000)}
+                  : now + duration{at_.luck.between(0, 4'000'000)};
+    story.alarm_times[id]
+      = set_entity_alarm(job_, when).time_since_epoch().count();
+  }
+
+  caf::result<void> wake_up(const entity_alarm& x) {
+    if (at_.is_dead)
+      return caf::delegated<void>{};
+    auto fails = x.attempt < 3 && at_.outside.now() < play_.trouble_until
+                 && at_.luck.chance(0.2);
+    auto set_by = play_.story.alarm_setter(state_);
+    // The clock may have been set back since the HOST has read it.
+    auto store_us = at_.outside.store_time();
+    store_us = std::clamp(x.due_us, store_us, store_us + play_.clock_back_us);
+    play_.story.alarms.push_back(
+      {set_by, set_by != play_.last_setter[entity_id(job_)], store_us, !fails});
+    if (fails && at_.luck.chance(0.5))
+      return fail(ec::work_failed);
+    if (fails)
+      quit(fail(ec::work_failed));
+    return caf::unit;
   }
 
   assignment job_;
@@ -123,6 +170,7 @@ private:
     auto& outside = at_.outside;
     if (at_.is_dead || at_.stopping || outside.now() > play_.last_call_at)
       return;
+    play_.story.alarms_until_us = outside.store_time();
     if (at_.luck.chance(0.2))
       target_ = at_.luck.below(play_.entities);
     auto is_single = play_.has_singleton && target_ == 0;
@@ -230,7 +278,8 @@ void plan_trouble(plan& what, entity_play& play) {
   play.healed_at = play.trouble_until + 3 * ttl + 12 * second;
   for (auto& x : what.faults)
     if (x.kind == fault_kind::clock_back)
-      play.healed_at += x.lasts;
+      play.clock_back_us += x.lasts / microsecond;
+  play.healed_at += play.clock_back_us * microsecond;
 }
 
 /// A sender that is dead or stands still cannot take its answer.
@@ -282,11 +331,10 @@ run_report simulate_entities(run_options how) {
   auto world = std::make_unique<stage>(how, std::move(what));
   world->run();
   auto result = world->report();
-  for (auto prefix : {entity_prefix, std::string_view{singleton_name}})
+  for (const auto& prefix :
+       {fleet::entity_work_id("n", ""), std::string{singleton_name}})
     for (auto& row :
-         world->outside()
-           .list_now({.prefix = std::string{prefix}, .with_state = true})
-           .rows)
+         world->outside().list_now({.prefix = prefix, .with_state = true}).rows)
       play.story.states[row.work_id] = row.state.value_or("");
   excuse_senders(play.story, result.story);
   for (auto& x : check(play.story))

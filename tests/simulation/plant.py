@@ -126,9 +126,9 @@ BUGS = {
         "    return !is_forced()"),
     "crash_empties_the_entity": (
         "actors/leasehold/entities/activation.cpp",
-        "x.problem.reset();",
-        "x.problem.reset();"
-        " if (BUG && won->found.exit == exit_mode::expired) won->found = {};"),
+        "problem_.reset();",
+        "problem_.reset();"
+        " if (BUG && job.found.exit == exit_mode::expired) job.found = {};"),
     "new_route_overtakes": (
         "actors/leasehold/entities/courier.cpp",
         "if (x.in_flight > 0 && x.epoch",
@@ -143,21 +143,41 @@ BUGS = {
         "drop_routes(pos->second, problem); for (auto& [n, x] : calls_)"
         " { if (BUG && x->via == &pos->second) land(*x); }"),
     "begun_request_is_repeated": (
-        "actors/leasehold/entities/activation.cpp",
-        "if (x.has_call && !has_not_begun(x))",
-        "if (!BUG && x.has_call && !has_not_begun(x))"),
+        "actors/leasehold/entities/activation_end.cpp",
+        "if (before.has_call && may",
+        "if (!BUG && before.has_call && may"),
     "moving_shard_drops_requests": (
-        "actors/leasehold/entities/host.cpp",
+        "actors/leasehold/entities/host_clients.cpp",
         "if (!to->port)",
         "if (!to->port || (BUG && what.is_returned))"),
     "deadline_is_forgotten": (
         "actors/leasehold/entities/courier.cpp",
-        "x.deadline = now + options_.timeout",
-        "x.deadline = now + (BUG ? 100 : 1) * options_.timeout"),
+        "x.deadline = now + x.timeout",
+        "x.deadline = now + (BUG ? 100 : 1) * x.timeout"),
     "request_is_answered_twice": (
         "actors/leasehold/entities/courier.cpp",
         "answer_once(x.what,",
         "auto copy = x.what; answer_once(BUG ? copy : x.what,"),
+    "state_overtakes_its_alarm": (
+        "actors/leasehold/worker/entity_link.cpp",
+        "return link.has_asked_alarm ?",
+        "return !BUG && link.has_asked_alarm ?"),
+    "move_is_final_at_once": (
+        "actors/leasehold/entities/alarm_plan.cpp",
+        "asked_ = at_us;",
+        "asked_ = at_us; if (BUG) exact_.times.clear();"),
+    "each_marker_wakes": (
+        "actors/leasehold/entities/alarm_keeper.cpp",
+        "x.times.front() <= now_us",
+        "(BUG || x.times.front() <= now_us)"),
+    "failed_alarm_is_done": (
+        "actors/leasehold/entities/alarm_plan.cpp",
+        "add_time(retry_us);",
+        "if (!BUG) add_time(retry_us);"),
+    "markers_are_read_once": (
+        "actors/leasehold/entities/marker_scan.cpp",
+        "cursor_.clear();",
+        "if (!BUG) cursor_.clear();"),
     "backoff_is_local": (
         "actors/leasehold/pool/next_run.cpp",
         "if (!last || facts_",

@@ -11,13 +11,18 @@
 
 namespace leasehold::internal {
 
-/// Sends a request that has no timeout. `then` gets a caf::expected<Reply>.
-template <class Reply, class Handle, class Request, class F>
-void ask_then(const Handle& whom, Request request, F then) {
+template <class Reply, class Handle, class Request>
+constexpr void require_request() {
   using wanted = typed_actor<caf::result<Reply>(Request)>;
   static_assert(caf::detail::tl_subset_of<typename wanted::signatures,
                                           typename Handle::signatures>::value,
                 "the interface has no such request with this reply");
+}
+
+/// Sends a request that has no timeout. `then` gets a caf::expected<Reply>.
+template <class Reply, class Handle, class Request, class F>
+void ask_then(const Handle& whom, Request request, F then) {
+  require_request<Reply, Handle, Request>();
   if (!whom)
     return then(
       caf::expected<Reply>{caf::make_error(caf::sec::request_receiver_down)});

@@ -71,7 +71,15 @@ void gate::watch_hold(const std::shared_ptr<gate>& own) {
 }
 
 gate* gate::of(const caf::actor& worker) {
-  auto* owner = internal::object_of<gate_owner>(worker);
+  // A cast that fails searches all bases, and each request to an entity asks
+  // this about its sender.
+  thread_local const std::type_info* last_without = nullptr;
+  auto* object = caf::actor_cast<caf::abstract_actor*>(worker);
+  if (object == nullptr || &typeid(*object) == last_without)
+    return nullptr;
+  auto* owner = dynamic_cast<gate_owner*>(object);
+  if (owner == nullptr)
+    last_without = &typeid(*object);
   return owner != nullptr ? owner->leasehold_gate : nullptr;
 }
 

@@ -86,6 +86,10 @@ public:
     return last_promised_.load(std::memory_order_acquire);
   }
 
+  /// When the caller of the current request stops waiting for its answer. It is
+  /// in the past while the worker handles none.
+  std::atomic<caf::actor_clock::time_point> caller_deadline{};
+
   /// Null if `worker` is not behind one.
   static gate* of(const caf::actor& worker);
 

@@ -24,6 +24,28 @@ constexpr duration refusal_time = 250ms;
 
 constexpr const char* region_is_ending = "the sender's entities were stopped";
 
+// The most of its own time that an entity keeps for an answer to its caller.
+constexpr duration fallback_time = 1s;
+
+// A holder that has served a COURIER no route for this long is in trouble.
+constexpr duration complaint_delay = 2s;
+
+/// Shortens the timeout of a request that an entity makes for its caller.
+duration within_caller(duration timeout, const envelope& what,
+                       caf::actor_clock& clock) {
+  auto* own = what.sender && what.id.is_request()
+                ? detail::gate::of(caf::actor_cast<caf::actor>(what.sender))
+                : nullptr;
+  if (own == nullptr)
+    return timeout;
+  auto left = std::chrono::floor<std::chrono::milliseconds>(
+    own->caller_deadline.load() - clock.now());
+  return left <= 0s
+           ? timeout
+           : std::min(timeout,
+                      left - std::min<duration>(left / 5, fallback_time));
+}
+
 } // namespace
 
 courier::call::call(caf::strong_actor_ptr to, const std::string& id,
@@ -34,18 +56,21 @@ courier::call::call(caf::strong_actor_ptr to, const std::string& id,
 
 courier::call::~call() {
   if (what.sender && what.id.is_request())
-    answer_once(what, handle, failure(entity, region_is_ending), nullptr);
+    answer_once(what, handle, failure(entity, region_is_ending, ec::cancelled),
+                nullptr);
 }
 
 caf::message courier::call::failure(std::string_view name,
-                                    const std::string& why) const {
+                                    const std::string& why, ec also) const {
   return caf::make_message(via != nullptr ? perhaps_handled(name, why)
-                                          : undelivered(name, why));
+                                          : undelivered(name, why, also));
 }
 
-courier::courier(caf::actor_config& cfg, entity_options options)
+courier::courier(caf::actor_config& cfg, entity_options options,
+                 bool learns_shards)
   : courier_impl::base(cfg), lease_(options.lease.address()),
-    options_(std::move(options)), watches_(this),
+    timeout_(options.timeout), prefix_bytes_(work_id_of(options, "").size()),
+    learns_shards_(learns_shards), options_(std::move(options)), watches_(this),
     // A restarted container may have the IDs of its predecessor, whose replies
     // must not be taken for its own.
     last_serial_(options_.random->next() >> 2) {
@@ -59,6 +84,8 @@ courier::courier(caf::actor_config& cfg, entity_options options)
   auto& facts = *fleet::facts_of(options_.lease);
   routes_.emplace(io_.emplace(this, facts), facts, options_.type,
                   options_.shards, address(), port_);
+  complaints_.emplace(*io_, options_, facts.holder_id);
+  ttl_ = facts.ttl;
   shards_.resize(routes_->size());
   options_.lease = nullptr;
   options_.make = nullptr;
@@ -70,23 +97,26 @@ const char* courier::name() const {
 
 caf::actor courier::make_handle(caf::actor_system& sys,
                                 caf::strong_actor_ptr owner,
-                                caf::strong_actor_ptr region, std::string id) {
+                                caf::strong_actor_ptr region, std::string id,
+                                duration timeout) {
   auto* self = owner ? object_of<courier>(owner) : nullptr;
+  if (self != nullptr)
+    timeout = timeout > 0s ? std::min(timeout, max_duration) : self->timeout_;
   auto kept
     = std::pair{std::move(region), caf::actor_cast<caf::strong_actor_ptr>(
                                      owner ? self->lease_ : caf::actor_addr{})};
-  return caf::actor_cast<caf::actor>(
-    inbox::make(sys, [self, owner = std::move(owner), id = std::move(id),
-                      kept = std::move(kept)](inbox& handle, envelope& what,
-                                              executor* from) {
+  return caf::actor_cast<caf::actor>(inbox::make(
+    sys, [self, timeout, to = caf::actor_cast<courier_impl>(std::move(owner)),
+          id = std::move(id), kept = std::move(kept)](
+           inbox& handle, envelope& what, executor* from) {
       // A handle outlives its entity, so nothing ends with it.
       if (what.id.is_response() || what.content.match_elements<caf::exit_msg>())
         return;
       auto x = std::make_unique<call>(handle.handle(), id, std::move(what));
+      x->timeout
+        = within_caller(timeout, x->what, handle.home_system().clock());
       if (self != nullptr)
-        self->arrivals_.push(owner, std::move(x), from, [self](auto& each) {
-          self->accept(std::move(each));
-        });
+        self->arrivals_.push(to, std::move(x), from);
     }));
 }
 
@@ -96,13 +126,19 @@ courier::behavior_type courier::make_behavior() {
       auto lease = caf::actor_cast<caf::actor>(lease_);
       if (!lease || x.how == stop_mode::now)
         return close(x.how);
-      lease->attach_functor([this, self = address()] {
-        run_on(self, [this] { close(stop_mode::stop); });
+      has_region_ = false;
+      lease->attach_functor([self = address()] {
+        post_as(nullptr, caf::actor_cast<courier_impl>(self), slot_stop{});
       });
     },
+    [this](const slot_stop& x) { close(x.how); },
     [this](const host_found& x) { on_found(x); },
     [this](entity_replies& x) { on_replies(x); },
-    [](const task& x) { x.run(); },
+    [this](const batch_ready& batch) {
+      for (auto& x : arrivals_.take(batch))
+        accept(std::move(x));
+    },
+    [this](const route_failed& x) { routes_->on_failure(x); },
     [this](const flush&) {
       flushes_.on_flush(this);
       for (auto& [address, x] : links_)
@@ -117,10 +153,12 @@ courier::behavior_type courier::make_behavior() {
 }
 
 void courier::on_exit() {
+  deadlines_.clear();
   calls_.clear();
   shards_.clear();
   links_.clear();
   inbox::close(std::exchange(port_, nullptr));
+  complaints_.reset();
   routes_.reset();
   io_.reset();
   options_ = {};
@@ -131,25 +169,42 @@ void courier::on_exit() {
 void courier::accept(std::unique_ptr<call> fresh) {
   auto& x = *fresh;
   if (is_closing_)
-    return answer(x, failure(x, region_is_ending));
+    return answer(x, failure(x, region_is_ending, ec::cancelled));
+  if (prefix_bytes_ + x.entity.size() > max_identifier_bytes)
+    return answer(
+      x, failure(x,
+                 "its ID has " + std::to_string(x.entity.size())
+                   + " bytes; use at most "
+                   + std::to_string(max_identifier_bytes - prefix_bytes_),
+                 ec::invalid_argument));
+  if (auto problem = identifier_problem(x.entity);
+      !problem.empty() && !x.entity.empty())
+    return answer(
+      x, failure(x, "its ID " + std::string{problem}, ec::invalid_argument));
+  auto now = io_->now();
+  line_up(x);
+  x.deadline = now + x.timeout;
+  x.entry = calls_.emplace_hint(calls_.end(), ++last_serial_, std::move(fresh));
+  if (auto why = overload(shards_[x.shard].pending - 1,
+                          x.home->calls.size() - 1, options_.max_pending);
+      !why.empty())
+    return settle(x, failure(x, why));
+  io_->wake_at(now + std::min(x.timeout, probe_interval));
+  advance(x.shard, *x.home, now);
+}
+
+void courier::line_up(call& x) {
   x.shard = fleet::shard_of(x.entity, routes_->size());
   auto& shard = shards_[x.shard];
-  auto pos = shard.lanes.try_emplace(x.entity).first;
-  x.home = &pos->second;
-  if (auto why
-      = overload(shard.pending, x.home->calls.size(), options_.max_pending);
-      !why.empty()) {
-    if (x.home->calls.empty())
-      shard.lanes.erase(pos);
-    return answer(x, failure(x, why));
-  }
-  auto now = io_->now();
-  x.deadline = now + options_.timeout;
+  x.home = &shard.lanes[x.entity];
   x.place = x.home->calls.insert(x.home->calls.end(), &x);
   ++shard.pending;
-  x.entry = calls_.emplace_hint(calls_.end(), ++last_serial_, std::move(fresh));
-  io_->wake_at(std::min(x.deadline, now + probe_interval));
-  advance(x.shard, *x.home, now);
+}
+
+void courier::set_deadline(call& x, fleet::moment when) {
+  if (deadlines_.erase({x.deadline, x.entry->first}) > 0)
+    deadlines_.emplace(when, x.entry->first);
+  x.deadline = when;
 }
 
 void courier::advance(std::uint32_t shard, lane& x, fleet::moment now) {
@@ -174,10 +229,11 @@ void courier::advance(std::uint32_t shard, lane& x, fleet::moment now) {
       to.heard_at = now;
     // The HOST gives up first, because it can tell that it has not delivered.
     auto left = each.deadline - now;
+    left -= std::min(left / 10, refusal_time);
     to.outbox.push_back({each.entry->first,
                          way.session,
                          each.entity,
-                         left - std::min(left / 10, refusal_time),
+                         each.what.id.is_request() ? left : max_duration,
                          {each.what.content}});
     if (to.outbox.size() >= max_entity_batch)
       send_outbox(to);
@@ -187,8 +243,7 @@ void courier::advance(std::uint32_t shard, lane& x, fleet::moment now) {
 }
 
 void courier::send_outbox(link& to) {
-  deliver(caf::actor_cast<caf::strong_actor_ptr>(to.host), port_,
-          entity_requests{take_items(to.outbox)}, context());
+  post_as(port_, to.host, entity_requests{take_items(to.outbox)}, context());
 }
 
 void courier::land(call& x) {
@@ -201,6 +256,8 @@ void courier::land(call& x) {
 }
 
 void courier::settle(call& x, caf::message content) {
+  if (x.entry->first <= last_ticked_)
+    deadlines_.erase({x.deadline, x.entry->first});
   auto own = std::move(calls_.extract(x.entry).mapped());
   answer(x, std::move(content));
   land(x);
@@ -219,15 +276,16 @@ void courier::answer(call& x, caf::message content) {
   answer_once(x.what, x.handle, std::move(content), context());
 }
 
-caf::message courier::failure(const call& x, const std::string& why) const {
-  return x.failure(entity_name(work_id_of(options_, x.entity)), why);
+caf::message courier::failure(const call& x, const std::string& why,
+                              ec also) const {
+  return x.failure(entity_name(work_id_of(options_, x.entity)), why, also);
 }
 
 template <class Predicate>
-void courier::give_up(const std::string& why, Predicate is_hit) {
+void courier::give_up(const std::string& why, Predicate is_hit, ec also) {
   for (auto pos = calls_.begin(); pos != calls_.end();)
     if (auto& x = *(pos++)->second; is_hit(x))
-      settle(x, failure(x, why));
+      settle(x, failure(x, why, also));
 }
 
 void courier::proceed() {
@@ -248,9 +306,14 @@ void courier::seek_route(std::uint32_t shard) {
 
 void courier::on_found(const host_found& what) {
   auto host = caf::actor_cast<caf::actor>(current_sender());
+  // While any HOST is known, the processes of the type disagree.
+  if (learns_shards_ && what.session != 0 && what.shards != routes_->size()
+      && links_.empty())
+    return change_shards(std::clamp(what.shards, 1u, max_shards));
   auto shard = routes_->on_found(what, host);
   if (!shard)
     return;
+  complaints_->withdraw(*shard);
   auto& to = links_[host.address()];
   if (!std::exchange(to.host, host))
     watch_host(host);
@@ -258,6 +321,15 @@ void courier::on_found(const host_found& what) {
   shards_[*shard].is_searching = false;
   for (auto& [id, x] : shards_[*shard].lanes)
     advance(*shard, x, io_->now());
+}
+
+void courier::change_shards(std::uint32_t count) {
+  routes_->resize(count);
+  shards_.assign(count, {});
+  for (auto& [serial, x] : calls_) {
+    line_up(*x);
+    seek_route(x->shard);
+  }
 }
 
 void courier::on_replies(entity_replies& batch) {
@@ -294,7 +366,9 @@ void courier::on_reply(call& x, entity_reply& reply) {
   unblocked_.emplace_back(x.shard, x.entity);
   land(x);
   if (is_closing_)
-    settle(x, failure(x, region_is_ending));
+    settle(x, failure(x, region_is_ending, ec::cancelled));
+  else if (!x.what.id.is_request())
+    set_deadline(x, io_->now() + x.timeout);
 }
 
 void courier::drop_routes(const link& to, const std::string& problem) {
@@ -323,14 +397,12 @@ void courier::watch_host(const caf::actor& host) {
 
 void courier::tick() {
   auto now = io_->now();
-  while (!calls_.empty() && calls_.begin()->second->deadline <= now) {
-    auto& x = *calls_.begin()->second;
-    auto& way = (*routes_)[x.shard];
-    settle(x, failure(x, "after " + format_duration(options_.timeout) + ", "
-                           + (x.via != nullptr ? "there is no answer"
-                              : way.host ? "an earlier one is still unanswered"
-                                         : way.problem)));
-  }
+  for (auto pos = calls_.upper_bound(std::exchange(last_ticked_, last_serial_));
+       pos != calls_.end(); ++pos)
+    deadlines_.emplace_hint(deadlines_.end(), pos->second->deadline,
+                            pos->first);
+  while (!deadlines_.empty() && deadlines_.begin()->first <= now)
+    expire(*calls_.at(deadlines_.begin()->second), now);
   if (now >= probe_at_) {
     probe_at_ = now + probe_interval;
     for (auto& [id, x] : links_)
@@ -345,8 +417,31 @@ void courier::tick() {
   if (is_searching)
     routes_->search(false);
   if (!calls_.empty())
-    io_->wake_at(std::min(calls_.begin()->second->deadline, probe_at_));
+    io_->wake_at(std::min(deadlines_.begin()->first, probe_at_));
   proceed();
+}
+
+void courier::expire(call& x, fleet::moment now) {
+  auto shard = x.shard;
+  auto& way = (*routes_)[shard];
+  // Nobody waits for a message that is no request, and nobody would repeat it.
+  if (!x.what.id.is_request() && !is_closing_) {
+    if (x.via != nullptr
+          ? now - x.via->heard_at < std::max(x.timeout, silence_limit)
+          : way.host != nullptr)
+      return set_deadline(x, now + std::max(x.timeout, silence_limit));
+    if (has_region_ && (way.epoch > 0 || way.holder.held())
+        && !std::exchange(x.has_outwaited_ttl, true))
+      return set_deadline(x, now + ttl_);
+  }
+  auto why = x.via != nullptr ? "there is no answer"
+             : way.host       ? "an earlier one is still unanswered"
+                              : way.problem;
+  settle(x, failure(x, "after " + format_duration(x.timeout) + ", " + why,
+                    way.also));
+  if (now - complaint_delay >= way.asked_since)
+    complaints_->raise(shard,
+                       {way.holder.work_id, way.holder.number, way.problem});
 }
 
 void courier::probe(link& to) {
@@ -362,9 +457,10 @@ void courier::probe(link& to) {
 
 void courier::close(stop_mode how) {
   is_closing_ = true;
-  give_up(region_is_ending, [how](const call& x) {
-    return x.via == nullptr || how == stop_mode::now;
-  });
+  give_up(
+    region_is_ending,
+    [how](const call& x) { return x.via == nullptr || how == stop_mode::now; },
+    ec::cancelled);
   proceed();
 }
 

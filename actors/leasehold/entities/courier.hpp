@@ -2,15 +2,17 @@
 #pragma once
 
 #include "leasehold/entities.hpp"
+#include "leasehold/entities/batch_queue.hpp"
+#include "leasehold/entities/complaints.hpp"
 #include "leasehold/entities/flush_timer.hpp"
 #include "leasehold/entities/routes.hpp"
-#include "leasehold/entities/task.hpp"
 
 #include <cstdint>
 #include <list>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -18,12 +20,13 @@
 namespace leasehold::internal {
 
 using courier_impl = typed_actor<
-  // From its REGION, when that ends.
-  caf::result<void>(stop_entities),
+  // From its REGION, when that ends; and when its LEASE ends after that.
+  caf::result<void>(stop_entities), caf::result<void>(slot_stop),
   // From HOSTs.
   caf::result<void>(host_found), caf::result<void>(entity_replies),
-  // From handles, and to itself.
-  caf::result<void>(task), caf::result<void>(flush), caf::result<void>(wake)>;
+  // From handles and peers, and to itself.
+  caf::result<void>(batch_ready), caf::result<void>(route_failed),
+  caf::result<void>(flush), caf::result<void>(wake)>;
 
 /// Carries the requests of a REGION. Keeps each until it is answered, so that
 /// one which a HOST returns can go to the next. It outlives the REGION for as
@@ -33,8 +36,8 @@ using courier_impl = typed_actor<
 /// entity all went by the same route.
 class courier : public courier_impl::base {
 public:
-  /// With 0 shards, `type` is the work ID of a singleton.
-  courier(caf::actor_config& cfg, entity_options options);
+  /// The arguments are those of its `region`.
+  courier(caf::actor_config& cfg, entity_options options, bool learns_shards);
 
   const char* name() const override;
 
@@ -42,7 +45,8 @@ public:
   /// The result keeps `region` and the LEASE alive.
   static caf::actor make_handle(caf::actor_system& sys,
                                 caf::strong_actor_ptr owner,
-                                caf::strong_actor_ptr region, std::string id);
+                                caf::strong_actor_ptr region, std::string id,
+                                duration timeout);
 
 protected:
   behavior_type make_behavior() override;
@@ -52,7 +56,7 @@ protected:
 private:
   struct call;
 
-  /// By serial number, which is also the order of their deadlines.
+  /// By serial number.
   using call_map = std::map<std::uint64_t, std::unique_ptr<call>>;
 
   /// The way to one HOST.
@@ -89,13 +93,17 @@ private:
     ~call();
 
     /// not_delivered, or unknown_outcome if it is in flight.
-    caf::message failure(std::string_view name, const std::string& why) const;
+    caf::message failure(std::string_view name, const std::string& why,
+                         ec also) const;
 
     caf::strong_actor_ptr handle;
     /// Lives as long as `handle`.
     const std::string& entity;
     envelope what;
+    duration timeout{0};
     fleet::moment deadline{0};
+    /// It has had the time that a crash of its holder takes.
+    bool has_outwaited_ttl = false;
     call_map::iterator entry;
     std::uint32_t shard = 0;
     lane* home = nullptr;
@@ -106,6 +114,11 @@ private:
   };
 
   void accept(std::unique_ptr<call> fresh);
+
+  /// Puts a request at the end of its lane.
+  void line_up(call& x);
+
+  void set_deadline(call& x, fleet::moment when);
 
   /// Sends what the order allows.
   void advance(std::uint32_t shard, lane& x, fleet::moment now);
@@ -120,11 +133,12 @@ private:
 
   void answer(call& x, caf::message content);
 
-  caf::message failure(const call& x, const std::string& why) const;
+  caf::message failure(const call& x, const std::string& why,
+                       ec also = ec::none) const;
 
   /// Fails the requests that `is_hit` selects.
   template <class Predicate>
-  void give_up(const std::string& why, Predicate is_hit);
+  void give_up(const std::string& why, Predicate is_hit, ec also = ec::none);
 
   /// Ends each handler in which requests may have landed.
   void proceed();
@@ -132,6 +146,9 @@ private:
   void seek_route(std::uint32_t shard);
 
   void on_found(const host_found& what);
+
+  /// Moves all requests to their shards, of which there are now this many.
+  void change_shards(std::uint32_t count);
 
   void on_replies(entity_replies& batch);
 
@@ -143,6 +160,9 @@ private:
 
   void tick();
 
+  /// Fails a request whose time is up, unless it may wait longer.
+  void expire(call& x, fleet::moment now);
+
   /// Asks a HOST that owes replies for a sign of life, or routes around it.
   void probe(link& to);
 
@@ -150,17 +170,27 @@ private:
   /// once.
   void close(stop_mode how);
 
-  /// Any thread may read it.
+  /// Any thread may read the constants.
   const caf::actor_addr lease_;
+  const duration timeout_;
+  /// What the work ID of an entity has before its ID.
+  const std::size_t prefix_bytes_;
+  const bool learns_shards_;
+  duration ttl_{0};
   /// Without the LEASE and the factory.
   entity_options options_;
   /// Stands for this actor towards HOSTs, which must not keep it alive.
   caf::strong_actor_ptr port_;
   std::optional<fleet::actor_port<courier_impl>> io_;
   std::optional<routes> routes_;
+  std::optional<shard_complaints> complaints_;
   watches watches_;
-  task_queue<std::unique_ptr<call>> arrivals_;
+  batch_queue<std::unique_ptr<call>> arrivals_;
   call_map calls_;
+  /// The deadlines and serial numbers of the calls up to `last_ticked_`. Most
+  /// calls are answered before the next tick, and never get here.
+  std::set<std::pair<fleet::moment, std::uint64_t>> deadlines_;
+  std::uint64_t last_ticked_ = 0;
   std::uint64_t last_serial_ = 0;
   std::vector<shard_lanes> shards_;
   std::map<caf::actor_addr, link> links_;
@@ -170,6 +200,7 @@ private:
   flush_timer<courier_impl> flushes_;
   /// Only the requests in flight are still awaited.
   bool is_closing_ = false;
+  bool has_region_ = true;
 };
 
 } // namespace leasehold::internal

@@ -47,6 +47,11 @@ inline std::string describe_error(const caf::error& x) {
   return error_as<ec>(x) ? detail_of(x) : caf::to_string(x);
 }
 
+/// What a LEASE answered. One that has ended will not come back.
+inline ec lease_code(const caf::error& why) {
+  return why && !error_as<ec>(why) ? ec::cancelled : code_of(why);
+}
+
 /// With 0 shards, the type is the work ID of a singleton.
 inline std::string work_id_of(const entity_options& options,
                               std::string_view id) {

@@ -4,10 +4,12 @@
 #include "leasehold/entities/delivery.hpp"
 #include "leasehold/entities/host.hpp"
 #include "leasehold/entities/region.hpp"
+#include "leasehold/fleet/entity_records.hpp"
 #include "leasehold/fleet/options.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/log_events.hpp"
 #include "leasehold/settings/overrides.hpp"
+#include "leasehold/worker/entity_link.hpp"
 
 #include <algorithm>
 #include <stdexcept>
@@ -74,6 +76,32 @@ entity_options with_entity_defaults(entity_options x) {
   return x;
 }
 
+/// Null unless `job` is that of an entity or a singleton.
+internal::host_facts* host_of(const assignment& job) {
+  return job.slot ? internal::shared_by<internal::host_facts>(job.slot)
+                  : nullptr;
+}
+
+internal::host_facts& require_entity(const assignment& job) {
+  auto* host = host_of(job);
+  if (host == nullptr || !host->region)
+    throw std::invalid_argument{
+      printable(job.tok.work_id())
+      + " is no entity; only the workers of spawn_entities have alarms and can "
+        "be deleted"};
+  return *host;
+}
+
+/// The length of the type and the ID of an entity.
+std::size_t name_bytes(const assignment& job) {
+  return internal::entity_name(job.tok.work_id()).size() - 1;
+}
+
+void ask_alarm(const assignment& job, std::int64_t at_us) {
+  if (auto& link = *job.control->link; link.ask_alarm(at_us))
+    internal::tell_host(job.slot.address(), internal::alarm_asked{link.serial});
+}
+
 } // namespace
 
 spawned<region_actor> spawn_entities(caf::actor_system& sys,
@@ -107,27 +135,91 @@ spawned<caf::actor> detail::singleton_handle(caf::actor_system& sys,
   options.shards = 0;
   return entity_handle(
     region_actor{sys.spawn<region>(with_entity_defaults(std::move(options)))},
-    {});
+    {}, {});
 }
 
-caf::actor detail::entity_handle(const region_actor& whom, std::string id) {
-  if (!whom || internal::object_of<region>(whom) == nullptr)
+caf::actor detail::entity_handle(const region_actor& whom, std::string id,
+                                 duration timeout) {
+  if (!whom
+      || internal::shared_by<const internal::region_facts>(whom) == nullptr)
     throw std::invalid_argument{"entity " + printable(id)
                                 + " needs a region from spawn_entities"};
   return region::make_handle(whom->home_system(),
                              caf::actor_cast<caf::strong_actor_ptr>(whom),
-                             std::move(id));
+                             std::move(id), timeout);
 }
 
-caf::actor detail::entity_handle(const assignment& job, std::string id) {
-  auto* host = job.slot ? internal::object_of<entity_host>(job.slot) : nullptr;
+caf::actor detail::entity_handle(const assignment& job, std::string id,
+                                 duration timeout) {
+  auto* host = host_of(job);
   if (host == nullptr || !host->region)
     throw std::invalid_argument{printable(job.tok.work_id())
                                 + " is no entity, so it needs a region from "
                                 + "spawn_entities to reach " + printable(id)};
   return region::make_handle(
-    host->home_system(), caf::actor_cast<caf::strong_actor_ptr>(host->region),
-    std::move(id));
+    job.slot->home_system(),
+    caf::actor_cast<caf::strong_actor_ptr>(host->region), std::move(id),
+    timeout);
+}
+
+caf::actor detail::entity_handle(const assignment& job, const std::string& type,
+                                 std::string id, duration timeout) {
+  if (auto problem = type_problem(type); !problem.empty())
+    throw std::invalid_argument{"entity type " + printable(type) + " "
+                                + problem};
+  auto* host = host_of(job);
+  if (host == nullptr || fleet::facts_of(job.lease) == nullptr
+      || job.tok.work_id().starts_with(fleet::entity_work_id(type, "")))
+    return entity_handle(job, std::move(id), timeout);
+  auto& sys = job.slot->home_system();
+  region_actor via;
+  if (std::lock_guard guard{host->mtx}; host->options.lease) {
+    auto& known = host->other_types[type];
+    if (!known) {
+      auto options = host->options;
+      options.type = type;
+      options.shards = entity_options{}.shards;
+      known = region_actor{sys.spawn<region>(std::move(options), true)};
+    }
+    via = known;
+  }
+  return region::make_handle(sys, caf::actor_cast<caf::strong_actor_ptr>(via),
+                             std::move(id), timeout);
+}
+
+entity_time entity_now(const assignment& job) {
+  auto ahead = require_entity(job).clock_ahead.load();
+  auto now = job.slot->home_system().clock().now().time_since_epoch();
+  return entity_time{std::chrono::floor<duration>(now) + ahead};
+}
+
+entity_time set_entity_alarm(const assignment& job, entity_time when) {
+  when = std::min(std::max(when, entity_now(job)),
+                  entity_time{duration{fleet::latest_alarm_us}});
+  if (auto bytes = name_bytes(job); bytes > fleet::max_alarm_name_bytes)
+    throw std::invalid_argument{
+      printable(internal::entity_name(job.tok.work_id()))
+      + " cannot have an alarm, because its type and ID have "
+      + std::to_string(bytes) + " bytes; use at most "
+      + std::to_string(fleet::max_alarm_name_bytes)};
+  ask_alarm(job, when.time_since_epoch().count());
+  return when;
+}
+
+entity_time set_entity_alarm(const assignment& job, duration delay) {
+  return set_entity_alarm(
+    job, entity_now(job) + std::clamp(delay, duration::zero(), max_duration));
+}
+
+void cancel_entity_alarm(const assignment& job) {
+  require_entity(job);
+  if (name_bytes(job) <= fleet::max_alarm_name_bytes)
+    ask_alarm(job, detail::entity_link::no_alarm);
+}
+
+void detail::mark_deleted(const assignment& job) {
+  require_entity(job);
+  job.control->link->is_deleted = true;
 }
 
 std::string entity_id(const assignment& job) {
@@ -140,7 +232,8 @@ worker_factory reachable(worker_factory work) {
   return [work = std::move(work)](caf::actor_system& sys, assignment job) {
     entity_options options{job.tok.work_id(), job.lease, work, 0};
     return entity_host::serve(
-      entity_host::spawn(sys, with_entity_defaults(std::move(options)), {}),
+      sys.spawn<entity_host>(with_entity_defaults(std::move(options)),
+                             caf::actor_addr{}),
       std::move(job));
   };
 }

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// A HOST's shards, and the COURIERs that send to them.
 #include "leasehold/entities/host.hpp"
 
+#include "leasehold/backend/actor_port.hpp"
 #include "leasehold/entities/delivery.hpp"
-#include "leasehold/entities/directory.hpp"
+#include "leasehold/entities/entity_table.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/pool/fixed_pool.hpp"
 #include "leasehold/worker/start.hpp"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 namespace leasehold::internal {
@@ -26,471 +26,409 @@ constexpr duration shard_poll = 200ms;
 // them, two that call each other could never move.
 constexpr duration drain_limit = 250ms;
 
-// An ending HOST waits this long until its COURIERs have read its last replies.
+// An ending HOST waits this long until its COURIERs have read its last replies,
+// and for each answer of the store.
 constexpr duration farewell_limit = 1s;
 
-constexpr duration report_interval = 2s;
+// Alarms of one list that are handled at the same time. A backlog then leaves
+// room for requests and renewals.
+constexpr std::uint32_t alarm_window = 1024;
 
 } // namespace
 
-entity_host::entity_host(caf::actor_config& cfg, entity_options options,
-                         caf::actor_addr owner)
-  : host_impl::base(cfg), region(std::move(owner)),
-    options_(std::move(options)), watches_(this),
-    shards_(std::max(options_.shards, 1u)),
-    first_ticket_(options_.random->next() >> 1) {
-  for (std::uint32_t i = 0; i < shards_.size(); ++i)
-    shards_[i].index = i;
-  replies_ = inbox::make(
-    system(), [this, self = address()](inbox&, envelope& what, executor* from) {
-      auto alive = caf::actor_cast<caf::strong_actor_ptr>(self);
-      if (alive && what.id.is_response())
-        arrivals_.push(alive, std::move(what), from, [this](envelope& x) {
-          on_reply(answered_request(x.id), std::move(x.content));
-        });
-    });
-  // A singleton does not use the store, and may run under any LEASE.
-  if (is_singleton()) {
-    io_.emplace(this, backend_actor{}, 0s);
-    return;
+/// Each part calls only those before it, or else gets a function.
+struct entity_host::parts {
+  parts(entity_host* self, entity_options options,
+        const fleet::lease_facts& facts)
+    : io(self, facts), host{self, std::move(options), io},
+      store(
+        io,
+        {host.options.type, facts.holder_id, facts.ttl, host.options.random},
+        self->shared.clock_ahead),
+      complaints(io, host.options, facts.holder_id),
+      clients(host, self->watches_),
+      requests(self->system(),
+               [self, to = self->address()](relayed_answer x, executor* from) {
+                 if (auto alive = caf::actor_cast<host_impl>(to))
+                   self->answers_.push(alive, std::move(x), from);
+               }) {
+    io.after_answer = [self] { self->end_turn(); };
   }
-  auto& facts = *fleet::facts_of(options_.lease);
-  auto is_active = [this](std::string_view id) {
-    return shards_[fleet::shard_of(id, options_.shards)].entities.contains(
-      std::string{id});
-  };
-  scan_.emplace(io_.emplace(this, facts),
-                lapsed_scan::settings{options_.type, options_.shards,
-                                      facts.holder_id, facts.ttl, is_active});
+
+  marker_scan scan_of(fleet::marker_list list) {
+    auto is_own
+      = [this](std::string_view id) { return shards.of_entity(id).is_open(); };
+    auto on_due = [this](std::string_view id, due_marker_ptr marker) {
+      auto now = host.now();
+      entities.visit(
+        shards.of_entity(id), std::string{id}, now,
+        [&](activation& x) { x.enqueue({.marker = std::move(marker)}, now); });
+    };
+    return {store,
+            {list, std::clamp(host.options.max_active / 4, 1u, alarm_window),
+             is_own, on_due}};
+  }
+
+  fleet::actor_port<host_impl> io;
+  host_context host;
+  store_calls store;
+  shard_complaints complaints;
+  host_clients clients;
+  relay requests;
+  entity_roster roster{store};
+  lapsed_scan lapsed{store, roster, host.options.shards,
+                     [this](const std::string& id) {
+                       return shards.of_entity(id).entities.contains(id);
+                     }};
+  shard_table shards{host, lapsed};
+  std::array<marker_scan, 2> scans{scan_of(fleet::marker_list::wake),
+                                   scan_of(fleet::marker_list::retry)};
+  activation_context runs{host,     clients, shards,
+                          requests, store,   roster,
+                          lapsed,   scans,   host.options.random->next() >> 1};
+  entity_table entities{runs, complaints};
+};
+
+entity_host::entity_host(caf::actor_config& cfg, entity_options options,
+                         caf::actor_addr region)
+  : host_impl::base(cfg), shares<host_facts>{{std::move(region)}},
+    watches_(this) {
+  shared.options = options;
+  shared.options.make = nullptr;
+  // A singleton does not use the store, and may run under any LEASE.
+  auto facts = options.shards == 0 ? fleet::lease_facts{}
+                                   : *fleet::facts_of(options.lease);
+  parts_ = std::make_unique<parts>(this, std::move(options), facts);
 }
+
+entity_host::~entity_host() = default;
 
 const char* entity_host::name() const {
   return "leasehold.host";
 }
 
-caf::actor entity_host::spawn(caf::actor_system& sys,
-                              const entity_options& options,
-                              caf::actor_addr region) {
-  return caf::actor_cast<caf::actor>(
-    sys.spawn<entity_host>(options, std::move(region)));
-}
-
-caf::actor entity_host::serve(const caf::actor& host, assignment job) {
-  auto* self = object_of<entity_host>(host);
-  auto worker = inbox::make(
-    self->home_system(),
-    [self, to = host.address()](inbox& own, envelope& what, executor* from) {
-      if (auto* exit = content_as<caf::exit_msg>(what.content))
-        run_on(
-          to,
-          [self, id = own.id(), why = exit->reason] {
-            self->on_shard_exit(id, why);
-          },
-          from);
-      else
-        answer_once(
-          what, own.handle(),
-          caf::make_message(fail(
-            ec::not_delivered,
-            "the work of `reachable` takes messages only through `reach`")),
-          from);
+caf::actor entity_host::serve(const host_impl& host, assignment job) {
+  auto offer = std::make_shared<shard_offer>();
+  offer->job = std::move(job);
+  auto worker = offer->worker = make_stand_in(
+    host->home_system(),
+    fail(ec::not_delivered,
+         "the work of `reachable` takes messages only through `reach`"),
+    [to = host.address()](caf::actor_id own, const caf::error& why) {
+      tell_host(to, shard_stopped{own, why});
     });
-  // Ends the SHARD if the HOST is gone before it has seen it.
-  std::shared_ptr<caf::strong_actor_ptr> pending{
-    new caf::strong_actor_ptr{worker}, [](const caf::strong_actor_ptr* x) {
-      inbox::close(*x, fail(ec::cancelled, "its entities have ended"));
-      delete x;
-    }};
-  deliver(caf::actor_cast<caf::strong_actor_ptr>(host), nullptr,
-          task{[self, job = std::move(job), pending] {
-            self->open(job, std::exchange(*pending, nullptr));
-          }});
+  post_anon(host, shard_granted{std::move(offer)});
   return caf::actor_cast<caf::actor>(std::move(worker));
 }
 
-void entity_host::stop(const caf::actor& host, stop_mode how) {
-  post_anon(host, slot_stop{how});
+template <class Message>
+auto entity_host::turn_for() {
+  return [this](Message& x) {
+    handle(x);
+    end_turn();
+  };
 }
 
 entity_host::behavior_type entity_host::make_behavior() {
   keep_alive_ = caf::actor_cast<caf::strong_actor_ptr>(this);
-  if (!is_singleton())
+  if (!parts_->host.is_singleton())
     start_pool();
   return {
-    [this](work_result& result) {
-      auto pos = workers_.find(current_sender() ? current_sender()->id() : 0);
-      if (pos == workers_.end()) {
-        if (!std::exchange(has_logged_stray_, true))
-          log_stray_result(options_.type, result);
-        return;
-      }
-      if (auto& end = pos->second->begin_end(); !end.result)
-        end.result = std::move(result);
-    },
-    [this](const slot_stop& x) {
-      // A shard never ends by itself, so there is nothing to drain.
-      if (!pool_)
-        return;
-      post(this, stop_pool{std::max(x.how, stop_mode::stop)}).send(pool_);
-      if (x.how != stop_mode::now || std::exchange(is_hurried_, true))
-        return;
-      repeats_->is_given_up = true;
-      after_releases(this, options_.lease, own_releases(), [] {});
-      for (auto& [serial, each] : entities_)
-        alarms_.set(serial, each.alarm = clock().now());
-      alarms_.arm(this, host_impl{this});
-    },
-    [this](const find_host& x) { on_find(x); },
-    [this](entity_requests& x) { on_requests(x); },
-    [this](const slot_yields& x) {
-      if (auto& now = shards_.front().now; now && is_singleton())
-        post_anon(caf::actor_cast<caf::actor>(now->job.slot), x);
-    },
-    [](const task& x) { x.run(); },
-    [this](const flush&) {
-      flushes_.on_flush(this);
-      for (auto& [id, x] : clients_)
-        if (!x->outbox.empty())
-          send_outbox(*x);
-    },
-    [this](const wake&) {
-      if (io_->on_wake())
-        tick();
-      while (auto serial = alarms_.pop_due(clock().now())) {
-        auto& x = entities_.at(*serial);
-        x.alarm = time_point::max();
-        advance(x);
-      }
-      resume_stops();
-      alarms_.arm(this, host_impl{this});
-    },
+    turn_for<batch_ready>(),
+    turn_for<entity_requests>(),
+    [this](const flush&) { parts_->clients.on_flush(); },
+    turn_for<wake>(),
+    turn_for<alarm_asked>(),
+    turn_for<work_result>(),
+    turn_for<entity_down>(),
+    turn_for<entity_released>(),
+    turn_for<find_host>(),
+    turn_for<shard_granted>(),
+    turn_for<shard_stopped>(),
+    turn_for<slot_yields>(),
+    turn_for<slot_stop>(),
   };
 }
 
-void entity_host::on_exit() {
-  // Only after a failure is anything left. Its leases lapse.
-  for (auto& [serial, x] : entities_) {
-    if (x.worker)
-      caf::anon_send_exit(x.worker, caf::exit_reason::kill);
-    if (x.state == phase::acquiring)
-      post_anon(options_.lease, cancel_acquire{first_ticket_ + serial});
-    else if (!x.tok.empty())
-      post_anon(options_.lease, stop_request{x.tok});
+void entity_host::handle(wake&) {
+  if (parts_->io.on_wake()) {
+    parts_->store.tick();
+    parts_->shards.tick();
+    parts_->roster.tick();
+    if (!is_ending_) {
+      parts_->lapsed.tick();
+      for (auto& x : parts_->scans)
+        x.tick();
+    }
   }
-  for (auto& x : shards_) {
-    if (!x.now)
-      continue;
-    directory::remove(system(), x.now->job.tok);
-    inbox::close(x.now->worker, fail(ec::work_threw, "its host actor failed"));
+  parts_->entities.on_wake();
+}
+
+void entity_host::end_turn() {
+  for (auto is_done = false; !std::exchange(is_done, true);) {
+    parts_->entities.settle();
+    for (auto& x : parts_->scans) {
+      if (x.has_returns() && !is_ending_) {
+        x.tick();
+        is_done = false;
+      }
+    }
   }
-  if (pool_)
-    caf::anon_send_exit(pool_, caf::exit_reason::kill);
-  pool_ = nullptr;
-  entities_.clear();
-  shards_.clear();
-  clients_.clear();
-  // An entity may have passed a request on to another process.
-  inbox::close(std::exchange(replies_, nullptr));
-  scan_.reset();
-  io_.reset();
-  options_ = {};
-  keep_alive_ = nullptr;
+  end_if_done();
+  parts_->store.flush();
 }
 
 // -- shards -------------------------------------------------------------------
 
 void entity_host::start_pool() {
+  auto& options = parts_->host.options;
   pool_options shards;
-  shards.lease = options_.lease;
-  for (auto& x : shards_)
-    shards.work_ids.push_back(fleet::shard_work_id(options_.type, x.index));
-  shards.work = [self = caf::actor_cast<caf::actor>(this)](caf::actor_system&,
-                                                           assignment job) {
+  shards.lease = options.lease;
+  for (std::uint32_t i = 0; i < options.shards; ++i)
+    shards.work_ids.push_back(fleet::shard_work_id(options.type, i));
+  shards.work = [self = host_impl{this}](caf::actor_system&, assignment job) {
     return serve(self, std::move(job));
   };
   shards.timing.idle = shards.timing.backoff = shard_poll;
   shards.timing.rerun = 1ms;
-  shards.observer = options_.observer;
-  shards.random = options_.random;
+  shards.observer = options.observer;
+  shards.random = options.random;
   shards.fleet.observer
-    = std::dynamic_pointer_cast<fleet::observer>(options_.observer);
-  shards.fleet.name = options_.type;
+    = std::dynamic_pointer_cast<fleet::observer>(options.observer);
+  shards.fleet.name = options.type;
   shards.fleet.share = fleet::share_mode::move;
-  shards.fleet.weight = options_.weight;
+  shards.fleet.weight = options.weight;
   shards.fleet.poll = shard_poll;
   pool_ = spawn_fixed_pool(system(), std::move(shards));
   auto on_end = [this](const caf::error& why) {
     exit_reason_ = why;
     is_ending_ = true;
-    end_if_done();
+    end_turn();
   };
   post(this, run_pool{})
     .request(pool_, caf::infinite)
     .then([on_end](const pool_result&) { on_end({}); }, on_end);
 }
 
-void entity_host::open(assignment job, caf::strong_actor_ptr worker) {
-  auto& x = shards_[is_singleton() ? 0
-                                   : *fleet::shard_index_in(job.tok.work_id(),
-                                                            options_.type)];
+void entity_host::handle(shard_granted& x) {
+  auto& shard = *parts_->shards.of_work(x.offer->job.tok.work_id());
   // A SLOT that has failed leaves its SHARD behind.
-  if (x.now) {
-    close(x);
-    end_session(x, {});
+  if (shard.session) {
+    parts_->shards.end_session(shard, {});
+    parts_->entities.advance_all(&shard);
   }
-  auto& now = x.now.emplace(session{});
-  now.job = std::move(job);
-  now.worker = std::move(worker);
-  sessions_.emplace(now.worker->id(), &x);
-  directory::add(system(), now.job.tok, address());
-  if (is_singleton()) {
+  parts_->shards.open(shard, *x.offer);
+  auto& job = shard.session->job;
+  if (parts_->host.is_singleton()) {
     is_ending_ = true;
-    return start(add(x, {}), now.job);
+    return parts_->entities.visit(
+      shard, {}, clock().now(),
+      [&](activation& only) { only.on_granted(job); });
   }
-  now.job.hold->attach_functor(
-    [this, self = address(), own = now.worker->id()](const caf::error& why) {
-      if (why)
-        run_on(self, [this, own, why] { on_shard_exit(own, why); });
-    });
-  if (auto found = now.job.found.exit;
-      found == exit_mode::expired || found == exit_mode::abandoned)
-    scan_->add(x.index);
-  now.counts.number = now.job.tok.number();
-  plan_report();
+  parts_->store.guess_time(job.tok);
+  for (auto& scan : parts_->scans)
+    scan.rewind();
 }
 
-void entity_host::on_shard_exit(caf::actor_id worker,
-                                const caf::error& reason) {
-  auto pos = sessions_.find(worker);
-  if (pos == sessions_.end())
+void entity_host::handle(shard_stopped& x) {
+  auto* shard = parts_->shards.of_session(x.worker);
+  if (shard == nullptr)
     return;
-  auto& x = *pos->second;
-  auto is_repeated = !x.now->is_open;
-  x.now->stop_reason = reason;
-  close(x);
-  if (!is_singleton()) {
-    x.now->ends_at = clock().now() + (is_repeated ? 0s : drain_limit);
-    io_->wake_at(io_->now());
-    return;
+  auto is_repeated = !shard->session->is_open;
+  shard->session->stop_reason = x.reason;
+  parts_->shards.close(*shard);
+  if (!parts_->host.is_singleton()) {
+    parts_->entities.advance_all(shard);
+    auto now = parts_->io.now();
+    shard->session->ends_at = now + (is_repeated ? 0s : drain_limit);
+    return parts_->io.wake_at(now);
   }
   // Its SLOT keeps the time, and insists when the grace period is over.
-  for (auto& [serial, only] : entities_) {
-    if (is_repeated && only.end && only.end->down)
+  parts_->entities.visit(*shard, {}, clock().now(), [&](activation& only) {
+    if (is_repeated && only.state().is_down)
       // Only its state waits for the store, and the release will follow that.
-      return end_session(x, only.end->result, *only.end->down);
-    if (is_repeated
-        || (only.state == phase::busy
-            && reason != caf::exit_reason::user_shutdown))
-      stop(only, reason);
-  }
-  if (x.now && reason == caf::exit_reason::kill)
-    end_session(x, {}, reason);
+      only.end_session();
+    else if (is_repeated || x.reason != caf::exit_reason::user_shutdown)
+      only.dismiss(x.reason);
+  });
+  if (shard->session && x.reason == caf::exit_reason::kill)
+    parts_->shards.end_session(*shard, {}, x.reason);
 }
 
-void entity_host::close(shard& x) {
-  if (!std::exchange(x.now->is_open, false))
-    return;
-  directory::remove(system(), x.now->job.tok);
-  for (auto pos = x.entities.begin(); pos != x.entities.end();)
-    advance(*(pos++)->second);
-}
-
-void entity_host::end_session(shard& x, std::optional<work_result> result,
-                              caf::error reason) {
-  auto over = std::move(*x.now);
-  x.now.reset();
-  sessions_.erase(over.worker->id());
-  if (result)
-    deliver(caf::actor_cast<caf::strong_actor_ptr>(over.job.slot), over.worker,
-            std::move(*result));
-  inbox::close(over.worker, std::move(reason));
-}
-
-void entity_host::end_if_drained(shard& x) {
-  if (!x.now || x.now->ends_at == time_point::max())
-    return;
-  auto left = x.now->ends_at - clock().now();
-  if (!x.entities.empty() && left > 0s)
-    return io_->wake_at(io_->now() + std::chrono::ceil<duration>(left));
-  work_result result;
-  result.reason = x.now->job.control->stop_reason();
-  // `abandoned` makes the next holder look for lapsed entities.
-  if ((scan_->remove(x.index) || !x.entities.empty())
-      && x.now->job.window->held())
-    result.exit = exit_mode::abandoned;
-  end_session(x, std::move(result));
-}
-
-void entity_host::plan_report() {
-  if (report_at_ != fleet::not_planned || is_singleton())
-    return;
-  report_at_ = io_->now() + report_interval;
-  io_->wake_at(report_at_);
-}
-
-void entity_host::report() {
-  auto period = io_->now() - report_at_ + report_interval;
-  report_at_ = fleet::not_planned;
-  for (auto& x : shards_) {
-    if (!x.is_open())
-      continue;
-    auto& counts = x.now->counts;
-    auto before = counts;
-    counts.entities = x.entities.size();
-    counts.recent
-      = x.now->requests - std::exchange(counts.requests, x.now->requests);
-    counts.period = counts.recent == 0 ? 0s : period;
-    if (std::exchange(x.now->is_reported, true) && counts == before)
-      continue;
-    plan_report();
-    post(this, checkpoint_request{x.now->job.tok, encode(counts)})
-      .request(options_.lease, caf::infinite)
-      .then([](const confirmation&) {},
-            [this, &x](const caf::error&) {
-              if (x.now)
-                x.now->is_reported = false;
-              plan_report();
-            });
-  }
-}
-
-void entity_host::tick() {
-  if (io_->now() >= report_at_)
-    report();
-  for (auto& x : shards_)
-    end_if_drained(x);
-  if (scan_)
-    scan_->tick();
-  io_->wake_at(report_at_);
-  if (io_->now() < leave_at_)
-    io_->wake_at(leave_at_);
-  end_if_done();
-}
-
-void entity_host::end_if_done() {
-  if (!is_ending_ || !entities_.empty() || !sessions_.empty())
-    return;
-  // A process that exits with replies in its buffers would leave their
-  // outcomes unknown, and those of the requests that are on their way.
-  if (leave_at_ == fleet::not_planned) {
-    leave_at_ = io_->now() + farewell_limit;
-    io_->wake_at(leave_at_);
-    for (auto& [id, x] : clients_)
-      send_outbox(*x, true);
-    if (!is_singleton())
-      after_releases(this, options_.lease, own_releases(), [this] {
-        are_releases_over_ = true;
-        end_if_done();
-      });
-  }
-  if ((are_releases_over_ || is_singleton())
-      && (clients_.empty() || io_->now() >= leave_at_))
-    quit(exit_reason_);
-}
-
-await_releases entity_host::own_releases() const {
-  return {[type = options_.type,
-           prefix = work_id_of(options_, "")](const std::string& id) {
-            return id.starts_with(prefix) || fleet::shard_index_in(id, type);
-          },
-          is_hurried_};
+void entity_host::handle(slot_yields& x) {
+  if (auto& now = parts_->shards.of_entity({}).session;
+      now && parts_->host.is_singleton())
+    post_anon(caf::actor_cast<caf::actor>(now->job.slot), x);
 }
 
 // -- COURIERs -----------------------------------------------------------------
 
-void entity_host::on_find(const find_host& question) {
-  host_found found{question.work_id, question.number, 0, options_.shards};
-  auto index = is_singleton()
-                 ? 0
-                 : fleet::shard_index_in(question.work_id, options_.type)
-                     .value_or(max_shards);
-  if (index < shards_.size() && shards_[index].is_open()
-      && shards_[index].now->job.tok.number() == question.number) {
-    found.session = shards_[index].now->worker->id();
-    current_client();
+void entity_host::handle(find_host& question) {
+  host_found found{question.work_id, question.number, 0,
+                   parts_->host.options.shards};
+  if (auto* shard = parts_->shards.of_work(question.work_id);
+      shard != nullptr && shard->is_open()
+      && shard->session->job.tok.number() == question.number) {
+    found.session = shard->session->worker->id();
+    parts_->clients.current(0);
   }
-  deliver(current_sender(), caf::actor_cast<caf::strong_actor_ptr>(this),
-          std::move(found), context());
+  post(this, std::move(found))
+    .send(caf::actor_cast<typed_actor<caf::result<void>(host_found)>>(
+      current_sender()));
 }
 
-const entity_host::client_ptr& entity_host::current_client() {
-  auto port = caf::actor_cast<caf::actor>(current_sender());
-  auto& x = clients_[port.address()];
-  if (!x) {
-    x = std::make_shared<client>(client{current_sender(), {}});
-    watches_.add(this, port, [this, id = port.address()](const caf::error&) {
-      forget_client(id);
-    });
-  }
-  return x;
-}
-
-void entity_host::forget_client(const caf::actor_addr& port) {
-  watches_.remove(this, port);
-  // Its requests may still be queued.
-  if (auto node = clients_.extract(port))
-    *node.mapped() = {};
-  end_if_done();
-}
-
-void entity_host::on_requests(entity_requests& batch) {
+void entity_host::handle(entity_requests& batch) {
+  auto& clients = parts_->clients;
+  auto& options = parts_->host.options;
   if (batch.is_last)
-    return forget_client(caf::actor_cast<caf::actor_addr>(current_sender()));
-  auto from = current_client();
-  unanswered_ += batch.items.size();
-  for (auto& x : batch.items)
-    accept(from, x);
-  // A sign of life for a COURIER that asks for one.
+    return clients.forget(caf::actor_cast<caf::actor_addr>(current_sender()));
+  auto from = clients.current(batch.items.size());
   if (batch.items.empty())
-    send_outbox(*from);
-}
-
-void entity_host::accept(const client_ptr& from, entity_request& what) {
-  auto found = sessions_.find(what.session);
-  if (found == sessions_.end() || !found->second->is_open())
-    return reply(from, {what.id, true, {}});
-  auto& home = *found->second;
-  auto pos = home.entities.find(what.entity);
-  auto is_new = pos == home.entities.end();
-  auto why = overload(home.pending, is_new ? 0 : pos->second->queue.size(),
-                      options_.max_pending);
-  if (is_new && entities_.size() >= options_.max_active)
-    why = "its holder has " + std::to_string(entities_.size())
-          + " active entities; add processes, shorten idle or raise max_active";
-  if (what.body.is_damaged)
-    why = "it cannot cross the network; register the same message types in "
-          "all processes";
-  if (!why.empty()) {
-    auto error
-      = undelivered(entity_name(work_id_of(options_, what.entity)), why,
-                    what.body.is_damaged ? ec::invalid_argument : ec::none);
-    return reply(from, {what.id, false, {caf::make_message(std::move(error))}});
-  }
-  auto& x = is_new ? add(home, std::move(what.entity)) : *pos->second;
+    return clients.send_outbox(*from);
   auto now = clock().now();
-  auto deadline = now + std::min(what.time_left, max_duration);
-  x.queue.push_back({from, what.id, std::move(what.body.content), deadline});
-  x.first_deadline = std::min(x.first_deadline, deadline);
-  ++home.pending;
-  ++home.now->requests;
-  plan_report();
-  advance(x, now);
+  for (auto& what : batch.items) {
+    auto* home = parts_->shards.of_session(what.session);
+    if (home == nullptr || !home->is_open()) {
+      clients.reply(from, {what.id, true, {}});
+      continue;
+    }
+    parts_->entities.visit(
+      *home, std::move(what.entity), now, [&](activation& x) {
+        auto why = overload(home->pending, x.queue_size(), options.max_pending);
+        if (what.body.is_damaged)
+          why = "it cannot cross the network; register the same message types "
+                "in all processes";
+        if (!why.empty()) {
+          auto error = undelivered(entity_name(work_id_of(options, x.id)), why,
+                                   what.body.is_damaged ? ec::invalid_argument
+                                                        : ec::none);
+          return clients.reply(
+            from, {what.id, false, {any_message(std::move(error))}});
+        }
+        ++home->session->requests;
+        x.enqueue({from, what.id, std::move(what.body.content), nullptr,
+                   what.time_left >= max_duration,
+                   now + std::min(what.time_left, max_duration)},
+                  now);
+      });
+  }
 }
 
-void entity_host::reply(const client_ptr& to, entity_reply what) {
-  --unanswered_;
-  if (!to->port)
+// -- entities -----------------------------------------------------------------
+
+void entity_host::handle(batch_ready& answers) {
+  for (auto& got : answers_.take(answers)) {
+    auto now = clock().now();
+    parts_->entities.visit(got.key.subject, now,
+                           [&](activation& x) { x.on_answer(got, now); });
+  }
+}
+
+void entity_host::handle(alarm_asked& x) {
+  parts_->entities.visit(x.serial, clock().now(),
+                         [](activation& own) { own.on_alarm_asked(); });
+}
+
+void entity_host::handle(work_result& result) {
+  auto& workers = parts_->runs.workers;
+  if (auto pos = workers.find(current_sender() ? current_sender()->id() : 0);
+      pos != workers.end())
+    parts_->entities.visit(pos->second, clock().now(), [&](activation& x) {
+      x.on_result(std::move(result));
+    });
+  else if (!std::exchange(has_logged_stray_, true))
+    log_stray_result(parts_->host.options.type, result);
+}
+
+void entity_host::handle(entity_down& x) {
+  auto& workers = parts_->runs.workers;
+  if (auto pos = workers.find(x.worker); pos != workers.end())
+    parts_->entities.visit(pos->second, clock().now(), [&](activation& own) {
+      own.on_worker_down(x.reason);
+    });
+}
+
+void entity_host::handle(entity_released& x) {
+  auto& work_id = x.report.tok.work_id();
+  if (x.of_state)
+    parts_->host.options.observer->on_entity_failed(
+      work_id, lease_code(x.of_state),
+      "its final state was not stored: " + describe_error(x.of_state));
+  if (x.report.recorded != exit_mode::none)
+    parts_->lapsed.remove(std::string{fleet::entity_id_in(work_id)});
+  parts_->entities.visit(x.serial, clock().now(),
+                         [&](activation& own) { own.on_released(x.report); });
+}
+
+// -- the end ------------------------------------------------------------------
+
+void entity_host::handle(slot_stop& x) {
+  if (!pool_)
     return;
-  to->outbox.push_back(std::move(what));
-  if (to->outbox.size() >= max_entity_batch)
-    send_outbox(*to);
-  else
-    flushes_.add(this, unanswered_);
+  // A shard never ends by itself, so there is nothing to drain.
+  post(this, stop_pool{std::max(x.how, stop_mode::stop)}).send(pool_);
+  if (x.how != stop_mode::now || std::exchange(parts_->host.is_hurried, true))
+    return;
+  parts_->runs.repeats->is_given_up = true;
+  after_releases(this, parts_->host.options.lease, own_releases(), [] {});
+  parts_->entities.advance_all(nullptr);
 }
 
-void entity_host::send_outbox(client& to, bool is_last) {
-  deliver(to.port, caf::actor_cast<caf::strong_actor_ptr>(this),
-          entity_replies{take_items(to.outbox), is_last}, context());
+void entity_host::end_if_done() {
+  auto& host = parts_->host;
+  auto& clients = parts_->clients;
+  if (!is_ending_ || !parts_->entities.empty() || parts_->shards.has_sessions()
+      || (clients.unanswered() > 0 && !host.is_hurried))
+    return;
+  // A process that exits with replies in its buffers would leave their
+  // outcomes unknown, and those of the requests that are on their way.
+  if (left_at_ == fleet::not_planned) {
+    left_at_ = host.io.now();
+    clients.take_leave();
+    if (host.is_singleton())
+      released_at_ = left_at_;
+    else
+      after_releases(this, host.options.lease, own_releases(), [this] {
+        released_at_ = parts_->io.now();
+        parts_->roster.close();
+        for (auto& x : parts_->scans)
+          x.close();
+        end_turn();
+      });
+  }
+  if (released_at_ == fleet::not_planned)
+    return;
+  auto since = clients.empty() ? fleet::long_ago : left_at_;
+  if (!parts_->store.is_idle())
+    since = std::max(released_at_, parts_->store.succeeded_at());
+  if (host.io.now() < since + farewell_limit)
+    host.io.wake_at(since + farewell_limit);
+  else
+    quit(exit_reason_);
+}
+
+await_releases entity_host::own_releases() const {
+  auto& options = parts_->host.options;
+  return {[type = options.type,
+           prefix = work_id_of(options, "")](const std::string& id) {
+            return id.starts_with(prefix) || fleet::shard_index_in(id, type);
+          },
+          parts_->host.is_hurried};
+}
+
+void entity_host::on_exit() {
+  auto how
+    = parts_ && parts_->host.is_hurried ? stop_mode::now : stop_mode::stop;
+  parts_.reset();
+  if (pool_)
+    caf::anon_send_exit(std::exchange(pool_, nullptr), caf::exit_reason::kill);
+  {
+    std::lock_guard guard{shared.mtx};
+    shared.options = {};
+    for (auto& [type, x] : std::exchange(shared.other_types, {}))
+      post_anon(x, stop_entities{how});
+  }
+  keep_alive_ = nullptr;
 }
 
 } // namespace leasehold::internal

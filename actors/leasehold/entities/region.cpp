@@ -9,10 +9,12 @@
 
 namespace leasehold::internal {
 
-region::region(caf::actor_config& cfg, entity_options options)
-  : region_actor::base(cfg), options_(std::move(options)),
-    courier_(caf::actor_cast<caf::actor>(system().spawn<courier>(options_))),
-    watches_(this) {
+region::region(caf::actor_config& cfg, entity_options options,
+               bool learns_shards)
+  : region_actor::base(cfg),
+    shares<const region_facts>{{caf::actor_cast<caf::strong_actor_ptr>(
+      system().spawn<courier>(options, learns_shards))}},
+    options_(std::move(options)), watches_(this) {
   // nop
 }
 
@@ -22,15 +24,16 @@ const char* region::name() const {
 
 caf::actor region::make_handle(caf::actor_system& sys,
                                const caf::strong_actor_ptr& owner,
-                               std::string id) {
-  auto carrier = owner ? object_of<region>(owner)->courier_ : caf::actor{};
-  return courier::make_handle(
-    sys, caf::actor_cast<caf::strong_actor_ptr>(carrier), owner, std::move(id));
+                               std::string id, duration timeout) {
+  auto carrier
+    = owner ? shared_by<const region_facts>(owner)->courier : nullptr;
+  return courier::make_handle(sys, std::move(carrier), owner, std::move(id),
+                              timeout);
 }
 
 region::behavior_type region::make_behavior() {
   if (options_.make) {
-    host_ = entity_host::spawn(system(), options_, address());
+    host_ = slot_actor{system().spawn<entity_host>(options_, address())};
     watches_.add(this, host_, [this](const caf::error& why) {
       host_ = nullptr;
       quit(why ? why : exit_reason_);
@@ -54,10 +57,11 @@ region::behavior_type region::make_behavior() {
 
 void region::on_exit() {
   if (host_)
-    entity_host::stop(host_, stop_mode::stop);
+    post_anon(host_, slot_stop{});
   host_ = nullptr;
   auto is_killed = fail_state() == caf::exit_reason::kill;
-  post_anon(courier_, stop_entities{is_killed ? stop_mode::now : urgency_});
+  post_anon(caf::actor_cast<courier_impl>(shared.courier),
+            stop_entities{is_killed ? stop_mode::now : urgency_});
   options_ = {};
   for (auto& promise : std::exchange(stop_calls_, {}))
     promise.deliver(entities_stopped{});
@@ -66,7 +70,7 @@ void region::on_exit() {
 void region::stop(stop_mode how) {
   urgency_ = std::max(urgency_, how);
   if (host_)
-    entity_host::stop(host_, urgency_);
+    post_anon(host_, slot_stop{urgency_});
   else
     quit(exit_reason_);
 }

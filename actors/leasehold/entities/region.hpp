@@ -8,12 +8,19 @@
 
 namespace leasehold::internal {
 
+/// What handles need of a REGION.
+struct region_facts {
+  caf::strong_actor_ptr courier;
+};
+
 /// See region_actor. Owns the HOST of this process, if there is one, and ends
 /// after it. Its COURIER does the routing, and may go on.
-class region : public region_actor::base {
+class region : public region_actor::base, public shares<const region_facts> {
 public:
-  /// With 0 shards, `type` is the work ID of a singleton.
-  region(caf::actor_config& cfg, entity_options options);
+  /// With 0 shards, `type` is the work ID of a singleton. With
+  /// `learns_shards`, the holders say how many shards the type has.
+  region(caf::actor_config& cfg, entity_options options,
+         bool learns_shards = false);
 
   const char* name() const override;
 
@@ -21,7 +28,7 @@ public:
   /// all requests fail.
   static caf::actor make_handle(caf::actor_system& sys,
                                 const caf::strong_actor_ptr& owner,
-                                std::string id);
+                                std::string id, duration timeout);
 
 protected:
   behavior_type make_behavior() override;
@@ -32,10 +39,8 @@ private:
   void stop(stop_mode how);
 
   entity_options options_;
-  /// Any thread may read it.
-  const caf::actor courier_;
   watches watches_;
-  caf::actor host_;
+  slot_actor host_;
   stop_mode urgency_ = stop_mode::stop;
   caf::error exit_reason_;
   std::vector<caf::typed_response_promise<entities_stopped>> stop_calls_;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/entities/routes.hpp"
 
+#include "leasehold/compat/relay.hpp"
 #include "leasehold/entities/directory.hpp"
-#include "leasehold/entities/task.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/shards.hpp"
 
@@ -20,6 +20,8 @@ constexpr duration longest_route_poll = 200ms;
 
 // A question to a holder is repeated if it gets no answer for this long.
 constexpr duration question_limit = 1s;
+
+using host_finder = typed_actor<caf::result<void>(find_host)>;
 
 std::string its_holder(const route& x) {
   return "its holder " + printable(x.holder.holder_id) + " ";
@@ -78,6 +80,7 @@ void routes::on_listing(const backend::listing& got) {
     auto& x = all_[i];
     if (got.code == ec::none && holders[i].number != x.holder.number) {
       x.holder = std::move(holders[i]);
+      x.asked_since = fleet::not_planned;
       drop(i, its_holder(x) + "does not answer");
     }
     if (x.holder.held())
@@ -99,35 +102,48 @@ void routes::ask(std::uint32_t shard) {
   if (x.host || io_.now() < x.asked_until)
     return;
   x.asked_until = io_.now() + question_limit;
+  x.asked_since = std::min(x.asked_since, io_.now());
   find_host question{x.holder.work_id, x.holder.holder_id, x.holder.number};
   if (auto local = directory::find(*port_->home_system, question))
-    return deliver(local, port_, std::move(question));
+    return post_as(port_, caf::actor_cast<host_finder>(local),
+                   std::move(question));
   auto& contact = x.holder.contact;
   if (contact.empty() && x.holder.holder_id != facts_.holder_id)
-    return on_failure(shard, question.number,
-                      "does not serve it here, and publishes no address; if it "
-                      "is another process, give its lease peers that listen");
+    return on_failure(
+      {shard, question.number,
+       "does not serve it here, and publishes no address; if it "
+       "is another process, give its lease peers that listen"},
+      ec::config_invalid);
   if (contact == facts_.contact)
     return (void)on_found({question.work_id, question.number}, nullptr);
   if (!facts_.peers)
-    return on_failure(shard, question.number,
-                      "is another process; give the lease of this one peers");
-  facts_.peers->connect(contact, [this, shard, question, owner = owner_,
+    return on_failure({shard, question.number,
+                       "is another process; give the lease of this one peers"},
+                      ec::config_invalid);
+  facts_.peers->connect(contact, [shard, question, owner = owner_,
                                   port = port_](caf::expected<caf::actor> got) {
     if (got)
-      return deliver(caf::actor_cast<caf::strong_actor_ptr>(*got), port,
-                     question);
-    run_on(owner, [this, shard, number = question.number,
-                   why = detail_of(got.error())] {
-      on_failure(shard, number, "cannot be reached: " + why);
-    });
+      return post_as(port, caf::actor_cast<host_finder>(*got), question);
+    post_as(
+      nullptr,
+      caf::actor_cast<typed_actor<caf::result<void>(route_failed)>>(owner),
+      route_failed{shard, question.number,
+                   "cannot be reached: " + detail_of(got.error())});
   });
 }
 
-void routes::on_failure(std::uint32_t shard, std::int64_t number,
-                        const std::string& why) {
-  if (auto& x = all_[shard]; x.holder.number == number && !x.host)
-    drop(shard, its_holder(x) + why);
+void routes::on_failure(const route_failed& what, ec also) {
+  if (what.shard >= size())
+    return;
+  if (auto& x = all_[what.shard]; x.holder.number == what.number && !x.host) {
+    drop(what.shard, its_holder(x) + what.why);
+    x.also = also;
+  }
+}
+
+void routes::resize(std::uint32_t shards) {
+  all_.assign(shards_ = shards, route{});
+  listed_at_ = fleet::long_ago;
 }
 
 std::optional<std::uint32_t> routes::on_found(const host_found& what,
@@ -136,19 +152,22 @@ std::optional<std::uint32_t> routes::on_found(const host_found& what,
   if (!shard || all_[*shard].host || all_[*shard].holder.number != what.number)
     return std::nullopt;
   if (what.session == 0) {
-    on_failure(*shard, what.number,
-               shards_ == 0 ? "does not serve it: its worker has failed, or "
-                              "was not started with `reachable`"
-                            : "does not serve it");
+    on_failure({*shard, what.number,
+                shards_ == 0 ? "does not serve it: its worker has failed, or "
+                               "was not started with `reachable`"
+                             : "does not serve it"});
   } else if (what.shards != shards_) {
-    on_failure(*shard, what.number,
-               "has " + std::to_string(what.shards)
-                 + " shards, and this process " + std::to_string(shards_)
-                 + "; use the same number in all processes");
+    on_failure({*shard, what.number,
+                "has " + std::to_string(what.shards)
+                  + " shards, and this process " + std::to_string(shards_)
+                  + "; use the same number in all processes"},
+               ec::config_invalid);
   } else {
     auto& x = all_[*shard];
     x.host = std::move(sender);
     x.session = what.session;
+    x.also = ec::none;
+    x.asked_since = fleet::not_planned;
     ++x.epoch;
     return shard;
   }
@@ -159,6 +178,7 @@ void routes::drop(std::uint32_t shard, std::string problem) {
   auto& x = all_[shard];
   x.host = nullptr;
   x.problem = std::move(problem);
+  x.also = ec::none;
   x.asked_until = fleet::long_ago;
 }
 

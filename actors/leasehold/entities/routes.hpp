@@ -26,6 +26,12 @@ struct route {
   /// Why there is no `host`, for people.
   std::string problem = "the store has not said who holds it";
 
+  /// config_invalid if only other settings can solve that problem.
+  ec also = ec::none;
+
+  /// Since when its holder has been asked in vain.
+  fleet::moment asked_since = fleet::not_planned;
+
   /// Until when a question to the holder may still be answered.
   fleet::moment asked_until = fleet::long_ago;
 };
@@ -35,7 +41,8 @@ struct route {
 class routes {
 public:
   /// `name` is a type with `shards`, or the work ID of a singleton with none.
-  /// `owner` must accept tasks, and pass on each host_found that `port` gets.
+  /// `owner` must pass on each route_failed, and each host_found that `port`
+  /// gets.
   routes(fleet::port& io, fleet::lease_facts facts, std::string name,
          std::uint32_t shards, caf::actor_addr owner,
          caf::strong_actor_ptr port);
@@ -58,16 +65,18 @@ public:
 
   void drop(std::uint32_t shard, std::string problem);
 
+  /// The holder of a grant cannot be asked.
+  void on_failure(const route_failed& what, ec also = ec::none);
+
+  /// Starts anew with another number of shards.
+  void resize(std::uint32_t shards);
+
 private:
   std::optional<std::uint32_t> index_of(const std::string& work_id) const;
 
   void on_listing(const backend::listing& got);
 
   void ask(std::uint32_t shard);
-
-  /// The holder of this grant cannot be asked.
-  void on_failure(std::uint32_t shard, std::int64_t number,
-                  const std::string& why);
 
   fleet::port& io_;
   fleet::lease_facts facts_;

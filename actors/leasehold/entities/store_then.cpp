@@ -26,11 +26,10 @@ void end_worker(const caf::actor& worker, const caf::error& why) {
   caf::anon_send_exit(worker, caf::exit_reason::kill);
 }
 
-} // namespace
-
-void detail::store_then_reply(caf::local_actor* self, const assignment& job,
-                              std::optional<std::string> state,
-                              caf::message reply) {
+/// `request` is absent if there is none to answer.
+void store_and_answer(caf::local_actor* self, const assignment& job,
+                      std::optional<internal::envelope> request,
+                      std::optional<std::string> state, caf::message reply) {
   using namespace internal;
   // A child stores for its worker, and ends with that.
   auto control = job.control && job.control->family().has_had_children()
@@ -39,17 +38,15 @@ void detail::store_then_reply(caf::local_actor* self, const assignment& job,
   auto worker = control ? control->family().worker() : nullptr;
   if (!worker)
     worker = caf::actor_cast<caf::actor>(self);
-  auto request = take_request(self);
   if (!request)
     return end_worker(
-      worker,
-      fail(ec::invalid_argument,
-           "store_then has no message to answer; in a continuation, or "
-           "with a promise, use checkpoint and deliver that afterwards"));
-  if (auto* own = gate::of(worker))
+      worker, fail(ec::invalid_argument,
+                   "store_then has no message to answer; in a continuation, "
+                   "pass it the promise of the request, before the state"));
+  if (auto* own = detail::gate::of(worker))
     own->promise(request->id);
   // The LEASE's answer goes on to the caller, without a turn of the worker.
-  auto relay = inbox::make(
+  auto on_stored = inbox::make(
     self->system(),
     [worker, control, tok = job.tok, asked = std::move(*request),
      answer = std::move(reply)](inbox&, envelope& got, executor* from) mutable {
@@ -64,11 +61,35 @@ void detail::store_then_reply(caf::local_actor* self, const assignment& job,
       answer_once(asked, caf::actor_cast<caf::strong_actor_ptr>(worker),
                   std::move(answer), from);
     });
-  deliver(caf::actor_cast<caf::strong_actor_ptr>(job.lease),
-          {std::move(relay), caf::make_message_id(1),
+  auto receiver = detail::checkpoint_receiver(job, state);
+  deliver(caf::actor_cast<caf::strong_actor_ptr>(std::move(receiver)),
+          {std::move(on_stored), caf::make_message_id(1),
            caf::make_message(
              checkpoint_request{job.tok, std::move(state), make_repeats()})},
           self->context());
+}
+
+} // namespace
+
+void detail::store_then_reply(caf::local_actor* self, const assignment& job,
+                              std::optional<std::string> state,
+                              caf::message reply) {
+  store_and_answer(self, job, internal::take_request(self), std::move(state),
+                   std::move(reply));
+}
+
+caf::actor detail::store_then_receiver(caf::local_actor* self,
+                                       const assignment& job,
+                                       std::optional<std::string> state,
+                                       caf::message reply) {
+  // It runs once, before store_then returns.
+  return caf::actor_cast<caf::actor>(internal::inbox::make(
+    self->system(),
+    [self, &job, bytes = std::move(state), answer = std::move(reply)](
+      auto&, internal::envelope& request, executor*) mutable {
+      store_and_answer(self, job, std::move(request), std::move(bytes),
+                       std::move(answer));
+    }));
 }
 
 } // namespace leasehold

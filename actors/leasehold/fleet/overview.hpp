@@ -137,6 +137,29 @@ private:
   std::map<std::string, std::pair<const member*, bool>> pools_;
 };
 
+/// An alarm is overdue when its entity has not handled it for this long.
+inline constexpr duration alarm_lateness = std::chrono::seconds{10};
+
+/// What is wrong with a type of entities, or with a singleton.
+struct type_health {
+  std::string type{};
+
+  /// Overdue alarms, and those among them whose handler keeps failing. Each
+  /// kind is counted up to `most_counted`.
+  std::uint32_t overdue = 0;
+  std::uint32_t failing = 0;
+
+  /// The ID of one such entity, and when its alarm was due.
+  std::string example_id{};
+  std::int64_t example_due_us = 0;
+
+  /// How many shards are held but fail requests, and why one of them does.
+  std::uint32_t troubled = 0;
+  std::string trouble{};
+
+  static constexpr std::uint32_t most_counted = 1000;
+};
+
 /// A whole fleet at one moment.
 struct overview {
   view fleet{};
@@ -146,6 +169,9 @@ struct overview {
 
   /// False if the store had more records than were read.
   bool is_complete = true;
+
+  /// `to_overview` leaves it empty.
+  std::vector<type_health> types{};
 };
 
 /// Selects the first page of records for `to_overview`: one statement.

@@ -20,6 +20,7 @@ void each_key(shard_report& x, F&& f) {
   f("requests", x.requests);
   f("recent", x.recent);
   f("period", x.period);
+  f("rostered-by", x.rostered_by);
 }
 
 } // namespace
@@ -63,15 +64,22 @@ std::string encode(shard_report x) {
   return out.text;
 }
 
-std::optional<shard_report> decode_shard(const backend::row& record,
-                                         std::int64_t now_us) {
-  if (!record.state || !record.state->starts_with(shard_mark))
+std::optional<shard_report>
+decode_report(const std::optional<std::string>& state) {
+  if (!state || !state->starts_with(shard_mark))
     return std::nullopt;
   shard_report x;
-  for (line_reader in{*record.state}; in.next();)
+  for (line_reader in{*state}; in.next();)
     each_key(x, in);
-  return x.number == record.number && is_held(record, now_us) ? x
-                                                              : shard_report{};
+  return x;
+}
+
+std::optional<shard_report> decode_shard(const backend::row& record,
+                                         std::int64_t now_us) {
+  auto x = decode_report(record.state);
+  return !x || (x->number == record.number && is_held(record, now_us))
+           ? x
+           : shard_report{};
 }
 
 } // namespace leasehold::fleet

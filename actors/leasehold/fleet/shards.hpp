@@ -41,10 +41,18 @@ struct shard_report {
   std::uint64_t recent = 0;
   duration period{0};
 
+  /// The holder, if rosters name all entities of the shard that are not
+  /// released. Earlier versions keep no rosters.
+  std::string rostered_by{};
+
   friend bool operator==(const shard_report&, const shard_report&) = default;
 };
 
 std::string encode(shard_report x);
+
+/// Nothing unless `state` is that of a shard.
+std::optional<shard_report>
+decode_report(const std::optional<std::string>& state);
 
 /// Nothing unless the record is a shard. All counts are 0 unless it is held,
 /// and its holder has reported.

@@ -1,16 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Messages between a COURIER and a HOST. They cross the network.
+// The messages of a COURIER and a HOST.
 #pragma once
 
 #include "leasehold/compat/parcel.hpp"
 #include "leasehold/duration.hpp"
+#include "leasehold/protocol/private_messages.hpp"
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
 namespace leasehold::internal {
+
+// -- across the network -------------------------------------------------------
 
 /// Asks for the HOST that serves this grant of a shard or a singleton.
 struct find_host {
@@ -36,7 +40,8 @@ struct entity_request {
   std::uint64_t session = 0;
   std::string entity;
 
-  /// It must not be delivered later than this after its arrival.
+  /// It must not be delivered later than this after its arrival. A message for
+  /// which nobody waits has max_duration.
   duration time_left{0};
 
   parcel body;
@@ -65,6 +70,54 @@ struct entity_replies {
 
   /// The HOST is about to end, and waits for the last `entity_requests`.
   bool is_last = false;
+};
+
+// -- within a process ---------------------------------------------------------
+
+/// Only the batch_queue that has sent these items can open them.
+struct batch_ready {
+  std::shared_ptr<void> items;
+};
+
+/// To a COURIER: the holder of this grant of a shard cannot be reached.
+struct route_failed {
+  std::uint32_t shard = 0;
+  std::int64_t number = 0;
+  std::string why;
+};
+
+/// See entities/shard_table.hpp.
+struct shard_offer;
+
+/// SLOT to HOST: serve this grant of a shard or a singleton.
+struct shard_granted {
+  std::shared_ptr<shard_offer> offer;
+};
+
+/// To a HOST: a SHARD has got an exit message, or its lease is lost.
+struct shard_stopped {
+  caf::actor_id worker = 0;
+  caf::error reason;
+};
+
+/// To a HOST: the worker of an entity has ended, and so have its children.
+struct entity_down {
+  caf::actor_id worker = 0;
+  caf::error reason;
+};
+
+/// To a HOST: the release of an entity is over, whether or not it succeeded.
+struct entity_released {
+  std::uint64_t serial = 0;
+  run_report report;
+
+  /// Why the final state was not stored.
+  caf::error of_state;
+};
+
+/// An entity to its HOST: its entity_link has a new alarm time.
+struct alarm_asked {
+  std::uint64_t serial = 0;
 };
 
 } // namespace leasehold::internal

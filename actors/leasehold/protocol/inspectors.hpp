@@ -218,6 +218,8 @@ LEASEHOLD_INSPECT(get_active_slots)
 LEASEHOLD_INSPECT(active_slots, field("work_ids", x.work_ids))
 LEASEHOLD_INSPECT(stop_entities, field("how", x.how))
 LEASEHOLD_INSPECT(entities_stopped)
+LEASEHOLD_INSPECT(entity_alarm, field("due_us", x.due_us),
+                  field("attempt", x.attempt))
 LEASEHOLD_INSPECT(sweep_now)
 LEASEHOLD_INSPECT(freed, field("work_ids", x.work_ids))
 LEASEHOLD_INSPECT(watch_freed, field("whom", x.whom))

@@ -50,7 +50,7 @@ std::string problem_in(const event_view& x) {
       return "was lost";
     case event_kind::slot_backoff:
       return code == ec::work_threw
-               ? "will be tried again once its lease has lapsed"
+               ? "will be tried again once its lease is free"
                : "will be tried again";
     case event_kind::slot_dead:
       return "is given up";

@@ -25,11 +25,6 @@ struct flush {};
 /// An alarm went off; the state says what for.
 struct wake {};
 
-/// To a REGION or a HOST: work for its next turn, from outside any actor.
-struct task {
-  std::function<void()> run;
-};
-
 /// See slot/place.hpp.
 class place;
 

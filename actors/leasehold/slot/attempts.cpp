@@ -3,6 +3,7 @@
 // How a SLOT hands the standing of its unit on: from the start of a run to the
 // note of its end.
 #include "leasehold/slot/slot.hpp"
+#include "leasehold/worker/entity_link.hpp"
 
 namespace leasehold::internal {
 
@@ -83,6 +84,10 @@ void slot::note_start(run_note start, bool follows_spent_state) {
   on_start();
 }
 
+bool slot::has_singleton_ended() const {
+  return run_->control && run_->control->link && run_->control->link->has_ended;
+}
+
 void slot::end_attempt() {
   auto& x = *run_;
   auto& result = *x.result;
@@ -103,7 +108,7 @@ void slot::end_attempt() {
   }
   if (auto seat = std::exchange(place_, nullptr)) {
     watches_.remove(this, seat->held.hold.address());
-    seat->lapses = result.code == ec::work_threw;
+    seat->lapses = result.code == ec::work_threw && !has_singleton_ended();
   }
   // The HOLD's down message may still be on its way; the window knows.
   watches_.remove(this, x.held.hold.address());
@@ -163,6 +168,10 @@ void slot::count_failure(const std::optional<std::string>& state) {
                               .seen_us = length.count(),
                               .note = note});
   fleet::note_progress(standing, fleet::state_digest(state));
+  // Bad requests must not keep a singleton from its other callers ever longer.
+  if (result.code == ec::work_threw && has_singleton_ended()
+      && x.control->link->has_served)
+    fleet::clear_failures(standing);
   standing.pause = fleet::backoff_after(standing.failures,
                                         options_->timing.backoff, x.policy);
   if (note.detail.empty())

@@ -34,6 +34,9 @@ void slot::conclude() {
     x.lost = x.held.window->why_lost();
   x.plan = plan_end(
     {x.result->code, x.lost, x.result->state.has_value(), x.result->exit});
+  // The callers of a singleton need not wait for its lease to lapse.
+  if (x.plan.result == ec::work_threw && has_singleton_ended())
+    x.plan.release = exit_mode::abandoned;
   // After a loss the worker only knows that it was stopped.
   x.detail = !x.lost_detail.empty() ? x.lost_detail
              : x.lost != ec::none   ? std::string{explain(x.lost)}

@@ -224,6 +224,9 @@ private:
 
   /// Finds out whether failed work has made progress, and concludes.
   void end_attempt();
+
+  /// Whether the work is a singleton, of which nothing runs any more.
+  bool has_singleton_ended() const;
   void count_failure(const std::optional<std::string>& state);
 
   /// A stop does not wait out an outage only to count a failure.

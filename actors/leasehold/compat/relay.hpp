@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Passes users' messages of any type on, for actors whose own are typed.
+#pragma once
+
+#include "leasehold/compat/callbacks.hpp"
+#include "leasehold/compat/gate.hpp"
+
+#include <cstdint>
+#include <utility>
+
+namespace leasehold::internal {
+
+/// A value in the form in which users' messages are passed on.
+template <class T>
+caf::message any_message(T x) {
+  return caf::make_message(std::move(x));
+}
+
+/// No error unless `x` is one.
+inline caf::error error_in(const caf::message& x) {
+  return x.match_elements<caf::error>() ? x.get_as<caf::error>(0)
+                                        : caf::error{};
+}
+
+/// Sends a typed message in the name of `sender`, unless `to` is null.
+template <class Handle, class T>
+void post_as(caf::strong_actor_ptr sender, const Handle& to, T what,
+             executor* from = nullptr) {
+  static_assert(detail::takes_message<Handle, T>(),
+                "the interface has no such message");
+  deliver(caf::actor_cast<caf::strong_actor_ptr>(to), std::move(sender),
+          std::move(what), from);
+}
+
+/// Whether an actor has called `quit`, even in a handler that is still running.
+inline bool is_quitting(const caf::actor& whom) {
+  return whom->getf(caf::abstract_actor::is_shutting_down_flag);
+}
+
+/// An actor that calls `on_exit` with its own ID and the reason of each exit
+/// message, and refuses all else. Only inbox::close ends it.
+template <class F>
+caf::strong_actor_ptr make_stand_in(caf::actor_system& sys, caf::error refusal,
+                                    F on_exit) {
+  return inbox::make(sys, [on_exit, reply = any_message(std::move(refusal))](
+                            inbox& self, envelope& what, executor* from) {
+    if (auto* exit = content_as<caf::exit_msg>(what.content))
+      on_exit(self.id(), exit->reason);
+    else
+      answer_once(what, self.handle(), reply, from);
+  });
+}
+
+/// Names a request of a relay: whom it is about, and which of theirs it is.
+struct relay_key {
+  std::uint64_t subject = 0;
+  std::uint16_t count = 0;
+};
+
+struct relayed_answer {
+  relay_key key;
+  caf::message content;
+};
+
+/// The sender of any number of open requests. CAF would search those of an
+/// actor one by one.
+class relay {
+public:
+  /// `on_answer` gets a relayed_answer and an executor, on any thread.
+  template <class F>
+  relay(caf::actor_system& sys, F on_answer)
+    : port_(
+      inbox::make(sys, [on_answer](inbox&, envelope& got, executor* from) {
+        if (auto number = answered_request(got.id) & ~detail::gate::tracked)
+          on_answer(relayed_answer{{number >> count_bits,
+                                    static_cast<std::uint16_t>(number)},
+                                   std::move(got.content)},
+                    from);
+      })) {
+    // nop
+  }
+
+  relay(const relay&) = delete;
+  relay& operator=(const relay&) = delete;
+
+  ~relay() {
+    // A receiver may have delegated a request to another process.
+    inbox::close(port_);
+  }
+
+  /// Passes a user's message on as a request.
+  void pass(const caf::actor& to, relay_key key, caf::message content,
+            executor* from) {
+    deliver(caf::actor_cast<caf::strong_actor_ptr>(to),
+            {port_, caf::make_message_id(number_of(key)), std::move(content)},
+            from);
+  }
+
+  /// Sends a typed request, whose answer is a `Reply` or an error.
+  template <class Reply, class Handle, class Request>
+  void ask(const Handle& to, relay_key key, Request what, executor* from) {
+    require_request<Reply, Handle, Request>();
+    pass(caf::actor_cast<caf::actor>(to), key, any_message(std::move(what)),
+         from);
+  }
+
+  /// Whether the worker behind `gate` has begun this request.
+  static bool has_passed(const detail::gate& gate, relay_key key) {
+    return gate.last_tracked() == number_of(key);
+  }
+
+  /// Whether store_then has taken this request over.
+  static bool is_promised(const detail::gate& gate, relay_key key) {
+    return gate.last_promised() == number_of(key);
+  }
+
+private:
+  static constexpr int count_bits = 16;
+
+  static std::uint64_t number_of(relay_key key) {
+    return detail::gate::tracked | key.subject << count_bits | key.count;
+  }
+
+  caf::strong_actor_ptr port_;
+};
+
+/// An actor that gives `keep` a function for each message. That function passes
+/// the message on, with its sender, at any later time.
+template <class Handle, class F>
+Handle make_deferrer(caf::actor_system& sys, F keep) {
+  return caf::actor_cast<Handle>(
+    inbox::make(sys, [keep](inbox&, envelope& what, executor*) {
+      keep([kept = std::move(what)](const Handle& to) mutable {
+        deliver(caf::actor_cast<caf::strong_actor_ptr>(to), std::move(kept));
+      });
+    }));
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The requests and alarms of an entity, from its queue to their answers.
+#include "leasehold/entities/activation.hpp"
+#include "leasehold/entities/delivery.hpp"
+#include "leasehold/worker/start.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace leasehold::internal {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+// Requests that expire within this time of each other cost one look at a queue.
+constexpr duration expiry_step = 10ms;
+
+// The record of an alarm is released when it has not changed for this long.
+constexpr duration alarm_quiet = 1s;
+
+} // namespace
+
+// -- its queue ----------------------------------------------------------------
+
+duration activation::patience() const {
+  // A worker that hangs is replaced by then, and a dead holder's lease is free.
+  return std::min(3 * shared_.host.options.timeout + shared_.store.how.ttl,
+                  max_duration);
+}
+
+void activation::enqueue(queued_request x, host_time now) {
+  if (x.is_patient)
+    x.deadline = now + patience();
+  queue_.push(std::move(x));
+}
+
+void activation::return_waiting() {
+  queue_.remove_if(state_.has_call, [this](const queued_request& x) {
+    shared_.clients.reply(x.from, {x.id, true, {}});
+    return true;
+  });
+}
+
+void activation::refuse_waiting(const std::string& why, ec also,
+                                host_time until) {
+  caf::message error;
+  queue_.remove_if(state_.has_call, [&](queued_request& x) {
+    if (x.is_patient)
+      x.deadline = std::max<host_time>(x.deadline, dispatched_at_ + patience());
+    if (x.deadline > until)
+      return false;
+    if (error.empty())
+      error = any_message(undelivered(name(), why, also));
+    shared_.clients.reply(x.from, {x.id, false, {error}});
+    return true;
+  });
+}
+
+void activation::expire_waiting(host_time now) {
+  auto phase = state_.phase;
+  auto why = problem_ ? "it cannot start: " + *problem_
+             : phase == entity_phase::acquiring
+               ? "its lease was not free in time"
+             : phase == entity_phase::busy ? "it was busy with earlier requests"
+                                           : "its time was up";
+  refuse_waiting(why, ec::deadline_exceeded, now + expiry_step);
+}
+
+// -- the current request ------------------------------------------------------
+
+void activation::dispatch(host_time now) {
+  auto& x = queue_.front();
+  dispatched_at_ = now;
+  due_ = now + shared_.host.options.timeout;
+  // A singleton has no timeout of its own.
+  if (state_.is_singleton && !x.is_patient)
+    due_ = std::max(due_, x.deadline);
+  if (gate_ != nullptr)
+    gate_->caller_deadline.store(x.is_patient ? due_
+                                              : std::min(due_, x.deadline),
+                                 std::memory_order_relaxed);
+  shared_.requests.pass(worker_, next_key(),
+                        x.marker ? any_message(alarm_->message()) : x.content,
+                        shared_.host.self->context());
+}
+
+bool activation::may_have_begun() const {
+  return gate_ == nullptr || relay::has_passed(*gate_, key());
+}
+
+bool activation::is_promised() const {
+  return gate_ != nullptr && relay::is_promised(*gate_, key());
+}
+
+void activation::on_reply(caf::message content, host_time now) {
+  answered_call call{queue_.pop(), std::move(content), {}};
+  auto& link = *control_->link;
+  if (auto why = error_in(call.content)) {
+    auto closed = is_promised() ? gate_->why_closed() : caf::error{};
+    // Whatever it has reported beside store_then, its state is not stored.
+    if (closed) {
+      end().reported = result_of_exit(closed);
+      step(entity_events::leaving{});
+    }
+    // The entity's own request was not delivered, but this one was.
+    if (matches(why, ec::not_delivered))
+      why = perhaps_handled(name(), "it failed because " + detail_of(why));
+    else if (why == caf::sec::runtime_error)
+      why = perhaps_handled(
+        name(), "it threw an exception: " + result_of_exit(why).detail,
+        ec::work_threw);
+    else if (is_broken_request(why))
+      why
+        = perhaps_handled(name(), "it did not answer: " + describe_error(why));
+    if (closed || call.request.marker || matches(why, ec::unknown_outcome))
+      call.failure = why;
+    call.content = any_message(std::move(why));
+  }
+  link.has_served.store(true, std::memory_order_relaxed);
+  if (gate_ != nullptr)
+    gate_->caller_deadline.store({}, std::memory_order_relaxed);
+  step(entity_events::answered{});
+  if (state_.phase == entity_phase::idle)
+    due_ = now + shared_.host.options.idle;
+  auto is_about_alarm = call.request.marker || has_new_alarm();
+  if (!is_about_alarm && !link.is_deleted)
+    return shared_.clients.reply(
+      call.request.from, {call.request.id, false, {std::move(call.content)}});
+  if (link.is_deleted || is_quitting(worker_)
+      || (gate_ != nullptr && gate_->why_closed()))
+    step(entity_events::leaving{});
+  // The worker may yet end with an error, or with a final state.
+  if (state_.is_leaving && !call.failure)
+    end().last_call = std::move(call);
+  else
+    finish_call(std::move(call));
+}
+
+void activation::time_out() {
+  auto& host = shared_.host;
+  auto why = state_.is_singleton ? std::string{"it did not answer in time"}
+             : host.is_hurried   ? std::string{"it was stopped at once"}
+                                 : "it did not answer within "
+                                   + format_duration(host.options.timeout);
+  control_->link->has_served = true;
+  fail_call(why);
+  if (state_.phase == entity_phase::stopping)
+    stop_worker(
+      fail(host.is_hurried ? ec::cancelled : ec::deadline_exceeded, why));
+}
+
+void activation::fail_call(const std::string& why, ec also) {
+  auto error = perhaps_handled(name(), why, also);
+  finish_call({queue_.pop(), any_message(error), error});
+}
+
+void activation::finish_call(answered_call call) {
+  auto& marker = call.request.marker;
+  auto send = [&clients = shared_.clients, to = call.request.from,
+               number = call.request.id, content = call.content,
+               tok = tok_](const caf::error& why) {
+    auto what
+      = why ? any_message(perhaps_handled(
+          entity_name(tok.work_id()),
+          "the store did not confirm its alarm: " + render(why), code_of(why)))
+            : content;
+    clients.reply(to, {number, false, {std::move(what)}});
+  };
+  if (!marker && !has_new_alarm())
+    return send({});
+  if (!call.failure) {
+    alarm().confirm(std::move(marker));
+  } else if (auto pause = alarm().fail(std::move(marker)); pause > 0s) {
+    auto why = call.failure == caf::sec::unexpected_message
+                 ? "it has no handler for entity_alarm"
+                 : describe_error(call.failure);
+    shared_.host.options.observer->on_entity_failed(
+      tok_.work_id(), ec::work_failed,
+      "its alarm comes again in "
+        + format_duration(std::chrono::floor<std::chrono::seconds>(pause))
+        + ": " + why);
+  }
+  if (call.failure && error_in(call.content))
+    send({});
+  else if (call.request.from)
+    alarm_->when_stored(std::move(send));
+}
+
+// -- its alarm ----------------------------------------------------------------
+
+void activation::on_alarm_asked() {
+  if (state_.has_worker() && control_->link->has_asked_alarm)
+    alarm().proceed();
+}
+
+bool activation::has_new_alarm() {
+  if (!alarm_ && !control_->link->has_asked_alarm)
+    return false;
+  return (alarm_ ? *alarm_ : alarm()).has_ask();
+}
+
+alarm_keeper& activation::alarm() {
+  quiet_at_ = shared_.host.now() + alarm_quiet;
+  if (!alarm_)
+    alarm_ = std::make_shared<alarm_keeper>(
+      shared_.store, shared_.scans,
+      alarm_keeper::settings{id, window_, control_->link,
+                             found_exit_ == exit_mode::none
+                               || found_exit_ == exit_mode::retired,
+                             [&touched = shared_.touched, number = serial] {
+                               touched.push_back(number);
+                             }});
+  return *alarm_;
+}
+
+} // namespace leasehold::internal

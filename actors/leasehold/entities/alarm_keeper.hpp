@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/entities/alarm_plan.hpp"
+#include "leasehold/entities/entity_state.hpp"
+#include "leasehold/entities/marker_scan.hpp"
+#include "leasehold/worker/entity_link.hpp"
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace leasehold::internal {
+
+/// Brings the alarm of one run of an entity into the store, one call at a time.
+/// It lives on after the run until its last call is answered.
+///
+/// A marker is stored before the record names it, and deleted after the record
+/// has stopped naming it. The record is acquired only within the entity's
+/// window, so the next run's acquire fences all that this one may still write.
+class alarm_keeper : public std::enable_shared_from_this<alarm_keeper> {
+public:
+  struct settings {
+    std::string id;
+    lease_window_ptr window;
+    std::shared_ptr<detail::entity_link> link;
+
+    /// The entity was retired or had no record, so a stored alarm is void.
+    bool ignores_stored = false;
+
+    /// Called when it has settled, or has given up.
+    std::function<void()> on_change;
+  };
+
+  using on_stored = std::function<void(const caf::error&)>;
+
+  alarm_keeper(store_calls& store, std::span<marker_scan> scans, settings how);
+
+  /// Stores the time that the worker has asked for, if there is a new one.
+  void proceed();
+
+  /// Whether the worker has asked for a time that is not confirmed yet. If so,
+  /// call a member that goes on with it.
+  bool has_ask() {
+    take_ask();
+    return plan_.has_ask();
+  }
+
+  /// Whether the store has all that it should have.
+  bool is_settled() const {
+    return is_settled_;
+  }
+
+  /// Why it has given up; no error before that.
+  const caf::error& failure() const {
+    return failure_;
+  }
+
+  const alarm_plan& plan() const {
+    return plan_;
+  }
+
+  /// Whether an answer waits in `when_stored`.
+  bool is_awaited() const {
+    return !waiting_.empty();
+  }
+
+  // -- a marker that is due ---------------------------------------------------
+
+  /// Asks the store whether the alarm is due.
+  void check(const due_marker_ptr& marker);
+
+  queue_head verdict_on(const due_marker_ptr& marker) const;
+
+  /// The request for an alarm whose verdict is `ready`.
+  const entity_alarm& message() const {
+    return message_;
+  }
+
+  /// The store's time at the last check.
+  std::int64_t checked_us() const {
+    return checked_us_;
+  }
+
+  // -- the end of a request, with its marker if it was the alarm --------------
+
+  void confirm(due_marker_ptr marker = nullptr);
+
+  /// Returns the pause before the alarm comes again, if there is a marker.
+  duration fail(due_marker_ptr marker = nullptr);
+
+  /// Deletes a marker whose verdict is `needless_alarm`.
+  void drop(due_marker_ptr marker);
+
+  void when_stored(on_stored then);
+
+  // -- the record -------------------------------------------------------------
+
+  /// Acquires the record now, so that it can be changed after `seal`.
+  void hold();
+
+  /// The entity's lease is being given up.
+  void seal();
+
+  /// Makes the next `confirm` remove the alarm.
+  void cancel();
+
+  /// Stores the exact time, and releases the record until the next change.
+  void let_go();
+
+private:
+  void take_ask();
+
+  /// Begins the next call that the store needs. Returns false if there is none.
+  bool call_store();
+
+  /// Reads the record with the token that its marker names. Most alarms are
+  /// then only deleted, and never acquired.
+  void peek(const token& marker);
+
+  void acquire();
+
+  void on_read(const backend::outcome& got);
+
+  void add_marker();
+
+  void retire_marker();
+
+  void write(const fleet::alarm_record& wanted);
+
+  void release();
+
+  void delete_old_markers();
+
+  /// Sends a call. After a success, `then` gets its outcome.
+  template <class F>
+  void call(backend::operation op, F then);
+
+  void on_answer(const backend::outcome& got);
+
+  void give_up(caf::error why);
+
+  void notify();
+
+  /// Whether the entity has its lease.
+  bool is_held() const;
+
+  duration record_ttl() const;
+
+  store_calls& store_;
+  std::span<marker_scan> scans_;
+  settings how_;
+  alarm_plan plan_;
+  /// Empty unless it holds the record.
+  token tok_;
+  /// The token of a record that was only read. It may only delete that.
+  token peeked_;
+  /// The last token that has named a marker.
+  std::int64_t named_by_ = 0;
+  std::int64_t sequence_ = 0;
+  /// Absent before the first read, and while a write is in doubt.
+  std::optional<fleet::alarm_record> stored_;
+  /// The marker that the record names, or is about to.
+  token marker_;
+  std::vector<due_marker_ptr> old_markers_;
+  std::vector<on_stored> waiting_;
+  std::weak_ptr<due_marker> checked_;
+  std::int64_t checked_us_ = 0;
+  queue_head verdict_ = queue_head::none;
+  entity_alarm message_;
+  /// Calls that have failed in a row, and when the first of them did.
+  int attempts_ = 0;
+  fleet::moment failing_since_{0};
+  caf::error failure_;
+  bool is_loaded_ = false;
+  bool is_busy_ = false;
+  bool is_settled_ = false;
+  bool is_sealed_ = false;
+  /// What is to become of the lease on the record, beyond what writes need.
+  enum class intent : std::uint8_t { none, hold, let_go } intent_ = intent::none;
+};
+
+} // namespace leasehold::internal

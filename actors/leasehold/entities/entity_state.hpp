@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The life of an entity: its states, the events that move it, and what each
+// step makes its HOST do. No actors, clocks or stores; README.md has the
+// diagram.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <variant>
+
+namespace leasehold::internal {
+
+enum class entity_phase : std::uint8_t {
+  /// It has no lease. It may pause after a failure, or wait for room.
+  waiting,
+  acquiring,
+  /// It has the lease, and no worker yet. An alarm may be checked meanwhile.
+  granted,
+  idle,
+  busy,
+  /// Its worker was asked to stop.
+  stopping,
+  /// Its worker is gone, and the store says what must become of its record.
+  closing,
+  /// Its final state is stored and its lease released, or its record deleted.
+  releasing,
+  removed,
+};
+
+inline constexpr std::size_t entity_phase_count = 9;
+
+std::string to_string(entity_phase x);
+
+struct entity_state {
+  entity_phase phase = entity_phase::waiting;
+
+  /// It runs once, under the lease of a SLOT, which also decides when it ends.
+  bool is_singleton = false;
+
+  /// Its worker was given the first request of the queue, and owes the answer.
+  bool has_call = false;
+
+  /// Its worker is about to end by itself, so it gets no further request.
+  bool is_leaving = false;
+
+  /// Its worker has ended, but store_then may still answer.
+  bool is_down = false;
+
+  /// How often its worker was asked to stop: 0, 1, or 2 with the kill.
+  std::uint8_t stops = 0;
+
+  bool has_worker() const {
+    return phase >= entity_phase::idle && phase <= entity_phase::stopping;
+  }
+
+  bool operator==(const entity_state&) const = default;
+};
+
+/// What is first in the queue of an entity.
+enum class queue_head : std::uint8_t {
+  none,
+  /// A request, or an alarm that is due.
+  ready,
+  /// The next step waits for the record of the alarm.
+  blocked,
+  unchecked_alarm,
+  /// The marker of an alarm that has been moved or cancelled.
+  needless_alarm,
+};
+
+namespace entity_events {
+
+/// The circumstances, after any other event and whenever they have changed. It
+/// is repeated until its effect is one that `ends_turn`.
+struct look {
+  queue_head head = queue_head::none;
+  /// The time limit or the pause of its phase is over.
+  bool is_due = false;
+  /// Its shard is closed, or the SLOT of a singleton has asked it to stop.
+  bool must_leave = false;
+  /// The HOST was stopped with stop_mode::now.
+  bool is_hurried = false;
+  /// Its window is open, and the store has not refused its alarm.
+  bool is_held = false;
+  /// store_then has taken the current request over.
+  bool is_promised = false;
+  /// Fewer than max_active entities have a lease, or ask for one.
+  bool has_room = false;
+  /// Few enough workers are being stopped.
+  bool may_stop = false;
+  /// Nothing that the release depends on is awaited any longer.
+  bool may_release = false;
+};
+
+struct granted {};
+
+struct refused {};
+
+struct answered {};
+
+/// The worker has sent its result, or has called `quit`.
+struct leaving {};
+
+/// Another entity needs its room, or the SLOT of a singleton insists.
+struct dismissed {};
+
+struct worker_down {};
+
+/// The release is over, whether or not it succeeded.
+struct released {};
+
+using any = std::variant<look, granted, refused, answered, leaving, dismissed,
+                         worker_down, released>;
+
+} // namespace entity_events
+
+enum class entity_effect : std::uint8_t {
+  none,
+  /// The event cannot happen in this state, which stays as it was.
+  illegal,
+  remove,
+  await_room,
+  /// Wait until fewer workers are being stopped.
+  await_stop,
+  cancel_acquire,
+  dispatch,
+
+  // After each of these, the entity looks again.
+
+  acquire,
+  check_alarm,
+  drop_alarm,
+  start_worker,
+  /// Give the current request more time.
+  extend,
+  /// Fail the current request, and stop the worker if the phase says so.
+  time_out,
+  stop_worker,
+  kill_worker,
+  /// Leave the worker behind, and let the lease lapse.
+  abandon_worker,
+  /// Find the result of the run, and ask the store what the release needs.
+  conclude,
+  return_grant,
+  release,
+  /// Finish the alarm and the last answer, and forget the run.
+  rest,
+};
+
+inline bool ends_turn(entity_effect x) {
+  return x <= entity_effect::dispatch;
+}
+
+struct entity_step {
+  entity_state state;
+  entity_effect effect = entity_effect::none;
+};
+
+/// The one place that decides how an entity moves.
+entity_step next(const entity_state& state, const entity_events::any& event);
+
+} // namespace leasehold::internal

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/entities/activation.hpp"
+#include "leasehold/entities/complaints.hpp"
+#include "leasehold/protocol/alarms.hpp"
+
+#include <cstdint>
+#include <deque>
+#include <list>
+#include <string>
+#include <unordered_map>
+#include <utility>
+
+namespace leasehold::internal {
+
+/// Owns the activations of a HOST. It gives each its turns and its timer, and
+/// makes room for new ones.
+class entity_table {
+public:
+  entity_table(activation_context& shared, shard_complaints& complaints);
+
+  bool empty() const {
+    return all_.empty();
+  }
+
+  /// Calls `fn` with an entity, if that is still there, and advances it.
+  template <class F>
+  void visit(std::uint64_t serial, host_time now, F fn) {
+    if (auto pos = all_.find(serial); pos != all_.end()) {
+      fn(pos->second);
+      advance(pos->second, now);
+    }
+  }
+
+  /// Visits the entity `id`, which is added if it is new.
+  template <class F>
+  void visit(hosted_shard& home, std::string id, host_time now, F fn) {
+    auto& x = find_or_add(home, std::move(id));
+    fn(x);
+    advance(x, now);
+  }
+
+  /// Advances all entities of a shard, or of all shards if it is null.
+  void advance_all(const hosted_shard* home);
+
+  /// Advances those whose time has come.
+  void on_wake();
+
+  /// Advances those that were touched, or whose wait is over.
+  void settle();
+
+private:
+  struct entry : activation {
+    using activation::activation;
+
+    /// When its timer is set for.
+    host_time wake_at = host_time::max();
+    /// Its place in `idle_` or `others_`.
+    std::list<entry*>::iterator place;
+    bool is_idle = false;
+    bool awaits_room = false;
+  };
+
+  entry& find_or_add(hosted_shard& home, std::string id);
+
+  /// The one place where an activation is destroyed.
+  void advance(entry& x, host_time now);
+
+  void advance(std::uint64_t serial);
+
+  /// Returns false if no entity is ending or idle.
+  bool reserve_room(entry& x);
+
+  void refuse_for_room(entry& x);
+
+  void set_idle(entry& x, bool is_idle);
+
+  activation_context& shared_;
+  shard_complaints& complaints_;
+  /// By serial number.
+  std::unordered_map<std::uint64_t, entry> all_;
+  std::uint64_t last_serial_ = 0;
+  /// The first has been idle longest.
+  std::list<entry*> idle_;
+  std::list<entry*> others_;
+  std::deque<std::uint64_t> awaiting_room_;
+  std::deque<std::uint64_t> awaiting_stop_;
+  alarms<std::uint64_t> timers_;
+};
+
+} // namespace leasehold::internal

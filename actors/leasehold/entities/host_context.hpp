@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/compat/relay.hpp"
+#include "leasehold/entities.hpp"
+#include "leasehold/fleet/port.hpp"
+
+#include <utility>
+
+namespace leasehold::internal {
+
+using host_impl = slot_actor::extend_with<typed_actor<
+  // From COURIERs.
+  caf::result<void>(find_host), caf::result<void>(entity_requests),
+  // About shards.
+  caf::result<void>(shard_granted), caf::result<void>(shard_stopped),
+  // From entities and singletons, and about them.
+  caf::result<void>(alarm_asked), caf::result<void>(slot_yields),
+  caf::result<void>(entity_down), caf::result<void>(entity_released),
+  // From its relay, and to itself.
+  caf::result<void>(batch_ready), caf::result<void>(flush),
+  caf::result<void>(wake)>>;
+
+/// Sends to a HOST from any thread, unless it is gone.
+template <class T>
+void tell_host(const caf::actor_addr& host, T what) {
+  post_as(nullptr, caf::actor_cast<host_impl>(host), std::move(what));
+}
+
+using host_time = caf::actor_clock::time_point;
+
+/// What all parts of a HOST need.
+struct host_context {
+  host_impl::base* self;
+  /// With 0 shards, `type` is the work ID of a singleton.
+  entity_options options;
+  fleet::port& io;
+  /// Set by stop_mode::now.
+  bool is_hurried = false;
+
+  bool is_singleton() const noexcept {
+    return options.shards == 0;
+  }
+
+  host_time now() const {
+    return self->clock().now();
+  }
+};
+
+} // namespace leasehold::internal

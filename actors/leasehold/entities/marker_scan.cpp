@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/entities/marker_scan.hpp"
+
+#include "leasehold/fleet/row_finder.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace leasehold::internal {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+// Markers are read this long before their time.
+constexpr duration marker_lookahead = 2s;
+
+// Most reads only find that nothing is due.
+constexpr std::uint32_t first_marker_rows = 8;
+
+// No further page is read while this many markers are in memory.
+constexpr std::size_t max_read_markers = 4096;
+
+// Beyond this, even the markers of this process are left to a later pass.
+constexpr std::size_t max_kept_markers = 65'536;
+
+// The pause after a failed read, and before a marker comes again.
+constexpr duration marker_pause = 1s;
+
+// Spent markers wait at most this long for a backlog to end.
+constexpr duration max_deletion_delay = 30s;
+constexpr std::size_t max_deleting = 512;
+
+constexpr duration shortest_pass_pause = 250ms;
+constexpr duration longest_pass_pause = 1min;
+constexpr duration pass_pause_per_row = 50ms;
+
+} // namespace
+
+marker_scan::marker_scan(store_calls& store, settings how)
+  : store_(store), how_(std::move(how)),
+    returned_(std::make_shared<std::vector<due_marker>>()) {
+  // nop
+}
+
+void marker_scan::rewind() {
+  must_rewind_ = true;
+  store_.io.wake_at(gained_at_ = store_.io.now());
+}
+
+void marker_scan::add(const token& marker) {
+  auto name = fleet::marker_in(marker.work_id());
+  if (name.list != how_.list)
+    return;
+  // A read that is under way may move the cursor past it.
+  if (marker.work_id() <= cursor_
+      || name.at_us <= store_.now_us() + 2 * marker_lookahead.count()) {
+    keep(marker);
+    return store_.io.wake_at(moment_of(name.at_us));
+  }
+  next_us_ = std::min(next_us_, name.at_us);
+  store_.io.wake_at(moment_of(name.at_us) - marker_lookahead / 2);
+}
+
+void marker_scan::remove(const token& marker) {
+  if (fleet::marker_in(marker.work_id()).list != how_.list)
+    return;
+  upcoming_.erase(marker.work_id());
+  auto now = store_.io.now();
+  if (spent_.empty())
+    delete_by_ = now + max_deletion_delay;
+  spent_.insert_or_assign(marker.work_id(), marker);
+  delete_spent();
+}
+
+void marker_scan::close() {
+  is_closed_ = true;
+  delete_spent();
+}
+
+void marker_scan::delete_spent() {
+  if (deleting_ > 0 || spent_.empty())
+    return;
+  auto has_backlog
+    = !upcoming_.empty()
+      && fleet::marker_in(upcoming_.begin()->first).at_us <= store_.now_us();
+  if (has_backlog && !is_closed_ && store_.io.now() < delete_by_)
+    return store_.io.wake_at(delete_by_);
+  for (auto pos = spent_.begin();
+       pos != spent_.end() && deleting_ < max_deleting; ++pos, ++deleting_)
+    store_.submit(backend::operation::forget(pos->second),
+                  [this, pos](const backend::outcome& got) {
+                    auto go_on = [this] {
+                      --deleting_;
+                      delete_spent();
+                    };
+                    if (is_outage(got.code))
+                      return store_.after(marker_pause, go_on);
+                    spent_.erase(pos);
+                    go_on();
+                  });
+}
+
+void marker_scan::keep(const token& marker) {
+  if (upcoming_.size() >= max_kept_markers)
+    must_rewind_ = true;
+  else if (!taken_.contains(marker.work_id())
+           && !spent_.contains(marker.work_id()))
+    upcoming_.insert_or_assign(marker.work_id(), marker);
+}
+
+fleet::moment marker_scan::moment_of(std::int64_t store_us) const {
+  auto left = duration{store_us - store_.now_us()};
+  return store_.io.now() + std::clamp<duration>(left, 0s, 1h);
+}
+
+void marker_scan::tick() {
+  take_returns();
+  hand_over();
+  delete_spent();
+  if (!is_closed_ && gained_at_ != fleet::not_planned && !is_reading_
+      && upcoming_.size() + taken_.size() < max_read_markers)
+    read_if_due();
+}
+
+void marker_scan::take_returns() {
+  for (auto& x : std::exchange(*returned_, {})) {
+    --handed_over_;
+    if (x.is_spent)
+      taken_.erase(x.tok.work_id());
+    else
+      store_.after(marker_pause, [this, marker = x.tok] {
+        taken_.erase(marker.work_id());
+        add(marker);
+      });
+  }
+}
+
+void marker_scan::hand_over() {
+  for (auto now_us = store_.now_us();
+       !upcoming_.empty() && handed_over_ < how_.window;) {
+    auto marker = upcoming_.begin()->second;
+    auto name = fleet::marker_in(marker.work_id());
+    if (name.at_us > now_us)
+      return store_.io.wake_at(moment_of(name.at_us));
+    upcoming_.erase(upcoming_.begin());
+    if (!how_.is_own(name.id))
+      continue;
+    ++handed_over_;
+    taken_.insert(marker.work_id());
+    how_.on_due(name.id,
+                {new due_marker{marker}, [to = returned_](due_marker* x) {
+                   to->push_back(std::move(*x));
+                   delete x;
+                 }});
+  }
+}
+
+fleet::moment marker_scan::next_pass() const {
+  // Only an entity that has outlived its shard stores markers of which this
+  // process does not hear, so they get rarer the longer it has had its shards.
+  // The backlog of a paused shard makes each pass expensive.
+  auto pause = std::max<duration>((pass_began_ - gained_at_) / 2,
+                                  overdue_rows_ * pass_pause_per_row);
+  return pass_began_
+         + std::clamp(must_rewind_ ? 0s : pause, shortest_pass_pause,
+                      longest_pass_pause);
+}
+
+void marker_scan::read_if_due() {
+  auto due = std::max(
+    read_after_, has_more_ ? fleet::long_ago
+                           : std::min(next_pass(), moment_of(next_us_)
+                                                     - marker_lookahead / 2));
+  auto now = store_.io.now();
+  if (now < due)
+    return store_.io.wake_at(due);
+  if (now >= next_pass() && (must_rewind_ || !has_more_)) {
+    cursor_.clear();
+    overdue_rows_ = 0;
+    pass_began_ = now;
+    must_rewind_ = false;
+  }
+  is_reading_ = true;
+  next_us_ = fleet::latest_alarm_us;
+  auto limit = has_more_ ? fleet::page_rows : first_marker_rows;
+  store_.list({.prefix = fleet::marker_prefix(store_.how.type, how_.list),
+               .after = cursor_,
+               .limit = limit},
+              [this, limit](const backend::listing& page) {
+                is_reading_ = false;
+                on_page(page, limit);
+                tick();
+              });
+}
+
+void marker_scan::on_page(const backend::listing& page, std::uint32_t limit) {
+  if (page.code != ec::none) {
+    next_us_ = 0;
+    read_after_ = store_.io.now() + marker_pause;
+    return;
+  }
+  has_more_ = page.rows.size() >= limit;
+  for (auto& row : page.rows) {
+    auto name = fleet::marker_in(row.work_id);
+    if (name.at_us > page.now_us + marker_lookahead.count()) {
+      next_us_ = std::min(next_us_, name.at_us);
+      has_more_ = false;
+      return;
+    }
+    cursor_ = row.work_id;
+    overdue_rows_ += name.at_us <= page.now_us ? 1 : 0;
+    if (name.at_us != 0 && how_.is_own(name.id))
+      keep(fleet::token_of_row(row));
+  }
+}
+
+} // namespace leasehold::internal

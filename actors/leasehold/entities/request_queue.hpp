@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/entities/host_clients.hpp"
+#include "leasehold/entities/marker_scan.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <iterator>
+#include <list>
+#include <utility>
+
+namespace leasehold::internal {
+
+/// A user's message, or else the marker of an alarm.
+struct queued_request {
+  host_client_ptr from{};
+  std::uint64_t id = 0;
+  caf::message content{};
+  due_marker_ptr marker{};
+
+  /// Nobody waits for it, so it does not expire while its queue moves.
+  bool is_patient = true;
+  host_time deadline{};
+};
+
+/// What waits for one entity. The request that it is handling is the first.
+class request_queue {
+public:
+  /// `total` counts the requests of all queues of a shard.
+  explicit request_queue(std::size_t& total) : total_(total) {
+    // nop
+  }
+
+  std::size_t size() const {
+    return all_.size();
+  }
+
+  bool empty() const {
+    return all_.empty();
+  }
+
+  const queued_request& front() const {
+    return all_.front();
+  }
+
+  /// No request that waits expires before this.
+  host_time first_deadline() const {
+    return first_deadline_;
+  }
+
+  void push(queued_request x) {
+    first_deadline_ = std::min(first_deadline_, x.deadline);
+    all_.push_back(std::move(x));
+    ++total_;
+  }
+
+  queued_request pop() {
+    auto first = std::move(all_.front());
+    all_.pop_front();
+    --total_;
+    return first;
+  }
+
+  /// The first request waits again, like the others.
+  void put_back() {
+    first_deadline_ = std::min(first_deadline_, front().deadline);
+  }
+
+  /// Removes the requests for which `is_over` is true, which may also move
+  /// their deadlines.
+  template <class F>
+  void remove_if(bool spares_first, F is_over) {
+    first_deadline_ = host_time::max();
+    for (auto pos = std::next(all_.begin(), spares_first ? 1 : 0);
+         pos != all_.end();) {
+      if (is_over(*pos)) {
+        pos = all_.erase(pos);
+        --total_;
+      } else {
+        first_deadline_ = std::min(first_deadline_, (pos++)->deadline);
+      }
+    }
+  }
+
+private:
+  std::size_t& total_;
+  std::list<queued_request> all_;
+  host_time first_deadline_ = host_time::max();
+};
+
+} // namespace leasehold::internal

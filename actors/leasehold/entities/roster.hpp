@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/entities/store_calls.hpp"
+
+#include <cstdint>
+#include <list>
+#include <string>
+#include <vector>
+
+namespace leasehold::internal {
+
+/// Keeps the IDs of the entities whose leases this HOST may hold in the store,
+/// in pages that are leases themselves. After a crash they tell a lapsed_scan
+/// what to release. No request waits for a page.
+class entity_roster {
+private:
+  struct page;
+
+public:
+  /// The place of an ID; null for none.
+  struct entry {
+    page* where = nullptr;
+    std::size_t index = 0;
+  };
+
+  explicit entity_roster(store_calls& store);
+
+  entry add(const std::string& id);
+
+  void remove(entry x);
+
+  /// Deletes the pages that are empty, and lets the others lapse.
+  void close();
+
+  void tick();
+
+private:
+  struct page {
+    /// Each is an ID with its zero byte, or empty if it is free.
+    std::vector<std::string> lines;
+    std::vector<std::size_t> free;
+    token tok;
+    std::int64_t sequence = 0;
+    /// When it is written, renewed or deleted next.
+    fleet::moment due = fleet::not_planned;
+    bool is_dirty = false;
+    bool is_busy = false;
+
+    std::size_t size() const {
+      return lines.size() - free.size();
+    }
+  };
+
+  void plan(page& x, fleet::moment when);
+
+  void store(page& x);
+
+  void on_stored(page& x, ec code);
+
+  store_calls& store_;
+  std::list<page> pages_;
+  /// The page that takes new IDs.
+  page* current_ = nullptr;
+  fleet::moment due_ = fleet::not_planned;
+  /// The next write of a new ID waits until then.
+  fleet::moment write_after_ = fleet::long_ago;
+  bool is_closed_ = false;
+};
+
+} // namespace leasehold::internal

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/entities/host_context.hpp"
+#include "leasehold/entities/lapsed_scan.hpp"
+#include "leasehold/fleet/shards.hpp"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+namespace leasehold::internal {
+
+class activation;
+
+/// A grant on its way to the HOST. It ends its SHARD if the HOST is gone.
+struct shard_offer {
+  assignment job;
+  /// The SHARD: the worker that stands for the grant towards its SLOT.
+  caf::strong_actor_ptr worker;
+
+  ~shard_offer() {
+    inbox::close(worker, fail(ec::cancelled, "its entities have ended"));
+  }
+};
+
+/// A grant of a shard, from the start of its SHARD to the end.
+struct shard_session {
+  assignment job;
+  caf::strong_actor_ptr worker;
+  bool is_open = true;
+  /// What a singleton is told, once it has answered its request.
+  caf::error stop_reason;
+  /// Until when a closed session waits for its entities.
+  fleet::moment ends_at = fleet::not_planned;
+  std::uint64_t requests = 0;
+  /// As of the last report.
+  fleet::shard_report counts;
+  bool is_reported = false;
+  /// For lease_window::held_cheaply.
+  mutable std::int64_t safe_tick = 0;
+};
+
+struct hosted_shard {
+  std::uint32_t index = 0;
+  std::unique_ptr<shard_session> session;
+  /// They may outlive the session.
+  std::unordered_map<std::string, activation*> entities;
+  /// What waits in the queues of those entities.
+  std::size_t pending = 0;
+
+  bool is_open() const {
+    return session && session->is_open
+           && session->job.window->held_cheaply(session->safe_tick);
+  }
+};
+
+/// The shards of a HOST: which of them it holds, and their reports.
+class shard_table {
+public:
+  shard_table(host_context& host, lapsed_scan& lapsed);
+
+  /// Ends the SHARDs that a failure of the HOST has left.
+  ~shard_table();
+
+  hosted_shard& of_entity(std::string_view id);
+
+  /// Null if `work_id` is none of these shards.
+  hosted_shard* of_work(const std::string& work_id);
+
+  /// By the ID of the SHARD; null if its session is over.
+  hosted_shard* of_session(std::uint64_t id);
+
+  bool has_sessions() const {
+    return !sessions_.empty();
+  }
+
+  void open(hosted_shard& x, shard_offer& offer);
+
+  /// The shard takes no more requests.
+  void close(hosted_shard& x);
+
+  /// Ends the SHARD, so that its SLOT releases the lease.
+  void end_session(hosted_shard& x, std::optional<work_result> result,
+                   caf::error reason = {});
+
+  /// The counts of a shard may have changed.
+  void plan_report();
+
+  void tick();
+
+private:
+  /// Ends the session of a closed shard, if that need not wait any longer.
+  void end_if_drained(hosted_shard& x);
+
+  /// Stores the counts of a shard, if they have changed.
+  void report(hosted_shard& x, duration period);
+
+  host_context& host_;
+  lapsed_scan& lapsed_;
+  std::vector<hosted_shard> all_;
+  std::unordered_map<std::uint64_t, hosted_shard*> sessions_;
+  /// The sessions that are closed.
+  std::size_t draining_ = 0;
+  fleet::moment report_at_ = fleet::not_planned;
+};
+
+} // namespace leasehold::internal

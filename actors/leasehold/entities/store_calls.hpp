@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/fleet/port.hpp"
+#include "leasehold/random.hpp"
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <string>
+
+namespace leasehold::internal {
+
+/// How a HOST reads and writes the records that need no LEASE. The operations
+/// of all its parts share batches, and the answers tell it the store's time.
+class store_calls {
+public:
+  using on_outcome = std::function<void(backend::outcome&)>;
+
+  struct settings {
+    std::string type;
+    std::string holder_id;
+    duration ttl{0};
+    random_source_ptr random;
+  };
+
+  /// It keeps `clock_ahead` at how far the store's clock is ahead of `port`'s.
+  store_calls(fleet::port& port, settings given,
+              std::atomic<duration>& clock_ahead);
+
+  fleet::port& io;
+  const settings how;
+
+  /// The store's time; rather a little less than more.
+  std::int64_t now_us() const {
+    return (io.now() + clock_ahead_.load()).count();
+  }
+
+  /// Takes the store's time from a grant, unless it is known already.
+  void guess_time(const token& granted);
+
+  /// Operations that are submitted in a row are applied in order, if they fit
+  /// into one batch. `then` may be null.
+  void submit(backend::operation op, on_outcome then = nullptr);
+
+  /// `then` also gets the token, which is empty after a failure.
+  void acquire(const std::string& work_id, duration ttl,
+               std::function<void(const token&, backend::outcome&)> then);
+
+  void list(backend::list_query query, fleet::port::on_listing then);
+
+  void after(duration pause, std::function<void()> then);
+
+  /// Sends what has been submitted. Call it at the end of each turn.
+  void flush();
+
+  void tick();
+
+  bool is_idle() const {
+    return queue_.empty() && batches_ == 0;
+  }
+
+  /// When an operation last succeeded.
+  fleet::moment succeeded_at() const {
+    return succeeded_at_;
+  }
+
+private:
+  void note_time(std::int64_t store_us, fleet::moment sent);
+
+  std::atomic<duration>& clock_ahead_;
+  bool knows_time_ = false;
+  std::deque<std::pair<backend::operation, on_outcome>> queue_;
+  std::multimap<fleet::moment, std::function<void()>> timers_;
+  int batches_ = 0;
+  fleet::moment succeeded_at_ = fleet::long_ago;
+};
+
+} // namespace leasehold::internal

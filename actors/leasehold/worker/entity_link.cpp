@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/worker/entity_link.hpp"
+
+#include "leasehold/compat/relay.hpp"
+#include "leasehold/worker.hpp"
+
+#include <utility>
+
+namespace leasehold::detail {
+
+lease_actor checkpoint_receiver(const assignment& job,
+                                const std::optional<std::string>& state) {
+  if (!job.control || !job.control->link)
+    return job.lease;
+  auto& link = *job.control->link;
+  link.last_write = state && !state->empty() ? entity_link::write::stored
+                                             : entity_link::write::cleared;
+  return link.has_asked_alarm ? entity_link::receiver_for(job) : job.lease;
+}
+
+entity_link::alarm_state& entity_link::alarm_part() {
+  if (!alarm_)
+    alarm_ = std::make_unique<alarm_state>();
+  return *alarm_;
+}
+
+bool entity_link::ask_alarm(std::int64_t at_us) {
+  std::lock_guard guard{mtx_};
+  auto& x = alarm_part();
+  x.asked = at_us;
+  has_asked_alarm = true;
+  return (at_us < x.first_us || at_us > x.last_us)
+         && !std::exchange(x.is_holding, true);
+}
+
+lease_actor entity_link::receiver_for(const assignment& job) {
+  auto& link = job.control->link;
+  if (std::lock_guard guard{link->mtx_}; !link->alarm_part().is_holding)
+    return job.lease;
+  return internal::make_deferrer<lease_actor>(
+    job.lease->home_system(), [link, lease = job.lease](auto pass) {
+      waiting_call call
+        = [lease, send = std::move(pass)](const caf::error& why) mutable {
+            send(why ? failing_lease(lease->home_system(), why) : lease);
+          };
+      std::unique_lock guard{link->mtx_};
+      auto& x = link->alarm_part();
+      if (x.is_holding && !x.refusal)
+        return x.waiting.push_back(std::move(call));
+      auto refusal = x.refusal;
+      guard.unlock();
+      call(refusal);
+    });
+}
+
+std::optional<std::int64_t> entity_link::take_alarm() {
+  std::lock_guard guard{mtx_};
+  alarm_part().last_us = -1;
+  return std::exchange(alarm_->asked, std::nullopt);
+}
+
+bool entity_link::resume(std::int64_t first_us, std::int64_t last_us) {
+  std::unique_lock guard{mtx_};
+  auto& x = alarm_part();
+  // New checkpoints queue up behind these, which keeps their order.
+  while (!x.asked && !x.waiting.empty()) {
+    auto calls = std::exchange(x.waiting, {});
+    guard.unlock();
+    for (auto& call : calls)
+      call({});
+    guard.lock();
+  }
+  if (x.asked)
+    return false;
+  x.is_holding = false;
+  x.first_us = first_us;
+  x.last_us = last_us;
+  return true;
+}
+
+void entity_link::refuse(const caf::error& why) {
+  std::unique_lock guard{mtx_};
+  auto& x = alarm_part();
+  x.refusal = why;
+  x.last_us = -1;
+  auto calls = std::exchange(x.waiting, {});
+  guard.unlock();
+  for (auto& call : calls)
+    call(why);
+}
+
+} // namespace leasehold::detail
