@@ -139,3 +139,12 @@ groups:
         annotations:
           summary: "the {{ $labels.use }} {{ $labels.file }} of {{ $labels.instance }} is not valid"
           description: "New connections fail. /readyz names the file and the date."
+      - alert: LeaseholdEntitiesInTrouble
+        expr: >-
+          max by (job, type) (leasehold_entity_alarms_overdue
+            + leasehold_entity_shards_failing) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "entities of the type {{ $labels.type }} miss alarms or fail requests"
+          description: "leasehold check says which, and why."

@@ -316,3 +316,20 @@ tests:
             exp_annotations:
               summary: the node ca of a is not valid
               description: New connections fail. /readyz names the file and the date.
+
+  - name: alarms are overdue from the tenth minute on
+    interval: 1m
+    input_series:
+      - series: leasehold_entity_alarms_overdue{job="l", type="order"}
+        values: 0x9 3x10
+      - series: leasehold_entity_shards_failing{job="l", type="order"}
+        values: 0x20
+    alert_rule_test:
+      - {alertname: LeaseholdEntitiesInTrouble, eval_time: 12m, exp_alerts: []}
+      - alertname: LeaseholdEntitiesInTrouble
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: l, type: order}
+            exp_annotations:
+              summary: entities of the type order miss alarms or fail requests
+              description: leasehold check says which, and why.

@@ -5,6 +5,7 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/places.hpp"
+#include "leasehold/store/entities.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/support/threads.hpp"
 #include "leasehold/text/document.hpp"
@@ -78,12 +79,41 @@ public:
       text += "; " + pos->second;
     }
     add(code, x.work_id, text);
+    if (auto type = type_of_unit(x.work_id); known_types_.contains(type)) {
+      types_.insert(type);
+      if (x.condition == fleet::unit_condition::paused)
+        paused_types_.insert(type);
+    }
     if (pools_.insert(x.pool).second)
       if (auto who = failing_members(all)[x.pool]; !who.empty())
         members_ += "; " + who;
     if (x.success_us() != 0)
       oldest_ = std::max(oldest_.value_or(duration{0}),
                          duration{all.now_us - x.success_us()});
+  }
+
+  /// Call it before the first unit is taken.
+  void find_entity_types(const backend::store_source& source,
+                         backend::store& from) {
+    backend::listing failure;
+    known_types_ = find_types(from, failure);
+    require_ok(source, failure);
+  }
+
+  /// Judges the types whose shards were among the units.
+  void take_entity_types(const backend::store_source& source,
+                         backend::store& from, std::int64_t now_us) {
+    auto got = read_type_health(from, types_);
+    require_ok(source, got.failure);
+    for (auto& x : got.types) {
+      if (x.overdue + x.troubled == 0)
+        continue;
+      auto is_excused
+        = x.troubled + x.failing == 0 && paused_types_.contains(x.type);
+      worst_type_
+        = std::max(worst_type_, is_excused ? plugin_warning : plugin_critical);
+      types_text_ += (types_text_.empty() ? "" : "; ") + health_text(x, now_us);
+    }
   }
 
   void add(plugin_code code, const std::string& work_id,
@@ -99,12 +129,15 @@ public:
   }
 
   plugin_code code() const {
-    return std::max(worst_unit(),
-                    members_.empty() ? plugin_ok : plugin_warning);
+    return std::max({worst_unit(), worst_type_,
+                     members_.empty() ? plugin_ok : plugin_warning});
   }
 
   std::string text() const {
-    return units_text() + members_;
+    if (types_text_.empty())
+      return units_text() + members_;
+    return types_text_ + (worst_unit() == plugin_ok ? "" : "; " + units_text())
+           + members_;
   }
 
   plugin_code worst_unit() const {
@@ -186,6 +219,12 @@ private:
   /// The pools of the units, and the text about their failing members.
   std::set<std::string> pools_;
   std::string members_;
+  /// Types of entities: in the store, among the units, and with a paused shard.
+  std::set<std::string> known_types_;
+  std::set<std::string> types_;
+  std::set<std::string> paused_types_;
+  std::string types_text_;
+  plugin_code worst_type_ = plugin_ok;
   std::array<std::size_t, plugin_words.size()> counts_{};
   std::array<std::vector<std::string>, plugin_words.size()> texts_;
 };
@@ -229,10 +268,16 @@ void check_named(const backend::store_source& source,
   auto session = source.open();
   auto all = require_value(source, fleet::read_view(*session));
   fleet::unit_judge judge{all};
+  result.find_entity_types(source, *session);
   for (auto& work_id :
        std::set(options.work_ids.begin(), options.work_ids.end())) {
     require_work_id(work_id);
     auto got = list_one(*session, work_id);
+    if (got.code == ec::none && got.rows.empty()
+        && !judge.named().contains(work_id))
+      got = list_work_or_entity(
+        *session,
+        {.work_id = work_id, .with_details = true, .with_history = true});
     require_ok(source, got);
     all.now_us = got.now_us;
     if (!got.rows.empty())
@@ -243,6 +288,7 @@ void check_named(const backend::store_source& source,
       result.add(plugin_critical, work_id,
                  "has never run, or its record was deleted");
   }
+  result.take_entity_types(source, *session, all.now_us);
 }
 
 void check_all(const backend::store_source& source, const std::string& prefix,
@@ -250,6 +296,7 @@ void check_all(const backend::store_source& source, const std::string& prefix,
   auto session = source.open();
   auto all = require_value(source, fleet::read_view(*session));
   fleet::unit_judge judge{all};
+  result.find_entity_types(source, *session);
   auto absent = judge.named();
   auto query = fleet::overview_query(prefix);
   query.with_state = query.only_small_states = false;
@@ -267,6 +314,7 @@ void check_all(const backend::store_source& source, const std::string& prefix,
   for (auto& [work_id, member] : absent)
     if (work_id.starts_with(prefix))
       result.take(judge.judge_absent(work_id), all);
+  result.take_entity_types(source, *session, all.now_us);
   if (result.total() == 0)
     fail(exit_code::no,
          fmt::format(
@@ -348,6 +396,9 @@ always OK. Without, a unit is CRITICAL if it is quarantined, failing, uncovered
 or late, and a WARNING if it is paused. Either way it is CRITICAL from its last
 attempt until a success, and a WARNING if members disagree about its schedule
 or one of them fails what others complete.
+
+With any of its shards, a type of entities is checked too. It is CRITICAL if
+alarms are overdue, or if callers report that a holder fails their requests.
 
 As in other plugins, a number without a unit means seconds, and -c DURATION is
 --critical, unless a file has that name.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/store/entities.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
@@ -39,7 +40,17 @@ int forget(const globals& flags, const forget_options& options) {
                       standing(x, now), short_size(x.state_bytes.value_or(0))));
   backend::operation op;
   op.kind = backend::op_kind::forget;
+  // Read first, so that the alarm of a successor has another token.
+  auto alarm = list_alarm(*found.session, x.work_id);
+  require_ok(found.source, alarm);
   execute(found, op);
+  // If this fails, the alarm is dropped when it finds no entity.
+  for (auto& row : alarm.rows) {
+    auto marker = fleet::decode_alarm(row.state).marker;
+    op = backend::operation::forget(fleet::token_of_row(row));
+    if (found.session->execute({&op, 1}).front().ok() && !marker.empty())
+      found.session->execute(std::vector{backend::operation::forget(marker)});
+  }
   if (wants_document(flags))
     print_document(flags, {{"forgotten", to_json(x, now)}});
   else if (!flags.quiet)
@@ -57,7 +68,8 @@ void add_forget(CLI::App& app, globals& flags, chosen& run) {
   leasehold forget shard-7 --expect-token 412 --yes
 
 Use this for work that must start over or no longer exists. Exits 75 if the
-lease is held, 77 if the token does not match.)");
+lease is held, 77 if the token does not match. TYPE:ID deletes that entity and
+its alarm, unless a unit has this work ID.)");
   auto& options = set_action(*cmd, flags, run, forget);
   cmd->add_option("work", options.work_id, "The work ID")->required();
   cmd

@@ -2,6 +2,7 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/process/base64.hpp"
+#include "leasehold/store/entities.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/support/text.hpp"
@@ -28,7 +29,8 @@ struct show_options {
 };
 
 void print_details(const backend::row& x, const fleet::unit_report& unit,
-                   bool all, const canvas& on, const fleet::view& view) {
+                   const fleet::alarm_record& alarm, bool all, const canvas& on,
+                   const fleet::view& view) {
   auto now_us = view.now_us;
   auto line = [](std::string_view name, std::string_view value) {
     print(fmt::format("{:<17}{}\n", name, value));
@@ -49,6 +51,16 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
     line("due", rfc3339(unit.due_us));
   if (unit.shard || unit.progress)
     line(unit.shard ? "entities" : "progress", activity_text(unit));
+  if (!alarm.times.empty()) {
+    auto at_us = alarm.times.front();
+    line("alarm", at_us <= now_us
+                    ? ago(at_us)
+                    : fmt::format("{} (in {})", rfc3339(at_us),
+                                  approximate(duration{at_us - now_us})));
+    if (alarm.failures != 0)
+      line("  failures", fmt::format("{} in a row since {}", alarm.failures,
+                                     ago(alarm.due_us)));
+  }
   auto* ended = ended_run(unit);
   line(x.exit == exit_mode::none ? "holder" : "last holder",
        shown_id(ended != nullptr ? ended->holder_id : x.holder_id));
@@ -92,14 +104,22 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
 }
 
 int show_lease(const globals& flags, const show_options& options) {
-  auto found = find_lease(flags, options.work_id, !options.hide_state, true);
+  auto found = find_lease(flags, options.work_id, !options.hide_state);
   warn_about(flags, found.source, found.got);
   auto& x = found.lease();
   auto view = try_view(found.source, *found.session);
   view.now_us = found.got.now_us;
   auto unit = fleet::unit_judge{view}.judge(x, view.now_us);
+  auto own = list_alarm(*found.session, x.work_id);
+  require_ok(found.source, own);
+  auto alarm = own.rows.empty() || x.exit == exit_mode::retired
+                 ? fleet::alarm_record{}
+                 : fleet::decode_alarm(own.rows.front().state);
   if (wants_document(flags)) {
     auto document = to_object(unit, view);
+    if (!alarm.times.empty())
+      document["alarm"]
+        = {{"at", rfc3339(alarm.times.front())}, {"failures", alarm.failures}};
     document["state_base64"]
       = x.state ? nlohmann::ordered_json(process::encode_base64(*x.state))
                 : nlohmann::ordered_json(nullptr);
@@ -107,7 +127,7 @@ int show_lease(const globals& flags, const show_options& options) {
   } else if (flags.output == "name") {
     print(as_name(x.work_id) + '\n');
   } else {
-    print_details(x, unit, options.whole_state, canvas_of(flags), view);
+    print_details(x, unit, alarm, options.whole_state, canvas_of(flags), view);
   }
   return exit_code::ok;
 }
@@ -120,8 +140,8 @@ void add_show(CLI::App& app, globals& flags, chosen& run) {
   leasehold show shard-7 -c leasehold.yaml
 
 Prints the first 200 bytes of the checkpoint by default. Exits 1 if there is
-no such lease. TYPE:ID, such as customer:17, shows that entity unless a unit
-has this work ID.)");
+no such lease. TYPE:ID, such as customer:17, shows that entity and its next
+alarm, unless a unit has this work ID.)");
   auto& options = set_action(*cmd, flags, run, show_lease);
   cmd->add_option("work", options.work_id, "The work ID")->required();
   auto* state = cmd->add_flag("--state", options.whole_state,

@@ -105,6 +105,9 @@ private:
       rows += item(badge("no members", tone::bad), "No pool is running.");
     for (auto& [pool, text] : failing_members(all_.fleet))
       rows += item(badge("member", tone::bad), text);
+    for (auto& x : all_.types)
+      if (auto text = health_text(x, all_.fleet.now_us); !text.empty())
+        rows += item(badge("entities", tone::bad), text);
     std::size_t count = 0;
     for (auto& x : loads_)
       if (x.has_crashed() && ++count <= items_per_kind)

@@ -181,6 +181,24 @@ void add_shards(families& to, const fleet::overview& all) {
     add(rates, x.requests_per_second, {{"shard", id}});
 }
 
+void add_entity_types(families& to, const fleet::overview& all) {
+  auto add_counts = [&](const char* name, const char* help, auto count) {
+    auto& values = family(to, name, help);
+    for (auto& x : all.types)
+      add(values, x.*count, {{"type", on_one_line(x.type)}});
+  };
+  add_counts("leasehold_entity_alarms_overdue",
+             "Alarms that are more than 10 s late, or that keep failing.",
+             &fleet::type_health::overdue);
+  add_counts("leasehold_entity_alarms_failing",
+             "Alarms whose handler has failed at least four times in a row.",
+             &fleet::type_health::failing);
+  add_counts(
+    "leasehold_entity_shards_failing",
+    "Shards that are held, and of which a process reports failed requests.",
+    &fleet::type_health::troubled);
+}
+
 void add_fleet(families& to, const fleet::overview& all) {
   using counts = std::array<std::size_t, fleet::unit_condition_count>;
   std::map<std::string_view, counts> pools{{"", {}}};
@@ -200,6 +218,7 @@ void add_fleet(families& to, const fleet::overview& all) {
     "0 if the store has more records than leasehold_fleet_units counts.",
     all.is_complete ? 1 : 0);
   add_shards(to, all);
+  add_entity_types(to, all);
 }
 
 void add_elections(families& to, const process_status& now) {

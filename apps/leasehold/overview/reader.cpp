@@ -3,6 +3,7 @@
 
 #include "leasehold/backend/run_lines.hpp"
 #include "leasehold/fleet/unit_list.hpp"
+#include "leasehold/store/entities.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/support/threads.hpp"
 
@@ -162,6 +163,16 @@ overview_reading read_overview(const backend::store_source& source,
   if (auto dropped = limit_absent_units(all); dropped > 0 && caveat.empty())
     caveat = fmt::format("{} more units that have never run are not shown.",
                          dropped);
+  std::set<std::string> types;
+  for (auto& x : all.units)
+    if (x.shard)
+      types.insert(type_of_unit(x.work_id));
+  auto health = read_type_health(from, types);
+  if (auto& why = health.failure; why.code != ec::none) {
+    result.found.failure = {why.code, why.also, why.detail};
+    return result;
+  }
+  all.types = std::move(health.types);
   result.found.all = std::make_shared<fleet::overview>(std::move(all));
   return result;
 }

@@ -189,13 +189,13 @@ std::string awaited_text(const backend::store_source& source,
 }
 
 found_lease find_lease(const globals& flags, const std::string& work_id,
-                       bool with_state, bool or_entity) {
+                       bool with_state) {
   require_work_id(work_id);
   found_lease result{choose_store(flags), {}, {}};
   result.session = result.source.open();
   auto& from = *result.session;
   auto query = query_of_one(work_id, with_state);
-  result.got = or_entity ? list_work_or_entity(from, query) : from.list(query);
+  result.got = list_work_or_entity(from, query);
   require_ok(result.source, result.got);
   if (!result.got.rows.empty())
     return result;

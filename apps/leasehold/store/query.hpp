@@ -90,9 +90,9 @@ backend::listing list_work_or_entity(backend::store& from,
 std::string awaited_text(const backend::store_source& source,
                          backend::store& from, const std::string& work_id);
 
-/// Fails if there is no such lease. For `or_entity`, see list_work_or_entity.
+/// Fails if there is no such lease. Finds entities as list_work_or_entity does.
 found_lease find_lease(const globals& flags, const std::string& work_id,
-                       bool with_state = false, bool or_entity = false);
+                       bool with_state = false);
 
 /// Fails unless the lease has this token and, if one is given, this holder.
 void require_token(const globals& flags, const found_lease& found,

@@ -123,6 +123,24 @@ std::string wish_note(const fleet::view& all, std::string_view work_id) {
   return on_one_line(x->reason.empty() ? text : text + ": " + x->reason);
 }
 
+std::string health_text(const fleet::type_health& x, std::int64_t now_us) {
+  std::string text;
+  if (x.overdue != 0)
+    text = fmt::format("{} has {}{} overdue {}: that of {} was due {}{}",
+                       printable(x.type),
+                       x.overdue >= x.most_counted ? "at least " : "",
+                       x.overdue, x.overdue == 1 ? "alarm" : "alarms",
+                       printable(x.type + ':' + x.example_id),
+                       time_ago(x.example_due_us, now_us),
+                       x.failing != 0 ? ", and its handler keeps failing" : "");
+  if (x.troubled != 0)
+    text += fmt::format(
+      "{}requests to {}{} fail: {}", text.empty() ? "" : "; ",
+      x.troubled == 1 ? "" : fmt::format("{} shards of ", x.troubled),
+      printable(x.type), on_one_line(x.trouble));
+  return text;
+}
+
 std::string activity_text(const fleet::unit_report& x) {
   if (!x.shard)
     return progress_text(x.progress);

@@ -48,6 +48,10 @@ std::string subject_of(const fleet::wish& x);
 /// The pause or handover of a unit, short enough for a table; or empty.
 std::string wish_note(const fleet::view& all, std::string_view work_id);
 
+/// Names the overdue alarms of a type, and its shards that fail requests. Empty
+/// if it has neither.
+std::string health_text(const fleet::type_health& x, std::int64_t now_us);
+
 /// "12 active, 40 requests/s" for a shard of entities; else the unit's
 /// progress.
 std::string activity_text(const fleet::unit_report& x);

@@ -212,6 +212,12 @@ screen::lines screen::heading(const canvas& on) const {
              tone::bad, on);
   if (!seen_.caveat.empty())
     add_line(result, seen_.caveat, tone::attention, on);
+  // One line, so that the units keep their room.
+  auto& types = seen_.all->types;
+  if (auto pos = std::ranges::find_if(
+        types, [](auto& x) { return x.overdue + x.troubled > 0; });
+      pos != types.end())
+    add_line(result, health_text(*pos, seen_.all->fleet.now_us), tone::bad, on);
   return result;
 }
 

@@ -8,6 +8,7 @@ import worlds
 from test_overview import fetch
 
 ENTITY = "leasehold.entity/customer:"
+OWN = "leasehold.entity/customer#"
 
 
 # contract 363
@@ -42,6 +43,47 @@ class EntityRecords(worlds.ProgramTest):
 
     def names(self, *args):
         return self.out(*args, "-o", "name").split()
+
+    def put_alarm(self, name, seconds, failures=0):
+        at = int((time.time() + seconds) * 1e6)
+        marker = f"{OWN}{'retry' if failures else 'wake'}/{at:018}.1:{name}"
+        state = (f"at {at}\nfailures {failures}\ndue {at - 10**9}\n"
+                 f"marker {marker}\nholder ann\ntoken 1\n")
+        for work in ENTITY + name, marker, f"{OWN}alarm:{name}":
+            self.insert(f"'{work}'", left=-60, mode="'finished'",
+                        state=state.encode())
+
+    def check(self, code, text, *args):
+        got = self.world.run("check", *args)
+        self.assertEqual(got.code, code, got.out)
+        self.assertIn(text, got.out)
+
+    # contract 410
+    def test_show_check_and_forget_know_of_alarms(self):
+        self.insert("'customer#0'")
+        self.insert("'other'")
+        self.put_alarm("1", 7200)
+        self.assertRegex(self.out("show", "customer:1"), r"alarm +\S+ \(in ")
+        self.check(0, "OK")
+        self.put_alarm("2", -60)
+        for args in [], ["--prefix", "customer#"], ["customer:2"]:
+            self.check(2, '1 overdue alarm: that of "customer:2"', *args)
+        self.check(0, "OK", "other")
+        self.put_alarm("3", 300, failures=9)
+        self.check(2, "its handler keeps failing")
+        shown = json.loads(self.out("show", "customer:3", "-o", "json"))
+        self.assertEqual(shown["alarm"]["failures"], 9)
+        for name in "123":
+            self.out("forget", "customer:" + name, "--expect-token=1", "--yes")
+        self.assertEqual(self.names("list", "leasehold.entity/"), [])
+
+    # contract 410
+    def test_check_names_a_complaint_about_the_current_holder(self):
+        self.insert("'customer#' || n", 2)
+        for shard, code, text in (2, 0, "OK"), (1, 2, "cannot be reached"):
+            state = f"work customer#{shard}\ntoken 1\nproblem {text}\n"
+            self.insert(f"'{OWN}trouble/{shard}'", state=state.encode())
+            self.check(code, text)
 
     def test_lists_pass_over_entities_unless_they_ask_for_them(self):
         self.insert(f"'{ENTITY}' || n", 21_000, left=-60)
@@ -85,12 +127,14 @@ class EntityRecords(worlds.ProgramTest):
         self.assertIn("ann", self.out("history", name))
         self.assertIn('held by "ann"', self.world.run("where", name).err)
         self.assertIn("its shard", self.world.run("handover", name).err)
+        self.out("verify", name, "1")
 
     def test_a_shard_shows_its_active_entities_and_requests(self):
         report = (b"leasehold shard\ntoken 1\nentities 12\nrequests 900\n"
                   b"recent 200\nperiod 5s\n")
         self.insert("'customer#3'", state=report)
         self.insert("'customer#4'", state=report, left=-60)
+        self.put_alarm("1", -60)
         config = self.world.config(command=["sleep", "600"])
         settings = json.loads(self.world.read(config))
         settings["http"] = {"listen": "127.0.0.1:0"}
@@ -101,6 +145,9 @@ class EntityRecords(worlds.ProgramTest):
         metrics = fetch(url + "/metrics")
         self.assertIn('shard_entities{shard="customer#4"} 0\n', metrics)
         self.assertIn('requests_per_second{shard="customer#3"} 40\n', metrics)
+        self.assertIn('entity_alarms_overdue{type="customer"} 1\n', metrics)
+        for text in self.out("top"), fetch(url + "/"):
+            self.assertIn("has 1 overdue alarm", text)
         for text in (self.out("top"), self.out("show", "customer#3"),
                      fetch(url + "/"), fetch(url + "/unit?id=customer%233")):
             self.assertIn("12 active, 40 requests/s", text)

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/store/entities.hpp"
+
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/shards.hpp"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+namespace leasehold::app {
+
+namespace {
+
+class health_reader {
+public:
+  explicit health_reader(backend::store& from) : from_(from) {
+    // nop
+  }
+
+  health_reading result;
+
+  /// Reads one record of each kind and type, and jumps over the others.
+  std::set<std::string> types() {
+    std::set<std::string> all;
+    backend::list_query query{.prefix = std::string{entity_prefix}, .limit = 1};
+    for (auto got = list(query); !got.rows.empty(); got = list(query)) {
+      auto& id = got.rows.front().work_id;
+      auto end = std::min(id.find_first_of(":#"), id.size() - 1);
+      if (id[end] == '#')
+        all.insert(id.substr(0, end).substr(entity_prefix.size()));
+      query.after = std::max(id, id.substr(0, end + 1) + "\xF4\x8F\xBF\xBF");
+    }
+    return all;
+  }
+
+  void read_alarms(fleet::type_health& x) {
+    x.overdue = count(x, fleet::marker_list::wake);
+    x.failing = count(x, fleet::marker_list::retry);
+    x.overdue += x.failing;
+    if (x.failing == 0)
+      return;
+    // The marker only has the time of the next attempt.
+    for (auto& row :
+         list({.work_id = fleet::alarm_work_id(x.type, x.example_id),
+         .with_state = true})
+           .rows)
+      if (auto due_us = fleet::decode_alarm(row.state).due_us)
+        x.example_due_us = due_us;
+  }
+
+  void read_complaints(fleet::type_health& x) {
+    auto got
+      = list({.prefix = fleet::complaint_prefix(x.type), .with_state = true});
+    std::erase_if(got.rows, [&](auto& row) {
+      return !row.state || !fleet::is_held(row, got.now_us);
+    });
+    if (got.rows.empty())
+      return;
+    // A complaint ends with the grant that it is about.
+    std::map<std::string, std::int64_t> grants;
+    for (auto& held :
+         {list({.prefix = x.type + '#'}), list({.work_id = x.type})})
+      for (auto& row : held.rows)
+        if (fleet::is_held(row, held.now_us))
+          grants[row.work_id] = row.number;
+    for (auto& row : got.rows) {
+      auto what = fleet::decode_complaint(row.state.value_or(""));
+      if (what.number != 0 && grants[what.work_id] == what.number
+          && x.troubled++ == 0)
+        x.trouble = printable(row.holder_id) + " reports of "
+                    + printable(what.work_id) + " that " + what.problem;
+    }
+  }
+
+private:
+  backend::listing list(const backend::list_query& query) {
+    if (result.failure.code != ec::none)
+      return {};
+    auto got = from_.list(query);
+    if (got.code != ec::none)
+      result.failure = std::exchange(got, {});
+    return got;
+  }
+
+  /// Counts the overdue markers of a list, and makes the first the example.
+  std::uint32_t count(fleet::type_health& x, fleet::marker_list kind) {
+    std::uint32_t found = 0;
+    for (auto limit : {1u, fleet::type_health::most_counted}) {
+      auto got
+        = list({.prefix = fleet::marker_prefix(x.type, kind), .limit = limit});
+      found = 0;
+      for (auto& row : got.rows) {
+        auto name = fleet::marker_in(row.work_id);
+        if (kind == fleet::marker_list::wake
+            && name.at_us > got.now_us - fleet::alarm_lateness.count())
+          return found;
+        if (name.at_us != 0 && found++ == 0) {
+          x.example_id = name.id;
+          x.example_due_us = std::min(name.at_us, got.now_us);
+        }
+      }
+      if (got.rows.empty())
+        break;
+    }
+    return found;
+  }
+
+  backend::store& from_;
+};
+
+} // namespace
+
+std::set<std::string> find_types(backend::store& from,
+                                 backend::listing& failure) {
+  health_reader in{from};
+  auto all = in.types();
+  failure = std::move(in.result.failure);
+  return all;
+}
+
+health_reading read_type_health(backend::store& from,
+                                const std::set<std::string>& types) {
+  health_reader in{from};
+  for (auto& type : types) {
+    auto& x = in.result.types.emplace_back(fleet::type_health{type});
+    in.read_alarms(x);
+    in.read_complaints(x);
+  }
+  return std::move(in.result);
+}
+
+std::string type_of_unit(const std::string& work_id) {
+  if (work_id.starts_with(entity_prefix))
+    return work_id.substr(0, work_id.find(':')).substr(entity_prefix.size());
+  auto type = work_id.substr(0, work_id.find('#'));
+  return fleet::shard_index_in(work_id, type) ? type : work_id;
+}
+
+backend::listing list_alarm(backend::store& from, const std::string& work_id) {
+  if (!work_id.starts_with(entity_prefix) || work_id.find(':') == work_id.npos)
+    return {};
+  auto own
+    = fleet::alarm_work_id(type_of_unit(work_id), fleet::entity_id_in(work_id));
+  if (own.size() > max_identifier_bytes)
+    return {};
+  return from.list({.work_id = own, .with_state = true});
+}
+
+} // namespace leasehold::app
