@@ -64,7 +64,7 @@ class Examples(BuildTest):
             with self.subTest(name):
                 self.assertIn(f"[{name}]",
                               (self.examples / "README.md").read_text())
-                if name in ("accounts", "nodes"):
+                if name in ("accounts", "nodes", "orders"):
                     # Checks the output of its processes itself.
                     run(sys.executable, source / "demo.py", program)
                     continue

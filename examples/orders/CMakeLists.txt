@@ -1,0 +1,7 @@
+cmake_minimum_required(VERSION 3.25)
+project(orders CXX)
+
+find_package(leasehold REQUIRED COMPONENTS network sqlite json)
+
+add_executable(orders main.cpp)
+target_link_libraries(orders PRIVATE leasehold::network leasehold::sqlite leasehold::json)
