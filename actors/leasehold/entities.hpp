@@ -115,6 +115,16 @@ caf::actor store_then_receiver(caf::local_actor* self, const assignment& job,
 
 void mark_deleted(const assignment& job);
 
+/// Converts without an overflow, since `max()` often stands for "never".
+template <class Rep, class Period>
+duration saturated(std::chrono::duration<Rep, Period> x) {
+  auto seconds = std::chrono::duration<double>{x}.count();
+  if (seconds <= 0 || seconds > 1e12)
+    return seconds <= 0 ? duration::zero() : duration::max();
+  auto result = std::chrono::floor<duration>(x);
+  return result < x ? result + duration{1} : result;
+}
+
 template <class T>
 concept response_promise = requires(T x) {
   x.pending();
@@ -176,11 +186,19 @@ entity_time set_entity_alarm(const assignment& job, entity_time when);
 template <class Duration>
 entity_time set_entity_alarm(const assignment& job,
                              std::chrono::sys_time<Duration> when) {
-  return set_entity_alarm(job, std::chrono::ceil<duration>(when));
+  return set_entity_alarm(
+    job, entity_time{detail::saturated(when.time_since_epoch())});
 }
 
 /// Sets the alarm to `delay` from now.
 entity_time set_entity_alarm(const assignment& job, duration delay);
+
+/// Sets the alarm to a delay of another precision.
+template <class Rep, class Period>
+entity_time set_entity_alarm(const assignment& job,
+                             std::chrono::duration<Rep, Period> delay) {
+  return set_entity_alarm(job, detail::saturated(delay));
+}
 
 /// In an entity: removes its alarm, if it has one.
 /// @throws std::invalid_argument if `job` is not that of an entity.

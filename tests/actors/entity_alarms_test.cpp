@@ -40,7 +40,13 @@ struct alarm_world : entity_world {
         return on_alarm(me, job);
       },
       [=, this](const order& what) -> caf::result<int> {
-        if (what == "cancel")
+        if (what == "cancel and finish")
+          finish(me, job, succeeded("0"));
+        if (what == "never")
+          set_entity_alarm(job, std::chrono::hours::max());
+        else if (what == "at no time")
+          set_entity_alarm(job, std::chrono::sys_seconds::max());
+        else if (what.starts_with("cancel"))
           cancel_entity_alarm(job);
         else if (what == "only alarm")
           due = set_entity_alarm(job, 30s).time_since_epoch();
@@ -330,6 +336,43 @@ BOOST_AUTO_TEST_CASE(a_retired_entity_stays_so_until_it_writes) {
                  == (what == "read" || what == "cancel"),
                what);
   }
+}
+
+BOOST_AUTO_TEST_CASE(the_longest_delay_and_the_last_time_mean_never) {
+  auto home = serve("a");
+  for (order what : {"never", "at no time"})
+    value(home, what, what);
+  advance(10s);
+  BOOST_TEST((delays.empty() && rows("#wake") == 2u));
+}
+
+// contract 402
+BOOST_AUTO_TEST_CASE(a_cancel_is_in_doubt_while_its_final_state_is) {
+  auto home = serve("a");
+  value(home, "x", 40);
+  refuse(ec::unavailable, ec::none,
+         [](auto& op) { return op.work_id.ends_with("/n:x"); });
+  BOOST_TEST(code_of(await(call(home, "x", order{"cancel and finish"})).error)
+             == ec::unknown_outcome);
+}
+
+// contract 404, 405
+BOOST_AUTO_TEST_CASE(a_short_outage_does_not_change_how_a_record_ends) {
+  auto home = serve("a");
+  for (const auto* id : {"x", "y"})
+    value(home, id, 60);
+  value(home, "x", order{"retire"});
+  for (const auto* id : {"x", "empty"})
+    value(home, id, order{"read"});
+  advance(3s);
+  script->refuse = ec::unavailable;
+  value(home, "y", order{"retire"});
+  advance(10s);
+  script->refuse = ec::none;
+  advance(10s);
+  BOOST_TEST(rows("") == 2u);
+  for (const auto* id : {"x", "y"})
+    BOOST_TEST(record(id).exit == exit_mode::retired);
 }
 
 // contract 405

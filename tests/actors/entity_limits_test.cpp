@@ -69,6 +69,43 @@ BOOST_AUTO_TEST_CASE(a_handle_has_a_timeout_of_its_own) {
   BOOST_TEST(await(patient).value.value_or(0) == 1);
 }
 
+// contract 407
+BOOST_AUTO_TEST_CASE(other_work_of_an_entity_has_its_full_time) {
+  auto failures_seen = std::make_shared<int>(0);
+  options.make
+    = worker_from([=](caf::event_based_actor* me, const assignment& job) {
+        auto ask_nobody = [=] {
+          post(me, 1)
+            .request(entity(job, "absent", "x"), caf::infinite)
+            .then([](int) {}, [=](const caf::error&) { ++*failures_seen; });
+        };
+        auto promise = std::make_shared<caf::typed_response_promise<int>>();
+        return caf::behavior{[=](int is_late) {
+                               auto result = *promise
+                                 = me->make_response_promise<int>();
+                               if (is_late != 0) {
+                                 post(me, true).send(caf::actor{me});
+                               } else {
+                                 std::exchange(*promise, {}).deliver(0);
+                                 ask_nobody();
+                               }
+                               return result;
+                             },
+                             [=](bool) {
+                               ask_nobody();
+                               std::exchange(*promise, {}).deliver(0);
+                             }};
+      });
+  auto home = serve("a");
+  advance(2s);
+  for (int is_late : {0, 1})
+    value(entity(home, "x", 200ms), is_late);
+  advance(9s);
+  BOOST_TEST(*failures_seen == 0);
+  advance(2s);
+  BOOST_TEST(*failures_seen == 2);
+}
+
 // contract 408
 BOOST_AUTO_TEST_CASE(plain_messages_wait_for_a_slow_entity_a_move_and_a_crash) {
   auto client = serve("client", false);

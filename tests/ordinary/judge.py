@@ -22,6 +22,9 @@ GOOD_ENDINGS = {"succeeded", "stopped", "handed_over"}
 
 ENTITIES = "leasehold.entity/"
 
+#: A page of a roster is no work, and nobody waits for it.
+ROSTER = "#active/"
+
 #: What the run without an event is held to.
 FLAWLESS = {"confirmed steps": ["1", "2"], "finished runs": 1,
             "runs after the success": 0, "failed calls": [], "alerts": [],
@@ -33,7 +36,8 @@ def by_unit(rows):
     result = collections.defaultdict(list)
     for row in rows:
         name = row["work_id"].removeprefix(ENTITIES)
-        result[re.split("[#:]", name)[0]].append(row)
+        if ROSTER not in name:
+            result[re.split("[#:]", name)[0]].append(row)
     return result
 
 

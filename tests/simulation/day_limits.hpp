@@ -34,7 +34,7 @@ inline constexpr day_limit day_limits[] = {
    "its acquire, and the lease actor returns that grant"},
   {"record", "", true,
    "a process that stops in an outage leaves its record as a member or a "
-   "waiter to lapse, since that guards no work"},
+   "waiter, and its roster, to lapse, since those guard no work"},
 };
 
 } // namespace leasehold::proof

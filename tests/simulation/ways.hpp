@@ -68,7 +68,8 @@ std::span<const way> all_ways();
 /// 20 s into the day.
 inline constexpr ticks clock_lead = 40 * second;
 
-/// Whether a record guards no work: that of a member, a wish or a waiter.
+/// Whether a record guards no work: that of a member, a wish, a waiter or a
+/// roster.
 bool is_bookkeeping(std::string_view work_id);
 
 /// The leases of a way that are held now.

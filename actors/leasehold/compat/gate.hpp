@@ -60,6 +60,7 @@ public:
   verdict enter(caf::mailbox_element& x) {
     if (!enter())
       return judge(x);
+    is_in_plain_message.store(x.mid.is_async(), std::memory_order_relaxed);
     if (auto id = x.mid.integer_value(); (id & tracked) != 0)
       last_tracked_.store(id & caf::message_id::request_id_mask,
                           std::memory_order_release);
@@ -89,6 +90,9 @@ public:
   /// When the caller of the current request stops waiting for its answer. It is
   /// in the past while the worker handles none.
   std::atomic<caf::actor_clock::time_point> caller_deadline{};
+
+  /// Whether the last message that passed was neither a request nor a response.
+  std::atomic<bool> is_in_plain_message{false};
 
   /// Null if `worker` is not behind one.
   static gate* of(const caf::actor& worker);

@@ -72,6 +72,8 @@ public:
   relay(caf::actor_system& sys, F on_answer)
     : port_(
       inbox::make(sys, [on_answer](inbox&, envelope& got, executor* from) {
+        last_answer_
+          = {got.sender ? got.sender->id() : 0, answered_request(got.id)};
         if (auto number = answered_request(got.id) & ~detail::gate::tracked)
           on_answer(relayed_answer{{number >> count_bits,
                                     static_cast<std::uint16_t>(number)},
@@ -115,7 +117,19 @@ public:
     return gate.last_promised() == number_of(key);
   }
 
+  /// On the thread of a worker: whether its handler works on an answer that is
+  /// still open. A timer's handler does not, nor one that has just answered.
+  static bool is_answering(const detail::gate& gate, caf::actor_id worker) {
+    auto number = gate.last_tracked();
+    return !gate.is_in_plain_message && gate.last_promised() != number
+           && last_answer_ != std::pair{worker, number};
+  }
+
 private:
+  /// The sender and the number of the last answer from this thread.
+  static inline thread_local std::pair<caf::actor_id, std::uint64_t>
+    last_answer_;
+
   static constexpr int count_bits = 16;
 
   static std::uint64_t number_of(relay_key key) {

@@ -110,8 +110,6 @@ entity_effect activation::advance(host_time now) {
         && !state_.is_leaving && !state_.is_down
         && (queue_.empty() || !queue_.front().marker)) {
       quiet_at_ = host_time::max();
-      // This confirms an alarm that the worker has set between requests.
-      alarm_->confirm();
       alarm_->let_go();
     }
     auto before = state_;

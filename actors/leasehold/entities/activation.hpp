@@ -209,6 +209,9 @@ private:
   /// Reads the state and the alarm, if the release depends on them.
   void inspect();
 
+  /// Whether its type and ID leave room for the records of an alarm.
+  bool has_short_name() const;
+
   bool may_have_alarm() const;
 
   bool may_release(bool is_due) const;

@@ -128,7 +128,8 @@ void activation::inspect() {
   auto& host = shared_.host;
   auto& x = *end_;
   auto& link = *control_->link;
-  due_ = host.now() + slot_timing{}.cleanup;
+  // During an outage, the release would have to wait as well.
+  due_ = host.now() + longest_release_wait;
   if (host.is_hurried || !window_->held())
     return;
   if (x.result.state)
@@ -144,20 +145,24 @@ void activation::inspect() {
   x.awaits_state = !x.state && !is_for_good
                    && (seems_empty || (was_retired && !is_written()));
   if (x.awaits_state)
-    shared_.requests.ask<prior>(
-      host.options.lease, next_key(),
-      read_request{tok_, {}, was_retired ? shared_.repeats : nullptr},
-      host.self->context());
-  if (has_new_alarm()
+    shared_.requests.ask<prior>(host.options.lease, next_key(),
+                                read_request{tok_, {}, shared_.repeats},
+                                host.self->context());
+  // A void alarm must go before a retired entity is back in use.
+  if (has_new_alarm() || (was_retired && is_written() && has_short_name())
       || ((is_for_good || seems_empty || x.last_call) && may_have_alarm()))
     alarm().hold();
+}
+
+bool activation::has_short_name() const {
+  return shared_.host.options.type.size() + id.size()
+         <= fleet::max_alarm_name_bytes;
 }
 
 bool activation::may_have_alarm() const {
   return alarm_
          || (found_exit_ != exit_mode::none && found_exit_ != exit_mode::retired
-             && shared_.host.options.type.size() + id.size()
-                  <= fleet::max_alarm_name_bytes);
+             && has_short_name());
 }
 
 bool activation::may_release(bool is_due) const {
@@ -169,8 +174,7 @@ bool activation::may_release(bool is_due) const {
 
 bool activation::is_written() const {
   return control_->link->last_write != detail::entity_link::write::none
-         || end_->result.state
-         || (alarm_ && !alarm_->plan().exact().times.empty());
+         || end_->result.state || (alarm_ && alarm_->plan().was_set());
 }
 
 bool activation::is_record_needless() const {
@@ -280,7 +284,9 @@ void activation::finish_last_call() {
     auto code = x.release_code != ec::none ? x.release_code : ec::work_failed;
     call.failure = perhaps_handled(
       name(), "it ended with " + render(code, ec::none, x.result.detail), code);
-    if (control_->link->is_deleted)
+    // Its caller must not rely on a deletion, or on the end of an earlier
+    // alarm.
+    if (!error_in(call.content))
       call.content = any_message(call.failure);
   }
   finish_call(std::move(call));

@@ -52,6 +52,7 @@ void alarm_plan::ask(std::int64_t at_us, duration max_slack) {
   asked_ = at_us;
   if (at_us == 0)
     return;
+  was_set_ = true;
   auto step = duration{exact_.times.empty() ? 0 : at_us - exact_.times.back()};
   if (step > 0s && !is_in_slack(at_us) && ++moves_ > exact_moves) {
     auto slack

@@ -40,6 +40,11 @@ public:
     return asked_.has_value();
   }
 
+  /// Whether any time was asked for.
+  bool was_set() const {
+    return was_set_;
+  }
+
   /// Whether an alarm would be left after `confirm`.
   bool outlasts(std::int64_t served_us) const;
 
@@ -69,6 +74,7 @@ private:
   std::int64_t slack_to_us_ = 0;
   /// Moves to a later time since the last drop_slack.
   int moves_ = 0;
+  bool was_set_ = false;
   bool is_replaced_ = false;
 };
 

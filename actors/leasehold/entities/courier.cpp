@@ -36,7 +36,7 @@ duration within_caller(duration timeout, const envelope& what,
   auto* own = what.sender && what.id.is_request()
                 ? detail::gate::of(caf::actor_cast<caf::actor>(what.sender))
                 : nullptr;
-  if (own == nullptr)
+  if (own == nullptr || !relay::is_answering(*own, what.sender->id()))
     return timeout;
   auto left = std::chrono::floor<std::chrono::milliseconds>(
     own->caller_deadline.load() - clock.now());

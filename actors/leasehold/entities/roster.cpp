@@ -89,7 +89,7 @@ void entity_roster::tick() {
       store(x);
     } else {
       if (!x.tok.empty())
-        store_.submit(backend::operation::forget(x.tok));
+        erase(x.tok);
       if (current_ == &x)
         current_ = nullptr;
       pages_.erase(here);
@@ -119,6 +119,21 @@ void entity_roster::store(page& x) {
   store_.submit(std::move(op), [this, &x](const backend::outcome& got) {
     on_stored(x, got.code);
   });
+}
+
+void entity_roster::erase(const token& tok, int attempt) {
+  store_.submit(
+    backend::operation::forget(tok),
+    [this, tok, attempt](const backend::outcome& got) {
+      if (!is_outage(got.code) || attempt * roster_pause > store_.how.ttl)
+        return;
+      // The first call after a restart of the store finds its session broken.
+      if (attempt == 1)
+        erase(tok, attempt + 1);
+      else
+        store_.after(roster_pause,
+                     [this, tok, attempt] { erase(tok, attempt + 1); });
+    });
 }
 
 void entity_roster::on_stored(page& x, ec code) {

@@ -56,6 +56,9 @@ private:
 
   void store(page& x);
 
+  /// A page that outlasts all attempts lapses, and a lapsed_scan deletes it.
+  void erase(const token& tok, int attempt = 1);
+
   void on_stored(page& x, ec code);
 
   store_calls& store_;

@@ -27,6 +27,11 @@ int forget(const globals& flags, const forget_options& options) {
   auto& x = found.lease();
   auto now = found.got.now_us;
   require_token(flags, found, number);
+  if (state_of(x, now) == "held" && x.work_id != work_id)
+    fail(exit_code::not_acquired,
+         fmt::format("the entity {} is {}; try again once it has ended as "
+                     "idle, or let it call delete_entity",
+                     printable(work_id), standing(x, now)));
   if (state_of(x, now) == "held")
     fail(exit_code::not_acquired,
          fmt::format("{} is {}; stop the holder or, if it is dead, run: "
