@@ -85,7 +85,7 @@ void entity_roster::tick() {
       continue;
     if (now < x.due) {
       plan(x, x.due);
-    } else if (x.size() != 0) {
+    } else if (x.size() != 0 || x.request != 0) {
       store(x);
     } else {
       if (!x.tok.empty())
@@ -97,17 +97,29 @@ void entity_roster::tick() {
   }
 }
 
+void entity_roster::acquire(page& x) {
+  auto& how = store_.how;
+  if (x.request == 0)
+    x.request = static_cast<std::int64_t>(how.random->next() >> 1 | 1);
+  auto name = fleet::roster_prefix(how.type) + std::to_string(x.request);
+  store_.submit(
+    backend::operation::acquire(name, how.holder_id, how.ttl, x.request),
+    [this, &x, name](const backend::outcome& got) {
+      if (!is_outage(got.code))
+        x.request = 0;
+      if (!got.ok())
+        return on_stored(x, got.code);
+      x.tok = token_access::make(name, store_.how.holder_id, got.number, 0);
+      store(x);
+    });
+}
+
 void entity_roster::store(page& x) {
   auto& how = store_.how;
   x.is_busy = true;
   x.due = fleet::not_planned;
   if (x.tok.empty())
-    return store_.acquire(
-      fleet::roster_prefix(how.type) + std::to_string(how.random->next()),
-      how.ttl, [this, &x](const token& tok, const backend::outcome& got) {
-        x.tok = tok;
-        return got.ok() ? store(x) : on_stored(x, got.code);
-      });
+    return acquire(x);
   auto op = backend::operation::renew(x.tok, how.ttl);
   if (std::exchange(x.is_dirty, false)) {
     std::string text;
@@ -144,8 +156,9 @@ void entity_roster::on_stored(page& x, ec code) {
     x.tok = {};
   auto pause = store_.how.ttl / 2;
   if (code != ec::none || x.size() == 0)
-    pause
-      = is_closed_ && x.size() == 0 ? 0s : std::min(pause / 4, roster_pause);
+    pause = is_closed_ && x.size() == 0 && x.request == 0
+              ? 0s
+              : std::min(pause / 4, roster_pause);
   plan(x, store_.io.now() + pause);
   if (is_closed_)
     tick();

@@ -41,6 +41,8 @@ private:
     std::vector<std::string> lines;
     std::vector<std::size_t> free;
     token tok;
+    /// Names the page and its acquire, while the result of that is unknown.
+    std::int64_t request = 0;
     std::int64_t sequence = 0;
     /// When it is written, renewed or deleted next.
     fleet::moment due = fleet::not_planned;
@@ -53,6 +55,8 @@ private:
   };
 
   void plan(page& x, fleet::moment when);
+
+  void acquire(page& x);
 
   void store(page& x);
 
