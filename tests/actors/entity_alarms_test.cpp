@@ -338,6 +338,15 @@ BOOST_AUTO_TEST_CASE(a_retired_entity_stays_so_until_it_writes) {
   }
 }
 
+// contract 355
+BOOST_AUTO_TEST_CASE(a_contended_alarm_gives_one_of_the_three_answers) {
+  options.timeout = 1min;
+  refuse(ec::lease_held, ec::none,
+         [](auto& op) { return op.work_id.ends_with("#alarm:x"); });
+  BOOST_TEST(says(await(call(serve("a"), "x", 5)), ec::unknown_outcome,
+                  "not free in time"));
+}
+
 BOOST_AUTO_TEST_CASE(the_longest_delay_and_the_last_time_mean_never) {
   auto home = serve("a");
   for (order what : {"never", "at no time"})

@@ -316,11 +316,16 @@ void alarm_keeper::on_answer(const backend::outcome& got) {
   auto now = store_.io.now();
   if (attempts_++ == 0)
     failing_since_ = now;
-  auto may_pass = is_outage(got.code) || is_released(got.code)
-                  || got.code == ec::lease_held;
-  if (!may_pass || !how_.window->held()
-      || now - failing_since_ > store_.how.ttl + 2 * alarm_record_ttl)
+  auto is_contended = is_released(got.code) || got.code == ec::lease_held;
+  if (!is_contended && !is_outage(got.code))
     return give_up(to_error(got));
+  // To the worker, these codes would seem to be about its own lease.
+  if (!how_.window->held()
+      || now - failing_since_ > store_.how.ttl + 2 * alarm_record_ttl)
+    return give_up(
+      is_contended ? leasehold::fail(
+        ec::unavailable, "the record of its alarm was not free in time")
+                   : to_error(got));
   store_.after(
     retry_wait(alarm_call_retries, attempts_, store_.how.random->fraction()),
     go_on);
