@@ -383,8 +383,9 @@ private:
             && c->op != op_kind::acquire && c->expires < c->now + c->ttl - 1000)
           report("atomic", c->end,
                  name_of(*c) + " did not extend the lease by its ttl");
+        // A write of the same instant, as in its batch, may follow a read.
         if (c->op == op_kind::read && c->knows_state
-            && !states(x, when.low, when.high).has(c->state))
+            && !states(x, when.low - 1, when.high).has(c->state))
           report("state", c->end,
                  name_of(*c) + " found state \"" + c->state
                    + "\", which was not stored last");
