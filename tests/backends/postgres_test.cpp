@@ -661,6 +661,15 @@ BOOST_AUTO_TEST_CASE(batches_in_any_order_do_not_deadlock) {
              == before);
 }
 
+BOOST_AUTO_TEST_CASE(the_start_of_a_process_reads_a_sample_of_a_large_table) {
+  side.run(
+    "insert into faulty (work_id, holder_id, expires_at) select "
+    "'job' || i, repeat('a', 500), now() from generate_series(1, 30000) i");
+  auto before = rows_read("faulty");
+  BOOST_TEST(source().prepare_schema(schema_policy::check).ok());
+  BOOST_TEST(rows_read("faulty") - before < 15'000);
+}
+
 BOOST_AUTO_TEST_CASE(misleading_statistics_do_not_spoil_the_plan) {
   constexpr std::size_t count = 5000;
   auto st = source().open();

@@ -47,12 +47,12 @@ public:
     // nop
   }
 
-  schema_report check(bool with_clock_function) {
+  schema_report check(bool with_clock_function, bool is_brief = false) {
     schema_report report{options_};
     if (check_columns(report))
       check_privileges(report);
     if (report.is_clean()) {
-      check_sequence(report);
+      check_sequence(report, is_brief);
       if (with_clock_function)
         check_clock_function(report);
     }
@@ -206,8 +206,9 @@ private:
   }
 
   /// Finds what would let tokens go back or leases vanish.
-  void check_sequence(schema_report& report) {
-    auto res = query("check_sequence", report);
+  void check_sequence(schema_report& report, bool is_brief) {
+    auto res
+      = query(is_brief ? "check_sequence sampled" : "check_sequence", report);
     auto row = res.rows();
     if (!row.next())
       return;
@@ -273,8 +274,8 @@ postgres_schema_statements(const postgres_options& options) {
   return schema_statements(dialect::postgres, options.table, extras);
 }
 
-failure check_postgres_schema(const postgres_options& options) {
-  return schema_session{options}.check(options.clock_tokens).result();
+failure check_postgres_schema(const postgres_options& options, bool is_brief) {
+  return schema_session{options}.check(options.clock_tokens, is_brief).result();
 }
 
 failure apply_postgres_schema(postgres_options options) {

@@ -139,7 +139,9 @@ source_parts configure_postgres(const std::string& text,
           [options] { return check_postgres_schema(options); },
           [options] { return apply_postgres_schema(options); },
           postgres_schema_statements(options),
-          connection.login};
+          connection.login,
+          nullptr,
+          [options] { return check_postgres_schema(options, true); }};
 }
 
 std::string libpq_version() {

@@ -35,7 +35,9 @@ std::vector<std::string> channels_of(const table_name& table);
 std::vector<std::string>
 postgres_schema_statements(const postgres_options& options);
 
-failure check_postgres_schema(const postgres_options& options);
+/// With `is_brief`, it reads only a sample of a large table.
+failure check_postgres_schema(const postgres_options& options,
+                              bool is_brief = false);
 
 failure apply_postgres_schema(postgres_options options);
 

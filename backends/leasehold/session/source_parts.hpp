@@ -21,6 +21,8 @@ struct source_parts {
   std::vector<std::string> statements = {};
   std::shared_ptr<login_source> login = {};
   std::function<failure()> inspect = {};
+  /// If set, the start of a process uses it in place of `check_schema`.
+  std::function<failure()> check_briefly = {};
 };
 
 } // namespace leasehold::internal

@@ -198,7 +198,8 @@ failure store_source::apply_schema() const {
 failure store_source::prepare_schema(schema_policy policy) const {
   switch (policy) {
     case schema_policy::check: {
-      auto found = check_schema();
+      auto found
+        = impl_->check_briefly ? impl_->check_briefly() : check_schema();
       return found.heals ? failure{} : found;
     }
     case schema_policy::apply: {
