@@ -66,6 +66,9 @@ private:
     play_.story.delivered.push_back(id);
     at_.note(mark_kind::wrote, job_.tok);
     at_.note_window(job_.tok, *job_.window);
+    if (!entity_id(job_).empty() && at_.outside.now() < 50 * second
+        && at_.luck.chance(0.5))
+      change_alarm(id);
     if (at_.outside.now() < play_.trouble_until && at_.luck.chance(0.01)) {
       // It fails, or else it hangs.
       if (at_.luck.chance(0.8))
@@ -74,9 +77,6 @@ private:
     }
     if (at_.luck.chance(0.01) && at_.outside.now() < play_.trouble_until)
       finish(this, job_, succeeded());
-    if (!entity_id(job_).empty() && at_.outside.now() < 50 * second
-        && at_.luck.chance(0.5))
-      change_alarm(id);
     auto reply = apply_request(state_, id);
     if (planted != bug::reply_comes_before_the_store)
       return store_then(this, job_, state_, reply);
