@@ -272,12 +272,11 @@ void check_named(const backend::store_source& source,
   for (auto& work_id :
        std::set(options.work_ids.begin(), options.work_ids.end())) {
     require_work_id(work_id);
-    auto got = list_one(*session, work_id);
-    if (got.code == ec::none && got.rows.empty()
-        && !judge.named().contains(work_id))
-      got = list_work_or_entity(
-        *session,
-        {.work_id = work_id, .with_details = true, .with_history = true});
+    backend::list_query query{
+      .work_id = work_id, .with_details = true, .with_history = true};
+    auto got = judge.named().contains(work_id)
+                 ? session->list(query)
+                 : list_work_or_entity(*session, query, false);
     require_ok(source, got);
     all.now_us = got.now_us;
     if (!got.rows.empty())

@@ -64,7 +64,7 @@ checkpoint_client runner_of(const globals& flags) {
 // Outside of a run: past the runner, in the store.
 
 int get_stored(const globals& flags, const std::string& work_id) {
-  auto found = find_lease(flags, work_id, true);
+  auto found = find_lease(flags, work_id, true, true);
   return show_state(flags, found.lease().state);
 }
 

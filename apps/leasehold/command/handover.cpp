@@ -3,6 +3,7 @@
 #include "leasehold/fleet/shards.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/interrupt.hpp"
+#include "leasehold/store/entities.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
@@ -130,7 +131,7 @@ void refuse_entity(const backend::store_source& source, backend::store& from,
   const auto& work_id = got.rows.empty() ? name : got.rows.front().work_id;
   if (!work_id.starts_with(entity_prefix))
     return;
-  auto type = work_id.substr(0, work_id.find(':')).substr(entity_prefix.size());
+  auto type = type_of_unit(work_id);
   auto shard = type + "#INDEX";
   if (auto all = fleet::read_view(from); all.ok())
     for (auto& x : all->members)

@@ -104,7 +104,7 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
 }
 
 int show_lease(const globals& flags, const show_options& options) {
-  auto found = find_lease(flags, options.work_id, !options.hide_state);
+  auto found = find_lease(flags, options.work_id, !options.hide_state, true);
   warn_about(flags, found.source, found.got);
   auto& x = found.lease();
   auto view = try_view(found.source, *found.session);

@@ -157,10 +157,11 @@ int report(const backend::store_source& source, ec code, ec also,
 }
 
 backend::listing list_work_or_entity(backend::store& from,
-                                     backend::list_query query) {
+                                     backend::list_query query,
+                                     bool needs_run) {
   auto own = from.list(query);
-  std::erase_if(own.rows, [&own](auto& x) {
-    return fleet::awaits_first_run(x, own.now_us);
+  std::erase_if(own.rows, [&](auto& x) {
+    return needs_run && fleet::awaits_first_run(x, own.now_us);
   });
   if (own.code != ec::none || !own.rows.empty()
       || query.work_id.find(':') == std::string::npos)
@@ -189,13 +190,13 @@ std::string awaited_text(const backend::store_source& source,
 }
 
 found_lease find_lease(const globals& flags, const std::string& work_id,
-                       bool with_state) {
+                       bool with_state, bool needs_run) {
   require_work_id(work_id);
   found_lease result{choose_store(flags), {}, {}};
   result.session = result.source.open();
   auto& from = *result.session;
   auto query = query_of_one(work_id, with_state);
-  result.got = list_work_or_entity(from, query);
+  result.got = list_work_or_entity(from, query, needs_run);
   require_ok(result.source, result.got);
   if (!result.got.rows.empty())
     return result;

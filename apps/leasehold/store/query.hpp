@@ -82,8 +82,10 @@ void require_ok(const backend::store_source& source, const Result& got) {
 }
 
 /// Lists the work ID of `query`; if that has no record, the entity "TYPE:ID".
+/// With `needs_run`, the record of a unit that has never run counts as none.
 backend::listing list_work_or_entity(backend::store& from,
-                                     backend::list_query query);
+                                     backend::list_query query,
+                                     bool needs_run = true);
 
 /// For work without a record: "it has not run yet", with its pool and its
 /// condition, if a running pool names it. Otherwise empty.
@@ -92,7 +94,7 @@ std::string awaited_text(const backend::store_source& source,
 
 /// Fails if there is no such lease. Finds entities as list_work_or_entity does.
 found_lease find_lease(const globals& flags, const std::string& work_id,
-                       bool with_state = false);
+                       bool with_state = false, bool needs_run = false);
 
 /// Fails unless the lease has this token and, if one is given, this holder.
 void require_token(const globals& flags, const found_lease& found,

@@ -85,6 +85,19 @@ class EntityRecords(worlds.ProgramTest):
             self.insert(f"'{OWN}trouble/{shard}'", state=state.encode())
             self.check(code, text)
 
+    def test_forget_finds_a_unit_that_has_never_run(self):
+        pool = self.world.pool(self.world.config(
+            command=["true"], pool={"schedule": {"cron": "0 0 29 2 *"}}))
+        wrong = "forget", "w", "--expect-token", "999999999", "--yes"
+
+        def codes():
+            return [self.world.run(*x).code
+                    for x in (wrong, ("show", "w"), wrong)]
+
+        worlds.wait_for(lambda: codes() == [77, 1, 77], 20,
+                        "a record that forget finds and show hides")
+        self.assertEqual(pool.stop(), 0)
+
     def test_lists_pass_over_entities_unless_they_ask_for_them(self):
         self.insert(f"'{ENTITY}' || n", 21_000, left=-60)
         for work in "a", "leasehold.entity0", "z":
