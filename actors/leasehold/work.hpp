@@ -86,7 +86,6 @@ private:
   std::stop_source stop_;
   std::atomic<release_reason> reason_{release_reason::none};
   std::mutex mtx_;
-  std::condition_variable changed_;
   std::shared_ptr<detail::worker_family> family_;
   internal::repeats_ptr repeats_;
 };

@@ -121,13 +121,13 @@ private:
   caf::error (*to_error_)(ec) = nullptr;
   std::int64_t safe_tick_ = 0;
   std::shared_ptr<std::atomic<bool>> busy_;
-  std::atomic<bool> hold_failed_{false};
   std::atomic<std::uint64_t> last_tracked_{0};
   std::atomic<std::uint64_t> last_promised_{0};
 
   std::mutex mtx_;
   caf::actor_addr worker_;
   bool hold_ended_ = false;
+  std::atomic<bool> hold_failed_{false};
   caf::error reason_;
   /// The exit message queued after the down message. Never dereferenced.
   const caf::mailbox_element* last_message_ = nullptr;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/places.hpp"
 
+#include "leasehold/fleet/entity_records.hpp"
 #include "leasehold/fleet/options.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/run_history.hpp"
@@ -80,8 +81,7 @@ place_choice choose_place(const std::string& name, std::uint32_t places,
                || suffix.size() + 1 != waiter_suffix_bytes) {
       continue;
     } else if (!held) {
-      result.lapsed.push_back(
-        internal::token_access::make(x.work_id, x.holder_id, x.number, 0));
+      result.lapsed.push_back(token_of_row(x));
     } else if (own.empty() || x.number < own.number()) {
       ++result.ahead;
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/records.hpp"
 
+#include "leasehold/fleet/entity_records.hpp"
 #include "leasehold/fleet/lines.hpp"
 #include "leasehold/fleet/options.hpp"
 #include "leasehold/support/digest.hpp"
@@ -177,8 +178,7 @@ std::vector<token> leftovers(const backend::listing& records) {
     if (x.work_id.starts_with(member_prefix)
         || (x.work_id.starts_with(wish_prefix) && !x.state_bytes)
         || (found && !is_in_force(*found, records.now_us)))
-      result.push_back(
-        internal::token_access::make(x.work_id, x.holder_id, x.number, 0));
+      result.push_back(token_of_row(x));
   }
   return result;
 }

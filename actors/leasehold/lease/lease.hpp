@@ -65,11 +65,11 @@ private:
     hold_actor hold;
     /// What its RENEWAL knows it by.
     caf::actor_id hold_id = 0;
+    /// The sequence number of the last checkpoint.
+    std::int64_t sequence = 0;
     bool managed = true;
     /// Managed renewal was ended on purpose: windows no longer decide.
     bool stopped = false;
-    /// The sequence number of the last checkpoint.
-    std::int64_t sequence = 0;
     /// A release with this mode got no answer.
     exit_mode unanswered_release = exit_mode::none;
     /// That release has succeeded since its caller was told of the outage.

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
-#include <set>
+#include <tuple>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -24,19 +24,29 @@ class alarms {
 public:
   using time_point = caf::actor_clock::time_point;
 
+  alarms() = default;
+  alarms(const alarms&) = delete;
+  alarms& operator=(const alarms&) = delete;
+
   /// Sets, or moves, the deadline of `key`.
   void set(const Key& key, time_point when) {
-    auto [pos, fresh] = when_.try_emplace(key, when);
-    if (!fresh) {
-      order_.erase({pos->second, key});
-      pos->second = when;
-    }
-    order_.insert({when, key});
+    // First, so that an exception leaves no key without a place.
+    if (order_.size() == order_.capacity())
+      order_.reserve(2 * order_.size() + 1);
+    auto [pos, fresh] = when_.try_emplace(key, deadline{when, order_.size()});
+    if (fresh)
+      order_.push_back(&*pos);
+    pos->second.when = when;
+    sift(*pos);
   }
 
   void clear(const Key& key) {
     if (auto pos = when_.find(key); pos != when_.end()) {
-      order_.erase({pos->second, key});
+      auto& last = *order_.back();
+      swap_places(*pos, last);
+      order_.pop_back();
+      if (&last != &*pos)
+        sift(last);
       when_.erase(pos);
     }
   }
@@ -56,11 +66,10 @@ public:
 
   /// Takes the earliest deadline that is not after `now`.
   std::optional<Key> pop_due(time_point now) {
-    if (order_.empty() || order_.begin()->first > now)
+    if (order_.empty() || order_.front()->second.when > now)
       return std::nullopt;
-    auto key = order_.begin()->second;
-    when_.erase(key);
-    order_.erase(order_.begin());
+    auto key = order_.front()->first;
+    clear(key);
     return key;
   }
 
@@ -71,7 +80,7 @@ public:
     if (order_.empty())
       return;
     auto now = self->clock().now();
-    auto next = std::max(order_.begin()->first, now);
+    auto next = std::max(order_.front()->second.when, now);
     while (!armed_.empty() && armed_.back() <= now)
       armed_.pop_back();
     if (!armed_.empty() && armed_.back() <= next)
@@ -84,8 +93,42 @@ public:
   }
 
 private:
-  std::set<std::pair<time_point, Key>> order_;
-  std::unordered_map<Key, time_point> when_;
+  struct deadline {
+    time_point when;
+    /// In `order_`.
+    std::size_t place;
+  };
+
+  using entry = std::pair<const Key, deadline>;
+
+  static bool is_before(const entry& x, const entry& y) {
+    return std::tie(x.second.when, x.first) < std::tie(y.second.when, y.first);
+  }
+
+  void swap_places(entry& x, entry& y) {
+    std::swap(order_[x.second.place], order_[y.second.place]);
+    std::swap(x.second.place, y.second.place);
+  }
+
+  /// Moves `x` up or down to its place.
+  void sift(entry& x) {
+    auto& at = x.second.place;
+    while (at > 0 && is_before(x, *order_[(at - 1) / 2]))
+      swap_places(x, *order_[(at - 1) / 2]);
+    for (auto child = 2 * at + 1; child < order_.size(); child = 2 * at + 1) {
+      if (child + 1 < order_.size()
+          && is_before(*order_[child + 1], *order_[child]))
+        ++child;
+      if (!is_before(*order_[child], x))
+        return;
+      swap_places(x, *order_[child]);
+    }
+  }
+
+  /// A binary heap. Each lease has an entry, and a tree would need twice the
+  /// memory.
+  std::vector<entry*> order_;
+  std::unordered_map<Key, deadline> when_;
   /// Wakes that are still to come, the next one last: nobody can take them
   /// back, so none is asked for twice.
   std::vector<time_point> armed_;

@@ -19,14 +19,17 @@ lease_actor checkpoint_receiver(const assignment& job,
 }
 
 entity_link::alarm_state& entity_link::alarm_part() {
-  if (!alarm_)
-    alarm_ = std::make_unique<alarm_state>();
-  return *alarm_;
+  auto* known = alarm_.load();
+  if (known != nullptr)
+    return *known;
+  auto fresh = std::make_unique<alarm_state>();
+  return alarm_.compare_exchange_strong(known, fresh.get()) ? *fresh.release()
+                                                            : *known;
 }
 
 bool entity_link::ask_alarm(std::int64_t at_us) {
-  std::lock_guard guard{mtx_};
   auto& x = alarm_part();
+  std::lock_guard guard{x.mtx};
   x.asked = at_us;
   has_asked_alarm = true;
   return (at_us < x.first_us || at_us > x.last_us)
@@ -35,7 +38,8 @@ bool entity_link::ask_alarm(std::int64_t at_us) {
 
 lease_actor entity_link::receiver_for(const assignment& job) {
   auto& link = job.control->link;
-  if (std::lock_guard guard{link->mtx_}; !link->alarm_part().is_holding)
+  if (std::lock_guard guard{link->alarm_part().mtx};
+      !link->alarm_part().is_holding)
     return job.lease;
   return internal::make_deferrer<lease_actor>(
     job.lease->home_system(), [link, lease = job.lease](auto pass) {
@@ -43,8 +47,8 @@ lease_actor entity_link::receiver_for(const assignment& job) {
         = [lease, send = std::move(pass)](const caf::error& why) mutable {
             send(why ? failing_lease(lease->home_system(), why) : lease);
           };
-      std::unique_lock guard{link->mtx_};
       auto& x = link->alarm_part();
+      std::unique_lock guard{x.mtx};
       if (x.is_holding && !x.refusal)
         return x.waiting.push_back(std::move(call));
       auto refusal = x.refusal;
@@ -54,14 +58,15 @@ lease_actor entity_link::receiver_for(const assignment& job) {
 }
 
 std::optional<std::int64_t> entity_link::take_alarm() {
-  std::lock_guard guard{mtx_};
-  alarm_part().last_us = -1;
-  return std::exchange(alarm_->asked, std::nullopt);
+  auto& x = alarm_part();
+  std::lock_guard guard{x.mtx};
+  x.last_us = -1;
+  return std::exchange(x.asked, std::nullopt);
 }
 
 bool entity_link::resume(std::int64_t first_us, std::int64_t last_us) {
-  std::unique_lock guard{mtx_};
   auto& x = alarm_part();
+  std::unique_lock guard{x.mtx};
   // New checkpoints queue up behind these, which keeps their order.
   while (!x.asked && !x.waiting.empty()) {
     auto calls = std::exchange(x.waiting, {});
@@ -79,8 +84,8 @@ bool entity_link::resume(std::int64_t first_us, std::int64_t last_us) {
 }
 
 void entity_link::refuse(const caf::error& why) {
-  std::unique_lock guard{mtx_};
   auto& x = alarm_part();
+  std::unique_lock guard{x.mtx};
   x.refusal = why;
   x.last_us = -1;
   auto calls = std::exchange(x.waiting, {});

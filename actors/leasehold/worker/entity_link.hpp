@@ -28,6 +28,10 @@ public:
     // nop
   }
 
+  ~entity_link() {
+    delete alarm_.load();
+  }
+
   /// Names the entity to its HOST.
   const std::uint64_t serial;
 
@@ -66,6 +70,7 @@ private:
   using waiting_call = std::function<void(const caf::error& refusal)>;
 
   struct alarm_state {
+    std::mutex mtx;
     std::optional<std::int64_t> asked;
     std::int64_t first_us = 0;
     std::int64_t last_us = -1;
@@ -74,12 +79,10 @@ private:
     std::vector<waiting_call> waiting;
   };
 
-  /// Call it under the mutex.
   alarm_state& alarm_part();
 
-  std::mutex mtx_;
   /// Null in the many entities that have no alarm.
-  std::unique_ptr<alarm_state> alarm_;
+  std::atomic<alarm_state*> alarm_{nullptr};
 };
 
 } // namespace leasehold::detail

@@ -73,13 +73,21 @@ work_control::work_control(lease_window_ptr window)
 }
 
 bool work_control::wait_for(duration pause) {
+  // Here, because most workers never wait.
+  std::condition_variable changed;
+  std::stop_callback on_stop{stop_.get_token(), [&] {
+                               // The waiter is either before its check, or
+                               // asleep.
+                               std::lock_guard own{mtx_};
+                               changed.notify_all();
+                             }};
   std::unique_lock guard{mtx_};
   auto stopped = [this] { return stop_requested(); };
   // Nobody signals the end of the window: it is a point in time, and it moves
   // with each renewal.
   while (pause > duration::zero()) {
     auto part = std::min(pause, window_left());
-    if (changed_.wait_for(guard, part, stopped))
+    if (changed.wait_for(guard, part, stopped))
       return false;
     pause -= part;
   }
@@ -88,9 +96,6 @@ bool work_control::wait_for(duration pause) {
 
 void work_control::request_stop() {
   stop_.request_stop();
-  // A waiter is either before its check, or asleep.
-  std::lock_guard guard{mtx_};
-  changed_.notify_all();
 }
 
 void work_control::request_stop(release_reason why) {

@@ -72,7 +72,10 @@ std::string top_note(const unit_report& x, const fleet::view& all) {
                         ending_text(run->ending),
                         time_ago(run->ended_us, all.now_us));
   auto progress = activity_text(x);
-  return on_one_line(progress + (progress.empty() || text.empty() ? "" : " ")
+  return on_one_line(progress
+                     + (progress.empty() || text.empty() ? ""
+                        : x.shard                        ? "; "
+                                                         : " ")
                      + text);
 }
 
