@@ -33,7 +33,7 @@ leasehold_unity(leasehold_app)
 # The first unit instantiates the templates of CLI11, the second those of CAF.
 leasehold_shared_unit(commands leasehold/cli leasehold/command
   leasehold/config_text leasehold/overview leasehold/startup leasehold/store
-  leasehold/text leasehold/top)
+  leasehold/text leasehold/top leasehold/transfer)
 leasehold_shared_unit(service leasehold/bench leasehold/http leasehold/log
   leasehold/metrics leasehold/pool leasehold/run leasehold/worker)
 target_compile_definitions(leasehold_app PUBLIC

@@ -86,6 +86,8 @@ leasehold_add_store(postgresql postgres SOCI::core)
 leasehold_add_store(mysql mysql)
 leasehold_add_store(redis redis leasehold::tls)
 leasehold_add_store(etcd etcd leasehold::tls)
+leasehold_add_store(soci soci SOCI::core
+  HEADERS leasehold/backend/soci_store.hpp)
 
 leasehold_add_component(sql
   ABOUT "All stores"

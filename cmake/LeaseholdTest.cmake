@@ -68,3 +68,19 @@ function(leasehold_test_on_group name server)
       ENVIRONMENT "LEASEHOLD_TEST_REDIS_PROGRAM=${program}")
   endif()
 endfunction()
+
+# Runs the executable of test `name` on the SOCI store, in each of the databases.
+function(leasehold_test_through_soci name filter)
+  foreach(database IN LISTS ARGN)
+    set(server "${PROJECT_SOURCE_DIR}/tests/support/${database}_server" run)
+    if(database STREQUAL sqlite)
+      set(server)
+    endif()
+    add_test(NAME ${name}.soci.${database}
+      COMMAND ${server} $<TARGET_FILE:${name}_test> --run_test=${filter}
+              --report_level=short --color_output=no)
+    set_tests_properties(${name}.soci.${database} PROPERTIES
+      ENVIRONMENT "LEASEHOLD_TEST_SOCI=${database}"
+      LABELS "sql;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
+  endforeach()
+endfunction()

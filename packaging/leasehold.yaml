@@ -10,7 +10,7 @@ version: 1
 #   holder: node-a
 
 store:
-  # Where leases are kept: postgresql://, mysql://, redis://, etcd://,
+  # Where leases are kept: postgresql://, mysql://, redis://, etcd://, soci:,
   # sqlite:///, memory:, or leasehold:// for a node. SQLite is for one machine
   # and a local disk; several machines need a server or a node.
   url: sqlite:///var/lib/leasehold/leases.db

@@ -42,4 +42,5 @@ endif()
 
 if(TARGET leasehold AND NOT LEASEHOLD_SANITIZE)
   add_subdirectory(released)
+  add_subdirectory(transfer)
 endif()

@@ -121,6 +121,12 @@ groups:
           description: >-
             Leases are safe as long as both clocks run at the same rate, but
             timestamps in logs will not line up.
+      - alert: LeaseholdStoreFilling
+        expr: leasehold_store_used_bytes / leasehold_store_quota_bytes > 0.5
+        labels: {severity: warning}
+        annotations:
+          summary: "the etcd of {{ $labels.instance }} has used {{ $value | humanizePercentage }} of its quota"
+          description: "Turn on its auto-compaction, or raise its quota."
       - alert: LeaseholdCertificateExpiring
         expr: >-
           0 < leasehold_certificate_end_timestamp_seconds - time()

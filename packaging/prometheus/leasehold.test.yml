@@ -291,6 +291,23 @@ tests:
               summary: work eu-* has been paused for more than six hours
               description: leasehold list says who paused it, why, and until when.
 
+  - name: an etcd that fills up in 100 minutes
+    interval: 1m
+    input_series:
+      - series: leasehold_store_used_bytes{instance="a"}
+        values: 0+1x70
+      - series: leasehold_store_quota_bytes{instance="a"}
+        values: 100x70
+    alert_rule_test:
+      - {alertname: LeaseholdStoreFilling, eval_time: 45m, exp_alerts: []}
+      - alertname: LeaseholdStoreFilling
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: the etcd of a has used 60% of its quota
+              description: Turn on its auto-compaction, or raise its quota.
+
   - name: a certificate for 100 minutes
     interval: 1m
     input_series:

@@ -74,7 +74,7 @@ set_tests_properties(
 
 add_test(NAME program.mariadb
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/mariadb_server" run
-          ${run_program_tests} mysql test_passwords)
+          ${run_program_tests} mysql test_passwords test_new_user)
 foreach(server postgres mariadb mysql)
   add_test(NAME program.tls.${server}
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/program/over_tls" ${server}

@@ -126,6 +126,10 @@ set_tests_properties(
   outage.outage_suite.mysql84 order.order_suite.mysql84
   PROPERTIES LABELS "sql;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
 
+leasehold_test_through_soci(outage * postgres mariadb firebird)
+leasehold_test_through_soci(order order_suite/any*,sessions*,numbers*
+  postgres mariadb firebird sqlite)
+
 leasehold_add_test(etcd
   SOURCES etcd_test.cpp ../support/tcp_proxy.cpp
   LINK leasehold::etcd Threads::Threads
@@ -208,6 +212,14 @@ if(TARGET leasehold)
   leasehold_test_busy(redis Redis "${support}/redis_server" run)
   leasehold_test_busy(redis_cluster AnyRedis ${group} cluster)
   leasehold_test_busy(redis_tls_sentinel AnyRedis ${group} --tls sentinel)
+
+  set(strangers "${Python3_EXECUTABLE}" -B
+    "${CMAKE_CURRENT_SOURCE_DIR}/strangers.py" $<TARGET_FILE:leasehold>)
+  add_test(NAME strangers.redis
+    COMMAND ${group} sentinel ${strangers} Sentinel Cluster)
+  add_test(NAME strangers.etcd COMMAND ${etcd} --three --open ${strangers} Etcd)
+  set_tests_properties(strangers.redis strangers.etcd PROPERTIES
+    LABELS "program;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
 endif()
 
 add_subdirectory(../transactions transactions)

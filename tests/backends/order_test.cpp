@@ -7,6 +7,7 @@
 #include "support/etcd.hpp"
 #include "support/postgres.hpp"
 #include "support/printing.hpp"
+#include "support/soci_table.hpp"
 #include "support/temporary_folder.hpp"
 
 #include <signal.h>
@@ -260,9 +261,49 @@ public:
   test::etcd_table table;
 };
 
+/// Sessions queue behind the row, or for a missing one behind the counter.
+class soci_world : public world {
+public:
+  store_ptr open() override {
+    return table.source.open();
+  }
+
+  void pass(const std::vector<std::string>& work_ids, duration x) override {
+    side->begin(true);
+    for (auto& id : work_ids)
+      for (auto& [same, rec] : side->get({id}, true)) {
+        for (auto* time : {&rec.expires_us, &rec.acquired_us, &rec.updated_us})
+          *time -= x.count();
+        side->put(id, rec, false);
+      }
+    side->sql->commit();
+  }
+
+  void count_from(std::int64_t last) override {
+    side->begin(true);
+    side->put_counter({"", last});
+    side->sql->commit();
+  }
+
+  void hold_up(const std::string& work_id, bool) override {
+    side->begin(true);
+    if (side->get({work_id}, true).empty())
+      side->counter(true);
+  }
+
+  void let_go() override {
+    side->sql->rollback();
+  }
+
+  test::soci_test_table table;
+  std::unique_ptr<internal::soci_table> side = table.open_side();
+};
+
 /// With the isolation level that sessions have by default, where there is one.
 std::unique_ptr<world> make_world(const std::string& isolation
                                   = "read committed") {
+  if (std::getenv("LEASEHOLD_TEST_SOCI") != nullptr)
+    return std::make_unique<soci_world>();
   if (std::getenv("LEASEHOLD_TEST_POSTGRES") != nullptr)
     return std::make_unique<postgres_world>(isolation);
   if (std::getenv("LEASEHOLD_TEST_MYSQL") != nullptr)

@@ -149,7 +149,8 @@ BOOST_AUTO_TEST_CASE(a_reply_that_never_comes_is_unknown_at_the_limit) {
       BOOST_TEST(applied());
     }
   }
-  BOOST_TEST(unknown > 0);
+  // The first request of the SOCI store only begins a transaction.
+  BOOST_TEST((unknown > 0 || source().kind() == "soci"));
 }
 
 // Each byte of a conversation, counted from a live session on: of a checkpoint,
@@ -160,7 +161,11 @@ BOOST_AUTO_TEST_CASE(a_cut_at_any_byte_leaves_an_honest_outcome) {
   auto cuts = 0;
   for (auto kind : {op_kind::checkpoint, op_kind::acquire})
     for (auto direction : {flow::to_server, flow::to_client})
-      for (std::size_t bytes = 1;; bytes += bytes < 8 ? 1 : 257) {
+      // After the first success it closes in on the last byte that fails.
+      for (std::size_t failed = 0, passed = SIZE_MAX; failed + 1 < passed;) {
+        auto bytes = failed
+                     + std::min<std::size_t>(failed < 8 ? 1 : 257,
+                                             (passed - failed) / 2);
         auto name = "cut" + std::to_string(++cuts);
         auto op = kind == op_kind::acquire
                     ? operation::acquire(id(name), "ann", 60s, cuts)
@@ -176,8 +181,10 @@ BOOST_AUTO_TEST_CASE(a_cut_at_any_byte_leaves_an_honest_outcome) {
         proxy.heal();
         if (result.code == ec::none) {
           BOOST_TEST(applied());
-          break;
+          passed = bytes;
+          continue;
         }
+        failed = bytes;
         if (result.code == ec::unavailable) {
           ++surely_not;
           BOOST_TEST(!applied(), name << " at byte " << bytes);

@@ -220,7 +220,7 @@ BOOST_AUTO_TEST_CASE(nothing_is_confirmed_that_too_few_replicas_have) {
   {
     frozen replica{(primary() + 1) % 3};
     BOOST_TEST(!source(url, 300ms).inspect().ok());
-    BOOST_TEST(source(redis_url()).inspect().detail == "");
+    BOOST_TEST(source(redis_url()).inspect().ok());
     BOOST_TEST(is_unconfirmed(url, {grant}));
     BOOST_TEST(is_unconfirmed(url, {grant}));
     BOOST_TEST(is_unconfirmed(url + "&layout=locks&prefix={l}", {grant}));
@@ -439,6 +439,47 @@ BOOST_AUTO_TEST_CASE(a_primary_that_is_replaced_while_it_runs_is_left) {
   });
   side.run({"ACL", "SETUSER", "default", "+@all"});
   group("mend");
+}
+
+BOOST_AUTO_TEST_CASE(a_planned_failover_loses_no_confirmed_grant) {
+  std::size_t count = 0;
+  auto take_next = [&] { return take(*st, std::to_string(++count)).number(); };
+  auto first = take_next();
+  auto failover = std::async(std::launch::async, group, "switch");
+  eventually([&] { return take_next() > first + day_us / 2; });
+  failover.get();
+  group("mend");
+  BOOST_TEST(source().open()->list({}).rows.size() == count);
+}
+
+BOOST_AUTO_TEST_CASE(one_frozen_replica_stops_no_write) {
+  take(*st, "first");
+  frozen replica{(primary() + 1) % 3};
+  BOOST_TEST(run(*st, operation::acquire("next", "ann", 1h)).detail == "");
+}
+
+BOOST_AUTO_TEST_CASE(an_emptied_group_is_used_again) {
+  auto same = source();
+  take(*same.open(), "job");
+  BOOST_TEST(side_connection{}.run({"EXISTS", stem + "identity"}) == "1");
+  side_connection{}.run({"FLUSHALL"});
+  take(*source().open(), "by another process");
+  take(*same.open(), "job");
+}
+
+BOOST_AUTO_TEST_CASE(the_inspection_names_what_a_failover_would_cost) {
+  auto with = [](const char* replicas) {
+    return source(replace_all(redis_url(), "replicas=1", replicas))
+      .inspect()
+      .detail;
+  };
+  eventually([&] { return with("replicas=1").empty(); });
+  SAYS(with("replicas=0"), "a failover can lose");
+  SAYS(with("replicas=2"), "while one is down");
+  auto replica = node((primary() + 1) % 3);
+  replica.run({"CONFIG", "SET", "appendonly", "no"});
+  SAYS(with("replicas=1"), "appendonly");
+  replica.run({"CONFIG", "SET", "appendonly", "yes"});
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -184,4 +184,11 @@ BOOST_AUTO_TEST_CASE(an_undefined_name_is_an_error) {
   BOOST_CHECK_THROW(sql.render("is_behind"), std::logic_error);
 }
 
+BOOST_AUTO_TEST_CASE(a_column_that_a_result_lacks_is_an_error) {
+  column_positions found;
+  found.add("work_id", 0);
+  BOOST_TEST(found["work_id"] == 0);
+  BOOST_CHECK_THROW(found["state"], missing_column);
+}
+
 BOOST_AUTO_TEST_SUITE_END()

@@ -46,6 +46,12 @@ leasehold_add_test(conformance_redis
   LABELS conformance sql realtime
   WRAPPER "${PROJECT_SOURCE_DIR}/tests/support/redis_server" run)
 
+leasehold_add_test(conformance_soci
+  SOURCES soci_test.cpp
+  LINK leasehold::sql SOCI::core
+  LABELS conformance sql realtime)
+leasehold_test_through_soci(conformance_soci * postgres mariadb firebird)
+
 # Again, on the newer servers that tests/support/fetch_servers brings.
 set(servers "${PROJECT_SOURCE_DIR}/build/servers")
 add_test(NAME conformance_mysql.mysql84

@@ -5,6 +5,7 @@
 #include "leasehold/codec/binary.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/messages.hpp"
+#include "leasehold/transfer/export_line.hpp"
 
 #include "fuzz/driver.hpp"
 
@@ -70,7 +71,20 @@ void wire_message(std::string_view bytes) {
   }
 }
 
+void export_line(std::string_view text) {
+  std::string first;
+  try {
+    app::write_export_line(first, app::read_export_line(text));
+  } catch (const app::bad_line&) {
+    return;
+  }
+  std::string second;
+  app::write_export_line(second, app::read_export_line(first));
+  HOLDS(first == second);
+}
+
 constexpr target all[] = {
+  {"export_line", export_line},
   {"command_line", command_line},
   {"wire_message", wire_message},
 };

@@ -14,3 +14,10 @@ add_test(NAME ordinary.postgres
 # Alone: a server that is starved as all holders return makes the outage longer.
 set_tests_properties(ordinary.postgres PROPERTIES
   LABELS "ordinary;realtime" TIMEOUT 1200 SKIP_RETURN_CODE 77 RUN_SERIAL ON)
+
+add_test(NAME ordinary.switchover
+  COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/run.py"
+          "${PROJECT_BINARY_DIR}" --store sentinel
+          --ways pool-actor entity program-run)
+set_tests_properties(ordinary.switchover PROPERTIES
+  LABELS "ordinary;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)

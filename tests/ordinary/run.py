@@ -20,7 +20,8 @@ from scene import Scene  # noqa: E402
 def parse_arguments():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build", type=lambda x: Path(x).resolve())
-    parser.add_argument("--store", choices=stage.STORES, default="postgres")
+    parser.add_argument("--store", default="postgres",
+                        choices=(*stage.STORES, *stage.GROUPS))
     for option, rows in ("--ways", table.WAYS), ("--events", table.EVENTS):
         names = [x.name for x in rows]
         parser.add_argument(option, nargs="*", choices=names, default=names,
@@ -33,9 +34,12 @@ def parse_arguments():
 
 
 def can_happen(event, store):
-    """A file neither restarts nor has connections."""
+    """A file neither restarts nor has connections, and only a group
+    switches."""
+    if store in stage.GROUPS or event.outage == "store_switched":
+        return store in stage.GROUPS and event.outage == "store_switched"
     return store != "sqlite" or not (
-        event.outage == "store_stopped"
+        event.outage in ("store_stopped", "user_rotated")
         or event.outage == "connections_dropped" and not event.through_node)
 
 

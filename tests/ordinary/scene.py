@@ -40,6 +40,8 @@ class Scene(Stage):
         self.event = event
         self.cells = cells
         self.outage_seconds = outage_seconds
+        if event.outage == "user_rotated":
+            self.issue_user()
         self.store_is_away = False
         self.started = []
         self.starting = []
@@ -70,10 +72,11 @@ class Scene(Stage):
                     "quarantine": {"after": 1},
                     "run": {"command": [work],
                             "exit-codes": {"completed": [0]}}}
+            store = {"store": {"url-file": "url"}} if self.account else {}
             return [*start, "--config", self.write(
                 f"{cell.unit}.yaml",
                 json.dumps({"version": 1, "defaults": {"rerun": "1h"},
-                            "pools": [pool]}))]
+                            "pools": [pool], **store}))]
         ending = ["--completed-exit", "0",
                   "--state-out", self.path(f"state.{cell.unit}")]
         options = {"run": ["--wait", "10m", *ending],
@@ -141,7 +144,8 @@ class Scene(Stage):
 
     @property
     def has_relays(self):
-        return not self.holders_url.startswith("sqlite")
+        return not (self.holders_url.startswith("sqlite") or self.is_group
+                    or self.account)
 
     def url_for(self, holder, cells):
         """That of a relay only where one is needed."""
@@ -166,7 +170,7 @@ class Scene(Stage):
 
     def is_waiting(self, cell):
         """A holder that polls has seen the rival. Nothing shows the polls of a
-        file, so there only time can tell."""
+        holder without a relay, so there only time can tell."""
         if not self.has_relays:
             return worlds.now() > self.began + 5
         first, last = self.asked.get(cell, (0, 0))

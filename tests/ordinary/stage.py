@@ -18,9 +18,17 @@ from relay import Relay
 HERE = Path(__file__).resolve().parent
 sys.path.append(str(HERE.parent / "apps/program"))
 
+import accounts  # noqa: E402
 import worlds  # noqa: E402
 
 STORES = ("postgres", "mariadb", "mysql", "redis", "etcd", "sqlite")
+
+#: Stores with several servers: their kind, and the wrapper that starts them.
+GROUPS = {"postgres-group": ("postgres", "postgres_group run"),
+          "mariadb-group": ("mysql", "mariadb_group run"),
+          "sentinel": ("redis", "redis_group run --steady sentinel"),
+          "cluster": ("redis", "redis_group run --steady cluster"),
+          "etcd-group": ("etcd", "etcd_server run --three")}
 
 #: The default, in seconds.
 TTL = 30
@@ -31,12 +39,15 @@ Note = collections.namedtuple("Note", "holder unit what words")
 def use(build, store):
     """Starts this script anew under a server of its own, if it needs one."""
     worlds.PROGRAM = str(build / "apps/leasehold")
-    worlds.STORE = store.replace("mariadb", "mysql")
+    worlds.STORE, line = GROUPS.get(
+        store, (store.replace("mariadb", "mysql"), f"{store}_server run"))
+    Stage.is_group = store in GROUPS
     if store != "sqlite" and "ORDINARY_HAS_SERVER" not in os.environ:
-        wrapper = HERE.parent / f"support/{store}_server"
+        name, *options = line.split()
+        wrapper = HERE.parent / "support" / name
         # All holders connect at once, and a login is costly.
-        options = ["--open"] if store == "etcd" else []
-        command = [wrapper, "run", *options, sys.executable, "-B", *sys.argv]
+        options += ["--bcrypt-cost=4"] if worlds.STORE == "etcd" else []
+        command = [wrapper, *options, sys.executable, "-B", *sys.argv]
         os.execve(wrapper, command, {
             **os.environ, "ORDINARY_HAS_SERVER": "1",
             "LEASEHOLD_TEST_POSTGRES_CONNECTIONS": "600",
@@ -64,6 +75,8 @@ def await_none(missing, what, limit=2 * TTL):
 
 
 class Stage(worlds.World):
+    is_group = False
+
     def __init__(self, build):
         super().__init__()
         self.build = build
@@ -73,6 +86,11 @@ class Stage(worlds.World):
         self.node = None
         if worlds.STORE == "mysql":
             self.url = self.url.replace("pool:pool", "lease:lease")
+        if self.is_group:
+            url = os.environ["LEASEHOLD_TEST_GROUP"]
+            self.url = f"{url}{'&' if '?' in url else '?'}table={self.table}"
+        #: If there is one, holders read its URL from a file.
+        self.account = None
         #: Of the store, or of its node.
         self.holders_url = self.url
         self.ask("schema", "apply")
@@ -106,6 +124,9 @@ class Stage(worlds.World):
             "LEASEHOLD_LOG_FORMAT": "json",
             "PYTHONPATH": str(HERE.parents[1] / "apps/python"),
             "LEASEHOLD_LIBRARY": f"{self.build}/apps/c/libleasehold_c.so.0"})
+        if self.account and argv[0] == worlds.PROGRAM:
+            del environment["LEASEHOLD_STORE"]
+            environment["LEASEHOLD_CONFIG"] = self.path("store.yaml")
         with open(self.path(f"{holder}.{name}.log"), "w") as log:
             return self.spawn(argv, env=environment, stdin=subprocess.DEVNULL,
                               stdout=log, stderr=log, start_new_session=True)
@@ -147,6 +168,25 @@ class Stage(worlds.World):
 
     def store_stopped(self):
         return self.server_between("stop", "start")
+
+    @contextlib.contextmanager
+    def store_switched(self):
+        script = os.environ["LEASEHOLD_TEST_GROUP_SERVER"]
+        with subprocess.Popen([script, "switch"], cwd="/") as switch:
+            yield
+        assert switch.returncode == 0
+
+    def issue_user(self):
+        self.account, url = accounts.issue(worlds.STORE, self.url, self.table)
+        self.write("url", url)
+        self.write("store.yaml", "version: 1\nstore: {url-file: url}\n")
+
+    @contextlib.contextmanager
+    def user_rotated(self):
+        old = self.account
+        self.issue_user()
+        old.revoke()
+        yield
 
     def store_frozen(self):
         if worlds.STORE != "sqlite":

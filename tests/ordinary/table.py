@@ -76,6 +76,8 @@ EVENTS = (
           meets_renewal=True),
     Event("node-drops", "outage", "connections_dropped", through_node=True),
     Event("restart-behind-node", "outage", "store_stopped", through_node=True),
+    Event("store-switches", "outage", "store_switched", meets_renewal=True),
+    Event("user-rotates", "outage", "user_rotated"),
     Event("stop", "stop"),
     Event("stop-in-restart", "stop", "store_stopped"),
     Event("handover", "handover"),
@@ -100,6 +102,7 @@ class Cell:
 def cells_of(event, ways):
     return [Cell(way, moment) for way in ways for moment in MOMENTS
             if not (way.is_lock and moment == "checkpoint")
+            and (way.is_command or event.name != "user-rotates")
             and (way.obeys_handovers or event.play != "handover")]
 
 

@@ -12,7 +12,8 @@ namespace leasehold::test {
 struct any_server {
   any_server() {
     for (auto name : {"LEASEHOLD_TEST_POSTGRES", "LEASEHOLD_TEST_MYSQL",
-                      "LEASEHOLD_TEST_ETCD", "LEASEHOLD_TEST_REDIS"})
+                      "LEASEHOLD_TEST_ETCD", "LEASEHOLD_TEST_REDIS",
+                      "LEASEHOLD_TEST_FIREBIRD"})
       if (auto found = std::getenv(name)) {
         url = found;
         script = std::getenv((std::string{name} + "_SERVER").c_str());
@@ -31,7 +32,19 @@ struct any_server {
     return static_cast<std::uint16_t>(std::stoi(url.substr(port_at())));
   }
 
+  /// As SOCI takes it.
+  std::string connection_string(std::uint16_t port) const {
+    auto kind = url.substr(0, url.find(':'));
+    auto number = std::to_string(port);
+    return kind + "://user=lease password=lease "
+           + (kind == "firebird"
+                ? "service=127.0.0.1/" + number + ":lease"
+                : "host=127.0.0.1 dbname=lease port=" + number);
+  }
+
   std::string url_on(std::uint16_t port) const {
+    if (std::getenv("LEASEHOLD_TEST_SOCI") != nullptr)
+      return "soci:" + connection_string(port);
     auto result = url;
     return result.replace(port_at(), url.rfind('/') - port_at(),
                           std::to_string(port));

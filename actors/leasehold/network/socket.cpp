@@ -26,16 +26,14 @@ namespace {
 using internal::socket_address;
 using address_list = std::vector<socket_address>;
 
-address_list look_up(const endpoint& x, int flags) {
-  return internal::resolve_host(x.host, x.port, flags).addresses;
-}
-
 } // namespace
 
 // A name lookup cannot be interrupted, so it runs on a thread. One that takes
 // too long is left for the next call to pick up.
 address_list resolve(const endpoint& x, deadline end) {
-  if (auto result = look_up(x, AI_NUMERICHOST); !result.empty())
+  if (auto result
+      = internal::resolve_host(x.host, x.port, AI_NUMERICHOST).addresses;
+      !result.empty())
     return result;
   std::optional<internal::no_fork> scope{std::in_place};
   static std::mutex mtx;
@@ -46,7 +44,8 @@ address_list resolve(const endpoint& x, deadline end) {
   std::unique_lock lock{mtx};
   auto& entry = running[key];
   if (!entry.valid()) {
-    std::packaged_task<address_list()> task{[x] { return look_up(x, 0); }};
+    std::packaged_task<address_list()> task{
+      [x] { return internal::server_addresses(x.host, x.port).addresses; }};
     auto started = task.get_future();
     internal::start_thread(std::move(task)).detach();
     entry = started.share();

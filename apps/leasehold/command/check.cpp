@@ -5,6 +5,7 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/places.hpp"
+#include "leasehold/session/source_parts.hpp"
 #include "leasehold/store/entities.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/support/threads.hpp"
@@ -85,11 +86,16 @@ public:
         paused_types_.insert(type);
     }
     if (pools_.insert(x.pool).second)
-      if (auto who = failing_members(all)[x.pool]; !who.empty())
-        members_ += "; " + who;
+      warn(failing_members(all)[x.pool]);
     if (x.success_us() != 0)
       oldest_ = std::max(oldest_.value_or(duration{0}),
                          duration{all.now_us - x.success_us()});
+  }
+
+  /// Does nothing if `text` is empty.
+  void warn(const std::string& text) {
+    if (!text.empty())
+      warnings_ += "; " + text;
   }
 
   /// Call it before the first unit is taken.
@@ -130,14 +136,14 @@ public:
 
   plugin_code code() const {
     return std::max({worst_unit(), worst_type_,
-                     members_.empty() ? plugin_ok : plugin_warning});
+                     warnings_.empty() ? plugin_ok : plugin_warning});
   }
 
   std::string text() const {
     if (types_text_.empty())
-      return units_text() + members_;
+      return units_text() + warnings_;
     return types_text_ + (worst_unit() == plugin_ok ? "" : "; " + units_text())
-           + members_;
+           + warnings_;
   }
 
   plugin_code worst_unit() const {
@@ -216,9 +222,9 @@ private:
   duration warn_{0};
   std::optional<duration> oldest_;
   std::optional<std::map<std::string, std::string>> conflicts_;
-  /// The pools of the units, and the text about their failing members.
+  /// The pools of the units, and the text about their members and the store.
   std::set<std::string> pools_;
-  std::string members_;
+  std::string warnings_;
   /// Types of entities: in the store, among the units, and with a paused shard.
   std::set<std::string> known_types_;
   std::set<std::string> types_;
@@ -331,6 +337,8 @@ int check_units(const globals& flags, const check_options& options) {
     check_all(source, options.prefix, result);
   else
     check_named(source, options, result);
+  if (auto& read_space = source.parts().read_space)
+    result.warn(read_space(-1).warning);
   claim_answer();
   auto* word = plugin_words.at(result.code());
   if (asks_for_document(flags))

@@ -257,6 +257,14 @@ void add_store(families& to, const process_status& now) {
     add_single(to, "leasehold_clock_offset_seconds",
                "The store's clock minus the local one.",
                to_seconds(now.store.clock_offset));
+  if (now.store_quota_bytes == 0)
+    return;
+  add_single(to, "leasehold_store_used_bytes",
+             "How much of its quota the store uses.",
+             static_cast<double>(now.store_used_bytes));
+  add_single(to, "leasehold_store_quota_bytes",
+             "The size at which the store refuses writes.",
+             static_cast<double>(now.store_quota_bytes));
 }
 
 void add_certificates(families& to, const process_status& now) {

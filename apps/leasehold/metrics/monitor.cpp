@@ -98,6 +98,12 @@ void monitor::note_store(store_status x) {
   own_.store = std::move(x);
 }
 
+void monitor::note_space(std::uint64_t used_bytes, std::uint64_t quota_bytes) {
+  std::lock_guard guard{mtx_};
+  own_.store_used_bytes = used_bytes;
+  own_.store_quota_bytes = quota_bytes;
+}
+
 void monitor::note_certificates(std::vector<certificate_status> all) {
   std::lock_guard guard{mtx_};
   own_.certificates = std::move(all);

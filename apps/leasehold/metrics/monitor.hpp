@@ -65,6 +65,8 @@ public:
 
   void note_certificates(std::vector<certificate_status> all);
 
+  void note_space(std::uint64_t used_bytes, std::uint64_t quota_bytes);
+
   void note_view(fleet::view x);
 
   /// Counts a session of the store as long as it lives.

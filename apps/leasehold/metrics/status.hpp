@@ -178,6 +178,9 @@ struct process_status {
   bool outage = false;
   store_status store;
   std::vector<certificate_status> certificates;
+  /// Both are 0 unless the store has a quota.
+  std::uint64_t store_used_bytes = 0;
+  std::uint64_t store_quota_bytes = 0;
   session_board::counts sessions{};
   std::vector<pool_status> pools;
   std::vector<election_status> elections;

@@ -14,6 +14,7 @@
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/signals.hpp"
 #include "leasehold/store/choice.hpp"
+#include "leasehold/store/quota_watch.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/worker/child_worker.hpp"
 #include "leasehold/worker/holder.hpp"
@@ -262,6 +263,13 @@ private:
   process::supervisor children_{folder_, options_};
   running_pools pools_;
   certificate_watch certificates_{source_, settings_.network, monitor_, log_};
+  std::unique_ptr<backend::listener> quota_
+    = watch_quota(source_, [this](auto& space, bool warns) {
+        monitor_.note_space(space.used_bytes, space.quota_bytes);
+        if (warns)
+          log_.write(log_level::warning, "store_filling",
+                     {{"detail", space.warning}});
+      });
   std::optional<service> service_;
   std::unique_ptr<node> node_;
 };

@@ -12,6 +12,7 @@
 #include "leasehold/process/signals.hpp"
 #include "leasehold/run/leased_command.hpp"
 #include "leasehold/store/choice.hpp"
+#include "leasehold/store/quota_watch.hpp"
 #include "leasehold/text/output.hpp"
 
 #include <fcntl.h>
@@ -451,6 +452,11 @@ int run_command(const run_settings& settings,
   }
   run_program program{settings, source, log, std::move(passed),
                       std::move(report_file)};
+  auto quota = watch_quota(source, [&log](auto& space, bool warns) {
+    if (warns)
+      log.write(log_level::warning, "store_filling",
+                {{"detail", space.warning}});
+  });
   return program.run();
 }
 

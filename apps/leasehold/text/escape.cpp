@@ -111,6 +111,11 @@ std::string without_passwords(std::string text) {
     at += key.size();
     // The password may contain "&".
     auto end = std::min(text.find_first_of(" \t\n\"", at), text.size());
+    // In a connection string, a password in quotes may contain anything.
+    if (auto mark = text[at] == '\\' ? text[at + 1] : text[at];
+        mark == '\'' || mark == '"')
+      if (auto last = text.rfind(mark, text.find('\n', at)); last > at + 1)
+        end = std::max(end, last);
     if (end > at && text[end - 1] == ';')
       --end;
     if (end > at && text.compare(at, 3, "***") != 0)

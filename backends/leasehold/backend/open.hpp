@@ -23,6 +23,12 @@ class session;
 
 } // namespace soci
 
+namespace leasehold::internal {
+
+struct source_parts;
+
+} // namespace leasehold::internal
+
 namespace leasehold::backend {
 
 /// What a program does about the tables of a store when it starts. A library
@@ -117,6 +123,7 @@ struct [[nodiscard]] failure {
 ///     redis://user:password@host:6379/0?table=leases&durability=none
 ///     rediss://host     redis://s1,s2,s3?sentinel=NAME     redis://n1,n2,n3
 ///     etcd://user:password@host1,host2,host3?table=leases&ssl-ca=...
+///     soci:firebird://service=host:leases user=pool password=...
 ///     sqlite:///absolute/path     sqlite:relative/path     memory:
 ///
 /// The store reference of the manual has all parameters. What a `postgresql`
@@ -197,7 +204,7 @@ public:
     return single_writer() ? 1 : 2;
   }
 
-  /// "postgresql", "mysql", "redis", "etcd", "sqlite" or "memory".
+  /// "postgresql", "mysql", "redis", "etcd", "soci", "sqlite" or "memory".
   std::string_view kind() const noexcept;
 
   /// The table, from the URL or else the options; empty for `memory:`.
@@ -226,6 +233,13 @@ public:
 
   /// Does what `policy` says.
   failure prepare_schema(schema_policy policy) const;
+
+  /// Internal: for a server without a URL. Throws if the options are wrong.
+  store_source(internal::source_parts parts, std::string_view kind,
+               store_options options);
+
+  /// Internal.
+  const internal::source_parts& parts() const noexcept;
 
 private:
   explicit store_source(std::shared_ptr<const impl> ptr);

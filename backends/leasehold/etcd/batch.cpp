@@ -141,7 +141,17 @@ private:
         keys.push_back(only_reads(*x.op) ? table_.keys.state(id)
                                          : table_.keys.runs(id));
     }
+    auto may_draw = std::ranges::any_of(
+      unread, [](auto* x) { return changes_runs(*x->op); });
+    if (may_draw)
+      keys.push_back(table_.keys.token_offset());
     auto found = session_.get(keys);
+    if (may_draw) {
+      auto offset = read_token_offset(found.back());
+      first_place_ = static_cast<std::uint64_t>(offset.number);
+      is_sealed_ = !offset.seal.empty();
+      offset_revision_ = found.back().revision;
+    }
     auto next = found.begin();
     std::vector<sighting*> fresh;
     auto stands_back = false;
@@ -179,6 +189,9 @@ private:
     auto last_number = rec.number;
     *x.result = apply_operation(rec, last_number, op, at.now_us,
                                 table_.options.history_runs);
+    if (x.result->ok()
+        && (x.seen.stored.is_frozen || (is_sealed_ && x.draws_token())))
+      *x.result = result_of({ec::store_failed, ec::none, sealed_text});
     auto is_ok = x.result->ok();
     if (is_ok ? lacks_runs : x.rests_on == task::basis::remembered) {
       x.wants_extra = lacks_runs;
@@ -214,6 +227,8 @@ private:
       return deletion_of(keys, id, x.seen.stored.revision);
     transaction steps;
     steps.if_revision_is(keys.lease(id), x.seen.stored.revision);
+    if (x.draws_token())
+      steps.if_revision_is(keys.token_offset(), offset_revision_);
     if (auto state = std::exchange(rec.state, std::nullopt)) {
       steps.put(keys.state(id), *state);
       rec.external_state_bytes = state->size();
@@ -253,6 +268,7 @@ private:
     }
     if (written.empty())
       return;
+    session_.give_identity();
     // If one of them has ended, nothing is written.
     for (auto id : timers)
       steps.put(table_.keys.timer(id), "", id);
@@ -291,7 +307,11 @@ private:
 
   table_session& session_;
   table& table_;
-  const std::uint64_t first_place_ = table_.token_offset;
+
+  // Of the key `token-offset`.
+  std::uint64_t first_place_ = 0;
+  bool is_sealed_ = false;
+  std::int64_t offset_revision_ = 0;
 };
 
 } // namespace

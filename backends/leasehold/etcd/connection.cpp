@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/etcd/connection.hpp"
 
+#include "leasehold/random.hpp"
 #include "leasehold/session/server_io.hpp"
+#include "leasehold/support/digest.hpp"
 
 namespace leasehold::internal::etcd {
 
@@ -65,7 +67,9 @@ std::string connection::call(std::string_view method,
       return member_->link->call(method, request, is_write, end_of_request());
     } catch (const call_failed& error) {
       auto moves_on = error.cure == remedy::other_member;
-      if (!moves_on && error.cure != remedy::new_login)
+      if (!moves_on && error.cure != remedy::new_login
+          && (error.cure != remedy::new_user
+              || !cluster_->login->renews_after_denial(denied_at_)))
         throw;
       if (auto turn = member_->turn; moves_on && cluster_->has_others)
         cluster_->turn.compare_exchange_strong(turn, turn + 1);
@@ -98,10 +102,23 @@ std::int64_t connection::start_timer(std::chrono::seconds length) {
   return read_timer(call("Lease/LeaseGrant", timer_request(length), false));
 }
 
+void connection::give_identity() {
+  if (cluster_->identity != 0 || cluster_->hosts.size() < 2)
+    return;
+  auto key = cluster_->keys.identity();
+  auto name = hex_digits(system_random()->next());
+  // etcd checks permissions only for steps that are not nested.
+  auto got = read(transaction{}
+                    .nest(transaction{}.if_revision_is(key, 0).put(key, name))
+                    .get({key})
+                    .put(cluster_->keys.freed(), ""));
+  cluster_->identity = digest_of(got.steps.at(1).found.at(0).value);
+}
+
 grpc_channel& connection::watch(const std::string& key) {
   member_.reset();
   begin_call();
-  member_->link->begin("Watch/Watch", watch_request(key));
+  member_->link->begin("Watch/Watch", watch_request(key), true);
   return member_->link->channel();
 }
 

@@ -28,6 +28,9 @@ public:
 
   std::int64_t start_timer(std::chrono::seconds length);
 
+  /// Gives a store with several hosts an identity, unless it has one.
+  void give_identity();
+
   /// Begins a watch on a new connection, which then serves nothing else.
   grpc_channel& watch(const std::string& key);
 
@@ -51,6 +54,7 @@ private:
   std::unique_ptr<found_member> member_;
   limit_clock::time_point end_;
   int patient_calls_ = 0;
+  std::optional<window_time> denied_at_;
 };
 
 } // namespace leasehold::internal::etcd

@@ -13,6 +13,8 @@ namespace leasehold::internal::etcd {
 
 namespace {
 
+constexpr const char* frozen_mark = "sealed";
+
 std::string_view take_word(std::string_view& text) {
   auto word = text.substr(0, text.find(' '));
   text.remove_prefix(std::min(word.size() + 1, text.size()));
@@ -27,11 +29,12 @@ std::int64_t token_at(std::int64_t revision, std::uint64_t place,
   return std::max(least, static_cast<std::int64_t>(first + place));
 }
 
-std::uint64_t read_token_offset(const key_value& found) {
+sealable_counter read_token_offset(const key_value& found) {
   // JSON carries tokens exactly up to 2^53.
-  constexpr std::uint64_t most = 8'000'000'000'000'000;
-  auto result = parse_number<std::uint64_t>(trimmed(found.value));
-  if (!result || *result > most)
+  constexpr std::int64_t most = 8'000'000'000'000'000;
+  auto result
+    = sealable_counter::parse(found.key.empty() ? "0" : trimmed(found.value));
+  if (!result || result->number < 0 || result->number > most)
     throw call_failed{ec::store_failed,
                       "the key " + printable(found.key) + " is "
                         + printable(found.value) + "; put a number up to "
@@ -41,7 +44,9 @@ std::uint64_t read_token_offset(const key_value& found) {
 }
 
 std::string entry_bytes(const entry& x, std::optional<std::uint64_t> place) {
-  return join({place ? std::to_string(*place) : settled_mark,
+  return join({place         ? std::to_string(*place)
+               : x.is_frozen ? frozen_mark
+                             : settled_mark,
                std::to_string(x.lasts_us), std::to_string(x.timer),
                std::to_string(x.rec.external_state_bytes), to_bytes(x.rec)},
               " ");
@@ -55,8 +60,8 @@ entry read_entry(const key_value& found) {
   auto timer = parse_number<std::int64_t>(take_word(text));
   auto state_bytes = parse_number<std::uint32_t>(take_word(text));
   auto rec = backend::record_from(text);
-  if ((!place && mark != settled_mark) || !lasts_us || !timer || !state_bytes
-      || !rec)
+  if ((!place && mark != settled_mark && mark != frozen_mark) || !lasts_us
+      || !timer || !state_bytes || !rec)
     throw call_failed{ec::store_failed,
                       "the key " + printable(found.key)
                         + " holds no lease; delete it, or choose other keys "
@@ -65,7 +70,8 @@ entry read_entry(const key_value& found) {
   rec->external_state_bytes = *state_bytes;
   if (place)
     rec->number = token_at(found.revision, *place, rec->number);
-  return {std::move(*rec), *lasts_us, *timer, found.revision};
+  return {std::move(*rec), *lasts_us, *timer, found.revision,
+          mark == frozen_mark};
 }
 
 transaction deletion_of(const key_names& keys, const std::string& work_id,

@@ -5,6 +5,7 @@
 
 #include "leasehold/backend/rules.hpp"
 #include "leasehold/etcd/messages.hpp"
+#include "leasehold/session/table_transfer.hpp"
 
 #include <cstdint>
 #include <string>
@@ -35,6 +36,10 @@ struct key_names {
     return prefix + "token-offset";
   }
 
+  std::string identity() const {
+    return prefix + "identity";
+  }
+
   std::string freed() const {
     return prefix + "freed";
   }
@@ -60,6 +65,9 @@ struct entry {
   /// Of the write; 0 if there is no such key.
   std::int64_t revision = 0;
 
+  /// It has been moved, and earlier versions cannot read it.
+  bool is_frozen = false;
+
   friend bool operator==(const entry&, const entry&) = default;
 };
 
@@ -68,8 +76,9 @@ struct entry {
 std::int64_t token_at(std::int64_t revision, std::uint64_t place,
                       std::int64_t least) noexcept;
 
+/// The key also holds the seal of the store, and may be missing.
 /// @throws call_failed
-std::uint64_t read_token_offset(const key_value& found);
+sealable_counter read_token_offset(const key_value& found);
 
 /// With a `place`, the token is still open: readers compute it.
 std::string entry_bytes(const entry& x,

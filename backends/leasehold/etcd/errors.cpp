@@ -33,7 +33,7 @@ constexpr auto known_errors = std::to_array<known_error>({
    how_to_fit},
   {"too many operations", ec::store_failed, remedy::none,
    "start etcd with --max-txn-ops=128 or more"},
-  {"permission denied", ec::store_failed, remedy::none,
+  {"permission denied", ec::store_failed, remedy::new_user,
    "run `etcdctl role grant-permission ROLE --prefix readwrite PREFIX` for a "
    "role of WHO"},
   {"user name is empty", ec::store_failed, remedy::new_login,

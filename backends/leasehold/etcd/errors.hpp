@@ -15,6 +15,7 @@ enum class remedy : std::uint8_t {
   no_login,
   new_login,
   new_credentials,
+  new_user,
   new_timer,
   smaller_request,
 };

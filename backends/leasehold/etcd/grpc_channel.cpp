@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/etcd/grpc_channel.hpp"
 
+#include "leasehold/identifier.hpp"
+
 #include <arpa/inet.h>
 #include <nghttp2/nghttp2.h>
 
@@ -54,8 +56,12 @@ struct grpc_channel::callbacks {
     return update(current, frame->hd.stream_id, [&](call& x) {
       if (as_text(name, name_size) == "grpc-status")
         x.status = as_text(value, value_size);
+      else if (as_text(name, name_size) == ":status")
+        x.http_status = as_text(value, value_size);
       else if (as_text(name, name_size) == "grpc-message")
         x.message = percent_decode(as_text(value, value_size));
+      // A stream whose other side is open is not closed by this.
+      x.has_ended |= x.is_stream && !x.status.empty();
     });
   }
 
@@ -79,6 +85,8 @@ struct grpc_channel::callbacks {
     x.written += size;
     if (x.written == x.request.size())
       *flags |= NGHTTP2_DATA_FLAG_EOF;
+    if (x.is_stream)
+      *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
     return static_cast<ssize_t>(size);
   }
 };
@@ -112,9 +120,10 @@ bool grpc_channel::is_open() noexcept try {
   return false;
 }
 
-void grpc_channel::begin(const grpc_headers& headers,
-                         std::string_view request) {
+void grpc_channel::begin(const grpc_headers& headers, std::string_view request,
+                         bool is_stream) {
   call_ = {};
+  call_.is_stream = is_stream;
   call_.request.resize(prefix_bytes);
   auto size = htonl(static_cast<std::uint32_t>(request.size()));
   std::memcpy(&call_.request[1], &size, sizeof size);
@@ -130,6 +139,10 @@ void grpc_channel::begin(const grpc_headers& headers,
 
 std::optional<std::string> grpc_channel::next(socket_deadline end, int stop) {
   do {
+    if (call_.message.empty() && !is_one_of(call_.http_status, {"", "200"}))
+      throw std::runtime_error{
+        "HTTP status " + printable(call_.http_status)
+        + " in place of an answer; check the proxy in front of etcd"};
     if (auto message = take_message())
       return message;
     if (call_.has_ended && !call_.message.empty())
@@ -165,6 +178,10 @@ bool grpc_channel::receive(socket_deadline end, int stop) {
   std::string bytes;
   if (!socket_.receive(bytes, end, stop))
     return false;
+  if (!has_answered() && bytes.starts_with("HTTP/1."))
+    throw std::runtime_error{"the answer is "
+                             + printable(bytes.substr(0, bytes.find('\r')))
+                             + "; a proxy in front of etcd must pass on gRPC"};
   checked(
     nghttp2_session_mem_recv(session_.get(), as_bytes(bytes), bytes.size()));
   return true;

@@ -35,8 +35,10 @@ public:
   /// Whether the server still takes calls, as far as it has told.
   bool is_open() noexcept;
 
-  /// Begins a call. Nothing is sent before `next` or `finish`.
-  void begin(const grpc_headers& headers, std::string_view request);
+  /// Begins a call. Nothing is sent before `next` or `finish`. Our side of a
+  /// stream stays open, or a proxy would end the call.
+  void begin(const grpc_headers& headers, std::string_view request,
+             bool is_stream = false);
 
   /// The next message of a stream. Nothing at `end`, or if `stop` is readable.
   std::optional<std::string> next(socket_deadline end, int stop = -1);
@@ -51,7 +53,7 @@ public:
 
   /// Whether the server has answered a call on this connection.
   bool has_answered() const noexcept {
-    return call_.stream > 1 || !call_.status.empty();
+    return call_.stream > 1 || !call_.http_status.empty();
   }
 
 private:
@@ -62,8 +64,10 @@ private:
     std::string request;
     std::size_t written = 0;
     std::string received;
+    std::string http_status;
     std::string status;
     std::string message;
+    bool is_stream = false;
     bool has_ended = false;
   };
 

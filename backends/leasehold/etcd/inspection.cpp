@@ -40,7 +40,9 @@ failure inspect(const std::shared_ptr<table>& on) try {
   table_session session{on};
   session.begin_call();
   auto mark = leave_mark(session);
-  if (!was_ever_compacted(session))
+  if (auto space = read_space(on, -1); !space.warning.empty())
+    warnings.push_back(space.warning);
+  else if (!was_ever_compacted(session))
     warnings.emplace_back(
       "etcd has not been compacted yet; unless it runs with "
       "--auto-compaction-retention=5m or similar, it will "

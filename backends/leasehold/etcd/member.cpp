@@ -3,6 +3,7 @@
 
 #include "leasehold/session/server_io.hpp"
 #include "leasehold/session/stop_descriptor.hpp"
+#include "leasehold/support/digest.hpp"
 
 #include <netdb.h>
 
@@ -13,13 +14,60 @@ namespace leasehold::internal::etcd {
 
 namespace {
 
-server_socket open_socket(const cluster& all, const host& to,
-                          const socket_address& address,
-                          std::string_view protocol, socket_deadline end,
-                          int stop) {
-  if (!all.tls)
-    return {address, std::nullopt, end, stop};
-  return {address, all.tls->start(to.name, protocol), end, stop};
+call_failed mistake(const std::string& text) {
+  return {ec::store_failed, text, remedy::none, ec::config_invalid};
+}
+
+/// Nothing if the host does not tell in time.
+std::optional<store_marks> marks_at(const std::shared_ptr<cluster>& all,
+                                    const host& to, int stop) {
+  using namespace std::chrono_literals;
+  for (auto& address : server_addresses(to.name, to.port).addresses) {
+    try {
+      auto end
+        = limit_clock::now() + std::min<duration>(all->timeout / 8, 300ms);
+      member other{all, to, address, end, stop};
+      other.log_in(end, stop);
+      return other.marks;
+    } catch (const std::exception&) {
+      // It has no vote.
+    }
+  }
+  return std::nullopt;
+}
+
+/// A store that is new to this process needs a majority: at first of the hosts
+/// that answer, and in place of another store of all hosts.
+void require_majority(const std::shared_ptr<cluster>& all, const host& own,
+                      member& found, int stop) {
+  if (found.marks == store_marks{all->id, all->identity})
+    return;
+  std::size_t agreeing = 1;
+  std::vector<std::string> strangers;
+  auto hosts = all->hosts.size();
+  for (auto& to : all->hosts) {
+    auto marks = &to == &own || agreeing * 2 > hosts ? std::nullopt
+                                                     : marks_at(all, to, stop);
+    // The identity may have been written in between.
+    if (marks && marks != found.marks)
+      found.probe(limit_clock::now() + all->timeout, stop);
+    if (marks == found.marks)
+      ++agreeing;
+    else if (marks)
+      strangers.push_back(to.authority());
+  }
+  auto problem
+    = (strangers.empty() ? "has other data than before"
+                         : "is not in one cluster with " + join(strangers))
+      + "; name only the members that `etcdctl member list` shows";
+  if (all->id == 0 && agreeing == strangers.size())
+    throw mistake(own.authority() + ' ' + problem);
+  if (auto known = all->identity.load();
+      known == 0 ? agreeing <= strangers.size()
+                 : known != found.marks.identity && agreeing * 2 <= hosts)
+    throw call_failed{ec::unavailable, "it " + problem};
+  all->id = found.marks.cluster_id;
+  all->identity = found.marks.identity;
 }
 
 std::unique_ptr<member> open_member(const std::shared_ptr<cluster>& all,
@@ -28,15 +76,12 @@ std::unique_ptr<member> open_member(const std::shared_ptr<cluster>& all,
                                     socket_deadline end, int stop) {
   auto result = std::make_unique<member>(all, to, address, end, stop);
   result->log_in(end, stop);
+  require_majority(all, to, *result, stop);
   // A login has a time limit of its own.
   end = limit_clock::now() + all->timeout;
   if (all->clock.is_unset() || !all->clock.has_date())
     all->clock.set(open_socket(*all, to, address, "", end, stop), end);
   return result;
-}
-
-call_failed mistake(const std::string& text) {
-  return {ec::store_failed, text, remedy::none, ec::config_invalid};
 }
 
 /// Why the members that were tried cannot be used.
@@ -71,6 +116,15 @@ private:
 
 } // namespace
 
+server_socket open_socket(const cluster& all, const host& to,
+                          const socket_address& address,
+                          std::string_view protocol, socket_deadline end,
+                          int stop) {
+  if (!all.tls)
+    return {address, std::nullopt, end, stop};
+  return {address, all.tls->start(to.name, protocol), end, stop};
+}
+
 member::member(std::shared_ptr<cluster> all, const host& to,
                const socket_address& address, socket_deadline end, int stop)
   : cluster_(std::move(all)), authority_(to.authority()),
@@ -87,13 +141,13 @@ void member::log_in(socket_deadline end, int stop) {
     if (user_.empty() || error.code != ec::store_failed)
       throw;
   }
-  if (user_.empty() || probe_with_token())
+  if (user_.empty() || probe_with_token(true))
     return;
-  if (!probe_with_token())
+  if (!probe_with_token(false))
     throw call_failed{ec::unavailable, "it refuses the token of a new login"};
 }
 
-bool member::probe_with_token() {
+bool member::probe_with_token(bool may_change_user) {
   token_.clear();
   token_ = cluster_->token.get(
     *cluster_->login,
@@ -108,9 +162,12 @@ bool member::probe_with_token() {
     return true;
   } catch (const call_failed& error) {
     // Also after silence: a restored cluster does not answer to older tokens.
-    if (error.cure != remedy::none)
+    if (error.cure != remedy::none && error.cure != remedy::new_user)
       cluster_->token.forget(token_);
-    if (error.cure != remedy::new_login)
+    std::optional<window_time> never;
+    if (error.cure != remedy::new_login
+        && (error.cure != remedy::new_user || !may_change_user
+            || !cluster_->login->renews_after_denial(never)))
       throw;
     return false;
   }
@@ -119,21 +176,26 @@ bool member::probe_with_token() {
 void member::probe(socket_deadline end, int stop) {
   auto key = cluster_->keys.token_offset();
   auto known_revision = cluster_->seen_revision.get();
-  auto got = read_transaction(call(
-    transaction_method, transaction{}.get({key}).bytes(), false, end, stop));
-  std::int64_t unset = 0;
-  cluster_->id.compare_exchange_strong(unset, got.cluster_id);
-  if (got.cluster_id != cluster_->id || got.revision < known_revision)
+  auto got = read_transaction(
+    call(transaction_method,
+         transaction{}.get({key}).get({cluster_->keys.identity()}).bytes(),
+         false, end, stop));
+  if ((cluster_->id != 0 && got.cluster_id != cluster_->id)
+      || got.revision < known_revision)
     throw call_failed{ec::unavailable,
                       "it has other data than before: it is of another "
                       "cluster, or was restored or emptied; check the URL with "
                       "`leasehold schema check`, or after a restore raise "
                         + key + " and restart all processes"};
   for (auto& found : got.steps.at(0).found)
-    cluster_->token_offset = read_token_offset(found);
+    read_token_offset(found);
+  marks = {got.cluster_id};
+  for (auto& found : got.steps.at(1).found)
+    marks.identity = digest_of(found.value);
 }
 
-void member::begin(std::string_view method, const std::string& request) {
+void member::begin(std::string_view method, const std::string& request,
+                   bool is_stream) {
   grpc_headers headers{{":method", "POST"},
                        {":scheme", cluster_->tls ? "https" : "http"},
                        {":path", "/etcdserverpb." + std::string{method}},
@@ -144,7 +206,7 @@ void member::begin(std::string_view method, const std::string& request) {
                        {"hasleader", "true"}};
   if (!token_.empty())
     headers.emplace_back("token", token_);
-  channel_.begin(headers, request);
+  channel_.begin(headers, request, is_stream);
 }
 
 std::string member::call(std::string_view method, const std::string& request,
@@ -182,16 +244,13 @@ found_member find_member(const std::shared_ptr<cluster>& all, std::size_t turn,
   for (auto first = turn, count = hosts; turn < first + count; ++turn) {
     auto& to = all->hosts[turn % hosts];
     try {
-      auto [addresses, error] = resolve_host(to.name, to.port);
+      auto [addresses, error]
+        = server_addresses(to.name, to.port, turn / hosts);
       if (addresses.empty())
         throw std::runtime_error{::gai_strerror(error)};
-      // DNS changes their order.
-      std::ranges::sort(addresses, {},
-                        [](socket_address x) { return x.host(); });
       count = std::max(count, hosts * addresses.size());
       all->has_others = count > 1;
-      auto& address = addresses[turn / hosts % addresses.size()];
-      return {open_member(all, to, address, end, stopped.get()),
+      return {open_member(all, to, addresses.front(), end, stopped.get()),
               count > 1 ? turn : 0};
     } catch (const std::exception& error) {
       auto* refusal = dynamic_cast<const call_failed*>(&error);

@@ -48,11 +48,22 @@ struct cluster : cluster_settings {
   /// There is more than one address.
   std::atomic<bool> has_others{false};
 
-  /// Both are 0 until a member has answered.
+  /// Both are 0 until a member has been believed.
   std::atomic<std::int64_t> id{0};
   highest_number seen_revision;
 
-  std::atomic<std::uint64_t> token_offset{0};
+  /// See `store_marks`.
+  std::atomic<std::uint64_t> identity{0};
+};
+
+/// What tells one store from another.
+struct store_marks {
+  /// Servers that were each started with the defaults have the same.
+  std::int64_t cluster_id = 0;
+  /// The digest of the key `identity`; 0 without one.
+  std::uint64_t identity = 0;
+
+  friend bool operator==(const store_marks&, const store_marks&) = default;
 };
 
 /// A connection to one member.
@@ -66,7 +77,8 @@ public:
   /// @throws call_failed
   void log_in(socket_deadline end, int stop);
 
-  void begin(std::string_view method, const std::string& request);
+  void begin(std::string_view method, const std::string& request,
+             bool is_stream = false);
 
   /// @throws call_failed
   std::string call(std::string_view method, const std::string& request,
@@ -76,12 +88,14 @@ public:
     return channel_;
   }
 
-private:
-  /// Returns false if the token has expired.
-  bool probe_with_token();
-
-  /// Reads the offset of tokens, and refuses other data than we have seen.
+  /// Reads `marks`, and refuses an older state than we have seen.
   void probe(socket_deadline end, int stop = -1);
+
+  store_marks marks;
+
+private:
+  /// Returns false if the token has expired, or its user may be replaced.
+  bool probe_with_token(bool may_change_user);
 
   const std::shared_ptr<cluster> cluster_;
   const std::string authority_;
@@ -89,6 +103,12 @@ private:
   std::string user_;
   std::string token_;
 };
+
+/// Connects to a member, with TLS if the cluster has it.
+server_socket open_socket(const cluster& all, const host& to,
+                          const socket_address& address,
+                          std::string_view protocol, socket_deadline end,
+                          int stop);
 
 /// A member that works.
 struct found_member {

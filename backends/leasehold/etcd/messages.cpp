@@ -124,8 +124,11 @@ transaction& transaction::touch(const std::string& key) {
                   field(of_put::key, key) + field(of_put::ignore_value, 1));
 }
 
-transaction& transaction::erase(const std::string& key) {
-  return add_step(of_step::erase, field(of_range::key, key));
+transaction& transaction::erase(const std::string& key,
+                                const std::string& end) {
+  return add_step(of_step::erase,
+                  field(of_range::key, key)
+                    + (end.empty() ? "" : field(of_range::end, end)));
 }
 
 transaction& transaction::nest(const transaction& inner) {

@@ -39,7 +39,8 @@ public:
   /// Gives a key a new revision, and keeps its value.
   transaction& touch(const std::string& key);
 
-  transaction& erase(const std::string& key);
+  /// With an `end`, all keys before that.
+  transaction& erase(const std::string& key, const std::string& end = {});
 
   /// If its conditions do not hold, the other steps are still taken.
   transaction& nest(const transaction& inner);

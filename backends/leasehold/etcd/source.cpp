@@ -57,7 +57,9 @@ source_parts configure(const std::string& url,
           .check_schema = check,
           .apply_schema = check,
           .login = on->login,
-          .inspect = [on] { return inspect(on); }};
+          .inspect = [on] { return inspect(on); },
+          .open_transfer = [on] { return make_transfer(on); },
+          .read_space = std::bind_front(read_space, on)};
 }
 
 } // namespace

@@ -9,13 +9,6 @@ namespace leasehold::internal::etcd {
 
 namespace {
 
-/// Records at one revision, in byte order.
-struct page {
-  std::vector<sighting> records;
-  std::int64_t revision = 0;
-  bool is_full = false;
-};
-
 class etcd_store : public backend::store {
 public:
   explicit etcd_store(const std::shared_ptr<table>& on)
@@ -89,27 +82,13 @@ private:
     return result;
   }
 
-  page read_page(const key_range& range) {
-    auto got = session_.read(transaction{}.get(range));
-    auto& found = got.steps.at(0).found;
-    page result{{}, got.revision, std::ssize(found) == range.limit};
-    auto skipped = table_->keys.lease("").size();
-    for (auto& x : found)
-      result.records.push_back(session_.see(x.key.substr(skipped), x));
-    std::vector<sighting*> all;
-    for (auto& x : result.records)
-      all.push_back(&x);
-    session_.settle(all);
-    return result;
-  }
-
   template <class Visit>
   void for_each_page(const list_query& query, Visit visit) {
     auto range = range_of(query);
     std::int64_t wanted = query.limit != 0 ? query.limit : INT64_MAX;
     for (; wanted > 0 && range.key < range.end; wanted -= range.limit) {
       range.limit = std::min<std::int64_t>(wanted, backend::history_page_rows);
-      auto next = read_page(range);
+      auto next = session_.read_page(range);
       range.key = next.is_full
                     ? table_->keys.lease(next.records.back().work_id) + '\0'
                     : range.end;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/etcd/table.hpp"
+#include "leasehold/session/source_parts.hpp"
 
 namespace leasehold::internal::etcd {
 
@@ -11,6 +12,11 @@ std::shared_ptr<table> table_of(const std::string& url,
 
 /// See `store_source::inspect`.
 failure inspect(const std::shared_ptr<table>& on);
+
+/// See `source_parts::read_space`.
+store_space read_space(const std::shared_ptr<table>& on, int stop);
+
+std::unique_ptr<table_transfer> make_transfer(const std::shared_ptr<table>& on);
 
 backend::store_ptr make_store(const std::shared_ptr<table>& on);
 

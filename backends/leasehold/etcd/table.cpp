@@ -9,7 +9,8 @@ std::vector<key_value> table_session::get(std::span<const std::string> keys,
                                           std::int64_t revision) {
   std::vector<key_value> result;
   while (!keys.empty()) {
-    auto count = std::min(keys.size(), records_per_transaction);
+    // With room for the offset of tokens.
+    auto count = std::min(keys.size(), records_per_transaction + 1);
     transaction steps;
     for (auto& key : keys.first(count))
       steps.get({.key = key, .revision = revision});
@@ -48,6 +49,20 @@ void table_session::settle(const std::vector<sighting*>& all) {
       x->over_us = -1;
       shared.seen.note(*x, at);
     }
+}
+
+page table_session::read_page(const key_range& range) {
+  auto got = read(transaction{}.get(range));
+  auto& found = got.steps.at(0).found;
+  page result{{}, got.revision, std::ssize(found) == range.limit};
+  auto skipped = shared.keys.lease("").size();
+  for (auto& x : found)
+    result.records.push_back(see(x.key.substr(skipped), x));
+  std::vector<sighting*> all;
+  for (auto& x : result.records)
+    all.push_back(&x);
+  settle(all);
+  return result;
 }
 
 std::int64_t table_session::timer_for(std::int64_t lasts_us, moment at) {

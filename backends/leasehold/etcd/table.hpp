@@ -16,6 +16,13 @@ struct table : cluster {
   timer_pool timers;
 };
 
+/// Records at one revision, in byte order.
+struct page {
+  std::vector<sighting> records;
+  std::int64_t revision = 0;
+  bool is_full = false;
+};
+
 /// One session on a table: the requests that operations, lists and sweeps are
 /// made of. Errors are `call_failed`.
 class table_session : public connection {
@@ -35,6 +42,9 @@ public:
 
   /// Looks at the timers of those that are in doubt.
   void settle(const std::vector<sighting*>& all);
+
+  /// Reads, sees and settles the keys `lease` of a range.
+  page read_page(const key_range& range);
 
   /// A timer that ends no earlier than `lasts_us` after `at`.
   std::int64_t timer_for(std::int64_t lasts_us, moment at);

@@ -84,6 +84,13 @@ bool is_refused_login(unsigned number) noexcept {
   }
 }
 
+std::optional<std::size_t> find_commit(std::string_view packet) {
+  auto pos = packet.find("\ncommit;");
+  if (pos == std::string_view::npos)
+    return std::nullopt;
+  return std::ranges::count(packet.substr(0, pos), ';');
+}
+
 void mysql_rows::deleter::operator()(st_mysql_res* ptr) const noexcept {
   mysql_free_result(ptr);
 }
@@ -105,18 +112,18 @@ std::uint64_t mysql_rows::size() const noexcept {
   return res_ ? mysql_num_rows(res_.get()) : 0;
 }
 
-bool mysql_rows::is_null(column name) const noexcept {
-  return positions_[name] < 0 || row_[positions_[name]] == nullptr;
+bool mysql_rows::is_null(column name) const {
+  return row_[positions_[name]] == nullptr;
 }
 
-std::int64_t mysql_rows::integer(column name) const noexcept {
+std::int64_t mysql_rows::integer(column name) const {
   std::int64_t result = 0;
   auto text = bytes(name);
   std::from_chars(text.data(), text.data() + text.size(), result);
   return result;
 }
 
-std::string_view mysql_rows::bytes(column name) const noexcept {
+std::string_view mysql_rows::bytes(column name) const {
   if (is_null(name))
     return {};
   return {row_[positions_[name]], lengths_[positions_[name]]};
@@ -305,7 +312,8 @@ mysql_reply mysql_connection::inspect_server(limit_clock::time_point end,
                     "the server has innodb_flush_log_at_trx_commit = " + value
                       + ": if its machine crashes, it loses leases and issues "
                         "the same token twice; run `set global "
-                        "innodb_flush_log_at_trx_commit = 1` on it, and add "
+                        "innodb_flush_log_at_trx_commit = 1` on it and on each "
+                        "replica, and add "
                         "that to its configuration, or accept it with "
                         "?durability=none in the URL");
     }
@@ -376,6 +384,19 @@ mysql_reply mysql_connection::exchange_each(std::string_view sql,
 mysql_reply mysql_connection::run(std::string_view sql,
                                   limit_clock::time_point end,
                                   const std::string* state) {
+  auto result = run_once(sql, end, state);
+  // No privilege for a table, or for a column.
+  if ((result.number != 1142 && result.number != 1143)
+      || result.position > find_commit(sql).value_or(result.position)
+      || !options_.login->renews_after_denial(denied_at_))
+    return result;
+  drop();
+  return run_once(sql, end, state);
+}
+
+mysql_reply mysql_connection::run_once(std::string_view sql,
+                                       limit_clock::time_point end,
+                                       const std::string* state) {
   conversation whole{*this};
   if (auto res = connect(end); !res.ok())
     return res;

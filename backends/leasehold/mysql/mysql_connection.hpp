@@ -32,18 +32,23 @@ public:
 
   std::uint64_t size() const noexcept;
 
-  bool is_null(column name) const noexcept;
+  /// The other members throw for a column that the result lacks.
+  bool has(column name) const noexcept {
+    return positions_.has(name);
+  }
+
+  bool is_null(column name) const;
 
   /// 0 for null.
-  std::int64_t integer(column name) const noexcept;
+  std::int64_t integer(column name) const;
 
   /// Times are stored as microseconds since the Unix epoch.
-  std::int64_t timestamp(column name) const noexcept {
+  std::int64_t timestamp(column name) const {
     return integer(name);
   }
 
   /// Empty for null.
-  std::string_view bytes(column name) const noexcept;
+  std::string_view bytes(column name) const;
 
 private:
   struct deleter {
@@ -87,6 +92,9 @@ inline constexpr unsigned unfit_number = 1;
 
 /// Whether the error is a rejected login, which a retry cannot fix.
 bool is_refused_login(unsigned number) noexcept;
+
+/// The position of the commit among the statements of a packet.
+std::optional<std::size_t> find_commit(std::string_view packet);
 
 /// Whether the server is only full, busy, starting or shutting down.
 bool is_passing_refusal(unsigned number);
@@ -189,6 +197,9 @@ private:
   /// Records a refusal, which calls return until the next connection attempt.
   mysql_reply refuse(unsigned number, std::string why);
 
+  mysql_reply run_once(std::string_view sql, limit_clock::time_point end,
+                       const std::string* state);
+
   mysql_reply exchange_each(std::string_view sql, limit_clock::time_point end);
 
   mysql_reply exchange(std::string_view sql, limit_clock::time_point end);
@@ -204,6 +215,8 @@ private:
   session_opener<session> opener_;
 
   std::size_t sessions_ = 0;
+
+  std::optional<window_time> denied_at_;
 
   std::string version_;
 

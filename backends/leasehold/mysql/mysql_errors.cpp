@@ -142,6 +142,9 @@ statement_fault explain_fault(const mysql_reply& res,
     return {{res.number == 2020 ? ec::state_too_large : code, ec::none,
              "MySQL: " + res.message}};
   }
+  if (!uncertain && (res.number == 3819 || res.number == 4025)
+      && res.message.find("leasehold_sealed_") != std::string::npos)
+    return {{ec::store_failed, ec::none, sealed_text}};
   auto shows_values = false;
   auto fault = classify(res.number, shows_values);
   auto& result = fault.why;

@@ -4,12 +4,16 @@
 #include "leasehold/support/loaded_function.hpp"
 
 #include <errmsg.h>
+#include <fcntl.h>
 #include <mysql.h>
+#include <poll.h>
 
 #include <algorithm>
 #include <new>
 #include <stdexcept>
 #include <string_view>
+#include <system_error>
+#include <utility>
 
 namespace leasehold::internal {
 
@@ -109,6 +113,25 @@ void set_tls(MYSQL* conn, const mysql_connection_options& options) {
   ::mysql_options(conn, MYSQL_OPT_PROTOCOL, &protocol);
 }
 
+/// The connection that this thread's current login is to use.
+thread_local descriptor chosen_socket;
+
+/// libmariadb can neither take a socket, nor check another name than the one
+/// that it connects to. So our socket replaces its own at the first wait,
+/// before any byte is exchanged.
+int on_login_wait(my_socket fd, my_bool is_read, int limit_ms) {
+  if (auto ours = std::exchange(chosen_socket, {})) {
+    ::fcntl(ours.get(), F_SETFL, ::fcntl(fd, F_GETFL));
+    if (::dup3(ours.get(), fd, O_CLOEXEC) < 0)
+      return -1;
+  }
+  auto end = limit_clock::now() + std::chrono::milliseconds{limit_ms};
+  return wait_for_socket(fd, is_read != 0 ? POLLIN : POLLOUT, end)
+             == readiness::ready
+           ? 1
+           : 0;
+}
+
 mysql_login log_in_at(const std::string& host,
                       const mysql_connection_options& options,
                       const credentials& who) {
@@ -125,6 +148,9 @@ mysql_login log_in_at(const std::string& host,
   set_verification(conn, options);
   if (options.encrypted)
     set_tls(conn, options);
+  if (chosen_socket)
+    ::mysql_options(conn, MARIADB_OPT_IO_WAIT,
+                    reinterpret_cast<void*>(&on_login_wait));
   const auto* password
     = options.has_password ? who.password.c_str() : or_null(who.password);
   if (mysql_real_connect(conn, or_null(host), or_null(who.user), password,
@@ -139,31 +165,54 @@ mysql_login log_in_at(const std::string& host,
   return {nullptr, mysql_errno(conn), mysql_error(conn)};
 }
 
-/// libmariadb stays with the first address that accepts a connection, even if
-/// that server is frozen. So an attempt beside `others` starts at another one.
-/// That is impossible if the name is checked: it checks what it connects to.
-std::vector<std::string> hosts_to_try(const mysql_connection_options& options,
-                                      int others) {
-  std::vector<std::string> result;
-  if (others > 0 && !options.checks_name
-      && !is_one_of(options.host, {"", "localhost"}))
-    for (auto& address : resolve_host(options.host, 0).addresses)
-      result.push_back(address.host());
-  if (result.size() < 2)
-    return {options.host};
-  std::rotate(result.begin(), result.begin() + others % std::ssize(result),
-              result.end());
+mysql_login log_in_at(socket_address address,
+                      const mysql_connection_options& options,
+                      const credentials& who) {
+  if (!options.checks_name)
+    return log_in_at(address.host(), options, who);
+  // libmariadb goes there by itself.
+  if (auto own = resolve_host(options.host, 0).addresses;
+      !own.empty() && own.front().host() == address.host())
+    return log_in_at(options.host, options, who);
+  chosen_socket = connect_to(address, limit_clock::now() + options.timeout);
+  if (!chosen_socket)
+    return {nullptr, CR_CONNECTION_ERROR,
+            "cannot connect to " + address.host() + ": "
+              + std::generic_category().message(errno)};
+  auto result = log_in_at(options.host, options, who);
+  chosen_socket = {};
   return result;
+}
+
+/// libmariadb would stay with the first address that accepts a connection, even
+/// if that server is frozen. Empty if there is no choice.
+std::vector<socket_address>
+addresses_to_try(const mysql_connection_options& options, int others) {
+  // A replaced socket counts towards the first server's max_connect_errors.
+  if (options.checks_name ? others == 0
+                          : is_one_of(options.host, {"", "localhost"}))
+    return {};
+  auto port = options.port != 0 ? options.port : std::uint16_t{MYSQL_PORT};
+  auto all
+    = server_addresses(options.host, port, static_cast<std::size_t>(others))
+        .addresses;
+  return all.size() < 2 ? std::vector<socket_address>{} : all;
 }
 
 mysql_login log_in_as(const credentials& who,
                       const mysql_connection_options& options, int others) {
-  mysql_login got;
-  for (auto& host : hosts_to_try(options, others)) {
-    got = log_in_at(host, options, who);
-    if (got.handle || is_refused_login(got.refused))
-      return got;
-  }
+  auto all = addresses_to_try(options, others);
+  auto got
+    = all.empty() ? log_in_at(options.host, options, who) : mysql_login{};
+  auto is_answered
+    = [&] { return got.handle || is_refused_login(got.refused); };
+  for (auto pos = all.begin(); pos != all.end() && !is_answered(); ++pos)
+    // A wrong certificate says more than an address where nobody listens.
+    if (auto next = log_in_at(*pos, options, who);
+        got.refused == 0 || next.refused != CR_CONNECTION_ERROR)
+      got = std::move(next);
+  if (is_answered())
+    return got;
   if (options.checks_name && got.refused == CR_SSL_CONNECTION_ERROR)
     got.problem += "; the server needs a certificate for " + options.host
                    + " that is signed by ssl-ca " + options.tls.ca;

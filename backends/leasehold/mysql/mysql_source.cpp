@@ -97,7 +97,10 @@ source_parts configure_mysql(const std::string& text,
           [options] { return check_mysql_schema(options); },
           [options] { return apply_mysql_schema(options); },
           schema_statements(dialect::mysql, options.table),
-          connection.login};
+          connection.login,
+          nullptr,
+          nullptr,
+          [options] { return make_mysql_transfer(options); }};
 }
 
 std::string libmariadb_version() {

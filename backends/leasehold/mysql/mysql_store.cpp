@@ -67,14 +67,6 @@ std::size_t index_at(const mysql_rows& row) {
   return static_cast<std::size_t>(row.integer("ord"));
 }
 
-/// The position of the commit among the statements of a packet.
-std::optional<std::size_t> find_commit(std::string_view packet) {
-  auto pos = packet.find("\ncommit;");
-  if (pos == std::string_view::npos)
-    return std::nullopt;
-  return std::ranges::count(packet.substr(0, pos), ';');
-}
-
 class mysql_store : public batch_store {
 public:
   explicit mysql_store(const mysql_options& options)

@@ -20,6 +20,8 @@ struct mysql_options : table_options {
 
 backend::store_ptr make_mysql_store(const mysql_options& options);
 
+std::unique_ptr<table_transfer> make_mysql_transfer(mysql_options options);
+
 /// Connects, and refuses a server that is too old for leases.
 mysql_reply check_version(mysql_connection& connection,
                           limit_clock::time_point end);

@@ -27,24 +27,22 @@ postgres_rows::postgres_rows(const PGresult* res) noexcept
     positions_.add(PQfname(res, i), i);
 }
 
-bool postgres_rows::is_null(column name) const noexcept {
-  return positions_[name] < 0 || PQgetisnull(res_, row_, positions_[name]) != 0;
+bool postgres_rows::is_null(column name) const {
+  return PQgetisnull(res_, row_, positions_[name]) != 0;
 }
 
-std::int64_t postgres_rows::integer(column name) const noexcept {
+std::int64_t postgres_rows::integer(column name) const {
   auto value = bytes(name);
   return read_integer(value.data(), value.size());
 }
 
-std::int64_t postgres_rows::timestamp(column name) const noexcept {
+std::int64_t postgres_rows::timestamp(column name) const {
   auto value = bytes(name);
   return value.empty() ? 0 : within_calendar(read_timestamp(value.data()));
 }
 
-std::string_view postgres_rows::bytes(column name) const noexcept {
+std::string_view postgres_rows::bytes(column name) const {
   auto pos = positions_[name];
-  if (pos < 0)
-    return {};
   return {PQgetvalue(res_, row_, pos),
           static_cast<std::size_t>(PQgetlength(res_, row_, pos))};
 }
@@ -222,7 +220,8 @@ reply postgres_connection::inspect_server(limit_clock::time_point end) {
       unfit_state,
       "the server has fsync = off: if its machine crashes, it loses leases "
       "and issues the same token twice; run `alter system set "
-      "fsync = on` and `select pg_reload_conf()` on it, or accept that with "
+      "fsync = on` and `select pg_reload_conf()` on it and on each standby, or "
+      "accept that with "
       "?durability=none in the URL");
   if (!found.is_null("denied_user")) {
     auto table = options_.table.quoted();
@@ -347,6 +346,19 @@ reply postgres_connection::prepare(const prepared_statement& stmt,
 reply postgres_connection::run(const prepared_statement& stmt,
                                std::span<const parameter> params,
                                limit_clock::time_point end) {
+  auto result = run_once(stmt, params, end);
+  // No privilege; no role any more; no table, for lack of a right to its
+  // schema.
+  if (result.ok() || !is_one_of(result.sqlstate, {"42501", "42704", "42P01"})
+      || !options_.login->renews_after_denial(denied_at_))
+    return result;
+  drop();
+  return run_once(stmt, params, end);
+}
+
+reply postgres_connection::run_once(const prepared_statement& stmt,
+                                    std::span<const parameter> params,
+                                    limit_clock::time_point end) {
   conversation whole{*this};
   if (auto state = begin_call(end); !state.ok())
     return state;

@@ -49,6 +49,14 @@ public:
     (add(values), ...);
   }
 
+  /// Each stays an array, even with a single value.
+  static parameters of_arrays(std::span<binary_array> columns) {
+    parameters result{};
+    for (auto& x : columns)
+      result.add(x.finish());
+    return result;
+  }
+
   std::span<const parameter> all() const {
     return list_;
   }
@@ -91,16 +99,21 @@ public:
     return static_cast<std::size_t>(size_);
   }
 
-  bool is_null(column name) const noexcept;
+  /// The other members throw for a column that the result lacks.
+  bool has(column name) const noexcept {
+    return positions_.has(name);
+  }
+
+  bool is_null(column name) const;
 
   /// A binary integer of any width; 0 for null.
-  std::int64_t integer(column name) const noexcept;
+  std::int64_t integer(column name) const;
 
   /// Microseconds since the Unix epoch; 0 for null.
-  std::int64_t timestamp(column name) const noexcept;
+  std::int64_t timestamp(column name) const;
 
   /// Empty for null.
-  std::string_view bytes(column name) const noexcept;
+  std::string_view bytes(column name) const;
 
 private:
   const PGresult* res_;
@@ -232,6 +245,10 @@ private:
   /// Records a refusal, which calls return until the next connection attempt.
   reply refuse(std::string_view sqlstate, std::string why);
 
+  reply run_once(const prepared_statement& stmt,
+                 std::span<const parameter> params,
+                 limit_clock::time_point end);
+
   reply exchange(const std::string& sql, limit_clock::time_point end);
 
   reply finish(limit_clock::time_point end);
@@ -247,6 +264,8 @@ private:
   bool is_pooled_ = false;
 
   int sessions_ = 0;
+
+  std::optional<window_time> denied_at_;
 
   /// The reason of the last refusal.
   refusal refusal_;

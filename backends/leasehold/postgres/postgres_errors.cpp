@@ -85,6 +85,8 @@ statement_fault explain_fault(const reply& res, const postgres_options& options,
   if (res.state == reply::status::lost)
     return {{res.sent && is_write ? ec::unknown_outcome : ec::unavailable,
              ec::none, "PostgreSQL: " + res.message}};
+  if (res.sqlstate == "23514" && mentions(res, "leasehold_sealed_"))
+    return {{ec::store_failed, ec::none, sealed_text}};
   auto fault = classify(res.sqlstate);
   auto& result = fault.why;
   result.detail = "PostgreSQL: " + res.message;

@@ -70,7 +70,7 @@ void add_addresses(server_list& all) {
   auto name = all.hosts.front();
   if (name.empty() || name.front() == '/' || name.front() == '@')
     return;
-  for (auto& address : resolve_host(name, 0).addresses)
+  for (auto& address : server_addresses(name, 0).addresses)
     all.addresses.push_back(address.host());
   all.hosts.assign(std::max<std::size_t>(all.addresses.size(), 1), name);
 }
@@ -94,10 +94,9 @@ PGconn* start_connecting(const std::string& uri, int others) {
   // libpq would look for the dot in the certificate.
   auto drops_dots
     = all.checks_names && std::ranges::any_of(all.hosts, has_final_dot);
-  if ((others > 0 || drops_dots) && all.hosts.size() == 1
-      && all.addresses.empty())
+  if (all.hosts.size() == 1 && all.addresses.empty())
     add_addresses(all);
-  if ((others == 0 || all.size() < 2) && !drops_dots)
+  if (all.size() < 2 && !drops_dots)
     return PQconnectStart(uri.c_str());
   for (auto& host : all.hosts)
     if (drops_dots && has_final_dot(host))

@@ -141,7 +141,8 @@ source_parts configure_postgres(const std::string& text,
           postgres_schema_statements(options),
           connection.login,
           nullptr,
-          [options] { return check_postgres_schema(options, true); }};
+          [options] { return check_postgres_schema(options, true); },
+          [options] { return make_postgres_transfer(options); }};
 }
 
 std::string libpq_version() {

@@ -29,6 +29,9 @@ backend::store_ptr make_postgres_store(const postgres_options& options);
 std::unique_ptr<backend::listener>
 make_postgres_listener(const postgres_options& options, backend::on_freed tell);
 
+std::unique_ptr<table_transfer>
+make_postgres_transfer(postgres_options options);
+
 /// The channels on which the releases of a table are announced.
 std::vector<std::string> channels_of(const table_name& table);
 

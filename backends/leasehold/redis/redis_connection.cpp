@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/redis/redis_connection.hpp"
 
+#include "leasehold/random.hpp"
 #include "leasehold/redis/redis_search.hpp"
 
 #include <algorithm>
@@ -110,6 +111,11 @@ bool redis_connection::leave_after(const redis_answer& got) {
   if (got.code == "MOVED")
     if (auto to = session_->peer.address.named.redirection(got.message))
       group_->note_primary(*to);
+  if (is_denial(got)
+      && group_->settings.login->renews_after_denial(denied_at_)) {
+    drop();
+    return true;
+  }
   auto is_demoted = is_one_of(got.code, {"MOVED", "READONLY", "MASTERDOWN"});
   // Another connection may lead to the server that writes now.
   if (is_demoted
@@ -147,6 +153,11 @@ redis_answer redis_connection::run_here(std::size_t script,
   for (int i = 0; i < 2; ++i) {
     if (auto state = connect(end); !state.ok())
       return state;
+    if (scripts_[script].use == redis_script::kind::confirmed
+        && session_->peer.identity == "")
+      give_identity(end);
+    if (!session_)
+      return redis_loss(too_late);
     auto& loaded = session_->scripts[script];
     redis_words rest;
     rest.add(
@@ -212,14 +223,61 @@ redis_answer redis_connection::await_replicas(limit_clock::time_point end) {
     = std::chrono::ceil<std::chrono::milliseconds>(group_->settings.timeout);
   auto got = exchange(
     {"WAIT", std::to_string(wanted), std::to_string(limit.count())}, end);
-  if (got.ok() && got.view().integer() >= wanted)
-    return got;
+  if (auto count = got.view().integer(); got.ok() && count >= wanted)
+    return group_->settings.sentinel.empty() ? std::move(got)
+                                             : await_successors(count, end);
   drop();
   return redis_loss("too few replicas confirmed the call for replicas="
                       + std::to_string(wanted) + " ("
                       + (got.ok() ? std::string{too_late} : got.message)
                       + "); `info replication` on the primary shows them",
                     true);
+}
+
+redis_answer redis_connection::await_successors(std::int64_t count,
+                                                limit_clock::time_point end) {
+  using namespace std::chrono_literals;
+  auto& replicas = session_->replicas;
+  auto patience
+    = std::min<limit_clock::duration>((end - limit_clock::now()) / 3, 1s);
+  auto until = limit_clock::now() + patience;
+  auto is_unchanged = true;
+  do {
+    if (count < replicas.wanted())
+      count = exchange({"WAIT", std::to_string(replicas.wanted()), "50"}, end)
+                .view()
+                .integer();
+    if (session_ && is_unchanged && replicas.is_all(count))
+      return ok_reply<redis_answer>();
+    auto got
+      = session_ ? exchange({"INFO"}, end) : redis_loss("the server went away");
+    if (!got.ok())
+      return redis_loss(got.message, true);
+    is_unchanged = replicas.review({std::string{got.view().text()}});
+    if (count < replicas.wanted() && limit_clock::now() >= until)
+      replicas.lose_patience();
+  } while (count < replicas.wanted());
+  if (is_unchanged)
+    return ok_reply<redis_answer>();
+  // A new session asks the Sentinels whether the replica has been promoted.
+  auto before = session_->peer.info;
+  drop();
+  auto got = connect(end);
+  if (got.ok() && session_->peer.info["run_id"] == before["run_id"]
+      && session_->peer.info["master_replid"] == before["master_replid"])
+    return got;
+  return redis_loss(got.ok() ? "the primary has been replaced" : got.message,
+                    true);
+}
+
+void redis_connection::give_identity(limit_clock::time_point end) {
+  session_->peer.identity.reset();
+  auto& key = session_->peer.identity_key();
+  // The store works without one.
+  if (exchange({"SET", key, hex_digits(system_random()->next()), "NX"}, end)
+        .ok())
+    if (auto got = exchange({"GET", key}, end); got.ok())
+      group_->note_identity(std::string{got.view().text()});
 }
 
 redis_answer redis_connection::exchange(const redis_words& command,

@@ -72,12 +72,21 @@ private:
 
   redis_answer await_replicas(limit_clock::time_point end);
 
+  /// Makes sure that Sentinels promote no replica without the last write, which
+  /// `count` of them have.
+  redis_answer await_successors(std::int64_t count,
+                                limit_clock::time_point end);
+
+  /// Gives a store that has no identity one.
+  void give_identity(limit_clock::time_point end);
+
   const redis_group_ptr group_;
   const std::vector<redis_script> scripts_;
   const std::optional<redis_place> importer_;
   session_opener<redis_session> opener_;
   std::unique_ptr<redis_session> session_;
   std::shared_ptr<void> watch_;
+  std::optional<window_time> denied_at_;
 
   /// These two are set only while the slot is being moved.
   std::optional<limit_clock::time_point> move_seen_;

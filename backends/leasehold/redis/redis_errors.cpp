@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/redis/redis_errors.hpp"
 
+#include "leasehold/session/table_transfer.hpp"
+
 namespace leasehold::internal {
 
 namespace {
@@ -77,11 +79,19 @@ failure explain(const redis_answer& got, bool is_write) {
 }
 
 failure explain_error(std::string_view error) {
+  if (error == "SEALED")
+    return {ec::store_failed, ec::none, sealed_text};
   return explain(redis_refusal(error), false);
 }
 
 bool is_moving(const redis_answer& got) {
   return is_one_of(got.code, {"ASK", "TRYAGAIN"});
+}
+
+bool is_denial(const redis_answer& got) {
+  return got.code == "NOPERM"
+         || got.message.find("user executing the script") != std::string::npos
+         || got.message.find("ACL failure in script") != std::string::npos;
 }
 
 bool is_refused_login(const redis_answer& got) {

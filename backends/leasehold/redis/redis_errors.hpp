@@ -52,6 +52,9 @@ failure explain_error(std::string_view error);
 /// Whether the keys are on their way to another node of a cluster.
 bool is_moving(const redis_answer& got);
 
+/// Whether the user lacks a right to the command or its keys.
+bool is_denial(const redis_answer& got);
+
 bool is_refused_login(const redis_answer& got);
 
 } // namespace leasehold::internal

@@ -8,6 +8,21 @@
 
 namespace leasehold::internal {
 
+namespace {
+
+/// Keeps only the latest places.
+void set_member(std::vector<redis_place>& all, const redis_place& x,
+                bool is_member) {
+  constexpr std::size_t most = 32;
+  std::erase(all, x);
+  if (is_member)
+    all.push_back(x);
+  if (all.size() > most)
+    all.erase(all.begin());
+}
+
+} // namespace
+
 std::string redis_place::text() const {
   return port == 0 ? host : url_host(host) + ':' + std::to_string(port);
 }
@@ -56,6 +71,8 @@ redis_place redis_group::note_primary(const redis_place& primary,
   // Sentinels that are set up anew count from 0 again.
   constexpr std::chrono::seconds epoch_life{10};
   std::lock_guard guard{mtx_};
+  if (is_one_of(primary, strangers_))
+    return primary;
   auto now = limit_clock::now();
   if (belief_.primary && epoch < epoch_ && now < epoch_heard_ + epoch_life)
     return *belief_.primary;
@@ -64,6 +81,23 @@ redis_place redis_group::note_primary(const redis_place& primary,
   if (belief_.primary != primary)
     belief_ = {primary, belief_.changes + 1};
   return primary;
+}
+
+void redis_group::note_stranger(const redis_place& primary, bool is_stranger) {
+  std::lock_guard guard{mtx_};
+  set_member(strangers_, primary, is_stranger);
+  if (is_stranger && belief_.primary == primary)
+    belief_.primary.reset();
+}
+
+std::string redis_group::identity() const {
+  std::lock_guard guard{mtx_};
+  return identity_;
+}
+
+void redis_group::note_identity(std::string found) {
+  std::lock_guard guard{mtx_};
+  identity_ = std::move(found);
 }
 
 std::vector<redis_place> redis_group::guides() const {
@@ -85,13 +119,8 @@ void redis_group::note_guides(std::vector<redis_place> learned) {
 }
 
 void redis_group::note_silence(const redis_place& of, bool is_silent) {
-  constexpr std::size_t most = 32;
   std::lock_guard guard{mtx_};
-  std::erase(silent_, of);
-  if (is_silent)
-    silent_.push_back(of);
-  if (silent_.size() > most)
-    silent_.erase(silent_.begin());
+  set_member(silent_, of, is_silent);
 }
 
 bool redis_group::is_silent(const redis_place& x) const {

@@ -65,6 +65,11 @@ struct redis_settings {
   std::string spare_key;
   std::string slot_key;
 
+  /// The key of the store's identity, in these two forms. Empty for plain
+  /// locks.
+  std::string identity_key;
+  std::string slot_identity_key;
+
   /// The URL for messages.
   std::string display;
 
@@ -104,6 +109,14 @@ public:
   /// while others say better. Returns who is believed to be the primary.
   redis_place note_primary(const redis_place& primary, std::int64_t epoch = 0);
 
+  /// A primary of another store is never believed, whoever names it.
+  void note_stranger(const redis_place& primary, bool is_stranger);
+
+  /// Of the store that the last session had; empty if that has none.
+  std::string identity() const;
+
+  void note_identity(std::string found);
+
   /// The seeds and the learned Sentinels or nodes; silent ones come last.
   std::vector<redis_place> guides() const;
 
@@ -125,6 +138,8 @@ private:
   limit_clock::time_point epoch_heard_;
   std::vector<redis_place> learned_;
   std::vector<redis_place> silent_;
+  std::vector<redis_place> strangers_;
+  std::string identity_;
   std::weak_ptr<void> watch_;
 };
 

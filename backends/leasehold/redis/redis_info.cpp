@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/redis/redis_info.hpp"
 
+#include "leasehold/support/text.hpp"
+
 namespace leasehold::internal {
 
 namespace {
@@ -51,6 +53,32 @@ std::vector<std::string> redis_info::primaries() const {
   }
 }
 
+std::vector<redis_replica> redis_info::replicas() const {
+  std::vector<redis_replica> result;
+  for (;;) {
+    auto fields = split((*this)["slave" + std::to_string(result.size())], ',');
+    auto value_of = [&](const std::string& name) {
+      for (auto& x : fields)
+        if (x.starts_with(name + '='))
+          return x.substr(name.size() + 1);
+      return std::string{};
+    };
+    if (value_of("state").empty())
+      return result;
+    result.push_back({value_of("ip"),
+                      parse_number<std::int64_t>(value_of("port")).value_or(0),
+                      value_of("state") == "online"
+                        && parse_number<int>(value_of("lag")) <= 2});
+  }
+}
+
+std::string redis_info::replica_stamp() const {
+  std::string result;
+  for (const auto* name : {"connected_slaves", "sync_full", "sync_partial_ok"})
+    result.append((*this)[name]).append(" ");
+  return result;
+}
+
 std::string redis_info::risk(const redis_settings& settings) const {
   auto policy = (*this)["maxmemory_policy"];
   // Without a limit nothing is evicted.
@@ -58,12 +86,14 @@ std::string redis_info::risk(const redis_settings& settings) const {
       && (policy.starts_with("allkeys")
           || (settings.volatile_keys && policy.starts_with("volatile"))))
     return "evicts keys, including leases, when its memory is full; run "
-           "`config set maxmemory-policy noeviction` on it, and "
+           "`config set maxmemory-policy noeviction` on it and on each "
+           "replica, and "
            "`config rewrite`; a hosted server has that among its provider's "
            "settings";
   if (settings.durable && (*this)["aof_enabled"] == "0")
     return "loses all leases when it restarts; run `config set "
-           "appendonly yes` on it, and `config rewrite`, or accept that with "
+           "appendonly yes` on it and on each replica, and `config rewrite`, "
+           "or accept that with "
            "?durability=none in the URL; for a hosted server with replicas "
            "instead of that setting, write ?durability=none&replicas=1";
   return {};

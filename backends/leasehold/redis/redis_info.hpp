@@ -5,6 +5,13 @@
 
 namespace leasehold::internal {
 
+struct redis_replica {
+  std::string host;
+  std::int64_t port = 0;
+  /// It is in sync, and has been heard from in the last seconds.
+  bool keeps_up = false;
+};
+
 /// An answer to INFO. Hosted servers leave fields out.
 struct redis_info {
   std::string text;
@@ -24,6 +31,12 @@ struct redis_info {
 
   /// The names of the primaries that a Sentinel watches.
   std::vector<std::string> primaries() const;
+
+  /// Those that are connected to a primary.
+  std::vector<redis_replica> replicas() const;
+
+  /// Changes whenever a replica comes or goes.
+  std::string replica_stamp() const;
 
   /// How the server could lose leases; empty if it tells of no way.
   std::string risk(const redis_settings& settings) const;

@@ -80,7 +80,7 @@ std::vector<redis_address> addresses_of(const redis_place& place) {
       return {{place, place, *file}};
     throw redis_obstacle::of(redis_loss("the path of the socket is too long"));
   }
-  auto found = resolve_host(place.host, place.port);
+  auto found = server_addresses(place.host, place.port);
   if (found.addresses.empty())
     throw redis_obstacle::of(redis_loss(::gai_strerror(found.error)));
   std::vector<redis_address> result;
@@ -164,7 +164,7 @@ void redis_peer::greet_sentinel() {
           "the URL, with sentinel-user if it has users"};
 }
 
-redis_place redis_peer::ask_sentinel() {
+redis_testimony redis_peer::ask_sentinel() {
   auto& name = group_->settings.sentinel;
   // First, so that an old address never gets a new epoch.
   auto about = ask({"SENTINEL", "MASTER", name});
@@ -181,10 +181,15 @@ redis_place redis_peer::ask_sentinel() {
         "+sentinel|master and +sentinel|sentinels");
   if (!got.ok())
     throw redis_obstacle::of(got);
-  if (auto place
-      = address.named.neighbour(got.view()[0].text(), got.view()[1].integer()))
-    return group_->note_primary(*place,
-                                about.view().field("config-epoch").integer());
+  if (auto place = address.named.neighbour(got.view()[0].text(),
+                                           got.view()[1].integer())) {
+    auto facts = about.view();
+    auto epoch = facts.field("config-epoch").integer();
+    group_->note_primary(*place, epoch);
+    return {place, epoch, facts.field("num-slaves").integer(),
+            is_one_of(facts.field("failover-state").text(),
+                      {"send_slaveof_noone", "wait_promotion"})};
+  }
   info.text = ask({"INFO"}).view().text();
   throw redis_obstacle::mistake(
     "the Sentinel knows no primary " + printable(name)
@@ -192,19 +197,33 @@ redis_place redis_peer::ask_sentinel() {
     + "; correct sentinel= in the URL");
 }
 
-std::optional<redis_place> redis_peer::ask_for_primary() {
+redis_testimony redis_peer::ask_for_primary() {
   if (!group_->settings.sentinel.empty())
     return ask_sentinel();
   auto got = ask({"EXISTS", group_->settings.slot_key});
   if (got.ok() || is_moving(got))
-    return std::nullopt;
+    return {};
   auto place = address.named.redirection(got.message);
   if (got.code != "MOVED" || !place)
     throw redis_obstacle::of(got);
-  return group_->note_primary(*place);
+  return {group_->note_primary(*place)};
 }
 
-void redis_peer::learn_guides() {
+const std::string& redis_peer::identity_key() const {
+  return info.is_cluster() ? group_->settings.slot_identity_key
+                           : group_->settings.identity_key;
+}
+
+void redis_peer::read_identity() {
+  auto database = group_->settings.database;
+  if (identity_key().empty()
+      || (database != 0 && !ask({"SELECT", std::to_string(database)}).ok()))
+    return;
+  if (auto got = ask({"GET", identity_key()}); got.ok())
+    identity = got.view().text();
+}
+
+std::vector<redis_place> redis_peer::ask_for_guides() {
   std::vector<redis_place> found;
   auto add = [&](redis_view host, redis_view port) {
     auto place = address.named.neighbour(host.text(), port.integer());
@@ -215,7 +234,10 @@ void redis_peer::learn_guides() {
     auto got = ask({"SENTINEL", "SENTINELS", name});
     found.push_back(address.named);
     for (std::size_t i = 0; i < got.view().size(); ++i)
-      add(got.view()[i].field("ip"), got.view()[i].field("port"));
+      // A Sentinel never forgets another that has gone.
+      if (got.view()[i].field("flags").text().find("s_down")
+          == std::string_view::npos)
+        add(got.view()[i].field("ip"), got.view()[i].field("port"));
   } else {
     auto got = ask({"CLUSTER", "SLOTS"});
     // A range is its first slot, its last slot, and its nodes.
@@ -223,7 +245,7 @@ void redis_peer::learn_guides() {
       for (std::size_t k = 2; k < got.view()[i].size(); ++k)
         add(got.view()[i][k][0], got.view()[i][k][1]);
   }
-  group_->note_guides(std::move(found));
+  return found;
 }
 
 } // namespace leasehold::internal

@@ -23,6 +23,18 @@ struct redis_address {
 /// @throws redis_obstacle if there is none.
 std::vector<redis_address> addresses_of(const redis_place& place);
 
+/// What a Sentinel or a node of a cluster says of the primary.
+struct redis_testimony {
+  /// Nothing if the node is the primary itself.
+  std::optional<redis_place> primary;
+
+  // Only a Sentinel tells these.
+  std::int64_t epoch = 0;
+  std::int64_t replicas = 0;
+  /// It has told a replica to take over, and still names the old primary.
+  bool is_promoting = false;
+};
+
 /// One server or Sentinel, and the questions that precede a session with it.
 /// Errors are `redis_obstacle`.
 class redis_peer {
@@ -36,12 +48,16 @@ public:
 
   void greet_sentinel();
 
-  /// Asks a Sentinel or a node of a cluster, and tells the group. Nothing if
-  /// the node is the primary itself.
-  std::optional<redis_place> ask_for_primary();
+  /// Asks a Sentinel or a node of a cluster, and tells the group.
+  redis_testimony ask_for_primary();
 
-  /// Tells the group of the other Sentinels or nodes, if we may ask for them.
-  void learn_guides();
+  /// The Sentinels or nodes that it knows, if we may ask for them.
+  std::vector<redis_place> ask_for_guides();
+
+  /// Fills `identity`, on a primary that is greeted.
+  void read_identity();
+
+  const std::string& identity_key() const;
 
   /// Throws unless the command succeeds.
   redis_answer require(const redis_words& command);
@@ -51,13 +67,16 @@ public:
   redis_wire wire;
   redis_info info;
 
+  /// Empty if the store has none; nothing if that is unknown.
+  std::optional<std::string> identity;
+
 private:
   /// Also returns a refusal.
   redis_answer ask(const redis_words& command);
 
   redis_answer authenticate(const credentials& login);
 
-  redis_place ask_sentinel();
+  redis_testimony ask_sentinel();
 
   redis_group_ptr group_;
 };

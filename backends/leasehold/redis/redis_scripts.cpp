@@ -130,6 +130,7 @@ end
 local function draw()
   local last = tonumber(redis.call('GET', KEYS[1]) or 0)
   if not last then
+    if redis.call('GET', KEYS[1]):find('^sealed ') then error('SEALED', 0) end
     error('the last token in key ' .. KEYS[1] .. ' is not a number', 0)
   end
   if last >= 9223372036854775807 then return nil end
@@ -549,13 +550,17 @@ return {at, cursor}
 
 } // namespace
 
+std::string with_record_functions(std::string_view script) {
+  return std::string{record_lua}.append(script);
+}
+
 std::vector<redis_script> lease_scripts(const table_options& options) {
   // `lead` is how far tokens are ahead of the clock: beyond a thousand earlier
   // jumps.
   auto settings
     = "local kept_runs = " + std::to_string(options.history_runs)
       + (options.clock_tokens ? " local lead = 1e14" : " local lead = 0");
-  auto whole = [](auto body) { return std::string{record_lua}.append(body); };
+  auto whole = with_record_functions;
   using kind = redis_script::kind;
   return {{settings + whole(execute_lua), kind::confirmed},
           {whole(list_lua)},

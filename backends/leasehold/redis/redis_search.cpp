@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/redis/redis_search.hpp"
 
+#include "leasehold/redis/redis_poll.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -26,9 +28,17 @@ public:
     auto last = group_->believed().primary;
     if (last && !has_sentinels && !group_->is_silent(*last))
       visit(*last, &search_round::try_server);
-    for (auto& guide : group_->guides())
-      visit(guide, has_sentinels ? &search_round::try_sentinel
-                                 : &search_round::try_server);
+    // A Sentinel adds those that it knows.
+    for (std::size_t next = 0; next < guides_.size();)
+      visit(redis_place{guides_[next++]}, has_sentinels
+                                            ? &search_round::try_sentinel
+                                            : &search_round::try_server);
+    try {
+      if (auto* vote = is_over() ? nullptr : poll_.decide())
+        found_ = poll_.follow(*vote);
+    } catch (const redis_obstacle& e) {
+      obstacle = e;
+    }
     return std::move(found_ ? found_ : replica_);
   }
 
@@ -58,11 +68,24 @@ private:
       });
       auto is_alone = all.size() == 1 && !is_among_several(place);
       for (auto& each : all)
-        if (!is_over() && !is_one_of(each.numeric, visited_))
+        if (is_one_of(each.numeric, visited_))
+          add_name(each);
+        else if (!is_over())
           visit_address(each, is_alone ? settings_.timeout : patience_, take);
     } catch (const redis_obstacle& e) {
       note(place, e);
     }
+  }
+
+  /// A server that was visited may be a seed under another name.
+  void add_name(const redis_address& of) {
+    if (auto* x = poll_.at(of.numeric))
+      x->names.push_back(of.named);
+    for (auto& [numeric, vote] : voters_)
+      if (numeric == of.numeric && is_one_of(of.named, settings_.seeds)) {
+        vote->guide = of.named;
+        accept_if_decisive(*vote);
+      }
   }
 
   void visit_address(const redis_address& to, duration patience, step take) {
@@ -105,7 +128,16 @@ private:
 
   void try_sentinel(redis_peer& peer) {
     peer.greet_sentinel();
-    follow(peer);
+    auto& vote = add_vote(peer);
+    vote.fellows = peer.ask_for_guides();
+    for (auto& x : vote.fellows)
+      if (!is_one_of(x, guides_))
+        guides_.push_back(x);
+    // Its word must be newer than the primary's list of replicas.
+    for (int i = 0; i < 2 && !is_over(); ++i) {
+      vote.said = peer.ask_for_primary();
+      visit_primary_of(vote);
+    }
   }
 
   void try_server(redis_peer& peer) {
@@ -114,14 +146,14 @@ private:
       if (peer.info.is_replica())
         throw redis_obstacle{redis_obstacle::kind::outage,
                              "it is a replica; a failover may be under way"};
-      found_ = std::move(peer);
+      add_claimant(peer);
     } else if (peer.info.is_cluster()) {
       if (settings_.slot_key.empty())
         throw redis_obstacle::mistake(
           "the server is part of a Redis Cluster, where all locks must share a "
           "slot; give all their users a prefix with a hash tag, as in "
           "?layout=locks&prefix={locks}:");
-      follow(peer);
+      try_node(peer);
     } else if (settings_.seeds.size() > 1) {
       // Each of them could grant the same lease.
       throw redis_obstacle::mistake(
@@ -132,20 +164,51 @@ private:
     }
   }
 
-  void follow(redis_peer& guide) {
-    auto primary = guide.ask_for_primary();
-    guide.learn_guides();
-    if (primary)
-      visit(*primary, &search_round::try_server);
-    else
-      found_ = std::move(guide);
+  void try_node(redis_peer& peer) {
+    auto& vote = add_vote(peer);
+    vote.said = peer.ask_for_primary();
+    if (vote.said.primary)
+      return visit_primary_of(vote);
+    vote.said.primary = peer.address.numeric;
+    add_claimant(peer);
+    accept_if_decisive(vote);
+  }
+
+  redis_vote& add_vote(const redis_peer& guide) {
+    poll_.votes.push_back({guide.address.named});
+    voters_.emplace_back(guide.address.numeric, &poll_.votes.back());
+    return poll_.votes.back();
+  }
+
+  void add_claimant(redis_peer& primary) {
+    primary.read_identity();
+    poll_.add(std::move(primary));
+  }
+
+  void visit_primary_of(redis_vote& vote) {
+    if (vote.said.primary)
+      visit(*vote.said.primary, &search_round::try_server);
+    // A node that has not heard of a change yet leads on to the new primary.
+    for (auto& next : poll_.votes)
+      if (next.guide == vote.said.primary && next.said.primary)
+        vote.said.primary = next.said.primary;
+    accept_if_decisive(vote);
+  }
+
+  void accept_if_decisive(const redis_vote& vote) {
+    if (!is_over() && poll_.is_decisive(vote))
+      found_ = poll_.follow(vote);
   }
 
   const redis_group_ptr group_;
   const redis_settings& settings_;
   const duration patience_;
   const std::stop_token stop_;
+  std::vector<redis_place> guides_ = group_->guides();
   std::vector<redis_place> visited_;
+  redis_poll poll_{*group_};
+  /// The numeric address of each vote's guide.
+  std::vector<std::pair<redis_place, redis_vote*>> voters_;
   std::optional<redis_peer> found_;
   std::optional<redis_peer> replica_;
   std::pair<bool, redis_obstacle::kind> rank_{};

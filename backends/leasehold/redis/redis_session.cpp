@@ -87,7 +87,7 @@ redis_session::redis_session(const redis_group_ptr& group,
                              const std::optional<redis_place>& only,
                              const std::stop_token& stop)
   : peer(find_primary(group, only, stop)),
-    asks_first(peer.info.lets_scripts_write()) {
+    asks_first(peer.info.lets_scripts_write()), replicas(peer.info) {
   auto& settings = group->settings;
   // A node of a cluster has just vouched for itself, and may be known to others
   // under another address. What Sentinels say always counts.
@@ -105,7 +105,7 @@ redis_session::redis_session(const redis_group_ptr& group,
   if (!only && group->has_guides())
     peer.wire.is_unwanted = [group, outdated, here = peer.address] {
       auto now = group->believed();
-      return now.changes != outdated && !here.is(now.primary);
+      return now.changes != outdated && now.primary && !here.is(now.primary);
     };
 }
 

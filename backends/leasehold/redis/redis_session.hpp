@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/redis/redis_peer.hpp"
+#include "leasehold/redis/redis_replicas.hpp"
 
 namespace leasehold::internal {
 
@@ -55,6 +56,8 @@ struct redis_session {
 
   /// Whether scripts may write where commands may not.
   bool asks_first;
+
+  replica_count replicas;
 
   std::vector<loaded_script> scripts;
 };

@@ -20,14 +20,6 @@ failure check_server(const redis_options& options) {
   return {found.code, found.also, std::move(found.detail)};
 }
 
-/// Gives back a lease that nobody has: even that answer waits for the replicas.
-failure check_replicas(const std::function<backend::store_ptr()>& open) {
-  auto op = operation::forget(token_access::make("-", "-", 1, 0));
-  auto got = open()->execute({&op, 1}).front();
-  return got.code == ec::fenced ? failure{}
-                                : failure{got.code, got.also, got.detail};
-}
-
 /// Comes first: an & in the password turns the rest of it into parameters,
 /// which other errors would show.
 std::shared_ptr<login_source> take_sentinel_login(url_reader& in) {
@@ -129,13 +121,19 @@ void describe_keys(const redis_options& options,
   } else {
     out.spare_key = redis_keys{options.table, options.hash_tag}.spare;
     out.slot_key = redis_keys{options.table, true}.spare;
+    out.identity_key = redis_keys{options.table, options.hash_tag}.identity;
+    out.slot_identity_key = redis_keys{options.table, true}.identity;
   }
 }
 
 source_parts redis_leases(const redis_options& options) {
   auto check = [options] { return check_server(options); };
-  return {options.display, options.table.plain(),
-          [options] { return make_redis_store(options); }, check, check};
+  return {.display = options.display,
+          .table = options.table.plain(),
+          .open = [options] { return make_redis_store(options); },
+          .check_schema = check,
+          .apply_schema = check,
+          .open_transfer = [options] { return make_redis_transfer(options); }};
 }
 
 source_parts configure_redis(const std::string& text,
@@ -171,8 +169,7 @@ source_parts configure_redis(const std::string& text,
   options.group = std::make_shared<redis_group>(std::move(settings));
   auto result = locks ? redis_locks(options, *locks) : redis_leases(options);
   result.login = options.group->settings.login;
-  if (options.group->settings.replicas > 0)
-    result.inspect = std::bind_front(check_replicas, result.open);
+  result.inspect = std::bind_front(inspect_redis, options.group, result.open);
   return result;
 }
 

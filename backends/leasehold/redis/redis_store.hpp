@@ -32,6 +32,7 @@ struct redis_keys {
   std::string records;
   std::string prefix;
   std::string spare;
+  std::string identity;
 
   redis_keys(const table_name& table, bool has_tag)
     : redis_keys(has_tag ? '{' + table.plain() + '}' : table.plain()) {
@@ -57,7 +58,7 @@ private:
   explicit redis_keys(const std::string& stem)
     : number(stem + ":number"), names(stem + ":names"),
       records(stem + ":records"), prefix(stem + ":lease:"),
-      spare(stem + ":spare") {
+      spare(stem + ":spare"), identity(stem + ":identity") {
     // nop
   }
 };
@@ -75,10 +76,20 @@ enum lease_script : std::size_t {
 
 std::vector<redis_script> lease_scripts(const table_options& options);
 
+/// Puts the functions that read a record before a script.
+std::string with_record_functions(std::string_view script);
+
+std::unique_ptr<table_transfer>
+make_redis_transfer(const redis_options& options);
+
 backend::store_ptr make_redis_store(const redis_options& options);
 
 std::unique_ptr<backend::listener>
 make_redis_listener(const redis_options& options, backend::on_freed tell);
+
+/// See `store_source::inspect`.
+failure inspect_redis(const redis_group_ptr& group,
+                      const std::function<backend::store_ptr()>& open);
 
 source_parts redis_locks(const redis_options& options,
                          const lock_layout& names);

@@ -27,17 +27,19 @@ std::unique_ptr<redis_peer> open_guide(const redis_group_ptr& group,
     result->greet_server();
   else
     result->greet_sentinel();
-  result->learn_guides();
   return result;
 }
 
 class primary_watch {
 public:
   explicit primary_watch(const redis_group_ptr& group)
-    : opener_(
-      [group, turn = std::make_shared<std::atomic<std::size_t>>()](
-        const opening& how) { return open_guide(group, (*turn)++, how.stop); },
-      guide_patience) {
+    : group_(group),
+      opener_(
+        [group, turn = std::make_shared<std::atomic<std::size_t>>()](
+          const opening& how) {
+          return open_guide(group, (*turn)++, how.stop);
+        },
+        guide_patience) {
     // nop
   }
 
@@ -48,16 +50,23 @@ public:
       return;
     auto& guide = guides_[turn_++ % guides_.size()];
     auto end = limit_clock::now() + redis_glance;
-    if (!guide && !opener_.connect(guide, end, ok_reply<server_reply>).ok())
+    if (guide && !is_one_of(guide->address.named, group_->guides()))
+      guide.reset();
+    auto is_new = !guide;
+    if (is_new && !opener_.connect(guide, end, ok_reply<server_reply>).ok())
       return;
     // One that fails is not put back.
     auto asked = std::move(guide);
     asked->wire.is_unwanted = [stop] { return stop.is_requested(); };
-    asked->ask_for_primary();
+    auto believed = group_->believed().primary;
+    // One that names another primary may be of another store.
+    if (asked->ask_for_primary().primary == believed && believed && is_new)
+      group_->note_guides(asked->ask_for_guides());
     guide = std::move(asked);
   }
 
 private:
+  const redis_group_ptr group_;
   session_opener<redis_peer> opener_;
   std::array<std::unique_ptr<redis_peer>, watched_guides> guides_;
   std::size_t turn_ = 0;

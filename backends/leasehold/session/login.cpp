@@ -55,7 +55,7 @@ void login_source::refresh(std::unique_lock<std::mutex>& guard) {
   problem_ = std::move(problem);
   next_read_ = clock_.now() + pause_;
   pause_ = std::clamp(pause_ * 2, shortest_read_pause, longest_read_pause);
-  is_reading_ = false;
+  is_reading_ = is_denied_ = false;
   read_ended_.notify_all();
 }
 
@@ -64,7 +64,7 @@ credentials login_source::current() {
     return of_url_;
   std::unique_lock guard{mtx_};
   // Beside a read that hangs, the old ones may still do.
-  if (!known_ || (is_stale_ && !is_reading_))
+  if (!known_ || is_denied_ || (is_stale_ && !is_reading_))
     refresh(guard);
   if (!known_)
     throw std::runtime_error{"no password: " + problem_};
@@ -103,6 +103,16 @@ std::string login_source::refused(const credentials& used,
   if (has_worked_ && now - *refused_since_ < longest_rotation)
     throw std::runtime_error{message + "; waiting for a new password"};
   return message;
+}
+
+bool login_source::renews_after_denial(std::optional<window_time>& last_time) {
+  auto now = clock_.now();
+  if (!read_ || (last_time && now - *last_time < std::chrono::seconds{1}))
+    return false;
+  last_time = now;
+  std::lock_guard guard{mtx_};
+  is_stale_ = is_denied_ = true;
+  return true;
 }
 
 void login_source::forget() {

@@ -63,6 +63,11 @@ public:
   /// Makes `current` read them again. Does not wait for a read.
   void forget();
 
+  /// An open session has been denied something, perhaps because its user was
+  /// replaced. Returns whether it should log in anew and try again. `last_time`
+  /// is the session's own, and limits that to once a second. Does not block.
+  bool renews_after_denial(std::optional<window_time>& last_time);
+
 private:
   /// Joins the read in progress, or starts one unless it is too soon.
   void refresh(std::unique_lock<std::mutex>& guard);
@@ -79,6 +84,8 @@ private:
   std::string problem_;
   bool is_reading_ = false;
   bool is_stale_ = false;
+  /// Until the next read has ended, the known ones are of no use.
+  bool is_denied_ = false;
   bool has_worked_ = false;
   /// Grows with each read, until a login is accepted.
   duration pause_{0};

@@ -15,6 +15,11 @@ struct session_error : std::runtime_error {
     // nop
   }
 
+  explicit session_error(const failure& why)
+    : session_error(why.code, why.also, why.detail) {
+    // nop
+  }
+
   ec code;
   ec also;
 };

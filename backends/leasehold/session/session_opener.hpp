@@ -88,6 +88,11 @@ public:
     return problem;
   }
 
+  /// The next `connect` makes an attempt, even if the last has just failed.
+  void end_pause() {
+    next_ = {};
+  }
+
 private:
   static constexpr duration first_pause = std::chrono::milliseconds{100};
   static constexpr duration longest_pause = std::chrono::seconds{1};

@@ -2,6 +2,7 @@
 #include "leasehold/sql/batch_store.hpp"
 
 #include "leasehold/identifier.hpp"
+#include "leasehold/sql/columns.hpp"
 
 #include <algorithm>
 #include <array>
@@ -28,7 +29,7 @@ void batch_store::start_call() {
   can_isolate_ = false;
 }
 
-std::vector<outcome> batch_store::execute(std::span<const operation> ops) {
+std::vector<outcome> batch_store::execute(std::span<const operation> ops) try {
   start_call();
   if (format_.should_detect(ops))
     detect_format();
@@ -61,6 +62,11 @@ std::vector<outcome> batch_store::execute(std::span<const operation> ops) {
   finish();
   ops_ = {};
   return std::move(results_);
+
+} catch (const missing_column& e) {
+
+  return std::vector(ops.size(),
+                     result_of({ec::unknown_outcome, ec::none, e.what()}));
 }
 
 void batch_store::run_kind(op_kind kind, indexes all) {
@@ -260,11 +266,15 @@ bool batch_store::is_acquired_next(const operation& op) const {
   return next && ops_[*next].kind == op_kind::acquire;
 }
 
-listing batch_store::list(const list_query& query) {
+listing batch_store::list(const list_query& query) try {
   start_call();
   return mirror_.list(
     query, [&] { return list_whole(query); },
     [this](auto& x) { return list_changes(x); });
+
+} catch (const missing_column& e) {
+
+  return result_of<listing>({ec::store_failed, ec::none, e.what()});
 }
 
 listing batch_store::list_whole(const list_query& query) {
@@ -313,7 +323,7 @@ listing batch_store::list_whole(const list_query& query) {
   }
 }
 
-sweep_result batch_store::sweep(const sweep_query& query) {
+sweep_result batch_store::sweep(const sweep_query& query) try {
   start_call();
   sweep_progress progress;
   auto why = prepare_counter();
@@ -326,6 +336,10 @@ sweep_result batch_store::sweep(const sweep_query& query) {
              std::string{name_} + ": no time left for the rest of the sweep"};
   }
   return {why.code, why.also, progress.deleted, why.detail};
+
+} catch (const missing_column& e) {
+
+  return {ec::unknown_outcome, ec::none, 0, e.what()};
 }
 
 } // namespace leasehold::internal

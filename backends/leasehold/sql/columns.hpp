@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <stdexcept>
 #include <string_view>
 
 namespace leasehold::internal {
@@ -19,7 +20,7 @@ inline constexpr auto column_names = std::to_array<std::string_view>(
    "updated_at", "exit_mode", "prev_exit_mode", "prev_holder_id", "prev_reason",
    "state_bytes", "state", "free_since", "version", "success_began_at",
    "success_ended_at", "attempted_at", "schedule", "contact", "reason",
-   "history", "line_note", "digest",
+   "history", "line_note", "digest", "last_failed_run", "is_recorded",
    // The results of calls.
    "ord", "answer", "now", "is_replica", "found", "deleted", "count", "sum",
    "owner", "connection_id", "is_overdue",
@@ -46,6 +47,10 @@ struct column {
   std::size_t index;
 };
 
+struct missing_column : std::logic_error {
+  using std::logic_error::logic_error;
+};
+
 /// The positions of the columns of one result.
 class column_positions {
 public:
@@ -53,12 +58,23 @@ public:
     from_one_[column_index(name)] = static_cast<std::uint8_t>(position + 1);
   }
 
-  /// -1 for a column that the result lacks, which then reads as null.
-  int operator[](column x) const noexcept {
+  bool has(column x) const noexcept {
+    return from_one_[x.index] != 0;
+  }
+
+  /// @throws missing_column
+  int operator[](column x) const {
+    if (!has(x))
+      refuse(x);
     return from_one_[x.index] - 1;
   }
 
 private:
+  [[noreturn, gnu::noinline]] static void refuse(column x) {
+    throw missing_column{"the server's answer lacks the column "
+                         + std::string{column_names[x.index]}};
+  }
+
   std::array<std::uint8_t, column_names.size() + 1> from_one_{};
 };
 
@@ -100,7 +116,8 @@ backend::row read_row(const Row& row, const list_query& query) {
     result.details = {
       std::string{row.bytes("contact")}, reason_from_store(row.bytes("reason")),
       row.timestamp("success_began_at"), row.timestamp("success_ended_at")};
-  if (!row.is_null("history"))
+  // A table before format 3 has none.
+  if (row.has("history") && !row.is_null("history"))
     result.history.emplace(row.bytes("history"));
   return result;
 }

@@ -59,7 +59,7 @@ bool is_sql_name(std::string_view text) {
 
 std::string apply_command(const std::string& url) {
   constexpr std::string_view plain = "`leasehold schema apply";
-  if (url.find_first_of("*?[") == std::string::npos)
+  if (url.find_first_of("*?[ ") == std::string::npos)
     return std::string{plain} + " -s " + url + "`";
   if (url.find("***") == std::string::npos)
     return std::string{plain} + " -s '" + url + "'`";
@@ -74,7 +74,8 @@ std::string apply_command(const std::string& url) {
 std::string foreign_table(const table_name& table) {
   return "table " + table.plain()
          + " exists, but it is not leasehold's; rename it, or choose another "
-           "with `table:`, or with ?table= in the URL";
+           "with `table:`, or with ?table= in the URL; if a soci: URL has made "
+           "it, use that";
 }
 
 backend::failure incomplete_record(std::string_view store,

@@ -2,6 +2,8 @@
 #include "leasehold/sql/sql_text.hpp"
 
 #include "leasehold/session/store_call.hpp"
+#include "leasehold/session/table_transfer.hpp"
+#include "leasehold/support/digest.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <algorithm>
@@ -70,6 +72,12 @@ sql_text::sql_text(dialect kind, const table_name& table) {
   set("schema_prefix",
       table.schema.empty() ? "" : mark + table.schema + mark + '.');
   set("counter", table.quoted_sequence(mark));
+  // MySQL and SQLite have one namespace for the seals of all tables.
+  set("seal_name",
+      "leasehold_sealed_"
+        + hex_digits(digest_of(kind == dialect::sqlite ? to_lower(table.base)
+                                                       : table.base)));
+  set("sealed_text", sealed_text);
   set("implausible_token", std::to_string(implausible_token));
   set("max_inline_state", std::to_string(max_inline_state));
   set("wish_prefix", wish_prefix);

@@ -89,7 +89,11 @@ source_parts configure_file(const std::string& text,
           [options] { return make_sqlite_store(options); },
           [options] { return check_sqlite_schema(options); },
           [options] { return apply_sqlite_schema(options); },
-          schema_statements(dialect::sqlite, options.table)};
+          schema_statements(dialect::sqlite, options.table),
+          nullptr,
+          nullptr,
+          nullptr,
+          [options] { return make_sqlite_transfer(options); }};
 }
 
 source_parts configure_sqlite(const std::string& text,

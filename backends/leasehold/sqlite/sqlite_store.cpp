@@ -329,7 +329,9 @@ private:
   }
 
   /// Not an exception: operations that need no token continue.
-  outcome exhausted() const {
+  outcome exhausted() {
+    if (sql_->prepare("has_seal").run() && sql_->row.count != 0)
+      return result_of({ec::store_failed, ec::none, sealed_text});
     return result_of({ec::store_failed, ec::none,
                       "SQLite: token space exhausted: table "
                         + options_.table.plain() + " has issued "

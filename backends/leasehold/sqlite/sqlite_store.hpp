@@ -33,6 +33,9 @@ struct sqlite_options : table_options {
 
 backend::store_ptr make_sqlite_store(const sqlite_options& options);
 
+std::unique_ptr<table_transfer>
+make_sqlite_transfer(const sqlite_options& options);
+
 failure check_sqlite_schema(const sqlite_options& options);
 
 failure apply_sqlite_schema(const sqlite_options& options);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/support/socket.hpp"
 
+#include "leasehold/support/no_fork.hpp"
+
 #include <netdb.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -9,6 +11,8 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
+#include <map>
+#include <mutex>
 
 namespace leasehold::internal {
 
@@ -71,6 +75,30 @@ resolved_host resolve_host(const std::string& host, std::uint16_t port,
     std::memcpy(&to.storage, each->ai_addr, to.size);
   }
   ::freeaddrinfo(found);
+  return result;
+}
+
+resolved_host server_addresses(const std::string& host, std::uint16_t port,
+                               std::size_t turn) {
+  auto result = resolve_host(host, port);
+  auto& all = result.addresses;
+  if (all.size() < 2)
+    return result;
+  const no_fork scope;
+  static std::mutex mtx;
+  // Also for threads that outlive the end of main.
+  static auto& orders = *new std::map<std::string, std::vector<std::string>>;
+  std::lock_guard guard{mtx};
+  auto& order = orders[host];
+  std::ranges::stable_sort(all, {}, [&](socket_address x) {
+    return std::ranges::find(order, x.host());
+  });
+  order.clear();
+  for (auto& x : all)
+    order.push_back(x.host());
+  std::rotate(all.begin(),
+              all.begin() + static_cast<std::ptrdiff_t>(turn % all.size()),
+              all.end());
   return result;
 }
 

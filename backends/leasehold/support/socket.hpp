@@ -67,6 +67,12 @@ struct resolved_host {
 resolved_host resolve_host(const std::string& host, std::uint16_t port,
                            int flags = 0);
 
+/// The addresses of a server in the order in which all stores try them: that of
+/// the first lookup, whatever DNS shuffles later. They are rotated by `turn`,
+/// so that each further attempt begins at another one.
+resolved_host server_addresses(const std::string& host, std::uint16_t port,
+                               std::size_t turn = 0);
+
 using socket_deadline = std::chrono::steady_clock::time_point;
 
 enum class readiness : std::uint8_t { ready, late, stopped, broken };

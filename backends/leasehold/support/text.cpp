@@ -77,6 +77,15 @@ std::string to_hex(std::string_view bytes) {
   return result;
 }
 
+std::string from_hex(std::string_view digits) {
+  auto value_of = [](char c) { return (c & 15) + (c > '9' ? 9 : 0); };
+  std::string result(digits.size() / 2, '\0');
+  for (std::size_t i = 0; i < result.size(); ++i)
+    result[i] = static_cast<char>(value_of(digits[2 * i]) << 4
+                                  | value_of(digits[2 * i + 1]));
+  return result;
+}
+
 std::string hex_digits(std::uint64_t value) {
   std::string bytes;
   for (auto shift = 56; shift >= 0; shift -= 8)

@@ -69,6 +69,9 @@ void append_hex(std::string& to, std::string_view bytes);
 /// Two lower-case hex digits per byte.
 std::string to_hex(std::string_view bytes);
 
+/// The reverse of `to_hex`. Other characters give arbitrary bytes.
+std::string from_hex(std::string_view digits);
+
 /// Sixteen lower-case hex digits.
 std::string hex_digits(std::uint64_t value);
 

@@ -36,7 +36,7 @@ std::string how_to_link(const std::string& component,
 } // namespace
 
 std::span<const store_driver> store_drivers() {
-  static const std::array<store_driver, 7> all{{
+  static const std::array<store_driver, 8> all{{
     {"sqlite", {"sqlite3"}, "", how_to_link("sqlite", "libsqlite3-dev")},
     {"postgresql",
      {"postgres", "pgsql"},
@@ -56,6 +56,7 @@ std::span<const store_driver> store_drivers() {
      {},
      "4800",
      "link leasehold::network and call leasehold::enable_node_urls()"},
+    {"soci", {}, "", "link leasehold::soci"},
   }};
   return all;
 }

@@ -34,8 +34,7 @@ struct store_driver {
   /// Other schemes that mean the same.
   std::vector<std::string_view> aliases;
 
-  /// The server's default port. Empty for a store without a server, which has
-  /// one writer at a time.
+  /// The server's default port. Empty if its URL has no hosts.
   std::string_view port;
 
   /// How a program gets the client.

@@ -74,12 +74,13 @@ std::variant<store_source, failure> store_source::parse(std::string_view text,
   auto* driver = internal::find_driver(internal::url_scheme(url));
   if (driver == nullptr)
     return invalid(internal::explain_scheme(url));
-  if (!driver->port.empty())
+  auto has_server = !driver->port.empty() || driver->scheme == "soci";
+  if (has_server)
     internal::keep_openssl_at_exit();
   try {
     return store_source{std::make_shared<impl>(
       impl{internal::client_of(*driver).configure(url, options), driver->scheme,
-           driver->port.empty()})};
+           !has_server})};
   } catch (const internal::invalid_url& e) {
     return invalid(e.what());
   }
@@ -143,6 +144,13 @@ store_source::store_source(soci::connection_pool& pool, store_options options,
   // nop
 }
 
+store_source::store_source(internal::source_parts parts, std::string_view kind,
+                           store_options options)
+  : store_source("memory:", std::move(options)) {
+  internal::keep_openssl_at_exit();
+  impl_ = std::make_shared<impl>(impl{std::move(parts), kind, false});
+}
+
 store_source::store_source(std::shared_ptr<const impl> ptr)
   : impl_(std::move(ptr)) {
   // nop
@@ -153,6 +161,10 @@ store_source& store_source::operator=(const store_source&) = default;
 store_source::store_source(store_source&&) noexcept = default;
 store_source& store_source::operator=(store_source&&) noexcept = default;
 store_source::~store_source() = default;
+
+const internal::source_parts& store_source::parts() const noexcept {
+  return *impl_;
+}
 
 store_ptr store_source::open() const {
   return impl_->open();

@@ -3,6 +3,7 @@
 
 #include "leasehold/identifier.hpp"
 #include "leasehold/nearest.hpp"
+#include "leasehold/url/connection_string.hpp"
 #include "leasehold/url/drivers.hpp"
 
 #include <algorithm>
@@ -86,7 +87,8 @@ std::string tidy_path(std::string_view text) {
 std::string_view without_key(std::string_view text) {
   auto is_url = [](std::string_view x) {
     auto scheme = url_scheme(x);
-    return scheme == "memory" || scheme.starts_with("sqlite")
+    return scheme == "memory" || scheme == "soci"
+           || scheme.starts_with("sqlite")
            || (!scheme.empty() && x.substr(scheme.size()).starts_with("://"));
   };
   auto rest = text;
@@ -288,6 +290,8 @@ std::optional<url> parse_url(std::string_view text, std::string& problem) {
     if (static_cast<unsigned char>(c) < 0x20 || c == '\x7f')
       return fail("contains a control character");
   text.remove_prefix(result.scheme.size() + 1);
+  if (result.scheme == "soci")
+    return parse_connection_string(text, problem);
   if (auto hash = text.find('#'); hash != std::string_view::npos)
     return fail("contains a #; write %23");
   std::string_view query;

@@ -20,7 +20,7 @@ select j.o as ord,
       < timestampdiff(microsecond, '1970-01-01', utc_timestamp(6)) then 3
     else 0 end as answer,
   l.fencing_token, l.expires_at, l.holder_id, l.prev_exit_mode,
-  l.prev_holder_id, l.checkpoint_bytes as state_bytes,
+  l.prev_holder_id, l.checkpoint_bytes as state_bytes, null as state,
   timestampdiff(microsecond, '1970-01-01', utc_timestamp(6)) as now,
   case when l.grant_token = l.fencing_token
     then l.prev_exit_reason end as prev_reason

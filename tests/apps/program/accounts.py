@@ -15,8 +15,9 @@ def call(*argv, **how):
 
 
 class Account:
-    """Each kind can `create` the user, `set_password`, and `cut` all of its
-    connections. Passwords have no single quote and no backslash."""
+    """Each kind can `create` the user, `set_password`, `cut` all of its
+    connections, and `revoke` its rights while they stay open. Passwords have
+    no single quote and no backslash."""
 
     #: Names the URL of a superuser.
     variable = ""
@@ -50,6 +51,9 @@ class Postgres(Account):
         self.ask("select pg_terminate_backend(pid) from pg_stat_activity "
                  f"where usename = '{self.name}'")
 
+    def revoke(self):
+        self.ask(f"drop user {self.name}")
+
 
 class Mysql(Account):
     variable = "LEASEHOLD_TEST_MYSQL_ADMIN"
@@ -74,6 +78,15 @@ class Mysql(Account):
                 if "Unknown thread" not in error.stderr:
                     raise
 
+    def limit_to(self, table):
+        """An open session would keep its rights to a whole database."""
+        self.ask(f"revoke all on lease.* from {self.name};"
+                 f"grant all on lease.{table} to {self.name};"
+                 f"grant all on lease.{table}_seq to {self.name}")
+
+    def revoke(self):
+        self.ask(f"drop user {self.name}")
+
 
 class Redis(Account):
     variable = "LEASEHOLD_TEST_REDIS"
@@ -89,6 +102,9 @@ class Redis(Account):
 
     def cut(self):
         self.ask("client", "kill", "user", self.name)
+
+    def revoke(self):
+        self.ask("acl", "setuser", self.name, "-@all")
 
 
 class Etcd(Account):
@@ -113,5 +129,19 @@ class Etcd(Account):
     def cut(self):
         self.proxy.cut()
 
+    def revoke(self):
+        self.ask("user", "revoke-role", self.name, "lease")
+
 
 KINDS = {"postgres": Postgres, "mysql": Mysql, "redis": Redis, "etcd": Etcd}
+
+
+def issue(kind, url, table):
+    """A new account for a table that exists, and `url` with its login."""
+    account = KINDS[kind]()
+    account.create()
+    account.set_password("issued")
+    if kind == "mysql":
+        account.limit_to(table)
+    scheme, rest = url.split("://")
+    return account, f"{scheme}://{account.name}:issued@{rest.split('@')[-1]}"

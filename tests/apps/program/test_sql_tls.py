@@ -101,5 +101,6 @@ class Names(PasswordTest):
             self.skipTest("needs IPv6")
         with frozen:
             self.reach(0, "", "two.test", self.signed)
+            self.reach(0, "", "two.test", self.named)
             frozen.settimeout(0)
             frozen.accept()[0].close()

@@ -249,6 +249,8 @@ std::size_t end_of_flow_value(std::string_view line, std::size_t at) {
 
 /// Looks for user:password@host. A line without a key may be the rest of a URL.
 bool may_have_password(std::string_view text) {
+  if (text.find("password=") != npos)
+    return true;
   auto at = text.rfind('@');
   if (at == npos)
     return false;

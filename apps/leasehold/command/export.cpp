@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/command/command.hpp"
+#include "leasehold/sql/schema.hpp"
+#include "leasehold/text/output.hpp"
+#include "leasehold/text/quantity.hpp"
+#include "leasehold/transfer/export_line.hpp"
+#include "leasehold/transfer/moving_store.hpp"
+
+#include <CLI/CLI.hpp>
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <cstring>
+#include <thread>
+
+namespace leasehold::app {
+
+namespace {
+
+struct export_options {
+  bool moves = false;
+  std::string wait = "0s";
+};
+
+class exporter {
+public:
+  exporter(const globals& flags, const backend::store_source& source,
+           internal::table_transfer& from)
+    : flags_(flags), source_(source), from_(from) {
+    // nop
+  }
+
+  /// Seals the store, and waits until nothing can change any more.
+  void close_store(duration patience) {
+    if (from_.seal().empty())
+      from_.put_seal(std::string{internal::moved_seal});
+    is_move_ = true;
+    auto end = internal::limit_clock::now() + patience;
+    for (auto is_first = true;; is_first = false) {
+      auto held = find_held_leases(source_);
+      if (held.empty())
+        return from_.freeze();
+      if (internal::limit_clock::now() >= end)
+        refuse_held(held);
+      if (is_first && !flags_.quiet)
+        complain(source_, "it is sealed; waiting while " + held);
+      std::this_thread::sleep_for(std::chrono::milliseconds{500});
+    }
+  }
+
+  /// Returns the number of records.
+  std::int64_t write_all() {
+    transfer_progress progress{flags_, "exported"};
+    // Fewer switches to the reader of a pipe.
+    ::fcntl(STDOUT_FILENO, F_SETPIPE_SZ, static_cast<int>(page_bytes));
+    write_export_line(text_, export_head{.is_move = is_move_});
+    for (std::size_t limit = 16;;) {
+      auto before = bytes_;
+      if (!write_page(limit))
+        break;
+      limit = bytes_ - before > page_bytes ? limit / 2 + 1
+                                           : std::min(2 * limit, page_records);
+      if (isatty(STDOUT_FILENO) == 0)
+        progress.show(end_.records);
+    }
+    if (auto last = from_.last_token(); last < internal::implausible_token)
+      end_.last_token = std::max(end_.last_token, last);
+    if (is_move_ && from_.seal() != internal::moved_seal)
+      fail(exit_code::refused,
+           "the store was unsealed during the move; repeat the command");
+    write_export_line(text_, end_);
+    flush();
+    return end_.records;
+  }
+
+  bool has_sealed() const noexcept {
+    return is_move_;
+  }
+
+private:
+  static constexpr std::size_t page_records = 2048;
+  static constexpr std::size_t page_bytes = 1 << 20;
+
+  [[noreturn]] void refuse_held(const std::string& held) const {
+    complain(source_, held
+                        + "; stop all its users, and add --wait 1m for the "
+                          "leases that must lapse");
+    throw command_failed{exit_code::not_acquired};
+  }
+
+  /// Returns false at the end.
+  bool write_page(std::size_t limit) {
+    auto page = from_.read(last_id_, limit);
+    for (auto& x : page.records) {
+      if (x.rec.external_state_bytes != 0 && limit > 1)
+        while (last_id_ < x.work_id && write_page(1))
+          ; // a store in use may have got other records before it
+      else if (last_id_ < x.work_id)
+        write_record(std::move(x), page.now_us);
+    }
+    flush();
+    return !page.records.empty();
+  }
+
+  void write_record(internal::named_record x, std::int64_t now_us) try {
+    last_id_ = x.work_id;
+    auto is_held = x.rec.is_held(now_us);
+    if (is_held && is_move_)
+      refuse_held(printable(x.rec.holder_id) + " holds " + printable(last_id_));
+    ++end_.records;
+    end_.last_token = std::max(end_.last_token, x.rec.number);
+    write_export_line(text_, exported_record{std::move(x), is_held});
+
+  } catch (const bad_line& e) {
+
+    fail(exit_code::bad_data,
+         fmt::format("the record of {} cannot be exported: {}; correct or "
+                     "delete it in the database",
+                     printable(last_id_), e.what()));
+  }
+
+  void flush() {
+    bytes_ += text_.size();
+    for (std::string_view rest = text_; !rest.empty();) {
+      auto size = ::write(STDOUT_FILENO, rest.data(), rest.size());
+      if (size < 0 && errno != EINTR)
+        fail(exit_code::io_failed,
+             fmt::format("cannot write the export: {}", std::strerror(errno)));
+      rest.remove_prefix(static_cast<std::size_t>(std::max<ssize_t>(size, 0)));
+    }
+    text_.clear();
+  }
+
+  const globals& flags_;
+  const backend::store_source& source_;
+  internal::table_transfer& from_;
+  bool is_move_ = false;
+  std::string last_id_;
+  std::string text_;
+  std::uint64_t bytes_ = 0;
+  export_end end_;
+};
+
+int export_store(const globals& flags, const export_options& options) {
+  auto patience
+    = duration_flag("--wait", options.wait, duration{0}, max_duration);
+  if (options.moves && isatty(STDOUT_FILENO) != 0)
+    fail(exit_code::usage, "--move would write the records to this terminal; "
+                           "add `> FILE` or `| leasehold import -s URL`");
+  if (options.moves)
+    std::signal(SIGPIPE, SIG_IGN);
+  auto source = choose_store(flags);
+  return with_transfer(source, [&](internal::table_transfer& from) {
+    require_ok(source, source.open()->list({.limit = 1}));
+    if (auto seal = from.seal(); !seal.empty() && seal != internal::moved_seal)
+      throw internal::session_error{ec::store_failed, ec::none,
+                                    explain_seal(seal)};
+    exporter out{flags, source, from};
+    try {
+      if (options.moves)
+        out.close_store(patience);
+      auto count = count_of_records(out.write_all());
+      if (!flags.quiet)
+        tell(fmt::format("{} exported from {}{}", count, source.display(),
+                         options.moves ? ", which is now sealed" : ""));
+    } catch (...) {
+      if (out.has_sealed())
+        complain(source, "it stays sealed; repeat the command, or go back with "
+                         "`leasehold unseal`");
+      throw;
+    }
+  });
+}
+
+} // namespace
+
+void add_export(CLI::App& app, globals& flags, chosen& run) {
+  auto* cmd = app.add_subcommand("export", "Print all records as JSON lines");
+  cmd->footer(
+    "Examples:\n"
+    "  leasehold export > leases.jsonl\n"
+    "  leasehold export --move -s sqlite:leases.db | leasehold import -s "
+    "\"$NEW\"\n\n"
+    "The output contains all checkpoints. Without --move, nothing is changed.");
+  auto& options = set_action(*cmd, flags, run, export_store);
+  auto* moves
+    = cmd->add_flag("--move", options.moves,
+                    "First seal the store, so that it grants no more leases");
+  cmd
+    ->add_option("--wait", options.wait,
+                 "How long held leases may take to end (default 0s)")
+    ->type_name("DURATION")
+    ->needs(moves);
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// One line of an export: see docs/reference/export.md.
+#pragma once
+
+#include "leasehold/session/table_transfer.hpp"
+
+#include <stdexcept>
+#include <variant>
+
+namespace leasehold::app {
+
+struct export_head {
+  std::int64_t version = 1;
+  /// The store was sealed, so it has issued no later token.
+  bool is_move = false;
+};
+
+struct exported_record : internal::named_record {
+  bool is_held = false;
+};
+
+struct export_end {
+  std::int64_t records = 0;
+  std::int64_t last_token = 0;
+};
+
+using export_line = std::variant<export_head, exported_record, export_end>;
+
+/// Says what is wrong with a line, without showing a state.
+struct bad_line : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+/// Appends it, with a newline.
+/// @throws bad_line if an import would refuse it.
+void write_export_line(std::string& to, export_line what);
+
+/// @throws bad_line
+export_line read_export_line(std::string_view text);
+
+} // namespace leasehold::app

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/transfer/moving_store.hpp"
+
+#include "leasehold/session/source_parts.hpp"
+#include "leasehold/text/output.hpp"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+namespace leasehold::app {
+
+int with_transfer(
+  const backend::store_source& source,
+  const std::function<void(internal::table_transfer&)>& use) try {
+  if (!source.parts().open_transfer)
+    fail(exit_code::usage,
+         fmt::format("store {}: {}", source.display(),
+                     source.kind() == "leasehold"
+                       ? "a node does not move its table for clients; run this "
+                         "with the URL of the database"
+                       : "it keeps nothing that outlasts its holders; name a "
+                         "database with layout=leases"));
+  use(*source.parts().open_transfer());
+  return exit_code::ok;
+
+} catch (const internal::session_error& e) {
+
+  return report(source, e.code, e.also, e.what());
+}
+
+std::string explain_seal(std::string_view seal) {
+  return seal == internal::moved_seal
+           ? "it is sealed by `leasehold export --move`, and grants no leases; "
+             "use the new store, or go back with `leasehold unseal`"
+           : "an import into it is not finished, so it grants no leases; "
+             "repeat `leasehold import`, or give that up with `leasehold "
+             "unseal`";
+}
+
+std::string find_held_leases(const backend::store_source& source) {
+  constexpr std::size_t most_named = 3;
+  std::vector<std::string> found;
+  auto take = [&](backend::listing& page) {
+    for (auto& x : page.rows) {
+      if (x.exit != exit_mode::none || x.expires_us < page.now_us)
+        continue;
+      if (found.size() == most_named) {
+        found.emplace_back("and more");
+        return false;
+      }
+      found.push_back(
+        fmt::format("{} holds {} for {}", printable(x.holder_id),
+                    x.work_id.starts_with(member_prefix) ? "a place in a pool"
+                                                         : printable(x.work_id),
+                    approximate(duration{x.expires_us - page.now_us})));
+    }
+    return true;
+  };
+  require_ok(source,
+             list_pages(*source.open(), {.limit = backend::history_page_rows},
+                        take, {.with_entities = true}));
+  return internal::join(found);
+}
+
+std::string count_of_records(std::int64_t count) {
+  return fmt::format("{} record{}", count, count == 1 ? "" : "s");
+}
+
+transfer_progress::transfer_progress(const globals& flags,
+                                     std::string_view verb)
+  : verb_(verb), is_wanted_(!flags.quiet && isatty(STDERR_FILENO) != 0) {
+  // nop
+}
+
+transfer_progress::~transfer_progress() {
+  if (is_wanted_)
+    std::fputs("\r\x1b[K", stderr);
+}
+
+void transfer_progress::show(std::int64_t records) {
+  auto now = internal::limit_clock::now();
+  if (!is_wanted_ || now < next_)
+    return;
+  next_ = now + std::chrono::milliseconds{200};
+  // The cursor goes back, for what the other end of a pipe has to say.
+  std::fputs(
+    fmt::format("\r\x1b[K{} {} so far\r", count_of_records(records), verb_)
+      .c_str(),
+    stderr);
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What `export`, `import` and `unseal` share (ADR 81).
+#pragma once
+
+#include "leasehold/session/table_transfer.hpp"
+#include "leasehold/store/query.hpp"
+
+namespace leasehold::app {
+
+/// The seals of imports begin with these, and end with a random number. The
+/// first says that the store was empty before.
+inline constexpr std::string_view filling_seal = "filling_";
+inline constexpr std::string_view merging_seal = "merging_";
+
+/// Calls `use` with a session, and reports its errors. Returns the exit code.
+int with_transfer(const backend::store_source& source,
+                  const std::function<void(internal::table_transfer&)>& use);
+
+/// Why a store with this seal grants no leases, and the next step.
+std::string explain_seal(std::string_view seal);
+
+/// Names the leases that are held; empty if there are none.
+std::string find_held_leases(const backend::store_source& source);
+
+/// "1 record", "2 records"
+std::string count_of_records(std::int64_t count);
+
+/// Counts records in the last line of a terminal, and removes it at the end.
+class transfer_progress {
+public:
+  /// `verb` is "exported" or "imported".
+  transfer_progress(const globals& flags, std::string_view verb);
+
+  transfer_progress(const transfer_progress&) = delete;
+  transfer_progress& operator=(const transfer_progress&) = delete;
+
+  ~transfer_progress();
+
+  void show(std::int64_t records);
+
+private:
+  const std::string_view verb_;
+  const bool is_wanted_;
+  internal::limit_clock::time_point next_;
+};
+
+} // namespace leasehold::app

@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The seal is in the key `token-offset`. Version 0.2 reads that only when it
+// connects, so a move also freezes each record.
+#include "leasehold/etcd/batch.hpp"
+#include "leasehold/etcd/store.hpp"
+
+namespace leasehold::internal::etcd {
+
+namespace {
+
+class etcd_transfer : public table_transfer {
+public:
+  explicit etcd_transfer(const std::shared_ptr<table>& on)
+    : session_(on), keys_(on->keys) {
+    // nop
+  }
+
+  std::string seal() override {
+    return offset().seal;
+  }
+
+  void put_seal(const std::string& word) override {
+    put_offset({word, offset().number});
+  }
+
+  void freeze() override {
+    set_frozen(true);
+  }
+
+  void remove_seal() override {
+    if (seal() == moved_seal)
+      set_frozen(false);
+    put_seal("");
+  }
+
+  std::int64_t last_token() override {
+    auto first = static_cast<std::uint64_t>(offset().number);
+    return token_at(session_.shared.seen_revision.get() + 1, first, 0);
+  }
+
+  record_page read(const std::string& after, std::size_t limit) override {
+    auto [all, revision, is_full] = read_entries(after, limit);
+    auto at = session_.shared.clock.read();
+    auto has_state = [limit](const backend::record& x) {
+      return x.external_state_bytes != 0
+             && std::cmp_less_equal(x.external_state_bytes,
+                                    state_limit_for(limit));
+    };
+    record_page result{at.now_us};
+    std::vector<std::string> wanted;
+    for (auto& x : all) {
+      result.records.push_back({x.work_id, x.record_at(at)});
+      wanted.push_back(keys_.runs(x.work_id));
+      if (has_state(x.stored.rec))
+        wanted.push_back(keys_.state(x.work_id));
+    }
+    auto found = session_.get(wanted, revision);
+    auto next = found.begin();
+    for (auto& [work_id, rec] : result.records) {
+      read_runs(next++->value, rec);
+      if (has_state(rec)) {
+        rec.state = std::move(next++->value);
+        rec.external_state_bytes = 0;
+      }
+    }
+    return result;
+  }
+
+  void raise_tokens(std::int64_t token) override {
+    if (auto now = offset(); now.number < token)
+      put_offset({now.seal, token});
+  }
+
+  void write(std::span<const named_record> all, bool) override {
+    transaction steps;
+    std::size_t count = 0;
+    for (auto& x : all) {
+      auto own = steps_for(x);
+      if (count++ == records_per_transaction
+          || steps.bytes().size() + own.bytes().size() > batch_limits.bytes) {
+        commit(std::exchange(steps, {}));
+        count = 1;
+      }
+      steps.nest(own);
+    }
+    commit(std::move(steps));
+  }
+
+  void clear() override {
+    for (auto& start : {keys_.state(""), keys_.runs(""), keys_.lease("")})
+      commit(transaction{}.erase(start, start + '\xFF'));
+  }
+
+private:
+  sealable_counter offset() {
+    session_.begin_call();
+    return read_token_offset(
+      session_.get(std::vector{keys_.token_offset()}).front());
+  }
+
+  void put_offset(const sealable_counter& x) {
+    // A number that no session could read would lock all of them out.
+    read_token_offset({keys_.token_offset(), x.text()});
+    commit(transaction{}.put(keys_.token_offset(), x.text()));
+  }
+
+  void commit(transaction steps) {
+    session_.begin_call();
+    // etcd checks permissions only for steps that are not nested.
+    session_.write(steps.put(keys_.freed(), ""));
+  }
+
+  transaction steps_for(const named_record& x) const {
+    entry next{x.rec};
+    auto& rec = next.rec;
+    if (auto now_us = session_.shared.clock.read().now_us; rec.is_held(now_us))
+      next.lasts_us = rec.expires_us - now_us;
+    transaction steps;
+    auto put_or_erase = [&](const std::string& key, const std::string& value) {
+      if (value.empty())
+        steps.erase(key);
+      else
+        steps.put(key, value);
+      return value.size();
+    };
+    rec.external_state_bytes = put_or_erase(
+      keys_.state(x.work_id), std::exchange(rec.state, {}).value_or(""));
+    put_or_erase(keys_.runs(x.work_id), take_runs(rec));
+    return steps.put(keys_.lease(x.work_id), entry_bytes(next));
+  }
+
+  page read_entries(const std::string& after, std::size_t limit) {
+    session_.begin_call();
+    return session_.read_page({keys_.lease(after) + '\0', keys_.lease("\xFF"),
+                               static_cast<std::int64_t>(limit)});
+  }
+
+  /// A lease that is held, or changes meanwhile, is left for the export to
+  /// find.
+  void set_frozen(bool is_frozen) {
+    for (std::string after;;) {
+      auto all = read_entries(after, backend::history_page_rows).records;
+      if (all.empty())
+        return;
+      after = all.back().work_id;
+      auto at = session_.shared.clock.read();
+      std::erase_if(all, [&](auto& x) {
+        return x.stored.is_frozen == is_frozen
+               || x.record_at(at).is_held(at.now_us);
+      });
+      for (auto x = all.begin(); x != all.end();) {
+        transaction steps;
+        for (auto n = records_per_transaction; n > 0 && x != all.end();
+             --n, ++x) {
+          auto key = keys_.lease(x->work_id);
+          steps.nest(transaction{}
+                       .if_revision_is(key, x->stored.revision)
+                       .put(key, entry_bytes({.rec = x->record_at(at),
+                                              .is_frozen = is_frozen})));
+        }
+        commit(std::move(steps));
+      }
+    }
+  }
+
+  table_session session_;
+  const key_names& keys_;
+};
+
+} // namespace
+
+std::unique_ptr<table_transfer>
+make_transfer(const std::shared_ptr<table>& on) {
+  return std::make_unique<etcd_transfer>(on);
+}
+
+} // namespace leasehold::internal::etcd

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/session/session_error.hpp"
+#include "leasehold/support/threads.hpp"
+
+#include <atomic>
+#include <future>
+
+namespace leasehold::internal {
+
+/// For libraries whose calls cannot be interrupted: runs `call` on a new
+/// thread, and leaves that behind at `end`. So `call` must own all that it
+/// uses. Returns whether it has ended in time, or throws what it has thrown.
+inline bool call_until(limit_clock::time_point end,
+                       std::function<void()> call) {
+  constexpr int most_threads = 256;
+  static std::atomic<int> threads{0};
+  if (threads >= most_threads)
+    throw session_error{ec::unavailable, ec::none,
+                        "too many earlier calls still wait for the server; "
+                        "look for a lock that is never released"};
+  std::promise<void> result;
+  auto ended = result.get_future();
+  start_thread([own = std::move(call), to = std::move(result)]() mutable {
+    ++threads;
+    try {
+      // Its destructor may block too.
+      std::exchange(own, {})();
+      to.set_value();
+    } catch (...) {
+      to.set_exception(std::current_exception());
+    }
+    --threads;
+  }).detach();
+  if (ended.wait_until(end) != std::future_status::ready)
+    return false;
+  ended.get();
+  return true;
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What `leasehold export` and `import` need of a store (ADR 81).
+#pragma once
+
+#include "leasehold/backend/rules.hpp"
+#include "leasehold/session/session_error.hpp"
+#include "leasehold/support/text.hpp"
+
+#include <span>
+#include <string>
+#include <vector>
+
+namespace leasehold::internal {
+
+/// The seal of a store whose records have been moved. All others are of
+/// imports.
+inline constexpr std::string_view moved_seal = "moved";
+
+/// What a sealed store answers in place of a grant.
+inline constexpr const char* sealed_text
+  = "the store is sealed for a move, so it grants no leases; `leasehold schema "
+    "check` names the next step";
+
+/// A page of several records may leave out larger states.
+inline constexpr std::int64_t transfer_state_bytes = 8192;
+
+struct named_record {
+  std::string work_id;
+  backend::record rec = {};
+};
+
+struct record_page {
+  /// The store's time.
+  std::int64_t now_us = 0;
+  std::vector<named_record> records = {};
+};
+
+/// One session that reads and writes whole records. Errors are `session_error`.
+class table_transfer {
+public:
+  virtual ~table_transfer() = default;
+
+  /// A word of up to 32 small letters, digits and underscores; empty for none.
+  virtual std::string seal() = 0;
+
+  /// Makes the store refuse grants to all versions. Replaces the seal of an
+  /// import without a gap. Under `moved_seal`, held leases go on.
+  virtual void put_seal(const std::string& word) = 0;
+
+  /// Under `moved_seal`, once no lease is held: no checkpoint revives a lapsed
+  /// one any more.
+  virtual void freeze() = 0;
+
+  /// Undoes both. The store must have a seal.
+  virtual void remove_seal() = 0;
+
+  /// No token of a deleted record was higher.
+  virtual std::int64_t last_token() = 0;
+
+  /// The next records in byte order; none at the end. Unless `limit` is 1, a
+  /// large state may be left out, and is then in `external_state_bytes`.
+  virtual record_page read(const std::string& after, std::size_t limit) = 0;
+
+  // -- under the seal of an import --------------------------------------------
+
+  /// All later tokens are higher than `token`.
+  virtual void raise_tokens(std::int64_t token) = 0;
+
+  /// Without `replaces`, the store must lack these records.
+  virtual void write(std::span<const named_record> all, bool replaces) = 0;
+
+  /// Deletes all records.
+  virtual void clear() = 0;
+};
+
+/// The largest state that `read` returns.
+inline std::int64_t state_limit_for(std::size_t limit) noexcept {
+  return limit == 1 ? INT32_MAX : transfer_state_bytes;
+}
+
+/// A counter with the seal, for stores that keep it as text: "N", or "sealed
+/// WORD N", which is no number to earlier versions.
+struct sealable_counter {
+  std::string seal;
+  std::int64_t number = 0;
+
+  /// Nothing if it is neither.
+  static std::optional<sealable_counter> parse(std::string_view text) {
+    auto words = split(text, ' ');
+    auto value = parse_number<std::int64_t>(words.back());
+    if (value && words.size() == 1)
+      return {{"", *value}};
+    if (value && words.size() == 3 && words[0] == "sealed")
+      return {{words[1], *value}};
+    return std::nullopt;
+  }
+
+  std::string text() const {
+    return (seal.empty() ? "" : "sealed " + seal + ' ')
+           + std::to_string(number);
+  }
+};
+
+} // namespace leasehold::internal

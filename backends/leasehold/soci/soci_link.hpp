@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/random.hpp"
+#include "leasehold/session/bounded_call.hpp"
+#include "leasehold/session/server_io.hpp"
+#include "leasehold/session/session_opener.hpp"
+#include "leasehold/soci/soci_table.hpp"
+
+namespace leasehold::internal {
+
+/// Runs transactions within a time limit, and connects again after a fault.
+class soci_link {
+public:
+  explicit soci_link(const soci_options& options)
+    : timeout_(options.timeout), login_(options.login),
+      opener_([options] { return std::make_unique<session>(options); },
+              timeout_) {
+    // nop
+  }
+
+  soci_link& begin_call() {
+    end_ = limit_clock::now() + timeout_;
+    return *this;
+  }
+
+  /// Returns `body(table)`, or throws `session_error`. `body` may be repeated,
+  /// and may outlive this call.
+  template <class Body>
+  auto run(bool writes, Body body) {
+    auto result = std::make_shared<std::invoke_result_t<Body, soci_table&>>();
+    const job own = [=](soci_table& x) { *result = body(x); };
+    auto is_old = session_ != nullptr;
+    auto why = attempt(writes, own);
+    auto is_denied = why.code == ec::store_failed && why.also == ec::none;
+    // Only a call shows that an idle connection has ended.
+    if (is_denied ? login_->renews_after_denial(denied_at_)
+                  : is_old && why.code == ec::unavailable) {
+      why = attempt(writes, own);
+      opener_.end_pause();
+    }
+    if (!why.ok())
+      throw session_error{why.code, why.also, "SOCI: " + why.detail};
+    return std::move(*result);
+  }
+
+private:
+  using job = std::function<void(soci_table&)>;
+
+  struct session {
+    explicit session(const soci_options& options) {
+      if (!call_until(limit_clock::now() + options.timeout
+                        + default_attempt_delay,
+                      [options, to = table] {
+                        *to = std::make_unique<soci_table>(options);
+                      }))
+        throw std::runtime_error{std::string{too_late}};
+    }
+
+    ~session() {
+      try {
+        call_until(limit_clock::now() + std::chrono::milliseconds{100},
+                   [last = std::move(table)] {});
+      } catch (const std::exception&) {
+        // This thread has closed it.
+      }
+    }
+
+    std::shared_ptr<std::unique_ptr<soci_table>> table
+      = std::make_shared<std::unique_ptr<soci_table>>();
+  };
+
+  /// Repeats a transaction that has met a lock or a conflict.
+  static void prepare(soci_table& x, bool writes, const job& body,
+                      limit_clock::time_point until) {
+    for (int attempts = 1;; ++attempts) {
+      try {
+        x.begin(writes);
+        return body(x);
+      } catch (const soci::soci_error& e) {
+        if (auto why = x.diagnose(e);
+            why.code != ec::unavailable || limit_clock::now() >= until)
+          throw session_error{why};
+        x.attempt("");
+        std::this_thread::sleep_for(
+          std::chrono::milliseconds{std::min(attempts, 20)}
+          * system_random()->fraction());
+      }
+    }
+  }
+
+  failure attempt(bool writes, job body) {
+    auto now = limit_clock::now();
+    failure why{ec::unavailable, ec::none, std::string{too_late}};
+    if (now >= end_)
+      return why;
+    if (!session_)
+      if (auto got = opener_.connect(session_, end_, ok_reply<server_reply>);
+          !got.ok())
+        return got;
+    // Whoever sets it first decides whether the commit is sent.
+    auto is_decided = std::make_shared<std::atomic<bool>>(false);
+    try {
+      if (call_until(end_, [=, own = std::move(body), x = session_->table,
+                            until = now + (end_ - now) / 2] {
+            prepare(**x, writes, own, until);
+            is_decided->exchange(true) ? (*x)->sql->rollback()
+                                       : (*x)->sql->commit();
+          }))
+        return {};
+    } catch (const session_error& e) {
+      why = {e.code, e.also, e.what()};
+    } catch (const std::exception& e) {
+      why.detail = soci_message(e);
+    }
+    if (is_decided->exchange(true) && writes)
+      why.code = ec::unknown_outcome;
+    session_.reset();
+    return why;
+  }
+
+  const duration timeout_;
+  const std::shared_ptr<login_source> login_;
+  session_opener<session> opener_;
+  std::unique_ptr<session> session_;
+  limit_clock::time_point end_;
+  std::optional<window_time> denied_at_;
+};
+
+} // namespace leasehold::internal

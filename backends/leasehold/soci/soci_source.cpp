@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reads soci: URLs.
+#include "leasehold/soci/soci_table.hpp"
+#include "leasehold/support/no_fork.hpp"
+#include "leasehold/url/connection_string.hpp"
+#include "leasehold/url/drivers.hpp"
+#include "leasehold/url/url_reader.hpp"
+
+namespace leasehold::internal {
+
+namespace {
+
+soci_options take_soci_options(url_reader& in, duration timeout) {
+  soci_options result;
+  if (in.has("tokens") || in.has("layout") || in.has("pass"))
+    in.refuse("has tokens=, layout= or pass=; remove the first two, and write "
+              "password=");
+  in.take_table(dialect::mysql, result);
+  result.durable = !in.take_switch("durability", "full", "none");
+  result.login = in.take_login();
+  result.timeout = timeout;
+  return result;
+}
+
+/// Never unloaded, because a call may outlive main.
+const soci::backend_factory& factory_of(const std::string& name) {
+  const no_fork scope;
+  static std::mutex mtx;
+  static auto& all = *new std::map<std::string, soci::connection_parameters>;
+  std::lock_guard guard{mtx};
+  return *all.try_emplace(name, name, "").first->second.get_factory();
+}
+
+/// Returns the server's message if it has refused the login.
+std::string open_by_name(soci::session& sql, const url& where,
+                         const credentials& who) try {
+  sql.open(factory_of(where.hosts), connection_string(where, who));
+  return {};
+
+} catch (const soci::soci_error& e) {
+
+  auto text = soci_message(e);
+  for (auto& word : split_list(who.password, ' '))
+    text = without_secret(std::move(text), word);
+  auto says
+    = [&](auto... words) { return ((text.find(words) != text.npos) || ...); };
+  if (says("shared library"))
+    throw session_error{ec::store_failed, ec::config_invalid,
+                        text + "; install SOCI's backend for " + where.hosts};
+  if (says("Malformed", "invalid connection option", "Service name"))
+    throw session_error{ec::store_failed, ec::config_invalid,
+                        text + "; check the keys of the connection string"};
+  if (says("password", "denied"))
+    return text + "; check user= and password=";
+  throw std::runtime_error{text};
+}
+
+source_parts configure_soci(const std::string& text,
+                            const backend::store_options& given) try {
+  url_reader in{text, given, true};
+  auto of = soci_dialect_of(in.hosts);
+  auto display = shown_connection_string(in);
+  auto options = take_soci_options(in, given.timeout);
+  options.display = std::move(display);
+  // The session of an import has more time than other calls.
+  for (auto& word : split_list(
+         with_timeouts(of.defaults, apply_timeout(given.timeout)), ' '))
+    if (auto at = word.find('='); !in.has(word.substr(0, at)))
+      in.query.emplace_back(word.substr(0, at), word.substr(at + 1));
+  options.open = [where = url{in}, login = options.login](soci::session& sql) {
+    auto refusal
+      = login->log_in([&](auto& who) { return open_by_name(sql, where, who); },
+                      [](std::string& x) { return x.empty() ? nullptr : &x; });
+    if (!refusal.empty())
+      throw session_error{ec::store_failed, ec::none, refusal};
+  };
+  auto result = soci_parts(options);
+  result.statements = soci_schema(of, options.table);
+  return result;
+
+} catch (const session_error& e) {
+
+  throw invalid_url{std::string{"store URL soci: "} + e.what()};
+}
+
+} // namespace
+
+backend::soci_dialect soci_dialect_of(const std::string& name) {
+  if (auto found = backend::find_soci_dialect(name))
+    return *found;
+  throw session_error{ec::store_failed, ec::config_invalid,
+                      "the backend " + printable(name)
+                        + " has no dialect; use postgresql, mysql, sqlite3 or "
+                          "firebird, or in C++ call add_soci_dialect"};
+}
+
+LEASEHOLD_STORE_LINK(soci) {
+  static constexpr store_client client{configure_soci};
+  link_client("soci", client);
+}
+
+} // namespace leasehold::internal
+
+leasehold::backend::store_source
+leasehold::backend::soci_source(std::function<void(soci::session&)> open,
+                                store_options options,
+                                std::string_view parameters) {
+  internal::url_reader in{"soci:function://" + std::string{parameters},
+                          options};
+  auto own = internal::take_soci_options(in, options.timeout);
+  if (!in.query.empty() || !open)
+    in.refuse(
+      "needs a function, and no parameters but table, history and durability");
+  own.open = std::move(open);
+  own.display = "soci:";
+  return {internal::soci_parts(own), "soci", std::move(options)};
+}

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/url/connection_string.hpp"
+
+#include "leasehold/support/text.hpp"
+#include "leasehold/url/url_login.hpp"
+
+namespace leasehold::internal {
+
+namespace {
+
+/// Up to the first blank that is outside of quotes.
+std::size_t size_of_word(std::string_view text) {
+  auto quote = '\0';
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (text[i] == '\\')
+      ++i;
+    else if (text[i] == quote)
+      quote = '\0';
+    else if (quote == '\0' && text[i] == ' ')
+      return i;
+    else if (quote == '\0' && (text[i] == '\'' || text[i] == '"'))
+      quote = text[i];
+  }
+  return text.size();
+}
+
+std::string joined_words(const url& x) {
+  std::string result;
+  for (auto& [key, value] : x.query)
+    result.append(result.empty() ? "" : " ")
+      .append(key)
+      .append(key.empty() ? "" : "=")
+      .append(value);
+  return result;
+}
+
+} // namespace
+
+std::optional<url> parse_connection_string(std::string_view text,
+                                           std::string& problem) {
+  problem
+    = "needs SOCI's connection string, with quotes around a value that has "
+      "blanks, as in \"soci:postgresql://host=db dbname=leases user=pool\"";
+  url result;
+  result.scheme = "soci";
+  result.hosts = text.substr(0, text.find("://"));
+  if (result.hosts == text
+      || !std::ranges::all_of(result.hosts, is_alphanumeric))
+    return std::nullopt;
+  text.remove_prefix(result.hosts.size() + 3);
+  auto is_file = result.hosts == "sqlite3";
+  auto is_key
+    = [](char c) { return is_alphanumeric(c) || c == '_' || c == '-'; };
+  for (std::size_t size = 0; !text.empty();
+       text.remove_prefix(std::min(size + 1, text.size()))) {
+    auto word = text.substr(0, size = size_of_word(text));
+    auto key = word.substr(0, word.find('='));
+    if (key != word && std::ranges::all_of(key, is_key))
+      result.query.emplace_back(key, word.substr(key.size() + 1));
+    else if (!word.empty() && (!is_file || key != word))
+      return std::nullopt;
+    else if (!word.empty())
+      result.query.emplace_back("", word);
+  }
+  return result;
+}
+
+std::string connection_string(url x, const backend::credentials& who) {
+  auto set = [&x](const std::string& key, const std::string& value) {
+    if (value.empty() || parameter_of(x, key) == value)
+      return;
+    std::erase_if(x.query, [&](auto& item) { return item.first == key; });
+    auto is_quoted
+      = value.size() > 1 && value.front() == '\'' && value.back() == '\'';
+    x.query.emplace_back(
+      key, is_quoted
+             ? value
+             : "'" + replace_all(replace_all(value, "\\", "\\\\"), "'", "\\'")
+                 + "'");
+  };
+  set("user", who.user);
+  set("password", who.password);
+  return joined_words(x);
+}
+
+std::string shown_connection_string(url x) {
+  for (auto& [key, value] : x.query)
+    if (value.find_first_of("=@;") != value.npos
+        || !is_one_of(key,
+                      {"", "host", "hostaddr", "port", "unix_socket", "service",
+                       "db", "dbname", "user", "charset", "sslmode", "timeout",
+                       "table", "history", "durability", "password-file"}))
+      value = "***";
+  return "soci:" + x.hosts + "://" + joined_words(x);
+}
+
+} // namespace leasehold::internal

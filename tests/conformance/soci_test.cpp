@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "conformance/backend_fixture.hpp"
+#include "support/soci_table.hpp"
+#include "support/times.hpp"
+
+#include <csignal>
+
+using namespace leasehold;
+using namespace leasehold::conformance;
+
+/// Its dialect adds an offset from a table to the server's clock.
+struct soci_subject {
+  static constexpr bool exact_time = false;
+
+  soci_subject() {
+    auto shifted = side->dialect;
+    shifted.now.insert(shifted.now.find(' '),
+                       " (select x from " + clock + ") +");
+    shifted.may_be_local = false;
+    // So that records with a history take several rows too.
+    if (test::soci_test_table::is_file())
+      shifted.piece = 400;
+    run("create table " + clock + " (x bigint)");
+    run("insert into " + clock + " values (0)");
+    add_soci_dialect(shifted);
+  }
+
+  ~soci_subject() {
+    add_soci_dialect(side->dialect);
+  }
+
+  store_ptr open() const {
+    return table.source.open();
+  }
+
+  void pass(duration x) const {
+    run("update " + clock + " set x = x + " + std::to_string(x.count()));
+  }
+
+  void run(const std::string& statement) const {
+    side->begin(true);
+    side->run(statement);
+    side->sql->commit();
+  }
+
+  test::soci_test_table table;
+  std::string clock = table.name + "_clock";
+  std::unique_ptr<internal::soci_table> side = table.open_side();
+};
+
+BOOST_FIXTURE_TEST_SUITE(soci_conformance_suite, backend_fixture<soci_subject>)
+
+#include "conformance/backend_suite.hpp"
+
+BOOST_AUTO_TEST_CASE(a_function_opens_the_same_store_as_the_url) {
+  auto own = backend::soci_source(
+    [at = world.table.address](soci::session& sql) { sql.open(at); },
+    {.timeout = 60s}, "table=" + world.table.name);
+  BOOST_TEST(run(*own.open(), operation::acquire("job", "ann", 1h)).ok());
+  BOOST_TEST(run(*st, operation::acquire("job", "bob", 1h)).holder_id == "ann");
+}
+
+BOOST_AUTO_TEST_CASE(a_call_that_waits_for_a_lock_ends_in_time_and_for_good) {
+  auto hasty = world.table.with_timeout(500ms).open();
+  world.side->begin(true);
+  world.side->counter(true);
+  auto start = std::chrono::steady_clock::now();
+  BOOST_TEST(run(*hasty, operation::acquire("job", "ann", 1h)).code
+             == ec::unavailable);
+  hasty.reset();
+  BOOST_TEST(
+    (std::chrono::steady_clock::now() - start < 500ms + test::longest_stall));
+  world.side->sql->rollback();
+  BOOST_TEST(run(*st, operation::acquire("job", "bob", 1h)).ok());
+}
+
+BOOST_AUTO_TEST_CASE(it_and_a_tuned_store_refuse_the_table_of_the_other) {
+  auto& table = world.table;
+  if (table.address.starts_with("firebird"))
+    return;
+  auto url = table.is_file() ? "sqlite:" + table.folder.path() + "/leases.db"
+                             : test::any_server{}.url;
+  backend::store_source{url, {.table = "tuned"}}.apply_schema().or_throw();
+  for (auto& wrong :
+       {backend::store_source{url, {.table = table.name}},
+        backend::store_source{"soci:" + table.address + " table=tuned"}}) {
+    BOOST_TEST(wrong.apply_schema().also == ec::not_a_store);
+    BOOST_TEST(run(*wrong.open(), operation::acquire("job", "ann", 1h)).code
+               == ec::store_failed);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(no_client_library_takes_the_signal_to_stop) {
+  BOOST_TEST((std::signal(SIGTERM, SIG_DFL) == SIG_DFL));
+}
+
+BOOST_AUTO_TEST_CASE(no_message_shows_a_password) {
+  for (const auto* rest :
+       {"mysql://password='s3cret s3cret' db=x", "mysql://pass=s3cret",
+        "postgresql://ann:s3cret@db/x?a=b", "firebird://password=a s3cret",
+        "odbc://DSN=x;PWD=s3cret", "ann:s3cret@db://"}) {
+    auto got = backend::store_source::parse(std::string{"soci:"} + rest);
+    auto text
+      = got.index() == 0 ? std::get<0>(got).display() : std::get<1>(got).detail;
+    BOOST_TEST(text.find("s3cret") == text.npos, text);
+  }
+}
+
+BOOST_AUTO_TEST_SUITE_END()

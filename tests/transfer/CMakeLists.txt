@@ -1,0 +1,12 @@
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+set(servers)
+foreach(server postgres mariadb redis firebird etcd)
+  list(APPEND servers "${PROJECT_SOURCE_DIR}/tests/support/${server}_server" run)
+endforeach()
+# The released program is there once the tests of tests/released have built it.
+add_test(NAME transfer
+  COMMAND ${servers} --open "${Python3_EXECUTABLE}" -B
+          "${CMAKE_CURRENT_SOURCE_DIR}/run.py" $<TARGET_FILE:leasehold>
+          "${PROJECT_BINARY_DIR}/tests/released/93212f4/bin/leasehold")
+set_tests_properties(transfer PROPERTIES
+  LABELS "program;realtime" TIMEOUT 900 SKIP_RETURN_CODE 77)
