@@ -167,9 +167,6 @@ BOOST_AUTO_TEST_CASE(a_host_of_another_cluster_is_named_and_not_used) {
   auto both = world.source(url + address.data());
   check_says(both.inspect().detail, "not in one cluster");
   st = both.open();
-  take("job", "ann", 1h);
-  proxy.refuse();
-  proxy.cut();
   BOOST_TEST(!acquire("job", "bob").ok());
 }
 

@@ -45,13 +45,14 @@ def get(host, path):
 class Strangers(fleets.FleetTest):
     def create_table(self):
         """These stores have none."""
+        os.chdir(self.world.folder)
 
     def serve(self, *words):
         return self.world.spawn([*map(str, words)], stdout=subprocess.DEVNULL,
                                 stderr=subprocess.DEVNULL)
 
     def until(self, holds):
-        return worlds.wait_for(holds, 15, self.told)
+        return worlds.wait_for(holds, 6, self.told)
 
     def start_redis(self, *lines, options=()):
         port = free_port()

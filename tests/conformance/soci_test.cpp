@@ -94,6 +94,19 @@ BOOST_AUTO_TEST_CASE(no_client_library_takes_the_signal_to_stop) {
   BOOST_TEST((std::signal(SIGTERM, SIG_DFL) == SIG_DFL));
 }
 
+BOOST_AUTO_TEST_CASE(a_password_may_come_from_elsewhere_and_a_typo_is_refused) {
+  auto url = "soci:" + world.table.address + " table=" + world.table.name;
+  const backend::store_source own{
+    internal::replace_all(url, "password=lease", ""),
+    {.timeout = 60s, .get_credentials = [] {
+       return backend::credentials{.password = "lease"};
+     }}};
+  BOOST_TEST(own.check_schema().detail == "");
+  BOOST_CHECK_THROW(
+    backend::store_source{url + " tabel=x"}.check_schema().or_throw(),
+    std::runtime_error);
+}
+
 BOOST_AUTO_TEST_CASE(no_message_shows_a_password) {
   for (const auto* rest :
        {"mysql://password='s3cret s3cret' db=x", "mysql://pass=s3cret",

@@ -86,6 +86,7 @@ class AnyStore:
                 old = start(self.url, "run", work, "--", "echo", program=OLD)
                 self.assertEqual(old.communicate()[0], b"")
         call(self.url, "schema", "check", code=REFUSED, says=advice)
+        self.assertIn(advice, call(self.url, "check", code=3).decode())
 
     def test_every_field_arrives_and_tokens_grow(self):
         rng = random.Random(self.kind)

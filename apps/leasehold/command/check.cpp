@@ -14,6 +14,7 @@
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/runs.hpp"
+#include "leasehold/transfer/moving_store.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -337,6 +338,8 @@ int check_units(const globals& flags, const check_options& options) {
     check_all(source, options.prefix, result);
   else
     check_named(source, options, result);
+  if (auto why = seal_warning(source); !why.empty())
+    return report(source, ec::store_failed, ec::none, why);
   if (auto& read_space = source.parts().read_space)
     result.warn(read_space(-1).warning);
   claim_answer();

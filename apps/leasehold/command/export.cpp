@@ -37,6 +37,8 @@ public:
     if (from_.seal().empty())
       from_.put_seal(std::string{internal::moved_seal});
     is_move_ = true;
+    explain_interrupts("leasehold: the old store stays sealed; repeat the "
+                       "command, or go back with `leasehold unseal`\n");
     auto end = internal::limit_clock::now() + patience;
     for (auto is_first = true;; is_first = false) {
       auto held = find_held_leases(source_);
@@ -153,7 +155,12 @@ int export_store(const globals& flags, const export_options& options) {
     std::signal(SIGPIPE, SIG_IGN);
   auto source = choose_store(flags);
   return with_transfer(source, [&](internal::table_transfer& from) {
-    require_ok(source, source.open()->list({.limit = 1}));
+    auto first = source.open()->list({.limit = 1});
+    if (first.also == ec::schema_missing)
+      throw internal::session_error{first.code, ec::not_a_store,
+                                    "it has no table " + source.table()
+                                      + " to export; check the URL"};
+    require_ok(source, first);
     if (auto seal = from.seal(); !seal.empty() && seal != internal::moved_seal)
       throw internal::session_error{ec::store_failed, ec::none,
                                     explain_seal(seal)};

@@ -109,8 +109,9 @@ private:
       return false;
     if (!overwrites)
       refuse(fmt::format(
-        "it has records already, such as {}; name an empty store, or add "
-        "--overwrite to replace those that the export has too",
+        "it has records already, such as {}; if an earlier import has brought "
+        "them, the move is done; else name an empty store, or add --overwrite, "
+        "which replaces even newer records of the same work ID",
         printable(rows.front().work_id)));
     if (auto held = may_have_holders ? find_held_leases(source_) : "";
         !held.empty())
@@ -207,6 +208,8 @@ int import_store(const globals& flags, const import_options& options) {
       auto head = from.read_head();
       auto& target = in.emplace(source, to);
       target.prepare(options.overwrites);
+      explain_interrupts("leasehold: the import is not finished, so its store "
+                         "grants no leases; repeat the command\n");
       target.fill(from, {flags, "imported"});
       tell_imported(flags, source, head, from.end());
     });

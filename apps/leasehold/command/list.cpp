@@ -10,9 +10,11 @@
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/records.hpp"
+#include "leasehold/transfer/moving_store.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <functional>
@@ -207,6 +209,11 @@ int list(const globals& flags, const list_options& options) {
     out.break_off();
   require_ok(source, got);
   warn_about(flags, source, got);
+  // It costs a connection, so scripts do without.
+  if (auto why
+      = !flags.quiet && isatty(STDERR_FILENO) != 0 ? seal_warning(source) : "";
+      !why.empty())
+    complain(source, why);
   sort(units, options.sort);
   for (auto& x : units)
     out.add(std::move(x));

@@ -2,7 +2,6 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/identifier.hpp"
-#include "leasehold/session/source_parts.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/support/text.hpp"
@@ -182,18 +181,11 @@ bool is_complete(const globals& flags, const backend::store_source& source,
   return got.detail.empty();
 }
 
-void require_no_seal(internal::table_transfer& table) {
-  if (auto seal = table.seal(); !seal.empty())
-    throw internal::session_error{ec::store_failed, ec::none,
-                                  explain_seal(seal)};
-}
-
 int check_schema(const globals& flags) {
   auto source = choose_store(flags);
   auto has_all = is_complete(flags, source, source.check_schema());
-  if (source.parts().open_transfer)
-    if (auto code = with_transfer(source, require_no_seal))
-      return code;
+  if (auto why = seal_warning(source); !why.empty())
+    return report(source, ec::store_failed, ec::none, why);
   tell_good(flags, source,
             is_complete(flags, source, source.inspect()) && has_all
               ? "the schema is correct"

@@ -7,6 +7,8 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <csignal>
+
 namespace leasehold::app {
 
 int with_transfer(
@@ -18,8 +20,8 @@ int with_transfer(
                      source.kind() == "leasehold"
                        ? "a node does not move its table for clients; run this "
                          "with the URL of the database"
-                       : "it keeps nothing that outlasts its holders; name a "
-                         "database with layout=leases"));
+                       : "memory and plain locks keep nothing to move; name a "
+                         "database with leases"));
   use(*source.parts().open_transfer());
   return exit_code::ok;
 
@@ -35,6 +37,29 @@ std::string explain_seal(std::string_view seal) {
            : "an import into it is not finished, so it grants no leases; "
              "repeat `leasehold import`, or give that up with `leasehold "
              "unseal`";
+}
+
+std::string seal_warning(const backend::store_source& source) try {
+  auto& open = source.parts().open_transfer;
+  auto seal = open ? open()->seal() : "";
+  return seal.empty() ? "" : explain_seal(seal);
+
+} catch (const internal::session_error&) {
+
+  return {};
+}
+
+void explain_interrupts(const char* line) {
+  static std::string_view text;
+  text = line;
+  auto handler = [](int number) {
+    std::ignore = ::write(STDERR_FILENO, text.data(), text.size());
+    std::signal(number, SIG_DFL);
+    std::raise(number);
+  };
+  for (auto number : {SIGINT, SIGTERM})
+    if (std::signal(number, handler) == SIG_IGN)
+      std::signal(number, SIG_IGN);
 }
 
 std::string find_held_leases(const backend::store_source& source) {

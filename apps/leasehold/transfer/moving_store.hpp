@@ -20,6 +20,12 @@ int with_transfer(const backend::store_source& source,
 /// Why a store with this seal grants no leases, and the next step.
 std::string explain_seal(std::string_view seal);
 
+/// The same for the seal that a store has; empty for none, and after an error.
+std::string seal_warning(const backend::store_source& source);
+
+/// Prints a line if INT or TERM ends the process. It must be a literal.
+void explain_interrupts(const char* line);
+
 /// Names the leases that are held; empty if there are none.
 std::string find_held_leases(const backend::store_source& source);
 

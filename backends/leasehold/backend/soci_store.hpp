@@ -27,6 +27,8 @@ struct soci_dialect {
   std::string lock = "for update";
   /// Ends a query that returns at most `{rows}` rows.
   std::string limit = "fetch first {rows} rows only";
+  /// The keys of a connection string, if the backend would ignore a typo.
+  std::vector<std::string> keys = {};
   /// Defaults for a connection string, with blanks between them.
   std::string defaults = {};
   /// Statements for each new session. One that begins with `?` may fail.

@@ -49,6 +49,7 @@ std::vector<soci_dialect>& known_dialects() {
      .begin = "begin immediate",
      .lock = "",
      .limit = "limit {rows}",
+     .keys = {"db", "dbname", "timeout", "synchronous", "vfs"},
      .setup = {"pragma busy_timeout = 20", "?pragma journal_mode = wal",
                "pragma synchronous = full"}},
     {.backend = "firebird",
@@ -58,6 +59,7 @@ std::vector<soci_dialect>& known_dialects() {
      .text_type = "varchar(16000) character set ascii",
      .piece = 16000,
      .lock = "with lock",
+     .keys = {"service", "user", "password", "role", "charset"},
      .setup = {"?set time zone 'UTC'"},
      .risk = "select 'no forced writes' from mon$database where "
              "mon$forced_writes = 0",

@@ -3,7 +3,6 @@
 
 #include "leasehold/random.hpp"
 #include "leasehold/session/bounded_call.hpp"
-#include "leasehold/session/server_io.hpp"
 #include "leasehold/session/session_opener.hpp"
 #include "leasehold/soci/soci_table.hpp"
 
@@ -98,6 +97,7 @@ private:
       if (auto got = opener_.connect(session_, end_, ok_reply<server_reply>);
           !got.ok())
         return got;
+    (*session_->table)->end = end_;
     // Whoever sets it first decides whether the commit is sent.
     auto is_decided = std::make_shared<std::atomic<bool>>(false);
     try {

@@ -13,9 +13,11 @@ namespace {
 
 soci_options take_soci_options(url_reader& in, duration timeout) {
   soci_options result;
-  if (in.has("tokens") || in.has("layout") || in.has("pass"))
-    in.refuse("has tokens=, layout= or pass=; remove the first two, and write "
-              "password=");
+  for (std::string key : {"tokens", "layout", "pass"})
+    if (in.has(key))
+      in.refuse("has " + key
+                + (key == "pass" ? "=; write password="
+                                 : "=, which this store lacks; remove it"));
   in.take_table(dialect::mysql, result);
   result.durable = !in.take_switch("durability", "full", "none");
   result.login = in.take_login();
@@ -48,9 +50,10 @@ std::string open_by_name(soci::session& sql, const url& where,
   if (says("shared library"))
     throw session_error{ec::store_failed, ec::config_invalid,
                         text + "; install SOCI's backend for " + where.hosts};
-  if (says("Malformed", "invalid connection option", "Service name"))
+  if (says("Malformed", "invalid connection option", "Service name",
+           "does not exist", "Unknown database", "to open"))
     throw session_error{ec::store_failed, ec::config_invalid,
-                        text + "; check the keys of the connection string"};
+                        text + "; check the connection string"};
   if (says("password", "denied"))
     return text + "; check user= and password=";
   throw std::runtime_error{text};
@@ -63,6 +66,10 @@ source_parts configure_soci(const std::string& text,
   auto display = shown_connection_string(in);
   auto options = take_soci_options(in, given.timeout);
   options.display = std::move(display);
+  for (auto& [key, value] : in.query)
+    if (!key.empty() && !of.keys.empty() && !is_one_of(key, of.keys))
+      in.refuse("has an unknown key " + printable(key) + "; use "
+                + join(of.keys) + ", table or history");
   // The session of an import has more time than other calls.
   for (auto& word : split_list(
          with_timeouts(of.defaults, apply_timeout(given.timeout)), ' '))

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/backend/soci_store.hpp"
+#include "leasehold/session/server_io.hpp"
 #include "leasehold/session/source_parts.hpp"
 #include "leasehold/sql/schema.hpp"
 
@@ -44,6 +45,8 @@ public:
   template <class... Values>
   bool run(const std::string& text, const std::function<void()>& on_row = {},
            const Values&... values) {
+    if (limit_clock::now() > end)
+      throw std::runtime_error{std::string{too_late}};
     std::unique_ptr<soci::statement, closer> stmt{new soci::statement{*sql}};
     (stmt->exchange(values), ...);
     stmt->alloc();
@@ -92,6 +95,8 @@ public:
   const std::unique_ptr<soci::session, closer> sql{new soci::session};
   backend::soci_dialect dialect;
   std::string name;
+  /// After this nobody waits for the transaction, so it must free its locks.
+  limit_clock::time_point end = limit_clock::time_point::max();
 
 private:
   records select(const std::string& rest, std::int64_t state_limit);

@@ -55,7 +55,10 @@ std::optional<url> parse_connection_string(std::string_view text,
        text.remove_prefix(std::min(size + 1, text.size()))) {
     auto word = text.substr(0, size = size_of_word(text));
     auto key = word.substr(0, word.find('='));
-    if (key != word && std::ranges::all_of(key, is_key))
+    if (word.starts_with("password-file="))
+      result.query.emplace_back(key,
+                                percent_decode(word.substr(key.size() + 1)));
+    else if (key != word && std::ranges::all_of(key, is_key))
       result.query.emplace_back(key, word.substr(key.size() + 1));
     else if (!word.empty() && (!is_file || key != word))
       return std::nullopt;
@@ -66,17 +69,22 @@ std::optional<url> parse_connection_string(std::string_view text,
 }
 
 std::string connection_string(url x, const backend::credentials& who) {
-  auto set = [&x](const std::string& key, const std::string& value) {
-    if (value.empty() || parameter_of(x, key) == value)
+  auto set = [&x](const std::string& key, std::string value) {
+    auto quote = x.hosts == "firebird" ? '"' : '\'';
+    if (value.empty())
       return;
+    if (value.size() > 1 && value.front() == value.back()
+        && (value.front() == '"' || value.front() == '\''))
+      value = value.substr(1, value.size() - 2);
+    else if (parameter_of(x, key) == value)
+      return;
+    else if (quote == '\'')
+      value = replace_all(replace_all(value, "\\", "\\\\"), "'", "\\'");
     std::erase_if(x.query, [&](auto& item) { return item.first == key; });
-    auto is_quoted
-      = value.size() > 1 && value.front() == '\'' && value.back() == '\'';
-    x.query.emplace_back(
-      key, is_quoted
-             ? value
-             : "'" + replace_all(replace_all(value, "\\", "\\\\"), "'", "\\'")
-                 + "'");
+    // Firebird has no escapes, and needs quotes only for blanks.
+    x.query.emplace_back(key, quote == '"' && value.find(' ') == value.npos
+                                ? value
+                                : quote + value + quote);
   };
   set("user", who.user);
   set("password", who.password);

@@ -216,6 +216,9 @@ std::string explain_scheme(std::string_view text) {
   auto scheme = url_scheme(text);
   if (auto form = redis_form_of(scheme); !form.empty())
     return "store URL: unknown scheme " + printable(scheme) + "; write " + form;
+  if (scheme == "firebird")
+    return "store URL: write \"soci:firebird://service=HOST:DATABASE "
+           "user=USER\"";
   auto is_file = scheme == "file";
   if (is_file) {
     text.remove_prefix(scheme.size() + 1);

@@ -7,7 +7,7 @@ import accounts
 import fleets
 import worlds
 
-WORK = """echo >>starts
+WORK = """cd "$0"; echo >>starts
 while sleep 0.1; do
   echo 1 | leasehold checkpoint put || exit
   echo >>stored
@@ -33,7 +33,8 @@ class NewUser(fleets.FleetTest):
         pool = self.world.pool(self.world.write("c.yaml", json.dumps({
             "version": 1, "store": {"url-file": "url"},
             "pools": [{"name": "p", "work": {"list": ["unit"]},
-                       "run": {"command": ["sh", "-c", WORK]}}]})))
+                       "run": {"command": ["sh", "-c", WORK,
+                                           self.world.folder]}}]})))
         self.await_checkpoints(pool)
         self.issue()
         old.revoke()

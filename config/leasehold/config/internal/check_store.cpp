@@ -60,6 +60,12 @@ void resolve_parameters(std::string& url, std::string_view key,
 std::string resolve_url(const std::string& given,
                         const std::string& directory) {
   auto url = leasehold::internal::tidy_url(given);
+  if (url.starts_with("soci:")) {
+    constexpr std::string_view key = " password-file=";
+    if (auto at = url.find(key); at != url.npos && url[at + key.size()] != '/')
+      url.insert(at + key.size(), url_folder(directory, "% '\"\\"));
+    return url;
+  }
   constexpr std::string_view scheme = "sqlite:";
   if (!url.starts_with(scheme)) {
     auto resolved = url;
