@@ -10,3 +10,9 @@ add_test(NAME transfer
           "${PROJECT_BINARY_DIR}/tests/released/93212f4/bin/leasehold")
 set_tests_properties(transfer PROPERTIES
   LABELS "program;realtime" TIMEOUT 900 SKIP_RETURN_CODE 77)
+
+leasehold_add_test(transfer_fence
+  SOURCES fence_test.cpp
+  LINK leasehold::sql
+  LABELS sql realtime
+  WRAPPER ${servers} --open)

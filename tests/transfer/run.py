@@ -121,6 +121,9 @@ class AnyStore:
         self.assertGreater(token_of(self.url, "lapsed"),
                            records_in(again)[0]["token"])
 
+    def test_a_mistyped_table_is_not_moved(self):
+        call(self.url, "export", "--move", code=65, says="check the URL")
+
     def begin_import(self):
         """Returns it, half done, and the rest of its input."""
         export = export_of([record(f"u{x:02}", b"x" * 50000)

@@ -33,8 +33,8 @@ public:
   }
 
   /// Seals the store, and waits until nothing can change any more.
-  void close_store(duration patience) {
-    if (from_.seal().empty())
+  void close_store(const std::string& seal, duration patience) {
+    if (seal.empty())
       from_.put_seal(std::string{internal::moved_seal});
     is_move_ = true;
     explain_interrupts("leasehold: the old store stays sealed; repeat the "
@@ -161,13 +161,19 @@ int export_store(const globals& flags, const export_options& options) {
                                     "it has no table " + source.table()
                                       + " to export; check the URL"};
     require_ok(source, first);
-    if (auto seal = from.seal(); !seal.empty() && seal != internal::moved_seal)
+    auto seal = from.seal();
+    if (!seal.empty() && seal != internal::moved_seal)
       throw internal::session_error{ec::store_failed, ec::none,
                                     explain_seal(seal)};
+    // On Redis and etcd, a mistyped table looks like an empty one.
+    if (options.moves && first.rows.empty())
+      throw internal::session_error{
+        ec::store_failed, ec::not_a_store,
+        "it has no records, so nothing was sealed or moved; check the URL"};
     exporter out{flags, source, from};
     try {
       if (options.moves)
-        out.close_store(patience);
+        out.close_store(seal, patience);
       auto count = count_of_records(out.write_all());
       if (!flags.quiet)
         tell(fmt::format("{} exported from {}{}", count, source.display(),

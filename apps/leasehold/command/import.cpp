@@ -138,11 +138,13 @@ private:
   void write(const std::vector<internal::named_record>& batch,
              std::int64_t last_token, std::int64_t first_line) {
     require_own_seal();
-    if (std::exchange(last_token_, last_token) < last_token)
-      to_.raise_tokens(last_token);
     try {
+      if (std::exchange(last_token_, last_token) < last_token)
+        to_.raise_tokens(last_token);
       to_.write(batch, replaces_);
     } catch (const internal::session_error& e) {
+      if (!is_outage(e.code))
+        require_own_seal();
       throw internal::session_error{
         e.code, e.also,
         fmt::format("lines {} to {}: {}", first_line,

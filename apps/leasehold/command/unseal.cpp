@@ -22,9 +22,6 @@ void take_seal_off(const globals& flags, const std::string& name,
             : was_empty
               ? "deletes the records of its unfinished import"
               : "keeps the records that its unfinished import has replaced"));
-  if (table.seal() != seal)
-    fail(exit_code::refused,
-         "another command has changed the seal meanwhile; nothing was changed");
   if (was_empty) {
     // This ends an import that still runs.
     table.put_seal(std::string{filling_seal});

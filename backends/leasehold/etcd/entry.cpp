@@ -30,8 +30,7 @@ std::int64_t token_at(std::int64_t revision, std::uint64_t place,
 }
 
 sealable_counter read_token_offset(const key_value& found) {
-  // JSON carries tokens exactly up to 2^53.
-  constexpr std::int64_t most = 8'000'000'000'000'000;
+  constexpr auto most = highest_token_offset;
   auto result
     = sealable_counter::parse(found.key.empty() ? "0" : trimmed(found.value));
   if (!result || result->number < 0 || result->number > most)

@@ -76,6 +76,9 @@ struct entry {
 std::int64_t token_at(std::int64_t revision, std::uint64_t place,
                       std::int64_t least) noexcept;
 
+/// JSON carries tokens exactly up to 2^53.
+inline constexpr std::int64_t highest_token_offset = 8'000'000'000'000'000;
+
 /// The key also holds the seal of the store, and may be missing.
 /// @throws call_failed
 sealable_counter read_token_offset(const key_value& found);

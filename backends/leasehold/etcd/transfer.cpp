@@ -16,11 +16,11 @@ public:
     // nop
   }
 
-  std::string seal() override {
+  std::string read_seal() override {
     return offset().seal;
   }
 
-  void put_seal(const std::string& word) override {
+  void write_seal(const std::string& word) override {
     put_offset({word, offset().number});
   }
 
@@ -29,7 +29,7 @@ public:
   }
 
   void remove_seal() override {
-    if (seal() == moved_seal)
+    if (known_seal_ == moved_seal)
       set_frozen(false);
     put_seal("");
   }
@@ -100,15 +100,22 @@ private:
   }
 
   void put_offset(const sealable_counter& x) {
-    // A number that no session could read would lock all of them out.
-    read_token_offset({keys_.token_offset(), x.text()});
+    if (x.number > highest_token_offset)
+      throw session_error{ec::store_failed, ec::none,
+                          "etcd cannot go on from token "
+                            + std::to_string(x.number) + ", which is above "
+                            + std::to_string(highest_token_offset)
+                            + "; choose another store"};
     commit(transaction{}.put(keys_.token_offset(), x.text()));
   }
 
   void commit(transaction steps) {
     session_.begin_call();
+    auto found = session_.get(std::vector{keys_.token_offset()}).front();
+    require_seal(read_token_offset(found).seal == known_seal_);
+    steps.if_revision_is(keys_.token_offset(), found.revision);
     // etcd checks permissions only for steps that are not nested.
-    session_.write(steps.put(keys_.freed(), ""));
+    require_seal(!session_.write(steps.put(keys_.freed(), "")).steps.empty());
   }
 
   transaction steps_for(const named_record& x) const {

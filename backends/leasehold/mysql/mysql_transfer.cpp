@@ -8,18 +8,18 @@ namespace {
 
 class mysql_transfer : public table_transfer {
 public:
-  explicit mysql_transfer(mysql_options options)
+  explicit mysql_transfer(mysql_options options, std::string known = {})
     : options_(std::move(options)) {
-    // nop
+    known_seal_ = std::move(known);
   }
 
-  std::string seal() override {
+  std::string read_seal() override {
     auto res = run("read_seal", {}, {no_column});
     return std::string{res.ok() && res.rows().next() ? res.rows().bytes("name")
                                                      : ""};
   }
 
-  void put_seal(const std::string& word) override {
+  void write_seal(const std::string& word) override {
     run("prepare_seal", {}, {1060, 1826, 3822}); // it exists
     run("put_seal", {{"word", word}});
   }
@@ -89,7 +89,7 @@ private:
   mysql_transfer with_more_time() const {
     auto options = options_;
     options.connection.timeout = std::chrono::hours{1};
-    return mysql_transfer{std::move(options)};
+    return mysql_transfer{std::move(options), known_seal_};
   }
 
   static void add_values(std::string& to, const named_record& x,
@@ -115,13 +115,19 @@ private:
                   std::initializer_list<unsigned> expected = {},
                   const std::string* state = nullptr) {
     mysql_reply res;
-    do
-      res = connection_.run(
-        lease_sql(dialect::mysql, options_, format_).render(call, values),
-        limit_clock::now() + options_.connection.timeout, state);
-    while (res.number == no_column && format_.note_missing(res.message));
+    do {
+      auto sql = lease_sql(dialect::mysql, options_, format_);
+      sql.set("known", known_seal_);
+      res = connection_.run(sql.render(call, values),
+                            limit_clock::now() + options_.connection.timeout,
+                            state);
+    } while (res.number == no_column && format_.note_missing(res.message));
     if (res.ok() || is_one_of(res.number, expected))
       return res;
+    // This ends its transaction.
+    connection_.drop();
+    require_seal(res.number != 1048
+                 && (res.number != no_column || call == "export"));
     auto why = explain_fault(res, options_, false).why;
     if (res.number == 1142)
       why.detail = "MySQL: " + res.message

@@ -13,18 +13,16 @@ public:
     // nop
   }
 
-  std::string seal() override {
-    auto res = run("read_seal");
-    return std::string{res.rows().size() == 0 ? ""
-                                              : res.first_row().bytes("name")};
+  std::string read_seal() override {
+    return std::string{run("read_seal").first_row().bytes("name")};
   }
 
-  void put_seal(const std::string& word) override {
-    alter(word == moved_seal ? "put_seal" : "put_seal frozen", word);
+  void write_seal(const std::string& word) override {
+    alter(word == moved_seal ? "seal_grants" : "seal_writes", word);
   }
 
   void freeze() override {
-    alter("put_seal frozen", moved_seal);
+    alter("seal_writes", moved_seal);
   }
 
   void remove_seal() override {
@@ -66,12 +64,15 @@ public:
     for (auto& x : all)
       for (auto to = arrays.begin(); auto& value : columns_of_record(x))
         add(*to++, value);
+    arrays.emplace_back(pg_type::text).add(std::string_view{known_seal_});
     run(replaces ? "import replacing" : "import",
         parameters::of_arrays(arrays));
+    // Under another seal, it has written nothing.
+    require_seal(read_seal() == known_seal_);
   }
 
   void clear() override {
-    run("clear");
+    alter("clear", "");
   }
 
 private:
@@ -94,11 +95,12 @@ private:
 
   void alter(std::string_view call, std::string_view word) {
     auto text = sql_text{dialect::postgres, options_.table}.render(
-      call, {{"word", word}});
+      call, {{"word", word}, {"known", known_seal_}});
     call_deadline limit{limit_clock::now() + options_.connection.timeout};
     auto res
       = limit.run([&] { return sql_.connection().run_text(text, limit.end()); },
                   [this](auto& x) { return sql_.fault_of(x).locked_row; });
+    require_seal(res.sqlstate != "LH002");
     if (res.sqlstate == "42501")
       throw session_error{ec::store_failed, ec::none,
                           "PostgreSQL: " + res.message

@@ -9,24 +9,24 @@ namespace leasehold::internal {
 
 namespace {
 
-// KEYS: the last token, the names, the records. ARGV from 2: a verb and its
-// words. A verb for a page takes its start and size, and replies with the time
-// and the last name.
+// KEYS: the last token, the names, the records. ARGV from 2: a verb, its words,
+// and the expected seal. A verb for a page takes its start and size, and
+// replies with the time and the last name.
 constexpr std::string_view transfer_lua = R"(
 local verb, out = ARGV[2], {at}
 local counter = redis.call('GET', KEYS[1]) or '0'
 local seal = counter:match('^sealed %S+ ') or ''
 if verb == 'counter' then return {at, counter} end
+if verb ~= 'read' and seal:sub(8, -2) ~= ARGV[#ARGV] then
+  return redis.error_reply('SEALED otherwise')
+end
 if verb == 'seal' then
   return {at, redis.call('SET', KEYS[1], ARGV[3] .. counter:sub(#seal + 1))}
-end
-if verb ~= 'read' and seal == '' then
-  return redis.error_reply('ERR another command has removed the seal')
 end
 if verb == 'raise' then return {at, redis.call('SET', KEYS[1], seal .. ARGV[3])} end
 if verb == 'write' then
   local i = 3
-  while ARGV[i] do
+  while i < #ARGV do
     local last = i + 2 + ARGV[i + 2]
     redis.call('ZADD', KEYS[2], 0, ARGV[i])
     -- Fails if it is not ours.
@@ -76,11 +76,11 @@ public:
     // nop
   }
 
-  std::string seal() override {
+  std::string read_seal() override {
     return counter().seal;
   }
 
-  void put_seal(const std::string& word) override {
+  void write_seal(const std::string& word) override {
     run(writing, {"seal", "sealed " + word + ' '});
   }
 
@@ -89,7 +89,7 @@ public:
   }
 
   void remove_seal() override {
-    if (seal() == moved_seal)
+    if (known_seal_ == moved_seal)
       change_all("thaw");
     run(writing, {"seal", ""});
   }
@@ -129,7 +129,7 @@ public:
         words.add(names(work_id));
         add_record(words, rec);
       }
-      run(writing, words);
+      run(writing, std::move(words));
       all = all.subspan(count);
     }
   }
@@ -231,11 +231,13 @@ private:
     return redis_keys{options_};
   }
 
-  redis_answer run(std::size_t script, const redis_words& words) {
+  redis_answer run(std::size_t script, redis_words words) {
+    words.add(known_seal_);
     auto names = keys();
     auto got
       = connection_.run(script, {names.number, names.names, names.records},
                         words, limit_clock::now() + apply_timeout(timeout_));
+    require_seal(got.code != "SEALED");
     if (!got.ok())
       throw session_error{explain(got, script == writing)};
     return got;

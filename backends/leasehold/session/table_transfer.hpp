@@ -37,16 +37,24 @@ struct record_page {
 };
 
 /// One session that reads and writes whole records. Errors are `session_error`.
+///
+/// A change takes effect only while the store has the seal that this session
+/// has last read or put. So the seal fences an import that was stalled.
 class table_transfer {
 public:
   virtual ~table_transfer() = default;
 
   /// A word of up to 32 small letters, digits and underscores; empty for none.
-  virtual std::string seal() = 0;
+  std::string seal() {
+    return known_seal_ = read_seal();
+  }
 
   /// Makes the store refuse grants to all versions. Replaces the seal of an
   /// import without a gap. Under `moved_seal`, held leases go on.
-  virtual void put_seal(const std::string& word) = 0;
+  void put_seal(const std::string& word) {
+    write_seal(word);
+    known_seal_ = word;
+  }
 
   /// Under `moved_seal`, once no lease is held: no checkpoint revives a lapsed
   /// one any more.
@@ -72,6 +80,19 @@ public:
 
   /// Deletes all records.
   virtual void clear() = 0;
+
+protected:
+  virtual std::string read_seal() = 0;
+
+  virtual void write_seal(const std::string& word) = 0;
+
+  static void require_seal(bool is_unchanged) {
+    if (!is_unchanged)
+      throw session_error{ec::store_failed, ec::none,
+                          "another command has changed the seal meanwhile"};
+  }
+
+  std::string known_seal_;
 };
 
 /// The largest state that `read` returns.

@@ -128,11 +128,11 @@ public:
     return result;
   }
 
-  std::string seal() override {
+  std::string read_seal() override {
     return counter().seal;
   }
 
-  void put_seal(const std::string& word) override {
+  void write_seal(const std::string& word) override {
     change([word](auto& x) { x.put_counter({word, x.counter(true).number}); });
   }
 
@@ -189,8 +189,8 @@ public:
     if (steps == 0 || e.also != ec::schema_missing)
       return {e.code, e.also, e.what()};
     try {
-      change([steps](auto& x) {
-        x.run(soci_schema(x.dialect, x.options.table).at(2 - steps));
+      link_.begin_call().run(true, [steps](auto& x) {
+        return x.run(soci_schema(x.dialect, x.options.table).at(2 - steps));
       });
     } catch (const session_error& why) {
       // Another process may have done it.
@@ -208,7 +208,11 @@ private:
   }
 
   void change(const std::function<void(soci_table&)>& body) {
-    link_.begin_call().run(true, [body](auto& x) { return body(x), 0; });
+    link_.begin_call().run(true, [body, word = known_seal_](auto& x) {
+      require_seal(x.counter(true).seal == word);
+      body(x);
+      return true;
+    });
   }
 
   void run_chunk(std::span<const operation> ops, const indexes& chunk,

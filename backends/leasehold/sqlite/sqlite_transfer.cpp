@@ -68,16 +68,13 @@ public:
     // nop
   }
 
-  std::string seal() override {
+  std::string read_seal() override {
     std::string result;
-    in_transaction("begin", [&](soci::session& sql) {
-      if (number_of(sql, "has_seal") != 0)
-        sql << text_.render("read_seal"), soci::into(result);
-    });
+    in_transaction("begin", [&](soci::session& sql) { result = seal_in(sql); });
     return result;
   }
 
-  void put_seal(const std::string& word) override {
+  void write_seal(const std::string& word) override {
     text_.set("word", word);
     change("put_seal");
   }
@@ -122,6 +119,7 @@ public:
 
   void write(std::span<const named_record> all, bool) override {
     in_transaction("begin immediate", [&](soci::session& sql) {
+      require_seal(seal_in(sql) == known_seal_);
       // A column's type turns the digits of a number back.
       std::vector<std::string> values(columns_of_record({}).size());
       std::vector nulls(values.size(), soci::i_ok);
@@ -162,8 +160,16 @@ private:
     return result;
   }
 
+  std::string seal_in(soci::session& sql) const {
+    std::string result;
+    if (number_of(sql, "has_seal") != 0)
+      sql << text_.render("read_seal"), soci::into(result);
+    return result;
+  }
+
   void change(std::string_view call) {
     in_transaction("begin immediate", [&](soci::session& sql) {
+      require_seal(seal_in(sql) == known_seal_);
       for (auto& stmt : text_.render_all(call))
         sql << stmt;
     });

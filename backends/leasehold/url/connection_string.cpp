@@ -39,7 +39,8 @@ std::string joined_words(const url& x) {
 std::optional<url> parse_connection_string(std::string_view text,
                                            std::string& problem) {
   problem
-    = "needs SOCI's connection string, with quotes around a value that has "
+    = "needs SOCI's connection string, with double quotes around a value that "
+      "has "
       "blanks, as in \"soci:postgresql://host=db dbname=leases user=pool\"";
   url result;
   result.scheme = "soci";
@@ -65,6 +66,14 @@ std::optional<url> parse_connection_string(std::string_view text,
     else if (!word.empty())
       result.query.emplace_back("", word);
   }
+  problem = "names no file; write soci:sqlite3://db=/absolute/path";
+  // SQLite would make a database for each session.
+  auto names_file = [](auto& x) {
+    return is_one_of(x.first, {"", "db", "dbname"})
+           && !is_one_of(x.second, {"", ":memory:"});
+  };
+  if (is_file && std::ranges::none_of(result.query, names_file))
+    return std::nullopt;
   return result;
 }
 
@@ -93,7 +102,7 @@ std::string connection_string(url x, const backend::credentials& who) {
 
 std::string shown_connection_string(url x) {
   for (auto& [key, value] : x.query)
-    if (value.find_first_of("=@;") != value.npos
+    if (value.find_first_of(key == "user" ? "=@;:" : "=@;") != value.npos
         || !is_one_of(key,
                       {"", "host", "hostaddr", "port", "unix_socket", "service",
                        "db", "dbname", "user", "charset", "sslmode", "timeout",

@@ -10,7 +10,11 @@ alter table `leasehold_leases_seq` add column seal varchar(32),
   add constraint leasehold_sealed_fdc4935ca45ad757_seq check (last_number <= sealed_at);
 
 -- put_seal
+start transaction;
+update `leasehold_leases_seq`
+set last_number = if(coalesce(seal, '') = '', last_number, null);
 update `leasehold_leases_seq` set seal = 'moved', sealed_at = last_number;
+commit;
 
 -- read_seal
 select seal as name from `leasehold_leases_seq`;
@@ -20,21 +24,17 @@ select last_number from `leasehold_leases_seq`;
 
 -- raise_tokens
 update `leasehold_leases_seq` set sealed_at = greatest(last_number, 1),
-  last_number = greatest(last_number, 1);
+  last_number = greatest(last_number, 1)
+where seal is not null;
 
 -- last_change
 select coalesce(max(updated_at), 0) as updated_at from `leasehold_leases`;
 
 -- freeze
+update `leasehold_leases_seq`
+set last_number = if(coalesce(seal, '') = 'moved', last_number, null);
 alter table `leasehold_leases`
   add constraint leasehold_sealed_fdc4935ca45ad757 check (updated_at <= 9000000000000000);
-
--- thaw
-alter table `leasehold_leases` drop constraint leasehold_sealed_fdc4935ca45ad757;
-
--- remove_seal
-alter table `leasehold_leases_seq` drop constraint leasehold_sealed_fdc4935ca45ad757_seq,
-  drop column seal, drop column sealed_at;
 
 -- export
 select timestampdiff(microsecond, '1970-01-01', utc_timestamp(6)) as now,
@@ -66,6 +66,7 @@ from `leasehold_leases` l force index (primary)
 where l.work_id > unhex('6a') order by l.work_id limit 1000;
 
 -- import
+start transaction;
 replace into `leasehold_leases` (
   work_id, holder_id, fencing_token, expires_at, acquired_at, updated_at,
   exit_mode, prev_exit_mode, prev_holder_id, grant_token, grant_ttl,
@@ -73,6 +74,26 @@ replace into `leasehold_leases` (
   success_ended_at, run_note_token, run_note, past_runs, last_failed_run,
   checkpoint, checkpoint_bytes)
 values (x'6a6f62',x'616e6e',1,0,0,0,null,x'6e6f6e65',null,1,0,null,null,null,null,null,null,1,null,null,null,x'31',1);
+update `leasehold_leases_seq`
+set last_number = if(coalesce(seal, '') = 'moved', last_number, null);
+commit;
 
 -- clear
+update `leasehold_leases_seq`
+set last_number = if(coalesce(seal, '') = 'moved', last_number, null);
+start transaction;
 delete from `leasehold_leases`;
+update `leasehold_leases_seq`
+set last_number = if(coalesce(seal, '') = 'moved', last_number, null);
+commit;
+
+-- thaw
+update `leasehold_leases_seq`
+set last_number = if(coalesce(seal, '') = 'moved', last_number, null);
+alter table `leasehold_leases` drop constraint leasehold_sealed_fdc4935ca45ad757;
+
+-- remove_seal
+update `leasehold_leases_seq`
+set last_number = if(coalesce(seal, '') = 'moved', last_number, null);
+alter table `leasehold_leases_seq` drop constraint leasehold_sealed_fdc4935ca45ad757_seq,
+  drop column seal, drop column sealed_at;

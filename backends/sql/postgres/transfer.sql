@@ -4,11 +4,15 @@
 -- PostgreSQL: `leasehold export`, `import` and `unseal`. The seal is a check
 -- constraint, whose name ends with its word.
 
--- put_seal
--- Refuses grants; if `frozen`, all writes but those of an import.
+-- seal_grants
 do $do$ declare name text; begin
   perform set_config('lock_timeout', '1500ms', true);
   lock table "leasehold_leases";
+  if coalesce((select substr(conname, 18) from pg_constraint
+  where conrelid = '"leasehold_leases"'::regclass
+    and starts_with(conname, 'leasehold_sealed_')), '') <> '' then
+    raise sqlstate 'LH002';
+  end if;
   for name in select conname from pg_constraint
   where conrelid = '"leasehold_leases"'::regclass
     and starts_with(conname, 'leasehold_sealed_')
@@ -20,10 +24,16 @@ do $do$ declare name text; begin
     clock_timestamp());
 end $do$;
 
--- put_seal frozen
+-- seal_writes
+-- Refuses all writes but those of an import.
 do $do$ declare name text; begin
   perform set_config('lock_timeout', '1500ms', true);
   lock table "leasehold_leases";
+  if coalesce((select substr(conname, 18) from pg_constraint
+  where conrelid = '"leasehold_leases"'::regclass
+    and starts_with(conname, 'leasehold_sealed_')), '') <> 'moved' then
+    raise sqlstate 'LH002';
+  end if;
   for name in select conname from pg_constraint
   where conrelid = '"leasehold_leases"'::regclass
     and starts_with(conname, 'leasehold_sealed_')
@@ -36,14 +46,19 @@ do $do$ declare name text; begin
 end $do$;
 
 -- read_seal
-select substr(conname, 18) as name from pg_constraint
+select coalesce((select substr(conname, 18) from pg_constraint
 where conrelid = '"leasehold_leases"'::regclass
-  and starts_with(conname, 'leasehold_sealed_');
+  and starts_with(conname, 'leasehold_sealed_')), '') as name;
 
 -- remove_seal
 do $do$ declare name text; begin
   perform set_config('lock_timeout', '1500ms', true);
   lock table "leasehold_leases";
+  if coalesce((select substr(conname, 18) from pg_constraint
+  where conrelid = '"leasehold_leases"'::regclass
+    and starts_with(conname, 'leasehold_sealed_')), '') <> 'moved' then
+    raise sqlstate 'LH002';
+  end if;
   for name in select conname from pg_constraint
   where conrelid = '"leasehold_leases"'::regclass
     and starts_with(conname, 'leasehold_sealed_')
@@ -66,7 +81,8 @@ where e.adrelid = '"leasehold_leases"'::regclass;
 
 -- raise_tokens
 prepare lh_raise_tokens as
-select setval(s.oid::regclass, greatest(nextval(s.oid), $1::bigint))
+select case when nextval(s.oid) < $1::bigint
+  then setval(s.oid::regclass, $1::bigint) end
 from pg_attrdef e
 join pg_attribute a on a.attrelid = e.adrelid and a.attnum = e.adnum
   and a.attname = 'fencing_token'
@@ -131,7 +147,10 @@ select unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]),
   string_to_array(substr(replace(unnest($20::text[]), E'\n', E'\n\n\n'), 3),
     E'\n\n'),
   unnest($21::text[]), unnest($22::bytea[])
-where (select set_config('leasehold.importing', 'on', true)) = 'on';
+where (select set_config('leasehold.importing', 'on', true)) = 'on'
+  and coalesce((select substr(conname, 18) from pg_constraint
+  where conrelid = '"leasehold_leases"'::regclass
+    and starts_with(conname, 'leasehold_sealed_')), '') = any ($23::text[]);
 
 -- import replacing
 prepare lh_import_replacing as
@@ -155,6 +174,9 @@ select unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]),
     E'\n\n'),
   unnest($21::text[]), unnest($22::bytea[])
 where (select set_config('leasehold.importing', 'on', true)) = 'on'
+  and coalesce((select substr(conname, 18) from pg_constraint
+  where conrelid = '"leasehold_leases"'::regclass
+    and starts_with(conname, 'leasehold_sealed_')), '') = any ($23::text[])
 on conflict (work_id) do update set request_id = null, checkpoint_seq = null,
   grant_contact = null, (
     work_id, holder_id, fencing_token, expires_at, acquired_at, updated_at,
@@ -169,4 +191,13 @@ on conflict (work_id) do update set request_id = null, checkpoint_seq = null,
     checkpoint from (select excluded.*) x);
 
 -- clear
-truncate "leasehold_leases";
+do $do$ begin
+  perform set_config('lock_timeout', '1500ms', true);
+  lock table "leasehold_leases";
+  if coalesce((select substr(conname, 18) from pg_constraint
+  where conrelid = '"leasehold_leases"'::regclass
+    and starts_with(conname, 'leasehold_sealed_')), '') <> '' then
+    raise sqlstate 'LH002';
+  end if;
+  truncate "leasehold_leases";
+end $do$;
