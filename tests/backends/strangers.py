@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Servers that are stale, foreign or behind a proxy: strangers.py PROGRAM CLASS
+"""Stale and foreign servers, and proxies: strangers.py PROGRAM CLASS
 
 Sentinel and Etcd need their wrapper in tests/support.
 """

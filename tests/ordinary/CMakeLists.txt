@@ -15,9 +15,11 @@ add_test(NAME ordinary.postgres
 set_tests_properties(ordinary.postgres PROPERTIES
   LABELS "ordinary;realtime" TIMEOUT 1200 SKIP_RETURN_CODE 77 RUN_SERIAL ON)
 
-add_test(NAME ordinary.switchover
-  COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/run.py"
-          "${PROJECT_BINARY_DIR}" --store sentinel
-          --ways pool-actor entity program-run)
-set_tests_properties(ordinary.switchover PROPERTIES
-  LABELS "ordinary;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
+foreach(group sentinel mariadb-group)
+  add_test(NAME ordinary.${group}
+    COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/run.py"
+            "${PROJECT_BINARY_DIR}" --store ${group}
+            --ways pool-actor singleton program-run)
+  set_tests_properties(ordinary.${group} PROPERTIES
+    LABELS "ordinary;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
+endforeach()

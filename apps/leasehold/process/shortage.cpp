@@ -45,6 +45,8 @@ std::string explain_shortage(int code) {
 }
 
 void need_threads(std::size_t count) {
+  // A client library may have threads of its own.
+  auto before = numbered_entries("/proc/self/task").size();
   {
     std::latch enough{1};
     std::vector<std::jthread> started;
@@ -59,8 +61,8 @@ void need_threads(std::size_t count) {
     enough.count_down();
   }
   // A joined thread counts toward the limit until the kernel has released it.
-  for (auto i = 0; i < 1000 && numbered_entries("/proc/self/task").size() > 1;
-       ++i)
+  for (auto i = 0;
+       i < 1000 && numbered_entries("/proc/self/task").size() > before; ++i)
     std::this_thread::sleep_for(1ms);
 }
 

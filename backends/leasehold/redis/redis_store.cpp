@@ -5,6 +5,7 @@
 #include "leasehold/backend/digests.hpp"
 #include "leasehold/backend/fleet_mirror.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/session/replica_stay.hpp"
 #include "leasehold/sql/details.hpp"
 
 #include <algorithm>
@@ -100,6 +101,8 @@ public:
         && !query.only_small_states
         && !query.prefix.starts_with(reserved_prefix))
       result.detail = find_foreign_key(query.prefix);
+    if (stay_.ends_after(result))
+      connection_.drop();
     return result;
   }
 
@@ -347,6 +350,7 @@ private:
   std::string scan_cursor_ = "0";
   int scan_steps_ = 100;
   fleet_mirror mirror_;
+  replica_stay stay_;
 };
 
 backend::row to_row(redis_view from, std::string work_id,

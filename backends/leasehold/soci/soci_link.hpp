@@ -20,6 +20,10 @@ public:
 
   soci_link& begin_call() {
     end_ = limit_clock::now() + timeout_;
+    // Nothing tells a session that only reads that its server was demoted.
+    if (session_ && !session_->has_written
+        && limit_clock::now() > session_->began + std::chrono::seconds{20})
+      session_.reset();
     return *this;
   }
 
@@ -65,6 +69,8 @@ private:
       }
     }
 
+    limit_clock::time_point began = limit_clock::now();
+    bool has_written = false;
     std::shared_ptr<std::unique_ptr<soci_table>> table
       = std::make_shared<std::unique_ptr<soci_table>>();
   };
@@ -98,6 +104,7 @@ private:
           !got.ok())
         return got;
     (*session_->table)->end = end_;
+    session_->has_written |= writes;
     // Whoever sets it first decides whether the commit is sent.
     auto is_decided = std::make_shared<std::atomic<bool>>(false);
     try {

@@ -268,9 +268,12 @@ bool batch_store::is_acquired_next(const operation& op) const {
 
 listing batch_store::list(const list_query& query) try {
   start_call();
-  return mirror_.list(
+  auto result = mirror_.list(
     query, [&] { return list_whole(query); },
     [this](auto& x) { return list_changes(x); });
+  if (stay_.ends_after(result))
+    std::ignore = leave_replica();
+  return result;
 
 } catch (const missing_column& e) {
 

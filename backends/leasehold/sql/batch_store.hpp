@@ -3,6 +3,7 @@
 
 #include "leasehold/backend/chunks.hpp"
 #include "leasehold/backend/fleet_mirror.hpp"
+#include "leasehold/session/replica_stay.hpp"
 #include "leasehold/session/store_call.hpp"
 #include "leasehold/sql/columns.hpp"
 
@@ -237,6 +238,7 @@ private:
   const duration timeout_;
   const std::size_t max_state_bytes_;
   fleet_mirror mirror_;
+  replica_stay stay_;
 
   /// The next operation on each work ID of the call in progress, if any.
   const indexes* next_part_ = nullptr;
