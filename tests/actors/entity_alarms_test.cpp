@@ -2,6 +2,7 @@
 //
 // Alarms, and the end of the records of entities.
 #include "leasehold/fleet/entity_records.hpp"
+#include "leasehold/worker/child.hpp"
 
 #include "support/entity_world.hpp"
 
@@ -280,6 +281,21 @@ BOOST_AUTO_TEST_CASE(distant_and_paused_alarms_cost_few_reads_and_hide_none) {
   BOOST_TEST(rows("#wake") == 3000u);
   BOOST_TEST(rows(":") == 1u);
   BOOST_TEST(starts == 2);
+}
+
+BOOST_AUTO_TEST_CASE(a_child_may_set_the_alarm_of_its_entity) {
+  options.make = worker_from([this](actor* me, const assignment& job) {
+    auto child = spawn_worker_child(
+      me, job, [=, this](actor* own) { return sleeper(own, job); });
+    return caf::behavior{
+      [=](int seconds) { return post(me, seconds).delegate(child); },
+      [this](const entity_alarm&) {
+        delays.push_back(duration{store_now()} - due);
+      }};
+  });
+  value(serve("a"), "x", 20);
+  advance(40s);
+  BOOST_TEST(came_once_within(10ms));
 }
 
 BOOST_AUTO_TEST_CASE(more_alarms_than_active_entities_all_come) {

@@ -441,7 +441,8 @@ BOOST_AUTO_TEST_CASE(a_primary_that_is_replaced_while_it_runs_is_left) {
   group("mend");
 }
 
-BOOST_AUTO_TEST_CASE(a_planned_failover_loses_no_confirmed_grant) {
+BOOST_AUTO_TEST_CASE(a_planned_failover_loses_no_confirmed_grant,
+                     *only_if(has_sentinels)) {
   std::size_t count = 0;
   auto take_next = [&] { return take(*st, std::to_string(++count)).number(); };
   auto first = take_next();

@@ -185,12 +185,12 @@ mysql_login log_in_at(socket_address address,
 }
 
 /// libmariadb would stay with the first address that accepts a connection, even
-/// if that server is frozen. Empty if there is no choice.
+/// if that server is frozen. So an attempt beside `others` starts at another
+/// one. Empty if libmariadb is to choose.
 std::vector<socket_address>
 addresses_to_try(const mysql_connection_options& options, int others) {
-  // A replaced socket counts towards the first server's max_connect_errors.
-  if (options.checks_name ? others == 0
-                          : is_one_of(options.host, {"", "localhost"}))
+  if (others == 0
+      || (!options.checks_name && is_one_of(options.host, {"", "localhost"})))
     return {};
   auto port = options.port != 0 ? options.port : std::uint16_t{MYSQL_PORT};
   auto all

@@ -94,9 +94,10 @@ PGconn* start_connecting(const std::string& uri, int others) {
   // libpq would look for the dot in the certificate.
   auto drops_dots
     = all.checks_names && std::ranges::any_of(all.hosts, has_final_dot);
-  if (all.hosts.size() == 1 && all.addresses.empty())
+  if ((others > 0 || drops_dots) && all.hosts.size() == 1
+      && all.addresses.empty())
     add_addresses(all);
-  if (all.size() < 2 && !drops_dots)
+  if ((others == 0 || all.size() < 2) && !drops_dots)
     return PQconnectStart(uri.c_str());
   for (auto& host : all.hosts)
     if (drops_dots && has_final_dot(host))
