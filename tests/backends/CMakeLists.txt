@@ -127,8 +127,11 @@ set_tests_properties(
   PROPERTIES LABELS "sql;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
 
 leasehold_test_through_soci(outage * postgres mariadb firebird)
-leasehold_test_through_soci(order order_suite/any*,sessions*,numbers*
-  postgres mariadb firebird sqlite)
+leasehold_test_through_soci(order order_suite/any*,sessions*,numbers* sqlite)
+# On a server, any* takes minutes. To run it:
+#   LEASEHOLD_TEST_SOCI=firebird firebird_server run order_test -t '*/any*'
+leasehold_test_through_soci(order order_suite/sessions*,numbers*
+  postgres mariadb firebird)
 
 leasehold_add_test(etcd
   SOURCES etcd_test.cpp ../support/tcp_proxy.cpp

@@ -347,10 +347,12 @@ reply postgres_connection::run(const prepared_statement& stmt,
                                std::span<const parameter> params,
                                limit_clock::time_point end) {
   auto result = run_once(stmt, params, end);
-  // No privilege; no role any more; no table, for lack of a right to its
-  // schema.
-  if (result.ok() || !is_one_of(result.sqlstate, {"42501", "42704", "42P01"})
-      || !options_.login->renews_after_denial(denied_at_))
+  has_succeeded_ |= result.ok();
+  // No privilege, or no role. Without a right to its schema, the table
+  // vanishes.
+  auto is_denied = is_one_of(result.sqlstate, {"42501", "42704"})
+                   || (result.sqlstate == "42P01" && has_succeeded_);
+  if (!is_denied || !options_.login->renews_after_denial(denied_at_))
     return result;
   drop();
   return run_once(stmt, params, end);

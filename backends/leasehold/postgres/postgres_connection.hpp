@@ -265,6 +265,7 @@ private:
 
   int sessions_ = 0;
 
+  bool has_succeeded_ = false;
   std::optional<window_time> denied_at_;
 
   /// The reason of the last refusal.
