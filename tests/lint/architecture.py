@@ -7,7 +7,7 @@ import re
 import sys
 
 
-PAGES = "docs/architecture.md", "docs/cases.md", "docs/reference/races.md"
+PAGES = [f"docs/internals/{x}.md" for x in ("architecture", "cases", "races")]
 
 
 def main():

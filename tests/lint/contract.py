@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Every statement of docs/reference/behaviour.md has a test that cites it.
+"""Every statement of docs/internals/behaviour.md has a test that cites it.
 
 Reads `contract N`, `contract N-M` and `contract N, M-O` in the comments of all
 tests. Each statement must be cited or stand in contract_uncited.txt with a
@@ -104,7 +104,7 @@ def as_ranges(values):
 def main():
     root = os.path.abspath(sys.argv[1])
     problems = []
-    known = all_statements(os.path.join(root, "docs/reference/behaviour.md"),
+    known = all_statements(os.path.join(root, "docs/internals/behaviour.md"),
                        problems)
     cited = citations(root)
     reasons = exceptions(os.path.join(root, "tests/lint/contract_uncited.txt"),

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Checks who includes whom: backends <- actors <- config <- apps.
 
-Right may include left. Third-party headers stay where docs/architecture.md
+Right may include left. Third-party headers stay where docs/internals/architecture.md
 puts them; those of databases and YAML never stand in a public header.
 """
 
