@@ -26,7 +26,13 @@ def numbers(text):
 def all_statements(path, problems):
     """The numbers of all statements: none missing, none twice."""
     with open(path, encoding="utf-8") as f:
-        found = [int(x) for x in STATEMENT.findall(f.read())]
+        text = f.read()
+    found = [int(x) for x in STATEMENT.findall(text)]
+    # Markdown shows a list with consecutive numbers, whatever its source says.
+    for one_list in re.split(r"^(?!\d+\. )\S", text, flags=re.MULTILINE):
+        items = [int(x) for x in STATEMENT.findall(one_list)]
+        problems += [f"{path}: put a line `<!-- -->` before statement {b}"
+                     for a, b in zip(items, items[1:]) if b != a + 1]
     for number in sorted(set(found)):
         if found.count(number) > 1:
             problems.append(f"{path}: statement {number} is there twice")
