@@ -48,8 +48,10 @@ foreach(component IN LISTS CPACK_COMPONENTS_ALL)
 endforeach()
 
 set(root "${stage}/program")
-file(COPY "${CPACK_LEASEHOLD_SOURCE}/README.md" "${CPACK_LEASEHOLD_SOURCE}/docs"
-  DESTINATION "${root}/usr/share/doc/leasehold")
+execute_process(
+  COMMAND python3 -B "${CMAKE_CURRENT_LIST_DIR}/../copy_manual.py"
+          "${CPACK_LEASEHOLD_SOURCE}" "${root}/usr/share/doc/leasehold"
+  COMMAND_ERROR_IS_FATAL ANY)
 file(GLOB pages "${root}/usr/share/man/*/*")
 compress(${pages})
 file(MAKE_DIRECTORY "${root}/etc/leasehold")
