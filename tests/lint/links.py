@@ -1,15 +1,22 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""links.py ROOT: everything that a Markdown file points to exists.
+"""links.py ROOT: everything that a page or a source file points to exists.
 
-Checks relative links, their anchors, and repository paths in backticks. A word
-in backticks is a path if it has a slash and starts with a directory that is
-next to the page or in ROOT. It may contain wildcards.
+In pages, it checks relative links, their anchors, and repository paths in
+backticks. A word in backticks is a path if it has a slash and starts with a
+directory that is next to the page or in ROOT. It may contain wildcards.
+
+In all other files, it checks each name of a page, with its anchor. That covers
+messages, headers, SQL, manifests and packaging.
+
+It also checks the links of the manual as the packages install it.
 """
 
 import os
 import re
+import subprocess
 import sys
+import tempfile
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
@@ -18,18 +25,29 @@ CODE = re.compile(r"`([^`]+)`")
 LINK = re.compile(r"(?:\]\(|^\[[^\]\n]+\]: +)([^)\s]+)", re.M)
 HEADING = re.compile(r"^#+ +(.*?) *$", re.M)
 PATH = re.compile(r"([\w.-]+)/[\w.*/@+-]*")
+#: Leaves out URLs, and names that a program puts together.
+PAGE_NAME = re.compile(r"(?:(?<![\w./{}*$%-])|(?<=share/doc/leasehold/))"
+                       r"([\w.][\w./-]*\.md)\b(?:#([\w-]+))?")
+#: Files that are never changed, or that are garbage on purpose.
+UNCHECKED = re.compile(r"tests/(released/\w+|fuzz/corpus)/")
 
 
 def is_source(directory):
-    """Whether this is a directory, and neither git's nor a build's."""
-    return (directory.is_dir() and directory.name not in (".git", "build")
-            and not (directory / "CMakeCache.txt").exists())
+    """Whether this is a directory, and neither a tool's nor a build's."""
+    return (directory.is_dir()
+            and directory.name not in (".git", ".mypy_cache", "build")
+            and not (directory / "CMakeCache.txt").exists()
+            and not (directory / "pyvenv.cfg").exists())
+
+
+def files(root):
+    for base, dirs, names in os.walk(root):
+        dirs[:] = sorted(x for x in dirs if is_source(Path(base, x)))
+        yield from (Path(base, x) for x in sorted(names))
 
 
 def pages(root):
-    for base, dirs, names in os.walk(root):
-        dirs[:] = sorted(x for x in dirs if is_source(Path(base, x)))
-        yield from (Path(base, x) for x in sorted(names) if x.endswith(".md"))
+    return (x for x in files(root) if x.suffix == ".md")
 
 
 def without(pattern, text):
@@ -50,17 +68,37 @@ def anchors(page):
         slugs.append(slug)
 
 
-def broken_links(page, text):
+def links_in(page, text):
+    """The match, the target and the anchor of each relative link."""
     for match in LINK.finditer(without(CODE, text)):
         url = urlsplit(match[1])
-        if url.scheme or url.netloc:
-            continue
-        target = page.parent / unquote(url.path) if url.path else page
+        if not url.scheme and not url.netloc:
+            target = page.parent / unquote(url.path) if url.path else page
+            yield match, target, unquote(url.fragment)
+
+
+def broken_links(page, text):
+    for match, target, anchor in links_in(page, text):
         if not target.exists():
             yield match.start(), f"{match[1]}: no such file"
-        elif (url.fragment and target.suffix == ".md"
-              and unquote(url.fragment) not in anchors(target)):
+        elif (anchor and target.suffix == ".md"
+              and anchor not in anchors(target)):
             yield match.start(), f"{match[1]}: no such heading"
+
+
+def broken_page_names(root, file, text):
+    """A name is relative to its file, to ROOT or to the manual."""
+    is_test = file.suffix == ".py" and root / "tests" in file.parents
+    for match in PAGE_NAME.finditer(text):
+        # Tests join such names to a folder, and fail if the page is missing.
+        if is_test and not match[1].startswith("docs/"):
+            continue
+        found = [x / match[1] for x in (file.parent, root, root / "docs")
+                 if (x / match[1]).exists()]
+        if not found:
+            yield match.start(), f"{match[0]}: no such file"
+        elif match[2] and match[2] not in anchors(found[0]):
+            yield match.start(), f"{match[0]}: no such heading"
 
 
 def broken_paths(root, page, text):
@@ -74,19 +112,44 @@ def broken_paths(root, page, text):
                 yield match.start(), f"{path[0]}: no such file or directory"
 
 
+def located(name, text, problems):
+    for position, problem in sorted(problems):
+        line = text.count("\n", 0, position) + 1
+        yield f"{name}:{line}: {problem}"
+
+
+def check_sources(root):
+    for file in files(root):
+        name = str(file.relative_to(root))
+        if file.suffix == ".md":
+            text = prose(file)
+            yield from located(name, text, [*broken_links(file, text),
+                                            *broken_paths(root, file, text)])
+        elif file.is_file() and not UNCHECKED.match(name):
+            text = file.read_text("utf-8", "replace")
+            if ".md" in text and "\0" not in text:
+                yield from located(name, text,
+                                   broken_page_names(root, file, text))
+
+
+def check_installed(root):
+    with tempfile.TemporaryDirectory() as folder:
+        subprocess.run([sys.executable, root / "packaging/copy_manual.py",
+                        root, folder], check=True)
+        for page in pages(folder):
+            text = prose(page)
+            yield from located(f"installed {page.relative_to(folder)}", text,
+                               broken_links(page, text))
+
+
 def main():
     root = Path(sys.argv[1]).resolve()
-    checked = list(pages(root))
-    problems = 0
-    for page in checked:
-        text = prose(page)
-        for position, problem in sorted([*broken_links(page, text),
-                                         *broken_paths(root, page, text)]):
-            line = text.count("\n", 0, position) + 1
-            print(f"{page.relative_to(root)}:{line}: {problem}")
-            problems += 1
-    print(f"{len(checked)} pages, {problems} problems")
-    return 1 if problems or not checked else 0
+    # The installed manual would repeat the problems of the sources.
+    problems = list(check_sources(root)) or list(check_installed(root))
+    for problem in problems:
+        print(problem)
+    print(f"{len(list(pages(root)))} pages, {len(problems)} problems")
+    return 1 if problems else 0
 
 
 if __name__ == "__main__":
