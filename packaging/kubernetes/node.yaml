@@ -38,8 +38,9 @@ kind: Deployment
 metadata:
   name: leasehold-node
 spec:
+  # At least two: a drain stops a pod before its replacement is ready.
   replicas: 2
-  # An old pod stops only once a new one is ready to take its clients.
+  # In a rollout, an old pod stops only once a new one is ready to take its clients.
   strategy:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   # Longer than the cluster's DNS caches the old addresses, usually 30 s.
@@ -66,6 +67,9 @@ spec:
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector: {matchLabels: *labels}
+          # Or the old pods of a rollout would count, and the new ones could
+          # end up on one machine.
+          matchLabelKeys: [pod-template-hash]
       initContainers:
         # leasehold exits if the store is away at its start, and Kubernetes
         # would then wait up to five minutes between attempts.
@@ -80,6 +84,8 @@ spec:
           env: &env
             # Also for `kubectl exec POD -- leasehold list`.
             - {name: LEASEHOLD_CONFIG, value: /etc/leasehold/leasehold.yaml}
+            # An emptyDir for /tmp would block `kubectl drain` and the autoscaler.
+            - {name: TMPDIR, value: /dev/shm}
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
           # No subPath: such files never change.
@@ -87,7 +93,6 @@ spec:
             - {name: config, mountPath: /etc/leasehold, readOnly: true}
             - {name: store, mountPath: /run/secrets/store, readOnly: true}
             - {name: tls, mountPath: /run/secrets/tls, readOnly: true}
-            - {name: tmp, mountPath: /tmp}
           securityContext: &restricted
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}
@@ -128,8 +133,6 @@ spec:
           secret: {secretName: leasehold-node-store, defaultMode: 0440}
         - name: tls
           secret: {secretName: leasehold-node-tls, defaultMode: 0440}
-        - name: tmp
-          emptyDir: {}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

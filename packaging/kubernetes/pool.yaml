@@ -16,10 +16,14 @@ data:
       - name: shards
         work: {range: "shard-{0..5}"}
         share: move
+        # During a drain, one pod runs all units.
+        max-held: 6
         # Raise terminationGracePeriodSeconds along with these three times.
         stop: {finish: 0s, grace: 20s}
         cleanup: 15s
-        run: {command: [sh, /etc/leasehold/count]}
+        # 64 MiB for each process. Without this, one command could reach the
+        # container's limit, at which the pool and all commands are killed.
+        run: {command: [prlimit, --data=67108864, sh, /etc/leasehold/count]}
   count: |
     # Stands for your work. TERM goes to all of its processes; the shell then
     # stores a last checkpoint.
@@ -30,9 +34,9 @@ data:
     until [ "$stopping" ]; do
       echo "step $((n += 1))"
       sleep 1
-      echo "$n" >"/tmp/$LEASEHOLD_WORK_ID"
+      echo "$n" >"${TMPDIR:-/tmp}/$LEASEHOLD_WORK_ID"
       # Again if TERM has hit it (143) or the store is away (69).
-      until leasehold checkpoint put <"/tmp/$LEASEHOLD_WORK_ID"; do
+      until leasehold checkpoint put <"${TMPDIR:-/tmp}/$LEASEHOLD_WORK_ID"; do
         case $? in 143 | 69) sleep 1 ;; *) exit 1 ;; esac
       done
     done
@@ -42,8 +46,9 @@ kind: Deployment
 metadata:
   name: leasehold-pool
 spec:
+  # At least two: a drain stops a pod before its replacement is ready.
   replicas: 2
-  # An old pod stops only once a new one is ready to take its work.
+  # In a rollout, an old pod stops only once a new one is ready to take its work.
   strategy:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   minReadySeconds: 5
@@ -69,6 +74,9 @@ spec:
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector: {matchLabels: *labels}
+          # Or the old pods of a rollout would count, and the new ones could
+          # end up on one machine.
+          matchLabelKeys: [pod-template-hash]
       initContainers:
         # leasehold exits if the store is away at its start, and Kubernetes
         # would then wait up to five minutes between attempts.
@@ -83,6 +91,8 @@ spec:
           env: &env
             # Also for `kubectl exec POD -- leasehold list`.
             - {name: LEASEHOLD_CONFIG, value: /etc/leasehold/leasehold.yaml}
+            # An emptyDir for /tmp would block `kubectl drain` and the autoscaler.
+            - {name: TMPDIR, value: /dev/shm}
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
           # No subPath: such files never change.
@@ -90,7 +100,6 @@ spec:
             - {name: config, mountPath: /etc/leasehold, readOnly: true}
             - {name: store, mountPath: /run/secrets/store, readOnly: true}
             - {name: tls, mountPath: /run/secrets/tls, readOnly: true}
-            - {name: tmp, mountPath: /tmp}
           securityContext: &restricted
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}
@@ -98,7 +107,8 @@ spec:
           # No limit on CPU: throttling would delay renewals too.
           resources: &resources
             requests: {cpu: 100m, memory: 64Mi}
-            limits: {memory: 256Mi}
+            # 64Mi each for max-held commands, the pool and /dev/shm
+            limits: {memory: 512Mi}
       containers:
         - name: leasehold
           image: *image
@@ -130,8 +140,6 @@ spec:
           secret: {secretName: leasehold-pool-store, defaultMode: 0440}
         - name: tls
           secret: {secretName: leasehold-pool-tls, defaultMode: 0440, optional: true}
-        - name: tmp
-          emptyDir: {}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -84,6 +84,22 @@ def stored(kind, name):
     return json.loads(run(KUBECTL, "get", kind, name, "-o", "json"))
 
 
+def create(thing):
+    Path("thing.json").write_text(json.dumps(thing))
+    run(KUBECTL, "create", "-f", "thing.json")
+
+
+def try_drain(machine, pod):
+    """Puts the pod on a new machine, as the controllers would."""
+    create({"apiVersion": "v1", "kind": "Node", "metadata": {"name": machine}})
+    pod["metadata"] = {"name": machine, "ownerReferences": [{
+        "apiVersion": "apps/v1", "kind": "ReplicaSet", "name": machine,
+        "uid": machine, "controller": True}]}
+    pod["spec"]["nodeName"] = machine
+    create(pod)
+    return attempt(KUBECTL, "drain", machine, "--dry-run=server")
+
+
 class ApiServer(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -111,6 +127,23 @@ class ApiServer(unittest.TestCase):
         pod = pod_of("pool")
         del pod["spec"]["containers"][0]["securityContext"]["capabilities"]
         self.assertRegex(check_pod(pod)[1], 'Forbidden.*Security "restricted')
+
+    def test_a_drain_needs_no_options(self):
+        for name in "pool", "node":
+            code, output = try_drain(f"{name}-1", pod_of(name))
+            self.assertEqual(code, 0, output)
+            self.assertIn(f"evicting pod leasehold/{name}", output)
+
+    def test_an_empty_dir_would_block_a_drain(self):
+        pod = pod_of("pool")
+        pod["spec"]["volumes"].append({"name": "tmp", "emptyDir": {}})
+        self.assertIn("--delete-emptydir-data", try_drain("blocked", pod)[1])
+
+    def test_the_spread_ignores_the_old_pods_of_a_rollout(self):
+        for name in "leasehold-pool", "leasehold-node":
+            spec = stored("deployment", name)["spec"]["template"]["spec"]
+            spread, = spec["topologySpreadConstraints"]
+            self.assertEqual(spread["matchLabelKeys"], ["pod-template-hash"])
 
     def test_each_budget_covers_the_pods_of_its_deployment(self):
         for name in "leasehold-pool", "leasehold-node":

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The pods of the manifests, on PostgreSQL."""
 
+import copy
 import json
 import os
 import re
@@ -91,12 +92,37 @@ class Pods(unittest.TestCase):
         self.assertEqual(spec["terminationGracePeriodSeconds"],
                          sum(int(x.removesuffix("s")) for x in times))
 
-    def test_a_rolling_update_repeats_no_step_and_lets_no_lease_lapse(self):
+    def test_one_pod_has_the_memory_for_all_units(self):
+        text = POOL["ConfigMap"]["data"]["leasehold.yaml"]
+        pool, = yaml.safe_load(text)["pools"]
+        self.assertGreaterEqual(pool["max-held"], len(UNITS))
+        each = int(pool["run"]["command"][1].removeprefix("--data=")) >> 20
+        main, = POOL["Deployment"]["spec"]["template"]["spec"]["containers"]
+        self.assertEqual(main["resources"]["limits"]["memory"],
+                         f"{pool['max-held'] * each + 64 + 64}Mi")
+
+    def test_a_command_that_wants_too_much_memory_fails_alone(self):
+        self.set_password("leasehold-pool-store", "first")
+        objects = copy.deepcopy(POOL)
+        files = objects["ConfigMap"]["data"]
+        files["count"] = ('[ "$LEASEHOLD_WORK_ID" != shard-0 ] || exec dd '
+                          "if=/dev/zero of=/dev/null bs=100M count=1\n"
+                          + files["count"])
+        pod = self.cluster.create_pod(objects).get_ready()
+        pod.until(lambda: "memory exhausted" in pod.container.log(),
+                  "the failure")
+        pod.until(lambda: all(2 in steps([pod])[x] for x in UNITS[1:]),
+                  "the other work")
+
+    def test_a_rollout_and_a_drain_repeat_no_step_and_let_no_lease_lapse(self):
         self.set_password("leasehold-pool-store", "first")
         old = self.cluster.deploy(POOL)
         await_work(old)
         new = self.cluster.roll(POOL, old)
         await_work(new)
+        # A drain does not wait for a replacement.
+        self.assertEqual(self.cluster.delete_pod(new[0]), 0)
+        await_work(new[1:])
         for unit, done in steps(old + new).items():
             self.assertEqual(done, list(range(1, len(done) + 1)), unit)
         for pod in old + new:
