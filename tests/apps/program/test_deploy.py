@@ -1,13 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a stop of its pool does to the current step of a command."""
 
-import pathlib
-import re
-
-import worlds
+from test_readme import samples
 from test_run import RunTest
-
-GUIDE = pathlib.Path(worlds.HERE, "../../../docs/guides/outages.md")
 
 # It is still at work when the stop comes.
 STEP = """echo >"began-$1"
@@ -18,7 +13,8 @@ echo "$1" >>done
 
 class Deploy(RunTest):
     def test_the_loop_of_the_guide_does_each_step_once(self):
-        loop = re.search(r"```sh\n(.*?)```", GUIDE.read_text(), re.S)[1]
+        script = samples("docs/guides/fleet.md", "sh")[0]
+        loop = script.replace("sleep 1", './step "$page"')
         self.world.script(STEP, "step")
         config = self.world.config(
             command=[self.world.script('cd "$OUT"\n' + loop)],

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The program on MySQL, with the two users of docs/guides/stores.md."""
+"""The program on MySQL, with the users of docs/reference/store-setup.md."""
 
 import os
 

@@ -1,0 +1,279 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The guides to the program work as printed, twice in one folder."""
+
+import os
+import re
+import urllib.parse
+
+import worlds
+from readers import Reader, blocks_in, can_follow, text_of
+
+#: How a block begins, and the test that runs it.
+RUN_ELSEWHERE = {
+    "export LEASEHOLD_STORE=sqlite:leases.db\njob=":
+        "tests/apps/program/test_readme.py",
+    "import leasehold, sys": "tests/consumer/test_wheel.py",
+    "pip install ./leasehold-": "tests/consumer/test_wheel.py",
+    "FROM debian": "tests/container/run",
+    "kubectl create": "tests/container/test_api_server.py",
+}
+#: How a block begins, and why no test types it.
+NOT_RUN = {
+    "examples/word-count/run": "would build and test the project again",
+    "packaging/install-packages build": "installs on this machine",
+    "cd build/release && cpack": "needs that build; consumer.packages packs",
+    "sudo apt update": "needs root; consumer.packages installs them",
+    "sudo install -D": "needs systemd; consumer.packages starts the service",
+    "podman build": "pulls an image; tests/container/run has its own base",
+}
+#: The tested example from which a page takes its C++.
+EXAMPLES = {
+    "README.md": "examples/frozen-holder/frozen_holder.cpp",
+    "docs/guides/exactly-once.md": "examples/exactly-once/exactly_once.cpp",
+}
+REPORTS = ("eu", "us", "asia", "africa")
+
+
+class Tour:
+    """Follows `guides` in order. `follow` adds the waits and the checks."""
+
+    def addresses(self):
+        return {"127.0.0.1:9470": "127.0.0.1:0"}
+
+    def test_it_works_twice_in_one_folder(self):
+        for self.round in 1, 2:
+            reader = Reader(self.world, self.addresses())
+            self.follow(reader)
+            reader.close()
+            self.assertEqual(reader.guides, self.guides)
+
+
+class PoolPath(Tour, worlds.ProgramTest):
+    guides = ["pool", "fleet", "failures"]
+
+    def follow(self, reader):
+        self.survive_a_kill(reader)
+        # From here on, a busy machine must not cost a lease.
+        reader.save("leasehold.yaml", "changed", "\ndefaults: {ttl: 1m}")
+        self.survive_a_deploy(reader)
+        self.repair_a_failure(reader)
+
+    def pages(self, holders, work):
+        logs = b"".join(self.world.read(f"{x}.log") for x in holders).decode()
+        return [int(x) for x in re.findall(rf"page (\d+) for {work}", logs)]
+
+    def await_pages(self, reader, holders, count):
+        reader.until(lambda: all(len(self.pages(holders, x)) >= count
+                                 for x in REPORTS), f"pages of {holders}")
+
+    def await_shares(self, reader, holders):
+        reader.until_succeeds(" && ".join(
+            f"[ $(leasehold list --state held --holder {x} -o name | wc -l)"
+            " = 2 ]" for x in holders))
+
+    def survive_a_kill(self, reader):
+        # The waits must not see the lines of earlier processes.
+        reader.type("rm -f ?.log")
+        reader.open("pool")
+        reader.through("--holder a")
+        self.await_pages(reader, "a", 2)
+        reader.through("kill -KILL")
+        self.await_pages(reader, "b", 1)
+        for work in REPORTS:
+            last = self.pages("a", work)[-1]
+            # The kill may also have kept the last line out of the log.
+            self.assertLessEqual((self.pages("b", work)[0] - last) % 60, 2)
+        self.assertIn("crashed", reader.through("history"))
+        reader.finish()
+
+    def survive_a_deploy(self, reader):
+        reader.type("rm ?.log")
+        reader.open("fleet")
+        reader.through("--holder b")
+        self.await_shares(reader, "ab")
+        self.await_pages(reader, "ab", 1)
+        reader.through("--holder c")
+        self.await_shares(reader, "bc")
+        self.assertIn("paused", reader.through("leasehold pause"))
+        reader.finish()
+        for work in REPORTS:
+            pages = self.pages("abc", work)
+            self.assertEqual(len(set(pages)), min(len(pages), 60), pages)
+
+    def repair_a_failure(self, reader):
+        reader.open("failures")
+        reader.through("--holder a")
+        reader.until_succeeds("leasehold members | grep nightly")
+        self.assertRegex(reader.through("history"),
+                         "(?s)orders.csv.*CRITICAL")
+        reader.finish()
+        self.assertEqual(self.world.read("orders.bak"), b"4711\n")
+        self.assertIn(b"gave up backup", self.world.read("a.log"))
+
+    def test_a_complete_report_is_followed_by_a_new_one(self):
+        reader = Reader(self.world, {})
+        reader.open("pool")
+        reader.through("version: 1")
+        reader.type("chmod +x make-report")
+        self.world.run("run", "eu", "--", "sh", "-c",
+                       "echo 59 | leasehold checkpoint put; false")
+        # Not started where the files are.
+        pool = self.world.pool(self.world.path("leasehold.yaml"),
+                               prefix=["env", "-C", "/"])
+        self.assertLess(pool.await_line("page 60 for eu"),
+                        pool.await_line("page 1 for eu"))
+
+
+class Install(Tour, worlds.ProgramTest):
+    guides = ["install"]
+
+    def follow(self, reader):
+        # Stands in for the tarball, which consumer.tarball tests.
+        name = f"leasehold-0.{8 + self.round}"
+        reader.type(f"""mkdir -p {name}/bin
+            ln -s "$(command -v leasehold)" {name}/bin
+            tar czf {name}.tar.gz --remove-files {name}""")
+        reader.open("install")
+        reader.finish()
+        self.assertIn("leasehold-current", reader.type("command -v leasehold"))
+        self.assertEqual(os.readlink(self.world.path("leasehold-current")),
+                         name)
+
+
+class Run(Tour, worlds.ProgramTest):
+    guides = ["run"]
+
+    def follow(self, reader):
+        reader.open("run")
+        self.assertIn(f"run number {self.round}", reader.through("counter"))
+        self.assertEqual("backing up" in reader.through("nightly"),
+                         self.round == 1)
+        reader.through("lead api")
+        reader.until_succeeds("leasehold where api")
+        self.assertIn("node-a:8080", reader.through("where"))
+
+
+class Observe(Tour, worlds.ProgramTest):
+    guides = ["observe"]
+
+    def follow(self, reader):
+        reader.open("observe")
+        self.assertIn("failing", reader.through("top"))
+        reader.through("--http")
+        reader.until_succeeds("grep http_listening terminal")
+        reader.finish()
+        reader.type("kill $!; wait $!")
+
+
+class Move(Tour, worlds.ProgramTest):
+    guides = ["move"]
+
+    def follow(self, reader):
+        reader.type(f"""echo sqlite:new-{self.round}.db >store-url
+            leasehold schema apply -s "$(cat store-url)"
+            echo 7 | leasehold run w -s sqlite:leases.db -- \\
+              leasehold checkpoint put""")
+        reader.open("move")
+        reader.finish()
+        self.assertEqual(
+            reader.type('leasehold checkpoint get w -s "$(cat store-url)"'),
+            "7\n")
+
+
+class Production(Tour, worlds.ProgramTest):
+    stores = ("postgres",)
+    guides = ["production", "stores", "exactly-once", "operations"]
+
+    def addresses(self):
+        url = urllib.parse.urlsplit(os.environ["LEASEHOLD_TEST_POSTGRES"])
+        return {"db.internal": f"{url.hostname}:{url.port}"}
+
+    def follow(self, reader):
+        admin = os.environ["LEASEHOLD_TEST_POSTGRES_ADMIN"]
+        reader.type(f"superuser={admin}")
+        self.go_to_production(reader)
+        reader.type("superuser=${superuser%/*}/leases")
+        self.open_with_roles(reader, "stores")
+        self.import_once(reader)
+        self.repair(reader)
+
+    def open_with_roles(self, reader, guide):
+        """Nobody creates a role twice."""
+        reader.open(guide)
+        if self.round == 2:
+            self.assertIn("create role", reader.blocks.pop(0).text)
+
+    def go_to_production(self, reader):
+        for block in blocks_in(text_of("docs/guides/pool.md"))[:2]:
+            reader.follow(block)
+        self.open_with_roles(reader, "production")
+        reader.through("ttl: 30s")
+        # In the place of systemd.
+        reader.type("""chmod +x make-report
+            env -u LEASEHOLD_STORE CREDENTIALS_DIRECTORY="$PWD" \\
+              leasehold pool --config leasehold.yaml >service.log 2>&1 &""")
+        reader.until_succeeds(
+            "[ $(leasehold list --state held -o name | wc -l) = 4 ]")
+        self.assertIn("LEASEHOLD OK", reader.through("leasehold check"))
+        reader.type("kill $!; wait $!")
+
+    def import_once(self, reader):
+        reader.open("exactly-once")
+        reader.type("""shop=$(cat store-url)
+            psql "$shop" -c 'create table if not exists orders (shard text)'
+            """)
+        self.assertIn("superseded", reader.through("('eu', 7)"))
+        self.assertEqual(
+            reader.type('psql "$shop" -Atc "select sum(n) from numbers"'),
+            "55\n")
+
+    def repair(self, reader):
+        reader.type("""rm -f token
+            leasehold run shard-7 --ttl 1h -- sh -c '
+              echo 1 | leasehold checkpoint put
+              echo $LEASEHOLD_TOKEN >token; sleep 1d' &""")
+        reader.until_succeeds("read -r token <token")
+        reader.type("kill -KILL $!")
+        reader.open("operations")
+        reader.through("leasehold break")
+        reader.type("token=$(leasehold show shard-7 | sed -n 's/^token *//p')")
+        reader.through("checkpoint put")
+        self.assertIn("40000", reader.type("leasehold checkpoint get shard-7"))
+
+
+def is_excerpt(text, path):
+    def unindented(lines):
+        return re.sub(r"\n +", "\n", "\n" + lines)
+    return unindented(text) in unindented(text_of(path))
+
+
+class Coverage(worlds.ProgramTest):
+    followed = [f"docs/guides/{x}.md"
+                for tour in Tour.__subclasses__() for x in tour.guides]
+    pages = [*followed, "README.md", "docs/README.md", "docs/concepts.md",
+             "docs/guides/containers.md"]
+
+    def is_covered(self, page, block):
+        if block.language == "cpp":
+            return page in EXAMPLES and is_excerpt(block.text, EXAMPLES[page])
+        is_diagram = block.language == "text" and "--->" in block.text
+        return (is_diagram or page in self.followed and can_follow(block)
+                or block.text.startswith((*RUN_ELSEWHERE, *NOT_RUN)))
+
+    def untested(self, page, text):
+        return [x for x in blocks_in(text) if not self.is_covered(page, x)]
+
+    def test_each_block_is_run_or_an_excerpt_or_has_a_reason(self):
+        for page in self.pages:
+            self.assertEqual(self.untested(page, text_of(page)), [], page)
+
+    def test_any_other_block_is_found(self):
+        for text in ("Run:\n\n    leasehold list\n", "```yaml\nttl: 1\n```",
+                     "```cpp\nmade_up();\n```", "```text\nls\n```"):
+            self.assertTrue(self.untested("docs/guides/exactly-once.md", text))
+        self.assertTrue(self.untested("README.md", "```sh\nls\n```"))
+
+    def test_each_exception_is_still_needed(self):
+        texts = [x.text for y in self.pages for x in blocks_in(text_of(y))]
+        for start in *RUN_ELSEWHERE, *NOT_RUN:
+            self.assertTrue(any(x.startswith(start) for x in texts), start)
