@@ -14,10 +14,14 @@ int main(int argc, char** argv) try {
                  .schema = leasehold::backend::schema_policy::apply}};
   auto got = leases.run("eu", [](work_context& job) {
     auto done = std::stoi(job.found().state.value_or("0"));
-    while (done < 100 && !job.stop_requested())
-      if (!job.checkpoint(std::to_string(++done)).ok())
-        break; // fenced: somebody else has it now
-    return done == 100 ? retired() : failed("at " + std::to_string(done));
+    while (done < 100) {
+      if (job.stop_requested())
+        return stopped();
+      ++done; // one step of the work
+      if (auto stored = job.checkpoint(std::to_string(done)); !stored.ok())
+        return failed(render(stored.why()));
+    }
+    return retired();
   });
   if (got.matches(leasehold::ec::lease_held))
     std::puts("eu runs elsewhere");

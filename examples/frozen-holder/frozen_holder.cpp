@@ -26,10 +26,9 @@ caf::behavior do_steps(caf::event_based_actor* self, const assignment& job) {
     post(self, ++n).send(caf::actor{self});
   return {[=](int step) {
     std::cout << job.tok.holder_id() << ": step " << step << '\n';
-    checkpoint(self, job, std::to_string(step)).await([=](confirmation) {
-      if (step == 6)
-        finish(self, job, retired());
-    });
+    if (step == 6)
+      return finish(self, job, succeeded("")); // "" clears the checkpoint
+    checkpoint(self, job, std::to_string(step)).await([](confirmation) {});
   }};
 }
 
@@ -91,7 +90,7 @@ int main(int argc, char** argv) try {
   }
   auto status = 0;
   if (a < 0 || waitpid(a, &status, WUNTRACED) < 0 || !WIFSTOPPED(status))
-    return 1; // It has printed its error, or found no steps left.
+    return 1; // It has printed its error, or found too few steps left.
   std::cout << "a is frozen\n";
   holder_b(url, a);
 

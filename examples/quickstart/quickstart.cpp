@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// quickstart URL HOLDER: a LEASE, a pool of two units, and a worker actor. Kill
-// it and start it again: it goes on where it was.
+// quickstart URL HOLDER: a lease actor, a pool of two units, and a worker.
+// Kill it and start it again: it goes on where it was.
 #include "leasehold/leasehold.hpp"
 
 #include <cstdio>
@@ -10,7 +10,7 @@ using namespace leasehold;
 
 void count_to_3(caf::event_based_actor* self, const assignment& job) {
   auto done = std::stoi(job.found.state.value_or("0"));
-  if (done == 3)
+  if (done >= 3)
     return finish(self, job, retired());
   std::printf("%s: step %d\n", job.tok.work_id().c_str(), ++done);
   finish(self, job, succeeded(std::to_string(done)));
