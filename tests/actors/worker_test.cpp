@@ -150,7 +150,7 @@ BOOST_AUTO_TEST_CASE(a_function_is_a_worker_and_ends_with_its_lease) {
   BOOST_TEST(matches(out->failed, ec::fenced));
 }
 
-// docs/guides/embed.md says that this is all a worker needs.
+// docs/guides/cpp/first-worker.md says that this is all a worker needs.
 BOOST_AUTO_TEST_CASE(ten_lines_are_a_worker) {
   auto count = [](caf::event_based_actor* me, assignment job) {
     post(me, std::stoi(job.found.state.value_or("0"))).send(caf::actor{me});

@@ -20,6 +20,7 @@ leasehold_add_consumer(versions test_versions background)
 leasehold_add_consumer(set_up test_set_up "")
 leasehold_add_consumer(bindings test_bindings realtime)
 leasehold_add_consumer(examples test_examples realtime)
+leasehold_add_consumer(guides test_guides realtime)
 leasehold_add_consumer(packages test_packages "packages;realtime")
 leasehold_add_consumer(tarball test_tarball "packages;realtime")
 

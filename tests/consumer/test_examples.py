@@ -5,7 +5,15 @@ import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-from building import ROOT, BuildTest, attempt, files_below, lines_of, run
+from building import ROOT, BuildTest, attempt, lines_of, run
+
+#: test_guides.py builds and runs these.
+ASSEMBLED = "billing", "carts"
+
+#: The manual shows these, so they run twice in one folder. True means that the
+#: second run prints the same.
+SHOWN = {"blocking": True, "exactly-once": False, "frozen-holder": True,
+         "lock": True, "own-store": True, "c": False}
 
 
 class Examples(BuildTest):
@@ -55,7 +63,8 @@ class Examples(BuildTest):
 
     def test_each_prints_what_is_expected(self):
         names = sorted(x.parent.name
-                       for x in ROOT.glob("examples/*/CMakeLists.txt"))
+                       for x in ROOT.glob("examples/*/CMakeLists.txt")
+                       if x.parent.name not in ASSEMBLED)
         self.assertGreaterEqual(len(names), 17)
         with ThreadPoolExecutor(2) as pool:
             programs = list(pool.map(self.program, names))
@@ -76,9 +85,13 @@ class Examples(BuildTest):
                     # Its units run side by side.
                     got = run(program, "memory:", "a")
                     self.assertEqual(lines_of(got), lines_of(expected))
-                else:
-                    self.assertEqual(run(program, cwd=self.empty_folder()),
-                                     expected)
+                    continue
+                folder = self.empty_folder()
+                self.assertEqual(run(program, cwd=folder), expected)
+                if name in SHOWN:
+                    again = run("timeout", "120", program, cwd=folder)
+                    if SHOWN[name]:
+                        self.assertEqual(again, expected)
 
     def test_the_installed_suite_passes_the_skeleton_and_finds_a_bug(self):
         source = self.examples / "own-store"
@@ -93,55 +106,13 @@ class Examples(BuildTest):
         self.assertIn("failures are detected",
                       attempt(self.build("suite", source, [suite]) / suite)[1])
 
-    def test_an_application_takes_options_and_explains_mistakes(self):
-        program = self.program("caf-application")
-        for arguments, status, message in (
-                ("--leasehold.store=memory: --leasehold.ttl=2m", 0, "retired"),
-                ("--help", 0, "--leasehold.ttl"),
-                ("--leasehold.ttl=5", 1, "a duration such as"),
-                ("--leasehold.ttl", 1, "write --leasehold.ttl=VALUE"),
-                ("--leasehold.stor=redis://:secret@x", 1, "leasehold.store?"),
-                ("--store=redis://:secret@x", 1, "is no option"),
-                ("memory: --leasehold.ttl=5s", 1, "put it before"),
-                ("--leasehold.listen=127.0.0.1:0", 1, "call open_peers"),
-                ("--config-file=.", 1, "Is a directory"),
-                ("--config-file=none.conf", 1, "none.conf")):
-            with self.subTest(arguments):
-                folder = self.empty_folder()
-                code, output = attempt(program, *arguments.split(), cwd=folder)
-                self.assertEqual((code, files_below(folder)), (status, []))
-                self.assertIn(message, output)
-                self.assertNotIn("secret", output)
-
-    def test_a_configuration_file_counts_or_is_refused(self):
-        program = self.program("caf-application")
-        good = 'leasehold {\n  store = "memory:"\n}\n'
-        windows = good.replace("\n", "\r\n")
-        file = self.work / "mine.conf"
-        for text, encoding, status in (
-                (good.strip(), "utf-8", 0), (windows, "utf-8-sig", 0),
-                ("# é\n ; é\n" + good, "utf-8", 0),
-                (good, "utf-16", 1), (good[:-2], "utf-8", 1),
-                ("leasehold {\n  ttl = 5s\n}\n" + good, "utf-8", 1),
-                (good.replace("sehold", "shold"), "utf-8", 1)):
-            with self.subTest(text):
-                file.write_bytes(text.encode(encoding))
-                folder = self.empty_folder()
-                code, output = attempt(program, f"--config-file={file}",
-                                       cwd=folder)
-                self.assertEqual((code, files_below(folder)), (status, []),
-                                 output)
-
-    def test_a_store_without_its_table_is_not_silence(self):
-        command = ["timeout", "120", self.program("caf-application"),
-                   "--leasehold.schema=off"]
+    def test_the_quick_start_ends_on_the_store_of_another_example(self):
         folder = self.empty_folder()
-        run("sqlite3", "leases.db", "vacuum", cwd=folder)
-        with subprocess.Popen(command, cwd=folder, text=True,
-                              stderr=subprocess.PIPE) as process:
-            line = process.stderr.readline()
-            process.terminate()
-        self.assertIn("leasehold_leases", line)
+        run(self.program("blocking"), cwd=folder)
+        for lines in 3, 0:
+            output = run("timeout", "120", self.program("quickstart"),
+                         "sqlite:leases.db", "a", cwd=folder)
+            self.assertEqual(output.count("step"), lines)
 
     def test_the_quick_start_is_short(self):
         self.assertLessEqual(len(self.code_lines("quickstart")), 15)

@@ -63,7 +63,7 @@ class Headers(BuildTest):
                 for x in within(space) & theirs}
         self.assertIn("leasehold::lock", both)
         self.assertLessEqual(both, set(CLEAR))
-        guide = (ROOT / "docs/guides/embed.md").read_text()
+        guide = (ROOT / "docs/reference/cpp.md").read_text()
         for name in CLEAR.values():
             self.assertIn(name.split("<")[0], guide)
 

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The C++ reference is generated without warnings."""
 
+import re
+
 from building import BUILD, BuildTest, attempt
 
 
@@ -19,3 +21,6 @@ class Reference(BuildTest):
             self.assertNotIn(f">{name}<", classes)
         self.assertIn("checkpoint_in", page("namespaceleasehold.html"))
         self.assertIn("The main header", page("leasehold_8hpp.html"))
+        headers = re.findall(r">leasehold/(\w+)\.hpp</a>", page("index.html"))
+        self.assertEqual(headers[:4],
+                         ["leasehold", "test_kit", "blocking", "lock"])

@@ -1,0 +1,19 @@
+cmake_minimum_required(VERSION 3.25)
+project(billing CXX)
+
+find_package(leasehold REQUIRED COMPONENTS actors sql)
+
+add_executable(billing main.cpp)
+target_link_libraries(billing PRIVATE leasehold::actors leasehold::sql)
+
+find_package(leasehold REQUIRED COMPONENTS testing)
+add_executable(billing-test test.cpp)
+target_link_libraries(billing-test PRIVATE leasehold::testing)
+
+find_package(leasehold REQUIRED COMPONENTS network)
+target_link_libraries(billing PRIVATE leasehold::network)
+
+# The program as it is after the first page of the guide.
+add_executable(billing-first first/main.cpp)
+target_include_directories(billing-first PRIVATE .)
+target_link_libraries(billing-first PRIVATE leasehold::actors leasehold::sql)

@@ -1,0 +1,265 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Assembles the programs of the C++ guides from their pages, as a reader does.
+
+The result must equal the example, so this is also the test of examples/billing
+and examples/carts.
+"""
+
+import contextlib
+import os
+import re
+import subprocess
+import tempfile
+import time
+from pathlib import Path
+
+from building import ROOT, BuildTest, attempt, cached, files_below, run
+
+#: Seconds until a wait counts as a failure.
+LIMIT = 180
+STORE = "--leasehold.store=sqlite:leases.db"
+
+
+def blocks(page, language="cpp"):
+    text = (ROOT / f"docs/guides/{page}.md").read_text()
+    return re.findall(rf"^```{language}\n(.*?)^```", text, re.M | re.S)
+
+
+def before(text, words, added):
+    """Inserts `added` before the first line that has `words`."""
+    start = text.rfind("\n", 0, text.index(words)) + 1
+    return text[:start] + added + text[start:]
+
+
+def code_lines(text):
+    return [x for x in text.splitlines() if x and not x.startswith("//")]
+
+
+def invoices(text, region):
+    return [int(x) for x in re.findall(rf"{region}: invoice (\d+)\n", text)]
+
+
+def first_files():
+    names = "messages.hpp", "worker.hpp", "main.cpp"
+    return {"CMakeLists.txt": blocks("cpp/first-worker", "cmake")[0],
+            **dict(zip(names, blocks("cpp/first-worker"), strict=True))}
+
+
+def last_files():
+    files = first_files()
+    shares, remind, elect, resign = blocks("cpp/pools-and-leaders")
+    include, enable = blocks("nodes")
+    main = include + "".join(blocks("cpp/start-and-stop"))
+    for words, added in (("spawn_pool", shares), ("while", elect),
+                         ("send_exit(pool", resign), ("log_events", enable)):
+        main = before(main, words, added)
+    files["main.cpp"] = main
+    files["worker.hpp"] = (files["worker.hpp"].partition("inline")[0]
+                           + "".join(blocks("cpp/losses")) + remind)
+    [files["test.cpp"]] = blocks("cpp/testing")
+    for page in "cpp/testing", "nodes":
+        files["CMakeLists.txt"] += "".join(blocks(page, "cmake"))
+    return files
+
+
+class Reader(BuildTest):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.install()
+        cls.leasehold = cls.prefix / "bin/leasehold"
+        os.environ.pop("LEASEHOLD_STORE", None)
+
+    @classmethod
+    def shell(cls, folder, script, *options):
+        paths = [str(cls.prefix), *cached("CMAKE_PREFIX_PATH").split(";")]
+        return run("sh", *options, "-c", script, cwd=folder, env={
+            **os.environ, "PATH": f"{cls.prefix}/bin:{os.environ['PATH']}",
+            "CMAKE_PREFIX_PATH": ":".join(paths), "CMAKE_GENERATOR": "Ninja"})
+
+    @classmethod
+    def assemble(cls, name, files):
+        folder = cls.work / name
+        folder.mkdir()
+        for file, text in files.items():
+            (folder / file).write_text(text)
+        cls.shell(folder, "cmake -B build && cmake --build build -j2")
+        return folder
+
+    def start(self, folder, *command):
+        """Returns a process, whose `output()` is what it has printed."""
+        log = self.enterContext(tempfile.NamedTemporaryFile(dir=self.work))
+        process = self.enterContext(
+            subprocess.Popen(command, cwd=folder, stdout=log, stderr=log))
+        self.addCleanup(process.kill)
+        process.output = Path(log.name).read_text
+        return process
+
+    def wait_for(self, process, condition):
+        end = time.monotonic() + LIMIT
+        while True:
+            is_over = process.poll() is not None or time.monotonic() > end
+            if got := condition():
+                return got
+            self.assertFalse(is_over, process.output())
+            time.sleep(0.05)
+
+    def await_text(self, process, pattern):
+        return self.wait_for(process,
+                             lambda: re.search(pattern, process.output()))
+
+    def stop(self, process):
+        process.terminate()
+        self.assertEqual(process.wait(LIMIT), 0, process.output())
+
+
+class Guides(Reader):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        session, its_type = blocks("cpp/alarms")
+        carts = before("".join(blocks("cpp/entities")), "int serve", session)
+        cls.first = cls.assemble("first", first_files())
+        cls.last = cls.assemble("last", last_files())
+        cls.carts = cls.assemble("carts", {
+            "CMakeLists.txt": blocks("cpp/entities", "cmake")[0],
+            "carts.cpp": before(carts, "entities_main", its_type)})
+        cls.billing = cls.first / "build/billing"
+
+    def test_the_pages_add_up_to_the_examples(self):
+        for folder, name in ((self.first, "billing/first"),
+                             (self.last, "billing"), (self.carts, "carts")):
+            for file in (ROOT / "examples" / name).glob("*.?pp"):
+                self.assertEqual(code_lines((folder / file.name).read_text()),
+                                 code_lines(file.read_text()))
+
+    def test_the_first_worker_resumes_after_a_kill_and_then_is_done(self):
+        [script] = blocks("cpp/first-worker", "sh")
+        output = self.shell(self.first, script)
+        for region in "eu", "us":
+            sent = invoices(output, region)
+            self.assertEqual(set(sent), set(range(1, 51)), output)
+            self.assertLessEqual(len(sent), 51)
+        again = self.shell(self.first, script)
+        self.assertIn("retired", again)
+        self.assertNotIn("invoice", again)
+
+    def test_the_tests_of_the_worker_pass(self):
+        [script] = blocks("cpp/testing", "sh")
+        for _ in range(2):
+            self.assertEqual(self.shell(self.last, script).count("ok: "), 4)
+
+    def test_billing_survives_a_deploy_and_a_kill(self):
+        folder = self.empty_folder()
+        command = self.last / "build/billing", "--invoices=100000"
+
+        def await_all_work(process):
+            for text in r"eu: invoice \d*3\n", "us: invoice", "reminders\n":
+                self.await_text(process, text)
+
+        # With this ttl, only a release lets the successor begin.
+        old = self.start(folder, *command, STORE, "--leasehold.ttl=1h")
+        await_all_work(old)
+        new = self.start(folder, *command, STORE, "--leasehold.ttl=5s")
+        self.stop(old)
+        await_all_work(new)
+        new.kill()
+        node = self.start(folder, self.leasehold, "node", "--store",
+                          "sqlite:leases.db", "--listen", "127.0.0.1:0")
+        address = self.await_text(node, r"(127\.0\.0\.1:[1-9]\d*)\D")[1]
+        client = self.start(folder, *command,
+                            f"--leasehold.store=leasehold://{address}")
+        await_all_work(client)
+        self.stop(client)
+        for region in "eu", "us":
+            a, b, c = (invoices(x.output(), region)
+                       for x in (old, new, client))
+            self.assertIn(a[-1] + 1 - b[0], (0, 1))
+            self.assertIn(max(b) + 1 - c[0], range(11))
+
+    def test_a_cart_outlasts_its_server(self):
+        [script] = blocks("cpp/entities", "sh")
+        # A busy machine may need longer for a request than the default allows.
+        script = script.replace(
+            "build/carts", f"build/carts --leasehold.entity-timeout={LIMIT}s")
+        for expected in ["5", "5", "10"], ["5", "15", "20"]:
+            output = self.shell(self.carts, script)
+            self.assertEqual(re.findall(r"(?m)^\d+$", output), expected)
+
+    def test_an_alarm_outlasts_its_server(self):
+        folder = self.empty_folder()
+        command = (self.carts / "build/carts", STORE,
+                   f"--leasehold.entity-timeout={LIMIT}s")
+
+        @contextlib.contextmanager
+        def serving():
+            process = self.start(folder, *command,
+                                 "--leasehold.listen=127.0.0.1:0")
+            yield process
+            self.stop(process)
+
+        def view():
+            return run(*command, "session", "17", "/", cwd=folder).split()[-1]
+
+        with serving():
+            self.assertEqual(view(), "1")
+        with serving() as server:
+            self.wait_for(server, lambda: "has no lease" in attempt(
+                self.leasehold, "show", "session:17", "--store",
+                "sqlite:leases.db", cwd=folder)[1])
+            self.assertEqual(view(), "1")
+
+    def test_the_commands_for_locks_and_soci_run_twice(self):
+        for page, text in ("locks", "at most three"), ("soci", "through SOCI"):
+            folder = self.empty_folder()
+            script = "".join(blocks(page, "sh"))
+            for _ in range(2):
+                self.assertIn(text, self.shell(folder, script, "-e"))
+
+    def test_an_application_explains_mistakes_in_its_options(self):
+        for arguments, status, message in (
+                ("--help", 0, "--leasehold.ttl"),
+                ("--leasehold.ttl=5", 1, "a duration such as"),
+                ("--leasehold.ttl", 1, "write --leasehold.ttl=VALUE"),
+                ("--leasehold.stor=redis://:secret@x", 1, "leasehold.store?"),
+                ("--store=redis://:secret@x", 1, "is no option"),
+                ("memory: --leasehold.ttl=5s", 1, "put it before"),
+                ("--leasehold.listen=127.0.0.1:0", 1, "call open_peers"),
+                ("--config-file=.", 1, "Is a directory"),
+                ("--config-file=none.conf", 1, "none.conf")):
+            with self.subTest(arguments):
+                folder = self.empty_folder()
+                code, output = attempt(self.billing, STORE, *arguments.split(),
+                                       cwd=folder)
+                self.assertEqual((code, files_below(folder)), (status, []))
+                self.assertIn(message, output)
+                self.assertNotIn("secret", output)
+
+    def test_a_configuration_file_counts_or_is_refused(self):
+        good = 'leasehold {\n  store = "memory:"\n}\n'
+        file = self.work / "mine.conf"
+        command = self.billing, f"--config-file={file}"
+        for text, encoding in ((good.strip(), "utf-8"),
+                               (good.replace("\n", "\r\n"), "utf-8-sig"),
+                               ("# é\n ; é\n" + good, "utf-8")):
+            with self.subTest(text):
+                file.write_bytes(text.encode(encoding))
+                process = self.start(self.work, *command)
+                self.await_text(process, "invoice")
+                self.stop(process)
+        for text, encoding in (
+                (good, "utf-16"), (good[:-2], "utf-8"),
+                ("leasehold {\n  ttl = 5s\n}\n" + good, "utf-8"),
+                (good.replace("sehold", "shold"), "utf-8")):
+            with self.subTest(text):
+                file.write_bytes(text.encode(encoding))
+                code, output = attempt(*command)
+                self.assertEqual(code, 1, output)
+                self.assertNotIn("no store is given", output)
+
+    def test_a_store_without_its_table_is_not_silence(self):
+        folder = self.empty_folder()
+        run("sqlite3", "leases.db", "vacuum", cwd=folder)
+        self.await_text(
+            self.start(folder, self.billing, STORE, "--leasehold.schema=off"),
+            "leasehold_leases")
