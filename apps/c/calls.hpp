@@ -5,6 +5,9 @@
 
 #include "leasehold/blocking.hpp"
 
+#include <pthread.h>
+
+#include <algorithm>
 #include <atomic>
 #include <cstdio>
 #include <cstring>
@@ -22,7 +25,9 @@ struct client_state {
 
   blocking::client leases;
   std::string table;
+  std::string store;
   std::size_t max_state_bytes;
+  lease_observer_ptr log;
   std::stop_source stop{};
   std::shared_ptr<stop_count> stops = std::make_shared<stop_count>(0);
 };
@@ -36,9 +41,28 @@ inline int report(ec code, const char* why) noexcept {
                                                             : code);
 }
 
+/// Defers pthread_cancel, which aborts the process where no exception may pass.
+class no_cancellation {
+public:
+  no_cancellation() noexcept {
+    ::pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &former_);
+  }
+
+  no_cancellation(const no_cancellation&) = delete;
+  no_cancellation& operator=(const no_cancellation&) = delete;
+
+  ~no_cancellation() {
+    ::pthread_setcancelstate(former_, nullptr);
+  }
+
+private:
+  int former_ = PTHREAD_CANCEL_ENABLE;
+};
+
 /// The body of a C function.
 template <class F>
 int guarded(F body) noexcept {
+  no_cancellation scope;
   try {
     body();
     return 0;
@@ -67,9 +91,10 @@ T& output(const char* name, T* place) {
 
 /// A struct of options, which may be null.
 template <class T>
-T sized(const char* name, const T* given, std::size_t former_size = sizeof(T)) {
+T sized(const char* name, const T* given,
+        std::initializer_list<std::size_t> former_sizes = {}) {
   if (given != nullptr && given->size != sizeof(T)
-      && given->size != former_size)
+      && std::ranges::count(former_sizes, given->size) == 0)
     refuse(std::string{name} + ".size is " + std::to_string(given->size)
            + ", but this library knows only " + std::to_string(sizeof(T))
            + "; set it to the size of the struct, or upgrade the library");

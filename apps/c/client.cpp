@@ -6,6 +6,7 @@
 #include "leasehold/support/threads.hpp"
 #include "leasehold/tls/foreign_host.hpp"
 
+#include "log.hpp"
 #include "steps.hpp"
 
 #include <cstdlib>
@@ -26,6 +27,7 @@ blocking::client_options options_of(const leasehold_options& given) {
     = seconds("store_timeout", given.store_timeout, x.store_timeout);
   if (given.max_state_bytes != 0)
     x.max_state_bytes = given.max_state_bytes;
+  x.observer = make_log();
   return x;
 }
 
@@ -51,7 +53,8 @@ client_state open_client(const char* url, const leasehold_options& given) {
     store.why.detail += ", or open it with schema=\"apply\"";
   auto open = blocking::internal::factory_of(std::move(store));
   return {blocking::client{open, blocking::internal::complete(source, options)},
-          source.table(), options.max_state_bytes};
+          source.table(), std::string{source.kind()}, options.max_state_bytes,
+          options.observer};
 }
 
 /// Closed clients that may still have releases to complete.

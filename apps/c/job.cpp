@@ -2,6 +2,7 @@
 #include "leasehold/blocking/open_run.hpp"
 
 #include "event_socket.hpp"
+#include "log.hpp"
 #include "steps.hpp"
 
 #include <array>
@@ -17,10 +18,10 @@ blocking::run_options run_options_of(const leasehold_terms& terms,
           .poll = seconds("poll", terms.poll, std::chrono::seconds{1}),
           .timeout = seconds("timeout", terms.timeout),
           .stop = owner.stop.get_token(),
-          // Nothing can end the caller's work, so the lease has to outlast it.
-          .grace = max_duration,
+          .grace = seconds("grace", terms.grace, blocking::run_options{}.grace),
           .at_most_every = seconds("at_most_every", terms.at_most_every),
           .places = terms.places,
+          .time_limit = seconds("time_limit", terms.time_limit),
           .afresh = terms.afresh != 0};
 }
 
@@ -31,9 +32,10 @@ struct job_state {
 
   job_state(client_state& owner, const std::string& work_id,
             const leasehold_terms& terms)
-    : run(owner.leases, work_id, run_options_of(terms, owner)),
-      table(owner.table), max_state_bytes(owner.max_state_bytes),
-      stops(owner.stops) {
+    : run(owner.leases, work_id, run_options_of(terms, owner),
+          log_waits(owner.log)),
+      table(owner.table), store(owner.store),
+      max_state_bytes(owner.max_state_bytes), stops(owner.stops) {
     // nop
   }
 
@@ -47,17 +49,19 @@ struct job_state {
              name_of<exit_mode::expired>(found.exit),
              name_of<release_reason::unused>(found.reason),
              found.holder_id.c_str(),
-             table.c_str()};
+             table.c_str(),
+             store.c_str()};
   }
 
   blocking::open_run run;
   std::string table;
+  std::string store;
   std::size_t max_state_bytes;
   std::shared_ptr<stop_count> stops;
   /// By the number of their event.
-  std::array<event_socket, 3> sockets{event_socket{run.decided()},
-                                      event_socket{run.stopping()},
-                                      event_socket{run.ended()}};
+  std::array<event_socket, 4> sockets{
+    event_socket{run.decided()}, event_socket{run.stopping()},
+    event_socket{run.ended()}, event_socket{run.overdue()}};
   std::once_flag described;
   leasehold_grant grant{};
 };
@@ -138,7 +142,9 @@ int leasehold_request(leasehold_client* client, const char* work_id,
     auto& handle = output("job", job);
     handle = jobs::add(std::make_shared<job_state>(
       *clients::get(client), text("work_id", work_id),
-      sized("terms", terms, offsetof(leasehold_terms, afresh))));
+      sized("terms", terms,
+            {offsetof(leasehold_terms, afresh),
+             offsetof(leasehold_terms, time_limit)})));
   });
 }
 
@@ -167,7 +173,9 @@ int leasehold_acquire(leasehold_client* client, const char* work_id,
 
 int leasehold_lead(leasehold_client* client, const char* name,
                    leasehold_job** job, const leasehold_grant** grant) {
-  leasehold_terms terms{sizeof terms, /*wait=*/1, 0, 0, 0, 0, 0};
+  leasehold_terms terms{};
+  terms.size = sizeof terms;
+  terms.wait = 1;
   return leasehold_acquire(client, name, &terms, job, grant);
 }
 
@@ -175,9 +183,10 @@ int leasehold_watch(leasehold_job* job, int event, int* descriptor) {
   return guarded([&] {
     output("descriptor", descriptor) = -1;
     auto x = jobs::get(job);
-    if (event < LEASEHOLD_ON_ANSWER || event > LEASEHOLD_ON_LOSS)
+    if (event < LEASEHOLD_ON_ANSWER || event > LEASEHOLD_ON_TIME_LIMIT)
       refuse("event " + std::to_string(event)
-             + " is unknown; use LEASEHOLD_ON_ANSWER, _ON_STOP or _ON_LOSS");
+             + " is unknown; use LEASEHOLD_ON_ANSWER, _ON_STOP, _ON_LOSS or "
+               "_ON_TIME_LIMIT");
     *descriptor = x->sockets[static_cast<std::size_t>(event)].open();
   });
 }
@@ -190,7 +199,9 @@ int leasehold_window(leasehold_job* job, double* left,
     auto x = jobs::get(job);
     x->run.check().value();
     time = real_seconds{x->run.window_left()}.count();
-    if (auto why = x->run.stop_reason(); why != release_reason::none)
+    if (x->run.is_overdue())
+      reason = "timeout";
+    else if (auto why = x->run.stop_reason(); why != release_reason::none)
       reason = name_of<release_reason::unused>(why);
   });
 }

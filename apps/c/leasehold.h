@@ -4,7 +4,8 @@
  *
  * Any thread may make any call, but a signal handler may make none. Text is
  * UTF-8, and times are seconds. After a fork, the child's calls on inherited
- * handles fail, and it may open its own. */
+ * handles fail, and it may open its own. No call is a cancellation point: end
+ * a wait with leasehold_stop or leasehold_release. */
 #ifndef LEASEHOLD_H
 #define LEASEHOLD_H
 
@@ -28,6 +29,7 @@ enum {
   LEASEHOLD_FENCED = 1,
   LEASEHOLD_LEASE_EXPIRED = 3,
   LEASEHOLD_LEASE_WINDOW_EXHAUSTED = 4,
+  LEASEHOLD_WORK_FAILED = 35, /* it has passed its time limit */
   /* The lease was not granted. */
   LEASEHOLD_LEASE_HELD = 2,
   LEASEHOLD_CANCELLED = 16,
@@ -52,6 +54,14 @@ const char* leasehold_code_name(int code);
 
 /** Explains this thread's last failure. Valid until its next call. */
 const char* leasehold_message(void);
+
+/** Opens a socket from which each read takes one warning of this process, of at
+ * most 4096 bytes. The caller closes it. It replaces any earlier one, and the
+ * lines on standard error. Since 0.3.0. */
+int leasehold_watch_log(int* descriptor);
+
+/** The reader of that socket finds the end of the file after the last line. */
+int leasehold_unwatch_log(void);
 
 /* -- clients --------------------------------------------------------------- */
 
@@ -106,6 +116,8 @@ typedef struct leasehold_terms {
   double poll;          /* 1: between looks at the store while waiting */
   double at_most_every; /* fail with NOT_DUE after a more recent success */
   int64_t afresh;       /* a success clears the checkpoint; since 0.3.0 */
+  double time_limit;    /* none: a longer run is stopped, and has failed */
+  double grace;         /* 10: from the time limit to the end of renewals */
 } leasehold_terms;
 
 /** Belongs to its job. Later versions may add fields at the end. */
@@ -119,6 +131,7 @@ typedef struct leasehold_grant {
   const char* prior_reason; /* none, handover, pause or stop */
   const char* prior_holder;
   const char* table; /* the store's, which names its SQL routines */
+  const char* store; /* its kind, such as "postgresql"; since 0.3.0 */
 } leasehold_grant;
 
 /** Asks for a lease, and returns at once. `terms` may be NULL. A lease is
@@ -143,7 +156,8 @@ int leasehold_lead(leasehold_client* client, const char* name,
 enum {
   LEASEHOLD_ON_ANSWER = 0, /* leasehold_await would not block */
   LEASEHOLD_ON_STOP = 1,   /* a stop request, or a loss */
-  LEASEHOLD_ON_LOSS = 2
+  LEASEHOLD_ON_LOSS = 2,
+  LEASEHOLD_ON_TIME_LIMIT = 3 /* or a loss; since 0.3.0 */
 };
 
 /** Opens a socket that turns readable at `event` or the release, and stays so.
@@ -151,8 +165,8 @@ enum {
 int leasehold_watch(leasehold_job* job, int event, int* descriptor);
 
 /** Fails if the lease is lost. Reads the clock, and never blocks. `left` is how
- * long the work may rely on the lease. `stop_reason` is "handover", "pause" or
- * "stop" once the work should end, and else NULL. */
+ * long the work may rely on the lease. `stop_reason` is "handover", "pause",
+ * "stop" or "timeout" once the work should end, and else NULL. */
 int leasehold_window(leasehold_job* job, double* left,
                      const char** stop_reason);
 
@@ -194,6 +208,10 @@ int leasehold_begin_read(leasehold_job* job, const char** state, size_t* size,
 int leasehold_begin_release(leasehold_job* job, int exit_mode,
                             const char* failure, leasehold_call** call);
 int leasehold_begin_close(leasehold_client* client, leasehold_call** call);
+
+/** Changes those 20 ms for the calling thread. With 0 the calls never wait for
+ * the store, as green threads need it. */
+int leasehold_set_step(double seconds);
 
 /** Waits again, and returns in the same way. For one thread at a time. */
 int leasehold_continue(leasehold_call** call);

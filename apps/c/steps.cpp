@@ -3,8 +3,8 @@
 
 using namespace leasehold::c;
 
-bool call_state::step() const {
-  auto got = call->wait_for(open_call::step);
+bool call_state::step(duration limit) const {
+  auto got = call->wait_for(limit);
   if (after_step)
     after_step(got);
   if (got && !got->ok())
@@ -12,13 +12,18 @@ bool call_state::step() const {
   return got.has_value();
 }
 
+int leasehold_set_step(double seconds) {
+  return guarded([&] { own_step = leasehold::c::seconds("seconds", seconds); });
+}
+
 int leasehold_continue(leasehold_call** call) {
+  no_cancellation scope;
   auto is_over = true;
   auto* handle = call != nullptr ? *call : nullptr;
   std::shared_ptr<call_state> own;
   auto code = guarded([&] {
     own = calls::get(handle);
-    is_over = own->step();
+    is_over = own->step(own_step);
   });
   if (is_over && own)
     leasehold_leave(handle);

@@ -13,14 +13,17 @@ namespace leasehold::c {
 
 using blocking::open_call;
 
+/// See leasehold_set_step.
+inline thread_local duration own_step = open_call::step;
+
 struct call_state {
   static constexpr std::uintptr_t tag = 5;
   static constexpr auto name = "the call";
   static constexpr auto if_gone = " has ended; begin a new one";
 
-  /// Waits for a moment. Returns whether the call has succeeded, and throws if
+  /// Waits up to `limit`. Returns whether the call has succeeded, and throws if
   /// it has failed.
-  bool step() const;
+  bool step(duration limit) const;
 
   /// The job or client, which must outlive `call`.
   std::shared_ptr<void> subject;
@@ -35,7 +38,7 @@ using calls = handles<leasehold_call, call_state>;
 template <class F, class... Ts>
 int at_one_go(F begin, Ts... xs) {
   return guarded([&] {
-    for (auto x = begin(xs...); !x.step();)
+    for (auto x = begin(xs...); !x.step(open_call::step);)
       ;
   });
 }
@@ -45,7 +48,7 @@ template <class F, class... Ts>
 int in_steps(leasehold_call** call, F begin, Ts... xs) {
   return guarded([&] {
     auto& handle = output("call", call);
-    if (auto x = begin(xs...); !x.step())
+    if (auto x = begin(xs...); !x.step(own_step))
       handle = calls::add(std::make_shared<call_state>(std::move(x)));
   });
 }

@@ -25,12 +25,20 @@ struct run_signals : std::enable_shared_from_this<run_signals> {
   void end() {
     ended.request_stop();
     stopping.request_stop();
+    overdue.request_stop();
+  }
+
+  void reach_time_limit() {
+    is_overdue = true;
+    overdue.request_stop();
   }
 
   lease_window_ptr window;
   std::shared_ptr<work_control> control;
   std::stop_source stopping;
   std::stop_source ended;
+  std::stop_source overdue;
+  std::atomic<bool> is_overdue{false};
   std::optional<std::stop_callback<std::function<void()>>> on_stop;
 };
 
@@ -41,6 +49,7 @@ struct open_run::impl {
   std::shared_ptr<rendezvous> handoff = std::make_shared<rendezvous>();
   std::shared_ptr<run_signals> signals = std::make_shared<run_signals>();
   runner_actor runner;
+  duration time_limit{0};
   std::stop_source finishing;
   std::once_flag beginning;
   /// Keeps the release from overtaking a call that has passed `check`.
@@ -53,18 +62,24 @@ struct open_run::impl {
 };
 
 open_run::open_run(client& leases, std::string_view work_id,
-                   const run_options& options)
+                   const run_options& options, wait_observer on_wait)
   : impl_(std::make_unique<impl>()) {
   caf_scope scope;
   auto& x = *impl_;
   x.owner = leases.impl_;
   run_policy policy{.reads_wishes_first = true,
                     .waits_out_outages = true,
-                    .explains_losses = true};
+                    .explains_losses = true,
+                    .on_wait = std::move(on_wait)};
   auto patient = options;
   patient.cleanup = leasehold::internal::longest_release_wait;
+  patient.grace = max_duration;
+  x.time_limit = options.time_limit;
+  leasehold::internal::foreign_work rules{
+    options.grace, std::bind_front(&run_signals::reach_time_limit, x.signals)};
   x.runner = x.handoff->start(*x.owner, work_id, patient, std::move(policy),
-                              std::bind_front(&run_signals::follow, x.signals));
+                              std::bind_front(&run_signals::follow, x.signals),
+                              std::move(rules));
   if (options.stop.stop_requested())
     x.finishing.request_stop();
   x.on_stop.emplace(options.stop, [&x] {
@@ -91,6 +106,21 @@ std::stop_token open_run::stopping() const noexcept {
 
 std::stop_token open_run::ended() const noexcept {
   return impl_->signals->ended.get_token();
+}
+
+std::stop_token open_run::overdue() const noexcept {
+  return impl_->signals->overdue.get_token();
+}
+
+bool open_run::is_overdue() const noexcept {
+  return impl_->signals->is_overdue;
+}
+
+failure open_run::overdue_failure() const {
+  return {ec::work_failed, ec::deadline_exceeded,
+          printable(impl_->tok.work_id())
+            + " did not end within its time limit of "
+            + format_duration(impl_->time_limit) + "; stop working"};
 }
 
 result<void> open_run::begin() {
@@ -142,6 +172,8 @@ result<void> open_run::check() const {
   if (code == ec::none
       && (x.finishing.stop_requested() || x.signals->ended.stop_requested()))
     code = ec::lease_expired;
+  if (code != ec::none && is_overdue())
+    return overdue_failure();
   return code == ec::none ? failure{} : lost(code, explain(code));
 }
 
@@ -207,7 +239,7 @@ public:
     // Until the HOLD has ended the LEASE may not know of the release, and a
     // close would overtake it. That does not depend on the store.
     while (!got && !run_.ended().stop_requested())
-      got = x_.handoff->wait_for_answer(step);
+      got = x_.handoff->wait_for_answer(std::chrono::milliseconds{1});
     if (got) {
       x_.signals->end();
       return judge(*got);
@@ -229,6 +261,8 @@ private:
   }
 
   answer judge(const run_report& got) const {
+    if (x_.has_begun && got.code != ec::none && run_.is_overdue())
+      return run_.overdue_failure();
     if (!x_.has_begun
         || (got.lost == ec::none && got.recorded != exit_mode::none))
       return prior{};
@@ -259,6 +293,9 @@ open_call_ptr open_run::finish(work_result outcome) {
     // Work that has stopped by its own choice has not failed.
     if (outcome.code == ec::cancelled)
       x.signals->control->request_stop(release_reason::stop);
+    // The SLOT would otherwise let a late success stand.
+    if (is_overdue())
+      outcome.exit = exit_mode::none;
     std::lock_guard guard{x.order};
     x.handoff->finish(std::move(outcome));
   } else {

@@ -5,6 +5,7 @@
 
 #include "leasehold/blocking/open_call.hpp"
 
+#include <functional>
 #include <memory>
 #include <stop_token>
 
@@ -14,14 +15,19 @@ namespace leasehold::blocking {
 /// With `wait` it also waits out outages. Thread-safe.
 class open_run {
 public:
-  /// Asks for the lease, and returns at once. Ignores `options.cleanup`.
-  open_run(client& leases, std::string_view work_id,
-           const run_options& options);
+  /// Learns of each pause and outage that the wait outlasts.
+  using wait_observer = std::function<void(const std::string& work_id, ec cause,
+                                           const std::string& detail)>;
+
+  /// Asks for the lease, and returns at once. Ignores `options.cleanup`, and
+  /// applies `options.grace` only after the time limit.
+  open_run(client& leases, std::string_view work_id, const run_options& options,
+           wait_observer on_wait = {});
 
   /// Withdraws the request. A grant without `finish` goes back as unused.
   ~open_run();
 
-  /// Triggered once `begin` would not block. The callbacks of these three
+  /// Triggered once `begin` would not block. The callbacks of these four
   /// tokens have the rules of acquire_options::on_lost.
   std::stop_token decided() const noexcept;
 
@@ -30,6 +36,12 @@ public:
 
   /// Triggered by a loss, also after a stop; and by `finish`.
   std::stop_token ended() const noexcept;
+
+  /// Triggered at the time limit, and with `ended`.
+  std::stop_token overdue() const noexcept;
+
+  /// Whether the run has reached its time limit. It then ends with work_failed.
+  bool is_overdue() const noexcept;
 
   /// Waits for the grant. Every call has the same result.
   result<void> begin();
@@ -61,6 +73,8 @@ private:
 
   /// A loss explains more than the error of a request that it has overtaken.
   failure loss_or(const failure& other) const;
+
+  failure overdue_failure() const;
 
   std::unique_ptr<impl> impl_;
 };

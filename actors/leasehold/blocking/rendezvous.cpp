@@ -10,7 +10,8 @@ namespace leasehold::blocking {
 runner_actor
 rendezvous::start(host& owner, std::string_view work_id,
                   const run_options& options, run_policy policy,
-                  std::function<void(const assignment&)> on_start) {
+                  std::function<void(const assignment&)> on_start,
+                  std::optional<leasehold::internal::foreign_work> foreign) {
   auto self = shared_from_this();
   auto work = [self, tell = std::move(on_start)](caf::actor_system& sys,
                                                  assignment job) {
@@ -28,7 +29,8 @@ rendezvous::start(host& owner, std::string_view work_id,
     self->answer(got);
     return std::nullopt;
   };
-  auto runner = *spawn_runner(owner.system(), std::move(setup));
+  runner_actor runner{leasehold::internal::spawn_runner_impl(
+    owner.system(), std::move(setup), nullptr, nullptr, std::move(foreign))};
   runner->attach_functor([self](const caf::error& why) {
     self->answer(
       leasehold::internal::failed_run(code_of(why), leasehold::render(why)));

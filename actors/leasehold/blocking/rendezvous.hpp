@@ -5,6 +5,7 @@
 
 #include "leasehold/blocking/host.hpp"
 #include "leasehold/runner.hpp"
+#include "leasehold/slot/foreign_work.hpp"
 #include "leasehold/work.hpp"
 
 #include <condition_variable>
@@ -21,7 +22,9 @@ public:
   /// before the job is offered. `options.stop` is left to the caller.
   runner_actor start(host& owner, std::string_view work_id,
                      const run_options& options, run_policy policy = {},
-                     std::function<void(const assignment&)> on_start = {});
+                     std::function<void(const assignment&)> on_start = {},
+                     std::optional<leasehold::internal::foreign_work> foreign
+                     = {});
 
   /// Triggered once wait_for_job would not block.
   std::stop_token decided() const noexcept {

@@ -3,6 +3,7 @@
 // Reports broken invariants, which are checked where a bug would cost a lease.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -11,6 +12,9 @@ namespace leasehold::internal {
 
 /// Writes one line to standard error.
 void log_line(const std::string& text);
+
+/// Is offered each of those lines first, and returns whether it has taken it.
+extern std::atomic<bool (*)(const std::string&)> log_taker;
 
 /// Reports that `invariant` does not hold for a unit, and returns the text of
 /// the report. The caller ends the work at stake, with that as the reason.

@@ -271,8 +271,10 @@ private:
   }
 
   /// Whether the attempt must not wait, so that on_wait learns of the holder.
+  /// Foreign work often serves as a lock, and keeps its turn instead.
   bool is_probe(const call& x) const {
-    return x.request.wait && policy_.on_wait && !x.awaits_holder;
+    return x.request.wait && policy_.on_wait && !x.awaits_holder
+           && !options_->foreign;
   }
 
   void attempt(call& x, duration timeout) {
@@ -435,7 +437,10 @@ private:
     auto& run = x.report;
     auto lapses = !run.tok.empty() && run.recorded == exit_mode::none
                   && (run.lost != ec::none || run.code == ec::lease_expired);
-    if (!policy_.explains_losses || !lapses)
+    // The SLOT has recorded why such a lease was left to lapse.
+    auto was_overdue = options_->foreign && run.code == ec::work_failed
+                       && run.also == ec::deadline_exceeded;
+    if (!policy_.explains_losses || !lapses || was_overdue)
       return explain_fence(x);
     // The LEASE records a loss too, but the process may exit before it has.
     post(this, note_request(run.tok, loss_note(run.code)))
@@ -502,13 +507,14 @@ private:
 };
 
 runner_impl spawn_runner_impl(caf::actor_system& sys, runner_options options,
-                              pool_observer_ptr observer,
-                              term_handler on_term) {
+                              pool_observer_ptr observer, term_handler on_term,
+                              std::optional<foreign_work> foreign) {
   slot_timing timing{.cleanup = options.cleanup, .grace = options.grace};
   slot_options shared{
     std::move(options.lease), std::move(options.work),   timing,
     std::move(observer),      std::move(options.random), options.obeys_wishes};
   shared.afresh = options.afresh;
+  shared.foreign = std::move(foreign);
   shared.reports_outages = options.policy.waits_out_outages;
   shared.waits_for_release = options.policy.waits_for_release;
   if (!on_term)

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/leader.hpp"
+#include "leasehold/slot/foreign_work.hpp"
 
 namespace leasehold::internal {
 
@@ -21,7 +22,8 @@ using term_handler
 
 runner_impl spawn_runner_impl(caf::actor_system& sys, runner_options options,
                               pool_observer_ptr observer = nullptr,
-                              term_handler on_term = nullptr);
+                              term_handler on_term = nullptr,
+                              std::optional<foreign_work> foreign = {});
 
 /// Whether a term ended with a release as finished or retired.
 bool is_relinquished(const run_report& got);

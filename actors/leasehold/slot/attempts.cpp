@@ -88,16 +88,20 @@ bool slot::has_singleton_ended() const {
   return run_->control && run_->control->link && run_->control->link->has_ended;
 }
 
+void slot::mark_overdue(work_result& result) const {
+  if (result.code != ec::work_threw && !is_loss(result.code))
+    result.code = ec::work_failed;
+  result.note.is_overdue = true;
+  result.detail = "it did not end within its time limit of "
+                  + format_duration(run_->policy.time_limit);
+}
+
 void slot::end_attempt() {
   auto& x = *run_;
   auto& result = *x.result;
   auto has_named_exit = result.exit != exit_mode::none;
   if (x.is_overdue && result.code != ec::retire && !has_named_exit) {
-    if (result.code != ec::work_threw && !is_loss(result.code))
-      result.code = ec::work_failed;
-    result.note.is_overdue = true;
-    result.detail = "it did not end within its time limit of "
-                    + format_duration(x.policy.time_limit);
+    mark_overdue(result);
   } else {
     x.is_overdue = false;
     // Work that retires is complete, whatever it was asked. Work that names its

@@ -68,8 +68,11 @@ run_note slot::note() const {
     result.detail = run_->detail;
   if (!run_->interruption.empty() && run_->result->exit == exit_mode::none)
     result.reason = run_->interruption;
-  if (!single_)
-    return with_start(std::move(result), run_->start);
+  return single_ ? with_call(std::move(result))
+                 : with_start(std::move(result), run_->start);
+}
+
+run_note slot::with_call(run_note result) const {
   if (single_->call.places != 0 && result.reason.empty())
     result.reason = fleet::place_remark;
   result.period = single_->call.at_most_every;

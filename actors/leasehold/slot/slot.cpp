@@ -210,8 +210,8 @@ void slot::on_wake() {
   };
   if (run_ && run_->awaits_children && !run_->control->family().has_children())
     on_work_over();
-  if (run_ && has_come(run_->overdue_at) && !hurry_if_ending())
-    step(unit_events::overdue{});
+  if (run_ && has_come(run_->overdue_at))
+    on_time_limit();
   if (run_ && has_come(run_->stop_at))
     step(unit_events::stop{stop_mode::stop});
   if (run_ && has_come(run_->grace_end) && run_->worker) {
@@ -235,6 +235,13 @@ void slot::on_wake() {
   if (run_ && run_->escalate_at && now >= *run_->escalate_at)
     on_grace_over();
   watch_release();
+}
+
+void slot::on_time_limit() {
+  // An earlier stop has already set a limit, unless the work is foreign.
+  if (options_->foreign ? !run_->result && run_->lost == ec::none
+                        : !hurry_if_ending())
+    step(unit_events::overdue{});
 }
 
 void slot::on_give_back(const slot_give_back& why) {
@@ -397,8 +404,11 @@ void slot::perform(unit_effect effect, const run_report& cause,
       return ask_worker(fail(ec::cancelled, "stopped at once"), 0s);
     case unit_effect::stop_overdue_worker:
       run_->is_overdue = true;
+      if (options_->foreign)
+        options_->foreign->on_overdue();
       return ask_worker(stop_for(ec::deadline_exceeded, "its time is up"),
-                        timing.grace);
+                        options_->foreign ? options_->foreign->overdue_grace
+                                          : timing.grace);
     case unit_effect::shorten_grace:
       return escalate_in(
         std::clamp(duration_cast<duration>(run_->held.window->until_end()),
@@ -413,14 +423,7 @@ void slot::perform(unit_effect effect, const run_report& cause,
       // released but lapses.
       return ask_worker(caf::exit_reason::kill, 0s);
     case unit_effect::abandon_worker:
-      observer.on_slot_stuck(run_->held.tok, timing.grace);
-      // Nobody else would name it.
-      if (single_ || typeid(observer) == typeid(pool_observer))
-        log_line("the work on " + printable(work_id_)
-                 + " has not stopped within its grace period, so its lease "
-                   "will lapse; make it end when it is asked to stop");
-      post(this, stop_request{run_->held.tok}).send(options_->lease);
-      return;
+      return abandon_worker();
     case unit_effect::release:
       return end_attempt();
     case unit_effect::hurry_release:
@@ -554,6 +557,26 @@ void slot::ask_worker(const caf::error& reason, duration grace) {
                              clock().now() + (grace > 0s ? grace : kill_slack));
   wake_at(run_->grace_end);
   escalate_in(grace + kill_slack);
+}
+
+void slot::abandon_worker() {
+  auto& observer = *options_->observer;
+  observer.on_slot_stuck(run_->held.tok, options_->timing.grace);
+  // Nobody else would name it.
+  if (single_ || typeid(observer) == typeid(pool_observer))
+    log_line("the work on " + printable(work_id_)
+             + " has not stopped within its grace period, so its lease "
+               "will lapse; make it end when it is asked to stop");
+  // The history would otherwise show a crash. A POOL counts it as one.
+  if (single_ && run_->is_overdue && run_->lost == ec::none) {
+    work_result failure;
+    mark_overdue(failure);
+    failure.note.ending = run_ending::failed;
+    failure.note.detail = failure.detail;
+    post_anon(options_->lease,
+              note_request(run_->held.tok, with_call(failure.note)));
+  }
+  post(this, stop_request{run_->held.tok}).send(options_->lease);
 }
 
 void slot::escalate_in(duration pause) {

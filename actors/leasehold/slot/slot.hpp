@@ -5,6 +5,7 @@
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/slot.hpp"
+#include "leasehold/slot/foreign_work.hpp"
 #include "leasehold/slot/place.hpp"
 #include "leasehold/slot/unit_state.hpp"
 
@@ -38,6 +39,7 @@ struct slot_options {
   bool waits_for_release = true;
   bool afresh = false;
   duration late_after{0};
+  std::optional<foreign_work> foreign = {};
 };
 
 /// Fills in the defaults and caps all durations at max_duration.
@@ -163,6 +165,14 @@ private:
 
   void on_stop(stop_mode how);
   void on_wake();
+
+  void on_time_limit();
+
+  /// Turns `result` into the failure of a run that has passed its time limit.
+  void mark_overdue(work_result& result) const;
+
+  /// Lets the lease of work that does not end lapse.
+  void abandon_worker();
   void on_start();
   void on_give_back(const slot_give_back& why);
 
@@ -239,6 +249,9 @@ private:
 
   /// The history note for the run that has ended.
   run_note note() const;
+
+  /// Adds what the history keeps of the call of a single run.
+  run_note with_call(run_note result) const;
 
   void release();
 

@@ -6,6 +6,7 @@
 #include <future>
 #include <latch>
 #include <set>
+#include <thread>
 
 using namespace leasehold::test;
 
@@ -155,6 +156,21 @@ BOOST_AUTO_TEST_CASE(release_and_close_end_a_wait_in_another_thread) {
     BOOST_TEST(
       (codes{LEASEHOLD_CANCELLED, LEASEHOLD_CLOSED}.contains(wait.get())));
   }
+}
+
+BOOST_AUTO_TEST_CASE(a_cancelled_thread_completes_its_call) {
+  c_fixture x;
+  auto code = -1;
+  std::thread standby{[&] {
+    ::pthread_cancel(::pthread_self());
+    auto terms = with(&leasehold_terms::wait, 1);
+    terms.timeout = 0.01;
+    code = leasehold_acquire(x.client, "work", &terms, &x.job, &x.grant);
+    ::pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, nullptr);
+  }};
+  standby.join();
+  BOOST_TEST(
+    (code == LEASEHOLD_LEASE_HELD || code == LEASEHOLD_DEADLINE_EXCEEDED));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/duration.hpp"
+
+#include <functional>
+
+namespace leasehold::internal {
+
+/// The rules for work that a caller of the C interface does. Nothing can end
+/// such work, so its lease outlasts every stop but that of its time limit.
+struct foreign_work {
+  /// How long the lease is kept after the time limit.
+  duration overdue_grace{0};
+
+  /// The SLOT calls it at the time limit, before it asks the work to stop.
+  std::function<void()> on_overdue;
+};
+
+} // namespace leasehold::internal
