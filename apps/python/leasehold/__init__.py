@@ -5,7 +5,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING
 
 from ._errors import (Error, LeaseHeld, LeaseLost, NotDue, NotGranted, Paused,
-                      Stopped, Unavailable)
+                      Stopped, TimedOut, Unavailable)
 from ._hold import Hold
 from ._job import Job
 from ._leases import Holder, Leases
@@ -28,4 +28,4 @@ open = Leases
 
 __all__ = ["AsyncJob", "Error", "Hold", "Holder", "Job", "LeaseHeld",
            "LeaseLost", "Leases", "NotDue", "NotGranted", "Paused", "Prior",
-           "Stopped", "Unavailable", "current_job", "open"]
+           "Stopped", "TimedOut", "Unavailable", "current_job", "open"]

@@ -6,16 +6,22 @@ import os
 import queue
 import sys
 import threading
-from contextlib import asynccontextmanager, contextmanager, suppress
+from contextlib import (ExitStack, asynccontextmanager, contextmanager,
+                        nullcontext, suppress)
+from datetime import timedelta
 from typing import Any, AsyncIterator, Callable, Iterator
 
 from ._errors import LeaseLost, error
 from ._job import ENDED, BaseJob, encode
-from ._run import ON_ANSWER, ON_LOSS, ON_STOP, Patience, Request, Run
-from ._transaction import execute
+from ._library import in_seconds
+from ._run import (ON_ANSWER, ON_LOSS, ON_STOP, ON_TIME_LIMIT, Patience,
+                   Request, Run)
 
 #: A task is cancelled this long before its window ends, since timers are late.
 LEAD_SECONDS = 0.01
+
+#: How long `state` may block the loop if a change is unlikely.
+STATE_SECONDS = 0.25
 
 
 @contextmanager
@@ -44,6 +50,34 @@ async def await_event(run: Run, event: int,
             await has_come.wait()
 
 
+def shield_from_anyio() -> Any:
+    """anyio would cancel the task again in each turn of the loop."""
+    anyio = sys.modules.get("anyio")
+    return anyio.CancelScope(shield=True) if anyio else nullcontext()
+
+
+async def prepare(request: Request) -> None:
+    """On a thread of its own, since an outage would fill the loop's pool."""
+    loop, patience = asyncio.get_running_loop(), Patience()
+    is_done, problems = asyncio.Event(), []
+
+    def work() -> None:
+        try:
+            request.prepare(patience)
+        except Exception as problem:
+            problems.append(problem)
+        with suppress(RuntimeError):  # The loop is closed.
+            loop.call_soon_threadsafe(is_done.set)
+
+    threading.Thread(target=work, daemon=True).start()
+    try:
+        await is_done.wait()
+    finally:
+        patience.end()
+    if problems:
+        raise problems[0]
+
+
 class AsyncJob(BaseJob):
     """The lease of an `async with` block. A loss cancels the task, and the
     block then raises LeaseLost. The calls are those of Job."""
@@ -51,7 +85,8 @@ class AsyncJob(BaseJob):
     def __init__(self, run: Run) -> None:
         super().__init__(run)
         self._loop = asyncio.get_running_loop()
-        self._task = asyncio.current_task()  # Until it is cancelled.
+        self._task = asyncio.current_task()  # Until a loss cancels it.
+        self._cancels: list[tuple[str, str]] = []
         self._timer: asyncio.TimerHandle | None = None
         # One thread, so that no call overtakes one whose caller was cancelled.
         # An executor would refuse the release once the main thread has ended.
@@ -66,22 +101,34 @@ class AsyncJob(BaseJob):
 
     async def checkpoint_in(self, connection: Any, state: object, *,
                             table: str | None = None) -> None:
+        from ._frameworks import driver_of
+        driver = driver_of(connection)
+        if self._grant.store == "memory" and not table:
+            return await self.checkpoint(state)
         async with self._cancelling_first():
             if any(x.is_over for x in self._unanswered) and not self._loss:
                 # A cancelled checkpoint in flight could overwrite this one.
                 await self._ask(lambda _: None)
-            with self._call_in(connection, state, table) as call:
-                if hasattr(connection, "__aenter__"):
-                    await connection.execute(*call)
-                else:
-                    execute(connection, call)
+            await driver.prepare_async()
+            with self._call_in(driver, encode(state), table) as call:
+                await driver.execute_async(call)
 
-    async def sleep(self, seconds: float = float("inf")) -> bool:
+    async def read_state(self) -> Any:
+        """As `state`, but asks the store, and lets the loop run meanwhile."""
+        got = []
+        async with self._cancelling_first():
+            await self._ask(lambda patience: got.append(self._read(patience)))
+        return self._decode(got[0])
+
+    async def sleep(self, seconds: float | timedelta = float("inf")) -> bool:
         async with self._cancelling_first():
             self.check()
-            await await_event(self._run, ON_STOP, seconds)
+            await await_event(self._run, ON_STOP, in_seconds(seconds))
             self.check()
         return not self.stop_requested
+
+    def _patience_for_state(self) -> Patience | None:
+        return None if self._newest is None else Patience(True, STATE_SECONDS)
 
     @asynccontextmanager
     async def _cancelling_first(self) -> AsyncIterator[None]:
@@ -102,31 +149,48 @@ class AsyncJob(BaseJob):
         if left <= 0:
             self._loss = self._loss or ("lease_window_exhausted", (
                 f"{self.work_id!r} was not renewed in time; stop working"))
-            self._task.cancel(self._loss[1])
+            self._cancel(self._loss)
             self._task = None
         else:
             # After a frozen process thaws, this runs before its task can.
             self._timer = self._loop.call_later(left, self._cancel_if_lost)
 
+    def _cancel_if_overdue(self) -> None:
+        """The task may still store a last checkpoint, within its grace."""
+        if self._status()[1] == "timeout":
+            self._cancel(("work_failed", f"{self.work_id!r} did not end "
+                          "within its time limit"))
+
+    def _cancel(self, why: tuple[str, str]) -> None:
+        if self._task:
+            self._cancels.append(why)
+            self._task.cancel(why[1])
+
     @contextmanager
-    def _cancelled_by_loss(self) -> Iterator[None]:
+    def _cancelled_by_loss(self, has_time_limit: bool) -> Iterator[None]:
         task = self._task
         assert task
         cancels_before = task.cancelling()
         self._timer = self._loop.call_later(0, self._cancel_if_lost)
         try:
-            with watching(self._run, ON_LOSS, self._cancel_if_lost):
+            with ExitStack() as watches:
+                watches.enter_context(
+                    watching(self._run, ON_LOSS, self._cancel_if_lost))
+                if has_time_limit:
+                    watches.enter_context(watching(
+                        self._run, ON_TIME_LIMIT, self._cancel_if_overdue))
                 yield
         except asyncio.CancelledError:
-            if not self._task and task.cancelling() <= cancels_before + 1:
-                self.check()  # Nobody else has cancelled it.
+            own = len(self._cancels)
+            if own and task.cancelling() <= cancels_before + own:
+                raise error(*self._cancels[0])  # Nobody else has cancelled it.
             raise
         except ExceptionGroup as group:
             if not group.split(LeaseLost)[1]:
                 self.check()
             raise
         finally:
-            if not self._task:
+            for _ in self._cancels:
                 task.uncancel()
             self._task = None
             self._timer.cancel()
@@ -170,25 +234,28 @@ class AsyncJob(BaseJob):
         self._unanswered.add(patience)
         while not is_done.is_set() and (is_last or not problems):
             try:
-                await is_done.wait()
+                with shield_from_anyio() if problems else nullcontext():
+                    await is_done.wait()
             except asyncio.CancelledError as cancelled:
                 # The thread may not have seen the cause of a release yet.
                 if patience.is_over or isinstance(call[-1], type(cancelled)):
                     self._loop.call_soon(note_interrupt)
                 patience.end()
-                problems.insert(0, cancelled)
+                problems[:] = [cancelled]
         if problems:
             raise problems[0]
 
 
 @asynccontextmanager
 async def async_block(request: Request) -> AsyncIterator[AsyncJob]:
-    with request() as run:
+    if not request.is_prepared():
+        await prepare(request)
+    with request.begin(asyncio.current_task()) as run:
         await await_event(run, ON_ANSWER)
         job = AsyncJob(run)
         try:
             job.check()
-            with job._cancelled_by_loss():
+            with job._cancelled_by_loss(request.has_time_limit):
                 yield job
             await job._ask(job._check_end)
         except BaseException as cause:

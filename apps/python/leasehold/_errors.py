@@ -12,6 +12,10 @@ class LeaseLost(Error):
     """Stop working: no further checkpoint will be stored."""
 
 
+class TimedOut(LeaseLost):
+    """The block has passed its `time_limit`, and its run has failed."""
+
+
 class Unavailable(Error):
     """The store did not answer. A write may or may not have been stored."""
 
@@ -40,7 +44,7 @@ CLASSES = dict(
     fenced=LeaseLost, lease_expired=LeaseLost, lease_held=LeaseHeld,
     lease_window_exhausted=LeaseLost, paused=Paused, not_due=NotDue,
     cancelled=Stopped, unavailable=Unavailable, unknown_outcome=Unavailable,
-    deadline_exceeded=Unavailable)
+    deadline_exceeded=Unavailable, work_failed=TimedOut)
 
 # Tracebacks show the names that callers can catch.
 for kind in Error, *CLASSES.values():

@@ -4,13 +4,23 @@
 import json
 import os
 from contextlib import contextmanager, suppress
-from typing import Any, Iterator
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, Iterator
 
 from ._errors import Error, LeaseLost, Unavailable, error
+from ._library import in_seconds
+from ._log import DEBUG, log
 from ._run import (ABANDONED, FINISHED, ON_ANSWER, ON_LOSS, ON_STOP, RETIRED,
                    Patience, Request, Run, wait_for)
-from ._transaction import (FENCED, Call, checkpoint_call, execute,
-                           is_in_transaction, refusal_in)
+
+if TYPE_CHECKING:
+    from datetime import timedelta
+
+    from ._drivers import Driver
+    from ._transaction import Call
+
+#: These stores have no SQL routine that could change the state unseen.
+WITHOUT_ROUTINES = "memory", "redis", "etcd", "soci"
 
 ENDED = "lease_expired", "the block of this job has ended; stop working"
 
@@ -32,32 +42,41 @@ class BaseJob:
         grant = run.grant()
         self.work_id = grant.work_id
         self.holder = grant.holder
-        self.token = grant.token  #: the fencing token
         self.prior = grant.prior
         self._run = run
-        self._table = grant.table
-        self._stored: bytes | None = grant.state  # None: only the store knows.
-        self._newest: bytes | None = None  # The last state that was sent.
-        self._connection: Any = None  # That of the last checkpoint_in.
+        self._grant = grant
+        self._known = grant.state  # The last state that was seen stored.
+        self._is_stale = False  # Only the store knows the state.
+        self._newest: bytes | None = None  # Of the last plain checkpoint.
+        self._driver: Driver | None = None  # Of the last checkpoint_in.
+        self._uncommitted: bytes | None = None  # Its state, until that shows.
         self._loss: tuple[str, str] | None = None
         self._exit = FINISHED
+        log(DEBUG, "%r was acquired with token %d; prior exit: %s",
+            self.work_id, grant.token, self.prior.exit)
+
+    @cached_property
+    def token(self) -> int:
+        """The fencing token."""
+        return self._grant.token
 
     @property
     def raw_state(self) -> bytes:
         """The last checkpoint as it is stored; empty if there is none."""
-        if self._stored is None:
-            return self._run.read(None)
-        return self._stored
+        if self._is_stale:
+            return self._read(None)
+        if self._may_call_routine() and not self._loss:
+            try:
+                return self._read(self._patience_for_state())
+            except Error as why:
+                if why.code == "store_failed":
+                    raise
+        return self._known
 
     @property
     def state(self) -> Any:
         """A copy of the last checkpoint, of any holder; or None."""
-        try:
-            return json.loads(self.raw_state or b"null")
-        except ValueError:
-            raise error("state_unreadable",
-                        f"the checkpoint of {self.work_id!r} is not JSON; "
-                        "read its bytes from job.raw_state") from None
+        return self._decode(self.raw_state)
 
     @property
     def window_left(self) -> float:
@@ -89,6 +108,31 @@ class BaseJob:
         self.check()
         self._exit = RETIRED
 
+    def _decode(self, state: bytes) -> Any:
+        try:
+            return json.loads(state or b"null")
+        except ValueError:
+            raise error("state_unreadable",
+                        f"the checkpoint of {self.work_id!r} is not JSON; "
+                        "read its bytes from job.raw_state") from None
+
+    def _may_call_routine(self) -> bool:
+        """Work that has the token can store a state with its own SQL."""
+        return ("token" in vars(self)
+                and self._grant.store not in WITHOUT_ROUTINES)
+
+    def _patience_for_state(self) -> Patience | None:
+        return None
+
+    def _read(self, patience: Patience | None) -> bytes:
+        known = self._known
+        state = self._run.read(patience)
+        if state != known and self._known is known:
+            self._known, self._newest = state, None
+        if state == self._uncommitted:
+            self._uncommitted = None
+        return state
+
     def _status(self, asks_store: bool = False) -> tuple[float, str | None]:
         try:
             if asks_store:
@@ -105,18 +149,21 @@ class BaseJob:
         self._newest = state
         self._run.checkpoint(state, patience)
         # Another thread or a signal handler may have overtaken it.
-        self._stored = state if self._newest is state else None
+        self._is_stale = self._newest is not state
+        self._known, self._uncommitted = state, None
 
     @contextmanager
-    def _call_in(self, connection: Any, state: object,
-                 table: str | None) -> Iterator[Call]:
+    def _call_in(self, driver: "Driver", state: bytes,
+                 table: str | None) -> "Iterator[Call]":
+        from ._transaction import FENCED, Call, refusal_in, routine_of
+        routine = routine_of(self._grant, table)
         self._status()
-        # After a loss, a token that no lease has undoes the transaction.
-        call = checkpoint_call(connection, table or self._table, self.work_id,
-                               -1 if self._loss else self.token, encode(state))
-        self._stored, self._newest, self._connection = None, None, connection
+        self._is_stale, self._newest, self._driver = True, None, driver
         try:
-            yield call
+            # After a loss, a token that no lease has undoes the transaction.
+            yield Call(routine, self.work_id,
+                       -1 if self._loss else self._grant.token, state)
+            self._uncommitted = state
         except Exception as problem:
             if not (refusal := refusal_in(problem)):
                 raise
@@ -129,25 +176,48 @@ class BaseJob:
                         "leases, check table=, or run `leasehold schema apply`"
                         ) from None
 
+    def _is_in_transaction(self) -> bool:
+        return bool(self._driver and self._driver.is_in_transaction())
+
     def _check_end(self, patience: Patience) -> None:
         """A success must not be recorded for work that may be rolled back."""
         self.check()
+        if not self._is_stale:
+            return
         try:
-            if self._stored is None:
-                if is_in_transaction(self._connection):
-                    patience.end()
-                self._run.renew(patience)
+            if self._is_in_transaction():
+                patience.end()
+            self._run.renew(patience)
+            known, stored = self._known, self._read(patience)
         except Unavailable as why:
             raise error(why.code, f"{self.work_id!r} is locked, or its store "
                         "is down; commit checkpoint_in before the block ends")
+        self._is_stale = False
+        if self._lacks_commit(known, stored):
+            raise error("invalid_argument",
+                        f"the last checkpoint_in of {self.work_id!r} was "
+                        "never committed, so the run has failed; commit "
+                        "before the session or the block ends")
+
+    def _lacks_commit(self, known: bytes, stored: bytes) -> bool:
+        if (self._uncommitted is None or not self._driver
+                or self._exit == ABANDONED):
+            return False
+        if stored == self._grant.state:
+            return True
+        if stored != known and self._may_call_routine():
+            return False  # The stored state may be a later one.
+        return not self._driver.is_rolled_back_by_hand()
 
     def _end(self, cause: BaseException | None, patience: Patience) -> None:
         """Releases the lease after its block."""
         self._loss = ENDED
-        connection, self._connection = self._connection, None
+        is_locked = cause is not None and self._is_in_transaction()
+        self._driver = None
+        log(DEBUG, "the block of %r has ended", self.work_id)
         if cause is None:
             return self._run.release(self._exit, None, patience)
-        if not isinstance(cause, Exception) or is_in_transaction(connection):
+        if not isinstance(cause, Exception) or is_locked:
             patience.end()
         patience.is_hurried |= all(isinstance(x, KeyboardInterrupt)
                                    for x in (cause, cause.__context__))
@@ -172,22 +242,29 @@ class Job(BaseJob):
 
     def checkpoint_in(self, connection: Any, state: object, *,
                       table: str | None = None) -> None:
-        """The same in the open transaction of a connection of sqlite3, psycopg
-        or PyMySQL. Call it last, and then commit."""
-        with self._call_in(connection, state, table) as call:
-            execute(connection, call)
+        """The same in the open transaction of a connection, of Django, or of a
+        session of SQLAlchemy. Call it last, and then commit."""
+        from ._frameworks import driver_of
+        driver = driver_of(connection)
+        if self._grant.store == "memory" and not table:
+            return self.checkpoint(state)
+        driver.prepare()
+        with self._call_in(driver, encode(state), table) as call:
+            driver.execute(call)
 
-    def sleep(self, seconds: float = float("inf")) -> bool:
+    def sleep(self, seconds: "float | timedelta" = float("inf")) -> bool:
         """Returns True after that time, or False once the work should stop."""
         self.check()
-        wait_for(self._run, ON_STOP, seconds)
+        wait_for(self._run, ON_STOP, in_seconds(seconds))
         self.check()
         return not self.stop_requested
 
 
 @contextmanager
 def block(request: Request) -> Iterator[Job]:
-    with request() as run:
+    if not request.is_prepared():
+        request.prepare(Patience())
+    with request.begin() as run:
         wait_for(run, ON_ANSWER)
         job, process = Job(run), os.getpid()
         try:

@@ -30,7 +30,8 @@ class Holder(Structure):
 class Terms(Structure):
     _fields_ = [("size", c_size_t), ("wait", c_int), ("places", c_uint32),
                 ("timeout", c_double), ("poll", c_double),
-                ("at_most_every", c_double), ("afresh", c_int64)]
+                ("at_most_every", c_double), ("afresh", c_int64),
+                ("time_limit", c_double), ("grace", c_double)]
 
 
 class Grant(Structure):
@@ -38,12 +39,15 @@ class Grant(Structure):
                 ("token", c_int64), ("state", c_void_p),
                 ("state_size", c_size_t), ("prior_exit", c_char_p),
                 ("prior_reason", c_char_p), ("prior_holder", c_char_p),
-                ("table", c_char_p)]
+                ("table", c_char_p), ("store", c_char_p)]
 
 
 def candidates() -> Iterator[str]:
     if chosen := os.environ.get("LEASEHOLD_LIBRARY"):
         yield chosen
+        return
+    if os.path.isdir(bundled := f"{os.path.dirname(__file__)}/lib"):
+        yield f"{bundled}/{FILE}"
         return
     prefix = __file__.rpartition("/lib/python3/dist-packages/")[0]
     yield f"{prefix}/lib/{FILE}" if prefix else FILE
@@ -69,6 +73,7 @@ def library() -> CDLL:
             found = CDLL(os.path.realpath(path) if exists else path)
             found.leasehold_code_name.restype = c_char_p
             found.leasehold_message.restype = c_char_p
+            found.leasehold_set_step.argtypes = [c_double]
             # After a KeyboardInterrupt, Python skips C's exit handlers.
             atexit.register(found.leasehold_await_releases)
             return found
@@ -77,6 +82,7 @@ def library() -> CDLL:
                 why = problem
     raise error("config_invalid",
                 f"cannot load leasehold's C library: {why}; install the "
+                "wheel that packaging/make-tarball makes, or the "
                 "Debian package libleasehold-c0, 0.3.0 or later, or set "
                 f"LEASEHOLD_LIBRARY to the path of {FILE}")
 
@@ -105,12 +111,15 @@ def text(name: str, value: str | None) -> bytes | None:
     return value.encode(errors="surrogateescape")
 
 
+def in_seconds(value: Any) -> Any:
+    return value.total_seconds() if hasattr(value, "total_seconds") else value
+
+
 def positive(name: str, value: Any, unit: str = "seconds") -> Any:
     """For C, which takes 0 for the default and cuts large numbers off."""
     if value is None:
         return 0
-    if hasattr(value, "total_seconds"):
-        value = value.total_seconds()
+    value = in_seconds(value)
     if not hasattr(value, "__float__" if unit == "seconds" else "__index__"):
         raise TypeError(f"{name}={value!r} is not a number of {unit}")
     if not 0 < value < 2 ** 31:

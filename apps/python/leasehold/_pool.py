@@ -4,7 +4,6 @@
 import binascii
 import json
 import os
-import select
 import signal
 import socket
 import struct
@@ -15,14 +14,15 @@ from functools import partial
 from typing import Any, Iterable, Iterator
 
 from ._errors import LeaseLost, Unavailable, error
+from ._green import is_readable
 from ._hold import Hold
 from ._run import (ABANDONED, ON_ANSWER, ON_LOSS, ON_STOP, RETIRED, Grant,
-                   Patience, Prior, wait_for)
+                   Patience, Prior, Request, wait_for)
 
 SOCKET_RETURN_SECONDS = 3  # A pool recreates one that a cleaner has removed.
 OUTAGE_EXIT_CODE = 69
 RESEND_SECONDS = 30
-INTAKE_MILLISECONDS = 100
+INTAKE_SECONDS = 0.1
 
 # A forked child, as of multiprocessing, gets back the handlers that ours have
 # replaced. Its signals wait for that, since Python would drop them.
@@ -56,12 +56,19 @@ def current_job(*, retired_exit: int | None = None,
         raise error("config_invalid",
                     "LEASEHOLD_SOCKET is not set; start this script with "
                     "`leasehold pool` or `run`, or use leasehold.open()")
+    return Hold(PoolRequest(retired_exit, signals))
+
+
+class PoolRequest(Request):
+    def __init__(self, retired_exit: int | None,
+                 signals: Iterable[int]) -> None:
+        self._retired_exit, self._signals = retired_exit, signals
 
     @contextmanager
-    def request() -> Iterator[PoolRun]:
+    def begin(self, task: object = None) -> Iterator["PoolRun"]:
         run = PoolRun(variable("SOCKET"))
         with ExitStack() as undo:
-            for number in signals:
+            for number in self._signals:
                 former = signal.getsignal(number)
                 signal.signal(number, partial(run.on_signal, former))
                 undo.callback(signal.signal, number, former)
@@ -69,13 +76,11 @@ def current_job(*, retired_exit: int | None = None,
                     undo.callback(partial(replaced.pop, number, None))
             yield run
         if run.exit == RETIRED:
-            raise SystemExit(retired_exit or (
+            raise SystemExit(self._retired_exit or (
                 "leasehold: job.retire() needs current_job(retired_exit=N), "
                 "with a code from the pool's exit-codes.retired"))
         if run.exit == ABANDONED and not run.is_stopped_by_pool:
             raise SystemExit(128 + run.signal)  # 0 would count as a success.
-
-    return Hold(request)
 
 
 def variable(name: str) -> Any:
@@ -111,11 +116,12 @@ def exchange(path: str, request: bytes, patience: Patience | None) -> bytes:
             raise ConnectionRefusedError("it now belongs to another user")
         with suppress(ConnectionError):  # A pool may refuse it half read.
             link.sendall(request, socket.MSG_NOSIGNAL)
-        if patience:
+        if patience and patience.seconds < float("inf"):
+            if not is_readable(link.fileno(), patience.seconds):
+                return b""
+        elif patience:
             # Not at once, or the pool might read the next request first.
-            poller = select.poll()
-            poller.register(link, select.POLLIN)
-            if not poller.poll(INTAKE_MILLISECONDS):
+            if not is_readable(link.fileno(), INTAKE_SECONDS):
                 patience.at_end(partial(hang_up, link))
         return replies.readline()
 
@@ -188,7 +194,7 @@ class PoolRun:
                       variable("PRIOR_HOLDER"))
         return Grant(variable("WORK_ID"), variable("HOLDER_ID"),
                      int(variable("TOKEN") or 0),
-                     self.read(None), prior, "leasehold_leases")
+                     self.read(None), prior, "", "")
 
     def window(self) -> tuple[float, str | None]:
         reply = self._ask(None, op="window")
@@ -204,7 +210,10 @@ class PoolRun:
     def read(self, patience: Patience | None) -> bytes:
         # Unlike a write, it needs no hang-up, which would cost the answer.
         ask = self._ask if patience and patience.is_over else self._ask_store
-        return binascii.a2b_base64(ask(None, op="get")["state_base64"] or "")
+        if patience and patience.is_over and patience.seconds == float("inf"):
+            patience = None
+        reply = ask(patience, op="get")
+        return binascii.a2b_base64(reply["state_base64"] or "")
 
     def checkpoint(self, state: bytes, patience: Patience | None) -> None:
         if ON_STOP in self._passed:

@@ -2,11 +2,12 @@
 """What a job needs of its lease, whether the library holds it or a pool."""
 
 import os
-import select
 from typing import Callable, ContextManager, Literal, NamedTuple, Protocol
 
+from ._green import is_readable
+
 # As in leasehold.h.
-ON_ANSWER, ON_STOP, ON_LOSS = 0, 1, 2
+ON_ANSWER, ON_STOP, ON_LOSS, ON_TIME_LIMIT = range(4)
 FINISHED, ABANDONED, RETIRED = 1, 2, 3
 
 LONGEST_POLL_SECONDS = 86400
@@ -32,12 +33,15 @@ class Grant(NamedTuple):
     state: bytes
     prior: Prior
     table: str
+    store: str  #: its kind; empty if only the pool knows it
 
 
 class Patience:
     """Lets any thread cut short one call's wait for an outage to end."""
 
-    def __init__(self, is_over: bool = False) -> None:
+    def __init__(self, is_over: bool = False,
+                 seconds: float = float("inf")) -> None:
+        self.seconds = seconds  # Then a read is left without its answer.
         self.is_over = is_over
         self.is_hurried = False  # A second Ctrl-C has come.
         self._give_up: Callable[[], object] = lambda: None
@@ -67,18 +71,28 @@ class Run(Protocol):
                 patience: Patience) -> None: ...
 
 
-#: Asks for a lease. Its exit ends a run that no job has released.
-Request = Callable[[], ContextManager[Run]]
+class Request:
+    """The way to a Run."""
+
+    has_time_limit = False
+
+    def is_prepared(self) -> bool:
+        return True
+
+    def prepare(self, patience: Patience) -> None:
+        """Does what may block, so that `begin` need not."""
+
+    def begin(self, task: object = None) -> ContextManager[Run]:
+        """Asks for the lease. The exit ends a run that no job has released."""
+        raise NotImplementedError
 
 
 def wait_for(run: Run, event: int, seconds: float = float("inf")) -> None:
     """Waits in Python, so that signal handlers run meanwhile."""
     descriptor = run.watch(event)
     try:
-        poller = select.poll()
-        poller.register(descriptor, select.POLLIN)
-        while seconds > 0 and not poller.poll(
-                min(seconds, LONGEST_POLL_SECONDS) * 1000):
+        while seconds > 0 and not is_readable(
+                descriptor, min(seconds, LONGEST_POLL_SECONDS)):
             seconds -= LONGEST_POLL_SECONDS
     finally:
         os.close(descriptor)

@@ -2,11 +2,14 @@ if(NOT TARGET leasehold_c OR LEASEHOLD_SANITIZE)
   return()
 endif()
 
-# With Debian's Python, which has the database drivers and gunicorn.
+# With Debian's Python, which has the database drivers and the frameworks.
 function(leasehold_test_python name server)
   set(wrapper "${PROJECT_SOURCE_DIR}/tests/support/${server}_server" run)
   if(server STREQUAL sqlite)
     set(wrapper)
+  endif()
+  if(name STREQUAL recipes) # Celery needs a broker.
+    list(APPEND wrapper "${PROJECT_SOURCE_DIR}/tests/support/redis_server" run)
   endif()
   add_test(NAME python.${name}
     COMMAND ${wrapper} "${CMAKE_CURRENT_SOURCE_DIR}/run" "${PROJECT_BINARY_DIR}"
@@ -16,11 +19,14 @@ function(leasehold_test_python name server)
 endfunction()
 
 leasehold_test_python(sqlite sqlite test_arguments test_asyncio test_blocks
-  test_forks test_guide test_pool test_transactions)
-leasehold_test_python(outages sqlite test_outages)
+  test_forks test_guide test_pool test_transactions test_db_clients)
+leasehold_test_python(outages sqlite test_outages test_time_limits)
 leasehold_test_python(relay sqlite test_relay)
+leasehold_test_python(recipes postgres test_recipes)
+leasehold_test_python(services redis test_services)
 foreach(server postgres mariadb mysql)
-  leasehold_test_python(${server} ${server} test_blocks test_forks test_transactions)
+  leasehold_test_python(${server} ${server} test_blocks test_forks test_transactions
+    test_db_clients)
 endforeach()
 foreach(server redis etcd)
   leasehold_test_python(${server} ${server} test_blocks test_forks)

@@ -19,6 +19,13 @@ worlds.STORE = os.environ["LEASEHOLD_TEST_STORE"].replace("mariadb", "mysql")
 #: Seconds that no working call takes, even on a busy machine.
 LONG = 120
 
+#: A busy machine causes warnings, so scripts show only those of releases.
+PRELUDE = """\
+import asyncio, leasehold, logging, os, signal, sys, time
+logging.basicConfig(format="%(message)s")
+logging.getLogger("leasehold").addFilter(lambda x: "release of" in str(x.args))
+"""
+
 
 def meanwhile(function, *arguments):
     """Calls it on a thread that does not keep a failed test from ending."""
@@ -66,8 +73,7 @@ class HolderTest(worlds.ProgramTest):
 
     def python(self, code):
         return [sys.executable, "-u", self.world.write(
-            "script.py", "import asyncio, leasehold, os, signal, sys, time\n"
-            + textwrap.dedent(code))]
+            "script.py", PRELUDE + textwrap.dedent(code))]
 
     def start(self, code, **variables):
         process = self.world.spawn(
@@ -83,6 +89,11 @@ class HolderTest(worlds.ProgramTest):
         text = process.communicate(timeout=LONG)[0]
         self.assertEqual(process.returncode, 0, text)
         return text
+
+    def server(self, *words):
+        subprocess.run([os.environ[
+            f"LEASEHOLD_TEST_{worlds.STORE.upper()}_SERVER"], *words],
+            check=True)
 
     @contextlib.contextmanager
     def outage(self):

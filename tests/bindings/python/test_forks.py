@@ -20,13 +20,15 @@ BUSY_PARENT = """
     with leases.hold("w") as job:
         for n in range(25):
             if os.fork() == 0:
-                for call in job.check, lambda: leases.holder("w"):
+                for call in job.check, lambda: job.checkpoint(0):
                     try:
                         call()
                         print("an inherited handle works")
                     except leasehold.Error as why:
                         assert "fork" in str(why)
-                with leasehold.open().hold("child") as own:
+                mine = leases if n % 3 else leasehold.open()
+                with mine.hold("child") as own:
+                    assert own.holder != job.holder
                     own.checkpoint((own.state or 0) + 1)
                 if n % 2:
                     sys.exit()
@@ -47,6 +49,28 @@ class Forks(HolderTest):
 
     def test_children_open_their_own_and_the_parent_is_unharmed(self):
         self.assert_both_have_counted()
+
+    def test_a_child_in_another_directory_uses_the_same_file(self):
+        self.assertEqual(self.output_of("""
+            os.makedirs("100% ü?/other")
+            os.chdir("100% ü?")
+            leases = leasehold.open("sqlite:near.db?history=3", holder="a")
+            with leases.hold("w"):
+                if os.fork() == 0:
+                    os.chdir("other")
+                    print(leases.holder("w").id, os.listdir())
+                    leases.shutdown()
+                    os._exit(0)
+                os.wait()
+        """), "a []\n")
+
+    def test_a_child_is_refused_the_memory_of_its_parent(self):
+        self.assertIn("that processes can share", self.output_of("""
+            leases = leasehold.open("memory:")
+            if os.fork() == 0:
+                leases.holder("w")
+            os.wait()
+        """))
 
     def test_only_current_job_brings_the_fork_hooks(self):
         self.assertEqual(self.output_of("""

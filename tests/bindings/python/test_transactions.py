@@ -10,6 +10,7 @@ from unittest import mock
 from urllib.parse import urlsplit
 
 import leasehold
+import MySQLdb
 import psycopg
 import psycopg2
 import pymysql
@@ -79,6 +80,22 @@ class AnyDriver:
         runs = self.command("history", "w", "-o", "json").json()["runs"]
         self.assertEqual(runs[1]["ending"], "failed")
 
+    def test_a_close_without_a_commit_is_no_success(self):
+        for commits in 0, 1:
+            with self.assertRaisesRegex(leasehold.Error, "never committed"):
+                with (self.leases.hold("w") as job,
+                      contextlib.closing(self.connect(False)) as db):
+                    self.step(db, job, 1)
+                    if commits:
+                        db.commit()
+                        self.step(db, job, 2)
+            self.assertEqual(self.last_run()["ending"], "failed")
+
+    def test_in_memory_it_is_a_plain_checkpoint(self):
+        with leasehold.open("memory:").hold("w") as job:
+            job.checkpoint_in(self.db, 1)
+            self.assertEqual(job.state, 1)
+
     def test_a_rollback_also_undoes_changes_to_the_state_object(self):
         with self.leases.hold("w") as job:
             job.checkpoint([1])
@@ -117,13 +134,33 @@ class Sqlite(AnyDriver, HolderTest):
         with open("/proc/self/maps") as maps:
             file = next(x.split()[-1] for x in maps if "libsqlite3" in x)
         copy = shutil.copy(file, self.world.folder)
-        forget = leasehold._transaction.has_two_sqlites.cache_clear
+        forget = leasehold._sqlite.has_two_copies.cache_clear
         forget()
         self.addCleanup(forget)
         with self.leases.hold("w") as job:
             with mock.patch("_sqlite3.__file__", copy):
                 self.assertRaisesRegex(leasehold.Error, "own copy",
                                        job.checkpoint_in, self.db, 1)
+                # Whichever copy comes second to a file is refused.
+                self.assertRaisesRegex(leasehold.Error, "own copy", self.open)
+                other = self.world.path("other file.db")
+                with leasehold.open(f"sqlite://{other.replace(' ', '%20')}"):
+                    for name in other, f"file:{other}?mode=ro":
+                        self.assertRaisesRegex(leasehold.Error, "own copy",
+                                               sqlite3.connect, name, uri=True)
+                    sqlite3.connect(self.world.path("third.db")).close()
+                sqlite3.connect(other).close()
+
+    def test_the_state_shows_what_the_routine_has_stored(self):
+        with self.leases.hold("w") as job:
+            token = job.token
+            for n in 1, 2:
+                job.checkpoint(0)
+                with self.db:
+                    self.db.execute("insert into leasehold_leases_checkpoint "
+                                    "values ('w', ?, ?)", [token, n])
+                self.assertEqual(job.state, n)
+        self.assertEqual(job.state, 2)
 
 
 @unittest.skipUnless(worlds.STORE == "postgres", "another store")
@@ -154,8 +191,14 @@ class Psycopg2(AnyDriver, HolderTest):
 
 @unittest.skipUnless(worlds.STORE == "mysql", "another store")
 class PyMySql(AnyDriver, HolderTest):
+    module = pymysql
+
     def connect(self, autocommit):
         at = urlsplit(self.url)
-        return pymysql.connect(
+        return self.module.connect(
             host=at.hostname, port=at.port, user=at.username, charset="latin1",
             password=at.password, database="lease", autocommit=autocommit)
+
+
+class MySqlClient(PyMySql):
+    module = MySQLdb

@@ -1,0 +1,144 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The client of the C library, which each process opens for itself."""
+
+import _thread
+import os
+import time
+from contextlib import suppress
+from ctypes import byref, c_void_p
+from functools import partial
+
+from . import _green as green
+from . import _library as c
+from . import _sqlite as sqlite
+from ._errors import Error, error
+from ._log import follow_library
+
+
+def sqlite_path(url: str) -> str:
+    """What follows the scheme in a URL of SQLite; empty for other stores."""
+    at = url.lower().find("sqlite")
+    scheme, _, path = url[at:].partition(":")
+    is_sqlite = scheme.lower() in ("sqlite", "sqlite3") and not (
+        "/" in url[:at] or "soci:" in url[:at])
+    return path if is_sqlite else ""
+
+
+def working_directory() -> str:
+    with suppress(OSError):
+        return os.getcwd()
+    return ""
+
+
+class Client:
+    """Owns a handle."""
+
+    def __init__(self, url: str, options: c.Options) -> None:
+        self.handle = c_void_p()
+        self.runs: set[object] = set()  # Those that have not ended.
+        # Bound now, since modules are gone when the interpreter ends.
+        self._library, self._byref = c.library(), byref
+        self._unreserve = partial(sqlite.reserved.pop, id(self), None)
+        if path := sqlite_path(url):
+            sqlite.reserve(id(self), path)
+        green.on_real_thread(lambda: c.call(
+            "leasehold_open", c.text("url", url), byref(options),
+            byref(self.handle)))
+        follow_library(os.getpid())
+
+    def close(self, end: float) -> None:
+        call, began = c_void_p(), time.monotonic()
+        try:
+            self._library.leasehold_begin_close(self.handle, byref(call))
+            while call and time.monotonic() < end:
+                green.give_way(began)
+                self._library.leasehold_continue(byref(call))
+        finally:
+            if call:
+                self._library.leasehold_give_up(call)
+                self._library.leasehold_leave(call)
+            self._unreserve()
+
+    def __del__(self) -> None:
+        # This may run anywhere, so the wait for releases is left to the exit.
+        if hasattr(self, "_unreserve"):
+            call = type(self.handle)()
+            self._library.leasehold_begin_close(self.handle, self._byref(call))
+            if call:
+                self._library.leasehold_leave(call)
+            self._unreserve()
+
+
+class Clients:
+    """The clients of one `leasehold.open`, one for each process."""
+
+    def __init__(self, url: str, options: c.Options) -> None:
+        self.url, self._options = url, options
+        self.is_in_memory = url.lower().strip("'\" \n").startswith("memory:")
+        self.is_stopped = self.is_closed = False
+        self._folder = working_directory()
+        self._by_process: dict[int, Client] = {}
+        self._turns: dict[int, _thread.LockType] = {}
+        self._failure: tuple[float, str, str] | None = None
+
+    def own(self) -> Client | None:
+        return self._by_process.get(os.getpid())
+
+    def open(self) -> Client:
+        """The client of this process. The first call opens it."""
+        if client := self.own():
+            return client
+        asked = time.monotonic()
+        with self._turns.setdefault(os.getpid(), _thread.allocate_lock()):
+            if not (client := self.own()):
+                client = self._by_process[os.getpid()] = self._connect(asked)
+                if self.is_stopped:
+                    self.stop()
+                if self.is_closed:
+                    self.close()
+        return client
+
+    def stop(self) -> None:
+        self.is_stopped = True
+        if client := self.own():
+            c.library().leasehold_stop(client.handle)
+
+    def shutdown(self, seconds: float) -> None:
+        self.stop()
+        client, end = self.own(), time.monotonic() + seconds
+        while client and client.runs and time.monotonic() < end:
+            time.sleep(0.01)
+        self.close(end)
+
+    def close(self, end: float = float("inf")) -> None:
+        self.is_closed = True
+        if client := self.own():
+            client.close(end)
+
+    def _connect(self, asked: float) -> Client:
+        if self.is_closed:
+            raise error("closed", "the client is closed; open a new one")
+        if self._by_process and self.is_in_memory:
+            raise error("closed", "the store memory: belongs to the parent "
+                        "of this forked process; use a store that processes "
+                        "can share, such as sqlite:leases.db")
+        # Threads that have queued up behind an attempt share its failure.
+        if self._failure and self._failure[0] > asked:
+            raise error(*self._failure[1:])
+        try:
+            client = Client(self._anchored_url(), self._options)
+        except Error as why:
+            self._failure = time.monotonic(), why.code, str(why)
+            raise
+        # The table is there, so children can also start during an outage.
+        self._options.schema = b"off"
+        return client
+
+    def _anchored_url(self) -> str:
+        """Names the same file also after a change of the directory."""
+        path = sqlite_path(self.url)
+        if path[:1] in "/~:?" or self._folder in ("", working_directory()):
+            return self.url
+        from urllib.parse import quote
+        folder = quote(os.fsencode(self._folder))
+        return f"{self.url.removesuffix(path)}//{folder}/{path}"

@@ -1,0 +1,137 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Finds the Driver for a connection, or for what a framework wraps it in."""
+
+import sys
+from typing import Any
+
+from ._drivers import DRIVERS, Asyncpg, Driver
+from ._errors import error
+from ._transaction import STATEMENTS, Call
+
+
+class HiddenBytes(bytes):
+    """SQLAlchemy shows the values of a statement in its errors and its log."""
+
+    def __repr__(self) -> str:
+        return "<checkpoint>"
+
+
+class HiddenText(str):
+    def __repr__(self) -> str:
+        return "<checkpoint>"
+
+
+class Django(Driver):
+    remedy = "call this inside `with transaction.atomic()`"
+
+    def __init__(self, connection: Any) -> None:
+        # `django.db.connection` stands for another one in each thread.
+        super().__init__(connection.cursor.__self__)
+        self.dialect = self.db.vendor
+
+    def commits_by_itself(self) -> bool:
+        return not self.db.in_atomic_block and bool(self.db.get_autocommit())
+
+    def has_begun(self) -> bool:
+        return bool(self.db.in_atomic_block
+                    or driver_of(self.db.connection).has_begun())
+
+    def execute(self, call: Call) -> None:
+        """Django's own cursor would log the state."""
+        self.db.validate_no_broken_transaction()
+        self.db.ensure_connection()
+        try:
+            with self.db.wrap_database_errors:
+                driver_of(self.db.connection).execute(call)
+        except Exception:
+            if self.db.in_atomic_block:
+                self.db.set_rollback(True)
+            raise
+
+
+class Alchemy(Driver):
+    """A session or a connection of SQLAlchemy, with any driver below."""
+
+    marks = ":work", ":token", ":state"
+
+    def __init__(self, given: Any) -> None:
+        is_scoped = hasattr(given, "session_factory")
+        super().__init__(given() if is_scoped else given)
+        self.connection: Any = None
+
+    def commits_by_itself(self) -> bool:
+        if not (self.connection.in_transaction()
+                or getattr(self.connection, "_is_future", True)):
+            return True  # As version 1.4 does by default.
+        pooled = self.connection.connection
+        below = find_driver(pooled.driver_connection)
+        # The adapter of asyncpg begins only with the first statement.
+        if below is None or isinstance(below, Asyncpg):
+            below = Driver(pooled.dbapi_connection)
+        return below.commits_by_itself()
+
+    def has_begun(self) -> bool:
+        if self.connection.closed or self.connection.invalidated:
+            return False
+        return bool(self.connection.in_transaction())
+
+    def check(self) -> None:
+        self._check(self.db)
+
+    def _check(self, given: Any) -> None:
+        if hasattr(given, "flush"):
+            given.flush()  # The checkpoint locks the lease, so it comes last.
+            given = given.connection()
+        self.connection = given
+        self.dialect = given.dialect.name.replace("mariadb", "mysql")
+        if self.dialect not in STATEMENTS:
+            raise error("invalid_argument",
+                        f"{self.dialect} has no checkpoint routine; call "
+                        "job.checkpoint after the commit")
+        super().check()
+
+    def execute(self, call: Call) -> None:
+        text, (work, token, state) = call.render(self.dialect, self.marks)
+        hidden = (HiddenText(state) if isinstance(state, str)
+                  else HiddenBytes(state))
+        # Given like this, the values get no types that would convert them.
+        self.connection.execute(
+            sys.modules["sqlalchemy"].text(text),
+            {"work": work, "token": token, "state": hidden}).close()
+
+    async def prepare_async(self) -> None:
+        if not self.is_async:
+            return self.check()
+        await self.db.run_sync(self._check)
+
+    async def execute_async(self, call: Call) -> None:
+        if not self.is_async:
+            return self.execute(call)
+        await self.db.run_sync(lambda _: self.execute(call))
+
+
+def find_driver(given: Any) -> Driver | None:
+    can_commit = hasattr(given, "commit") or hasattr(given, "transaction")
+    # Not `type`, since the proxies of tracing libraries show the inner class.
+    for kind in given.__class__.__mro__ if can_commit else ():
+        package = str(kind.__module__).partition(".")[0]
+        if package in DRIVERS and hasattr(given, "cursor"):
+            return DRIVERS[package](given)
+        if package == "django" and hasattr(given, "vendor"):
+            return Django(given)
+        if package == "peewee":
+            return find_driver(given.connection())
+        if package == "sqlalchemy" and hasattr(given, "driver_connection"):
+            return find_driver(given.driver_connection)
+        if package == "sqlalchemy" and hasattr(given, "begin_nested"):
+            return Alchemy(given)
+    inner = getattr(given, "__wrapped__", None)
+    return None if inner is None else find_driver(inner)
+
+
+def driver_of(given: Any) -> Driver:
+    if driver := find_driver(given):
+        return driver
+    raise TypeError(f"{type(given)} has no transaction to join; pass Django's "
+                    "connection, a session or connection of SQLAlchemy, or "
+                    f"the driver's own connection ({', '.join(DRIVERS)})")

@@ -1,0 +1,64 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Passes the warnings of the C library, and our own, to `logging`."""
+
+import _thread
+import atexit
+import functools
+import os
+import posix
+import sys
+from contextlib import suppress
+from ctypes import byref, c_int
+
+from . import _green as green
+from . import _library as c
+
+DEBUG, WARNING = 10, 30
+LONGEST_LINE = 4096
+LAST_LINES_SECONDS = 1
+
+
+def log(level: int, text: str, *values: object) -> None:
+    """A program that has not imported `logging` is spared that import."""
+    if "logging" in sys.modules:
+        import logging
+        if (logger := logging.getLogger("leasehold")).hasHandlers():
+            return logger.log(level, text, *values)
+    if level >= WARNING:
+        line = f"leasehold: {text % values}\n"
+        with suppress(OSError):
+            posix.write(2, line.encode(errors="replace"))
+
+
+@functools.cache
+def follow_library(process: int) -> None:
+    """Starts the one thread of a process that reads the warnings."""
+    descriptor, is_reading = c_int(), _thread.allocate_lock()
+    is_green = green.patcher()
+
+    def next_line() -> bytes:
+        if is_green:
+            green.wait_in_background(descriptor.value)
+        if os.getpid() != process:  # A green thread outlives a fork.
+            return b""
+        return posix.read(descriptor.value, LONGEST_LINE)
+
+    def read() -> None:
+        while line := next_line():
+            with suppress(Exception):  # Of a handler of the program.
+                log(WARNING, "%s", line.decode(errors="replace"))
+        is_reading.release()
+
+    def finish() -> None:
+        if os.getpid() == process:
+            c.library().leasehold_unwatch_log()
+            is_reading.acquire(timeout=LAST_LINES_SECONDS)
+
+    c.call("leasehold_watch_log", byref(descriptor))
+    is_reading.acquire()
+    atexit.register(finish)
+    try:
+        _thread.start_new_thread(read, ())
+    except RuntimeError:  # The interpreter is ending.
+        is_reading.release()
+        finish()

@@ -1,0 +1,129 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A run whose lease this process holds itself, through the C library."""
+
+import os
+import time
+from ctypes import (POINTER, byref, c_char_p, c_double, c_int, c_size_t,
+                    c_void_p, string_at)
+from functools import partial
+
+from . import _green as green
+from . import _library as c
+from ._errors import Error, error
+from ._run import Grant, Patience, Prior
+
+#: How long an interrupted block waits for its release, which then goes on.
+CLEANUP_SECONDS = 5
+
+
+def give_up(call: c_void_p) -> None:
+    """Waits for the attempt in flight, which could overwrite what follows."""
+    try:
+        c.library().leasehold_give_up(call)
+        began = time.monotonic()
+        while call:
+            green.give_way(began)
+            c.library().leasehold_continue(byref(call))
+    finally:
+        c.library().leasehold_leave(call)
+
+
+class OwnRun:
+    """A Run in the C library."""
+
+    def __init__(self, handle: c_void_p) -> None:
+        self._handle, self._is_released = handle, False
+        self.has_ended = False  # An interrupt may cut a release short.
+        if green.patcher():
+            c.library().leasehold_set_step(0)
+
+    def _call(self, name: str, *arguments: object, **recoded: str) -> None:
+        try:
+            c.call(name, self._handle, *arguments, **recoded)
+        except Error as why:
+            if self._is_released:  # By another thread, meanwhile.
+                raise error("lease_expired", str(why)) from None
+            raise
+
+    def _outlast(self, patience: Patience | None, name: str,
+                 *arguments: object) -> None:
+        """Waits in steps, so that signal handlers run meanwhile."""
+        call = c_void_p()
+        try:
+            c.call(name, self._handle, *arguments, byref(call))
+            if not call:
+                return
+            if patience:
+                patience.at_end(partial(c.library().leasehold_give_up, call))
+            began = time.monotonic()
+            while call:
+                if patience and time.monotonic() - began > patience.seconds:
+                    c.library().leasehold_leave(call)
+                    call.value = None
+                    raise error("unavailable", "the store is slow to answer")
+                green.give_way(began)
+                c.call("leasehold_continue", byref(call))
+        except BaseException as why:
+            if call:
+                give_up(call)
+            elif self._is_released and isinstance(why, Error):
+                raise error("lease_expired", str(why)) from None
+            raise
+
+    def watch(self, event: int) -> int:
+        descriptor = c_int()
+        self._call("leasehold_watch", event, byref(descriptor))
+        return descriptor.value
+
+    def grant(self) -> Grant:
+        found = POINTER(c.Grant)()
+        self._call("leasehold_await", byref(found),
+                   deadline_exceeded="lease_held")
+        x = found.contents
+        prior = Prior(x.prior_exit.decode(), x.prior_reason.decode(),
+                      x.prior_holder.decode())
+        return Grant(x.work_id.decode(), x.holder.decode(), x.token,
+                     string_at(x.state, x.state_size), prior, x.table.decode(),
+                     x.store.decode())
+
+    def window(self) -> tuple[float, str | None]:
+        left, reason = c_double(), c_char_p()
+        self._call("leasehold_window", byref(left), byref(reason))
+        return left.value, reason.value.decode() if reason.value else None
+
+    def read(self, patience: Patience | None) -> bytes:
+        state, size = c_void_p(), c_size_t()
+        self._outlast(patience, "leasehold_begin_read", byref(state),
+                      byref(size))
+        return string_at(state, size.value)
+
+    def checkpoint(self, state: bytes, patience: Patience | None) -> None:
+        self._outlast(patience, "leasehold_begin_checkpoint", state,
+                      c_size_t(len(state)))
+
+    def renew(self, patience: Patience) -> None:
+        self._outlast(patience, "leasehold_begin_renew")
+
+    def release(self, mode: int, failure: str | None,
+                patience: Patience) -> None:
+        self._is_released = True
+        call, began = c_void_p(), time.monotonic()
+        end = began + CLEANUP_SECONDS
+        try:
+            c.call("leasehold_begin_release", self._handle, mode,
+                   c.text("failure", failure), byref(call))
+            self.has_ended = True
+            while call and not (patience.is_over and time.monotonic() > end):
+                green.give_way(began)
+                c.call("leasehold_continue", byref(call))
+                if call and patience.is_hurried:
+                    c.library().leasehold_give_up(call)
+                    break
+        except (KeyboardInterrupt, SystemExit):
+            if patience.is_over:  # A second signal.
+                c.library().leasehold_give_up(call)
+            raise
+        finally:
+            if call:
+                c.await_releases_in_child(os.getpid())
+                c.library().leasehold_leave(call)

@@ -1,0 +1,95 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The request for a lease that this process is to hold itself."""
+
+import _thread
+import os
+import time
+from contextlib import contextmanager, suppress
+from ctypes import byref, c_void_p
+from typing import Iterator
+
+from . import _library as c
+from ._client import Clients
+from ._errors import Error, Unavailable, error
+from ._log import WARNING, log
+from ._own_run import OwnRun
+from ._run import ABANDONED, Patience, Request, Run
+
+REOPEN_SECONDS, WARNING_SECONDS, STOP_LOOK_SECONDS = 1, 60, 0.1
+STOPPED = "cancelled", "stopped before the work began"
+
+#: For each process, thread, store and work ID: the runs that have not ended,
+#: with their tasks.
+unended: dict[tuple[object, ...], dict[OwnRun, object]] = {}
+
+
+class OwnRequest(Request):
+    def __init__(self, clients: Clients, work_id: str, terms: c.Terms) -> None:
+        self._clients, self._work_id, self._terms = clients, work_id, terms
+        self._work = c.text("work_id", work_id)
+        self.has_time_limit = bool(terms.time_limit)
+
+    def is_prepared(self) -> bool:
+        return self._clients.own() is not None
+
+    def prepare(self, patience: Patience) -> None:
+        """Opens the store. A hold that waits also waits out an outage."""
+        terms, clients = self._terms, self._clients
+        next_try = next_warning = began = time.monotonic()
+        end = began + (terms.timeout or float("inf")) if terms.wait else began
+        while not self.is_prepared():
+            if clients.is_stopped or patience.is_over or (
+                    clients.is_closed and next_try > began):
+                raise error(*STOPPED)
+            if time.monotonic() < next_try:
+                time.sleep(STOP_LOOK_SECONDS)
+                continue
+            try:
+                clients.open()
+            except Unavailable as why:
+                if (now := time.monotonic()) >= end:
+                    raise
+                next_try = min(now + REOPEN_SECONDS, end)
+                if now >= next_warning:
+                    next_warning = now + WARNING_SECONDS
+                    log(WARNING, "%r could not be acquired: %s; the wait goes "
+                        "on", self._work_id, why)
+        if terms.timeout:
+            # The first attempt needs some time too.
+            terms.timeout = max(end - time.monotonic(), min(terms.timeout, 1))
+
+    @contextmanager
+    def begin(self, task: object = None) -> Iterator[Run]:
+        clients, run = self._clients, OwnRun(job := c_void_p())
+        if clients.is_stopped and clients.is_closed:
+            raise error(*STOPPED)
+        client = clients.open()
+        key = (os.getpid(), _thread.get_ident(), self._work_id,
+               id(clients) if clients.is_in_memory else clients.url)
+        others = unended.setdefault(key, {})
+        try:
+            if self._terms.wait:
+                self._warn_if_blocked_by(others, task)
+            others[run] = task
+            client.runs.add(run)
+            c.call("leasehold_request", client.handle, self._work,
+                   byref(self._terms), byref(job))
+            yield run
+        finally:
+            if not run.has_ended:
+                with suppress(Error):
+                    run.release(ABANDONED, None, Patience(is_over=True))
+            client.runs.discard(run)
+            others.pop(run, None)
+            if not others:
+                unended.pop(key, None)
+
+    def _warn_if_blocked_by(self, others: dict[OwnRun, object],
+                            task: object) -> None:
+        """A wait outside a task also keeps all tasks of its thread waiting."""
+        tasks = list(others.values())
+        own = tasks.count(task) + tasks.count(None) if task else len(tasks)
+        if own >= max(self._terms.places, 1):
+            log(WARNING, "this %s waits for %r, which it holds itself; leases "
+                "are not reentrant, so pass the job on instead",
+                "task" if task else "thread", self._work_id)

@@ -1,0 +1,107 @@
+# SPDX-License-Identifier: Apache-2.0
+"""job.checkpoint_in with what frameworks wrap around a connection."""
+
+import contextlib
+import itertools
+import signal
+import subprocess
+import sys
+import unittest
+
+import db_clients
+import leasehold
+import worlds
+from holders import LONG, HolderTest, meanwhile
+from sqlalchemy.orm import Session
+
+WAYS = ["django", "session", "core", "pooled", "peewee", "async_session",
+        "async_core", "async_driver",
+        *["async_pool"] * (worlds.STORE == "postgres")]
+
+
+class Clients(HolderTest):
+    def setUp(self):
+        super().setUp()
+        self.url = self.world.url.partition("?")[0]
+        self.engine = self.enterContext(db_clients.engine_of(self.url))
+
+    def table_for(self, way):
+        with self.engine.begin() as db:
+            table = f"{self.world.table}_{way}"
+            db.exec_driver_sql(f"create table {table} (n int)")
+        return table
+
+    def rows(self, table):
+        with self.engine.begin() as db:
+            return sorted(
+                db.exec_driver_sql(f"select n from {table}").scalars())
+
+    def check_way(self, way):
+        table, places = self.table_for(way), itertools.count()
+
+        def count(steps, *more):
+            db_clients.count(way, self.url, self.leases.hold(way), table,
+                             steps, *more)
+
+        count(2)
+        self.assertEqual(self.last_run(way)["ending"], "succeeded")
+        # It raises between the checkpoint and the commit.
+        self.assertRaises(ZeroDivisionError, count, 9,
+                          lambda: 1 / (next(places) - 1))
+        # On SQLite, the open transaction would keep an operator waiting.
+        self.assertRaises(leasehold.LeaseLost, count, 9,
+                          self.leases.close if worlds.STORE == "sqlite"
+                          else lambda: self.world.break_lease(way))
+        self.assertEqual(self.rows(table), [0, 1])
+        self.assertEqual(self.command("checkpoint", "get", way).out, "2")
+
+    def test_each_commits_and_undoes_the_checkpoint_with_its_rows(self):
+        for way in WAYS:
+            self.leases = self.open()
+            with self.subTest(way):
+                self.check_way(way)
+
+    def test_a_session_that_ends_without_its_last_commit_is_no_success(self):
+        with self.assertRaisesRegex(leasehold.Error, "never committed"):
+            with self.leases.hold("w") as job, Session(self.engine) as db:
+                job.checkpoint_in(db, 1)
+                db.commit()
+                job.checkpoint_in(db, 2)
+        self.assertEqual(self.last_run()["ending"], "failed")
+
+    def test_autocommit_is_refused(self):
+        auto = self.engine.execution_options(isolation_level="AUTOCOMMIT")
+        with self.leases.hold("w") as job:
+            for db in Session(auto), db_clients.django_connection(self.url):
+                with contextlib.closing(db):
+                    self.assertRaisesRegex(leasehold.Error, "by itself",
+                                           job.checkpoint_in, db, 1)
+
+    def test_the_state_reaches_no_log(self):
+        insert = f"insert into {self.table_for('log')} values (1)"
+        for way, name in ((db_clients.session, "sqlalchemy.engine"),
+                          (db_clients.django, "django.db.backends")):
+            with self.assertLogs(name, "DEBUG") as log, way(self.url) as step:
+                with self.leases.hold("w") as job, step(insert) as db:
+                    job.checkpoint_in(db, b"secret\0\xff")
+            self.assertEqual(job.raw_state, b"secret\0\xff")
+            self.assertNotRegex(str(log.output), f"secret|{b'secret'.hex()}")
+
+    def count_with_kills(self, way):
+        table, kills = self.table_for(way), 0
+        for seed in range(40):
+            got = subprocess.run(
+                [sys.executable, db_clients.__file__, way, table, "1000",
+                 str(seed)], env=self.environment(), capture_output=True,
+                text=True, timeout=LONG)
+            kills += got.returncode == -signal.SIGKILL
+            if got.returncode == 0:
+                break
+        self.assertEqual(self.rows(table), list(range(1000)), got.stderr)
+        self.assertGreaterEqual(kills, 3)
+
+    @unittest.skipUnless(worlds.STORE == "postgres", "another store")
+    def test_kills_leave_each_of_a_thousand_rows_once(self):
+        for result in [meanwhile(self.count_with_kills, way) for way in (
+                "django", "session", "async_session", "async_pool")]:
+            result.result()

@@ -1,0 +1,173 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a service needs while its server is away: a start, a log, other work
+and an end."""
+
+import asyncio
+import contextlib
+import os
+import sqlite3
+import subprocess
+import sys
+import time
+
+import anyio
+import leasehold
+import worlds
+from holders import LONG, HolderTest, meanwhile
+
+PATCHES = ("from gevent import monkey; monkey.patch_all()",
+           "import eventlet; eventlet.monkey_patch()")
+
+#: The server thaws only if the main thread runs while all others wait for it.
+GREEN = """
+import leasehold, os, subprocess, threading, time
+def server(verb):
+    subprocess.check_call([os.environ["LEASEHOLD_TEST_REDIS_SERVER"], verb])
+def connect():
+    return leasehold.open(ttl=600, store_timeout=300)
+leases = connect()
+holds = [leases.hold(str(n)) for n in range(100)]
+jobs = [x.__enter__() for x in holds]
+def end(n):
+    if n % 2:
+        jobs[n].checkpoint(n)
+    holds[n].__exit__(None, None, None)
+server("freeze")
+calls = [connect, lambda: leases.holder("0"),
+         *(lambda n=n: end(n) for n in range(100))]
+threads = [threading.Thread(target=x) for x in calls]
+for x in threads:
+    x.start()
+for _ in range(200):
+    time.sleep(0.005)
+assert all(x.is_alive() for x in threads)
+server("thaw")
+for x in threads:
+    x.join()
+"""
+
+
+class Services(HolderTest):
+    @contextlib.contextmanager
+    def server_is(self, away, back):
+        self.server(away)
+        try:
+            yield
+        finally:
+            self.server(back)
+
+    @contextlib.contextmanager
+    def warning(self, text):
+        with self.assertLogs("leasehold", "WARNING") as log:
+            yield
+            worlds.wait_for(lambda: text in str(log.output), 30, log.output)
+
+    def term(self, leases):
+        with leases.lead("w") as job:
+            job.checkpoint((job.state or 0) + 1)
+
+    def test_a_wait_names_an_outage_and_outlasts_it(self):
+        self.world.url += "_new"
+        with self.server_is("stop", "start"):
+            lazy = self.open(lazy=True, schema="apply")
+            for terms in {}, {"timeout": 0.2}:
+                self.assertRaises(leasehold.Unavailable,
+                                  lazy.hold("w", **terms).__enter__)
+            waits = []
+            for leases in self.leases, lazy:
+                with self.warning("the wait goes on"):
+                    waits.append(meanwhile(self.term, leases))
+        for wait in waits:
+            wait.result(LONG)
+        self.assertEqual(self.successor().state, 1)
+
+    def test_a_pause_and_a_loss_are_logged(self):
+        with self.assertRaises(leasehold.LeaseLost):
+            with self.open(ttl=4).hold("w"), self.warning("no longer held"):
+                self.world.break_lease()
+        self.command("pause", "w")
+        with self.warning("paused"):
+            meanwhile(self.term, self.leases)
+
+    def test_without_logging_a_warning_goes_to_standard_error(self):
+        with self.server_is("stop", "start"):
+            for patch in "", *PATCHES:
+                got = subprocess.run(
+                    [sys.executable, "-c", f"{patch}\nimport leasehold\n"
+                     "with leasehold.open(schema='off').hold('w', timeout=2): "
+                     "pass"], env=self.environment(), capture_output=True,
+                    text=True, timeout=LONG)
+                self.assertIn('leasehold: "w" could not be', got.stderr)
+
+    def test_only_a_wait_for_oneself_is_named_as_such(self):
+        async def wait(**terms):
+            with contextlib.suppress(leasehold.LeaseHeld):
+                async with self.leases.hold("w", timeout=0.2, **terms):
+                    pass
+
+        async def main():
+            async with self.leases.hold("w"):
+                await asyncio.create_task(wait())
+                await wait()
+                with contextlib.suppress(leasehold.LeaseHeld):
+                    self.open().hold("w", timeout=0.2).__enter__()
+            async with self.leases.hold("w", places=2):
+                await wait(places=2)
+
+        with self.assertLogs("leasehold", "WARNING") as log:
+            asyncio.run(main())
+        self.assertEqual([x.args[0] for x in log.records if "itself" in x.msg],
+                         ["task", "thread"])
+
+    def test_green_threads_run_while_others_wait_for_the_store(self):
+        self.addCleanup(self.server, "thaw")
+        for patch in PATCHES:
+            subprocess.run(
+                [sys.executable, "-c", patch + GREEN], timeout=LONG,
+                check=True, env=os.environ | self.environment())
+            for work in "98", "99":
+                self.assertEqual(self.last_run(work)["ending"], "succeeded")
+
+    def test_a_slow_release_does_not_spin_under_anyio(self):
+        async def main():
+            with contextlib.ExitStack() as stack, anyio.CancelScope() as scope:
+                async with self.leases.hold("w"):
+                    stack.enter_context(self.server_is("freeze", "thaw"))
+                    began = time.thread_time()
+                    scope.cancel()
+                    await anyio.sleep(LONG)
+            self.assertLess(time.thread_time() - began, 0.5)
+
+        anyio.run(main)
+
+    def test_a_shutdown_ends_blocks_and_waits_in_its_time(self):
+        process = self.start("""
+            import threading
+            both = leasehold.open(ttl=600), leasehold.open(lazy=True)
+            def lead(leases):
+                while True:
+                    try:
+                        with leases.lead("w") as job:
+                            print("holding")
+                            job.sleep()
+                    except leasehold.Stopped:
+                        return
+                    except leasehold.Error:
+                        pass
+            threading.Thread(target=lead, args=both[:1]).start()
+            input()
+            threading.Thread(target=lead, args=both[1:]).start()
+            for leases in both:
+                leases.shutdown(1)
+            """)
+        self.assertEqual(process.stdout.readline(), "holding\n")
+        with self.server_is("stop", "start"):
+            # A release would be awaited for a minute.
+            text = process.communicate("\n", timeout=30)[0]
+        self.assertEqual(process.returncode, 0, text)
+
+    def test_checkpoint_in_blames_a_store_without_transactions(self):
+        with self.leases.hold("w") as job:
+            with contextlib.closing(sqlite3.connect(":memory:")) as db:
+                self.assertRaisesRegex(leasehold.Error, "in a redis store",
+                                       job.checkpoint_in, db, 1)
