@@ -24,12 +24,11 @@ VERSION = re.findall(r"project\(leasehold VERSION ([\d.]+)",
 NAME = f"leasehold-{VERSION}"
 METADATA = (HERE / "METADATA.in").read_text("utf-8").replace(
     "@VERSION@", VERSION)
-TAG = "py3-none-any"
-WHEEL = f"""\
+WHEEL = """\
 Wheel-Version: 1.0
 Generator: leasehold
-Root-Is-Purelib: true
-Tag: {TAG}
+Root-Is-Purelib: {is_pure}
+Tag: {tag}
 """
 
 Files = dict[str, bytes]
@@ -53,15 +52,17 @@ def record_line(name: str, content: bytes) -> str:
     return f"{name},sha256={digest.decode().rstrip('=')},{len(content)}\n"
 
 
-def write_wheel(folder: str, files: Files) -> str:
-    info = f"{NAME}.dist-info"
+def write_wheel(folder: str, files: Files, platform: str = "any",
+                version: str = VERSION) -> str:
+    stem, tag = f"leasehold-{version}", f"py3-none-{platform}"
+    info, is_pure = f"{stem}.dist-info", str(platform == "any").lower()
     files = {**files,
              f"{info}/LICENSE": (ROOT / "LICENSE").read_bytes(),
-             f"{info}/METADATA": METADATA.encode(),
-             f"{info}/WHEEL": WHEEL.encode()}
+             f"{info}/METADATA": METADATA.replace(VERSION, version).encode(),
+             f"{info}/WHEEL": WHEEL.format(is_pure=is_pure, tag=tag).encode()}
     record = "".join(record_line(*x) for x in files.items())
     files[f"{info}/RECORD"] = f"{record}{info}/RECORD,,\n".encode()
-    path = Path(folder, f"{NAME}-{TAG}.whl")
+    path = Path(folder, f"{stem}-{tag}.whl")
     with zipfile.ZipFile(path, "w") as wheel:
         for name, content in files.items():
             entry = zipfile.ZipInfo(name)

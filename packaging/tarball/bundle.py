@@ -13,6 +13,7 @@ import notices
 OLDEST_GLIBC = 34
 RUNTIME = "libstdc++.so.6", "libgcc_s.so.1"
 MARIADB = "libmariadb.so.3"
+SOCI_BACKENDS = "firebird", "mysql", "postgresql", "sqlite3"
 
 
 def read_arguments() -> argparse.Namespace:
@@ -41,6 +42,14 @@ def move_plugin_folder(mariadb: Path, old: str) -> None:
     mariadb.write_bytes(mariadb.read_bytes().replace(old.encode(), new))
 
 
+def soci_backends(sources: dict[str, Path]) -> list[Path]:
+    """SOCI loads them by name, so no other file lists them."""
+    files = [x.with_name(name.replace("core", backend))
+             for name, x in sources.items() if name.startswith("libsoci_core")
+             for backend in SOCI_BACKENDS]
+    return [x for x in files if x.exists()]
+
+
 def check_glibc(files: list[Path]) -> None:
     for file in files:
         if (minor := elf.glibc_needed(file)) > OLDEST_GLIBC:
@@ -54,6 +63,8 @@ def main() -> None:
     sources = {x.name: x for x in given.on_demand}
     for file in given.built, *given.on_demand:
         sources |= elf.loaded_with(file)
+    for file in soci_backends(sources) if given.patchelf else ():
+        sources |= {file.name: file, **elf.loaded_with(file)}
     plugins = plugin_folder(sources.get(MARIADB))
     for file in Path(plugins).glob("*.so") if plugins else ():
         sources |= {f"mariadb/{file.name}": file, **elf.loaded_with(file)}

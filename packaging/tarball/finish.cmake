@@ -5,9 +5,11 @@ file(REMOVE_RECURSE "${root}/lib/systemd")
 # find_package searches beside PATH, where a package for C alone would hide an
 # installed C++ library.
 file(REMOVE_RECURSE "${root}/${CPACK_LEASEHOLD_LIBDIR}/cmake")
-file(COPY "${CPACK_LEASEHOLD_SOURCE}/LICENSE"
-  "${CPACK_LEASEHOLD_SOURCE}/README.md" "${CPACK_LEASEHOLD_SOURCE}/docs"
-  DESTINATION "${root}")
+file(COPY "${CPACK_LEASEHOLD_SOURCE}/LICENSE" DESTINATION "${root}")
+execute_process(
+  COMMAND python3 -B "${CMAKE_CURRENT_LIST_DIR}/../copy_manual.py"
+          "${CPACK_LEASEHOLD_SOURCE}" "${root}"
+  COMMAND_ERROR_IS_FATAL ANY)
 execute_process(
   COMMAND python3 -B "${CMAKE_CURRENT_LIST_DIR}/bundle.py" "${root}"
           "${root}/${CPACK_LEASEHOLD_LIBDIR}"
@@ -20,3 +22,11 @@ execute_process(COMMAND chmod -R u+w,go-w,a+rX "${root}"
 # A `cp` into a library would crash the processes that use it.
 file(GLOB_RECURSE libraries "${root}/*.so" "${root}/*.so.*")
 execute_process(COMMAND chmod a-w ${libraries} COMMAND_ERROR_IS_FATAL ANY)
+# Without patchelf its libraries would disturb other modules, so there is no wheel.
+if(CPACK_LEASEHOLD_WHEEL)
+  execute_process(
+    COMMAND python3 -B "${CMAKE_CURRENT_LIST_DIR}/../python/binary_wheel.py"
+            "${root}/${CPACK_LEASEHOLD_LIBDIR}" ${CPACK_LEASEHOLD_WHEEL}
+            ${CPACK_PACKAGE_VERSION} "${CPACK_PACKAGE_DIRECTORY}"
+    COMMAND_ERROR_IS_FATAL ANY)
+endif()

@@ -86,6 +86,13 @@ with leasehold.open("sqlite:python.db").hold("w") as job:
 """
 
 
+def python_takeover():
+    """The README's script, the line that installs, and the lines that run."""
+    section = (ROOT / "README.md").read_text().split("## In Python")[1]
+    script, commands = re.findall(r"```\w+\n(.*?)```", section, re.S)[:2]
+    return script, *commands.split("\n", 1)
+
+
 class BuildTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -116,6 +123,12 @@ class BuildTest(unittest.TestCase):
         self.assertNotIn("Warning", output)
         run("ninja", "-j2", "-C", self.work / name, *targets)
         return self.work / name
+
+    def assert_takeover(self, got):
+        a, b = ([int(x) for x in re.findall(rf"{name}: invoice (\d+)", got)]
+                for name in "ab")
+        # How far `a` gets depends on the load. Only its last step may repeat.
+        self.assertIn(list(range(1, 6)), (a + b, a[:-1] + b), got)
 
     def empty_folder(self):
         return tempfile.mkdtemp(dir=self.work)

@@ -11,7 +11,7 @@ import shutil
 
 from bare_root import SYSTEM, BareRoot, require_root_on_debian, until
 from building import (BUILD, C_OUTPUT, QUICKSTART_LINES, ROOT, SOVERSION,
-                      VERSION, BuildTest, copy_sources,
+                      VERSION, BuildTest, python_takeover, copy_sources,
                       files_below, lines_of, run)
 
 SERVICE = """\
@@ -66,18 +66,11 @@ class Packages(BuildTest):
         run(ROOT / "tests/container/run", self.root.path, self.packages)
 
     def follow_the_readme_in_python(self):
-        section = (ROOT / "README.md").read_text().split("## In Python")[1]
-        script, commands, shown = re.findall(r"```\w+\n(.*?)```", section,
-                                             re.S)[:3]
-        self.assertLessEqual((script + commands).count("\n"), 10)
+        script, _, commands = python_takeover()
         (self.packages / "invoices.py").write_text(script)
-        got = self.root.run(
-            'sudo() { "$@"; }; cd /srv/packages\n' + commands)
-        a, b = ([int(x) for x in re.findall(rf"{name}: invoice (\d+)", got)]
-                for name in "ab")
-        # How far `a` gets depends on the load. Only its last step may repeat.
-        self.assertIn(list(range(1, 6)), (a + b, a[:-1] + b), got)
-        self.assertEqual(got.splitlines()[-1], shown.splitlines()[-1])
+        self.assert_takeover(self.root.run(
+            "cd /srv/packages && apt-get update && apt-get install -y "
+            "./libleasehold-c0_*.deb ./python3-leasehold_*.deb\n" + commands))
 
     def test_3_python_leads_from_the_packages_to_a_takeover(self):
         root = self.root

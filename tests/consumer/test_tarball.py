@@ -4,20 +4,12 @@
 import os
 import re
 import shutil
-import unittest
-from pathlib import Path
 
-from bare_root import SYSTEM, require_root_on_debian
-from building import (BUILD, C_EXAMPLE, C_OUTPUT, ROOT, USE_PYTHON, BuildTest,
-                      attempt, pkg_config, run)
-
-SERVERS = ROOT / "build/servers"
-SUPPORT = ROOT / "tests/support"
-
-#: Where each system keeps its authorities.
-AUTHORITIES = {"glibc-2.34": "etc/pki/tls/certs/ca-bundle.crt",
-               "bookworm": "etc/ssl/certs/ca-certificates.crt",
-               "trixie": "etc/ssl/certs/ca-certificates.crt"}
+from building import (C_EXAMPLE, C_OUTPUT, ROOT, USE_PYTHON, attempt,
+                      pkg_config, run)
+from portable import (AUTHORITIES, IN_TRANSACTION, SERVERS, SUPPORT,
+                      PortableTest, mapped)
+from wheel_cases import WheelCases
 
 ROUND_TRIP = """
 round_trip() {
@@ -26,21 +18,6 @@ round_trip() {
   leasehold run w -q -- sh -c 'echo kept | leasehold checkpoint put'
   leasehold checkpoint get w
 }
-"""
-
-IN_TRANSACTION = """\
-import leasehold
-leases = leasehold.open("sqlite:leases.db")
-import sqlite3, ssl
-ssl.create_default_context()
-db = sqlite3.connect("leases.db")
-db.execute("create table steps (n)")
-with leases.hold("w") as job, db:
-    db.execute("insert into steps values (7)")
-    job.checkpoint_in(db, 7)
-with leases.hold("w") as job:
-    assert job.state == 7
-print(open("/proc/self/maps").read())
 """
 
 #: Loads leasehold first and for all to see, as a program that links it does.
@@ -54,56 +31,7 @@ print(open("/proc/self/maps").read())
 """
 
 
-def mapped(maps, name):
-    return set(re.findall(rf"/.*/{name}\.so.*", maps))
-
-
-def make_old_root(root):
-    """Has glibc 2.34 and a few tools, but no other library."""
-    sysroot, = SERVERS.glob("old-glibc/*/sysroot")
-    shutil.copytree(sysroot / "lib64", root / "lib64")
-    for name in "bin", "dev", "proc", "tmp":
-        (root / name).mkdir()
-    for name in "cat", "mktemp", "sh", "sleep", "timeout":
-        shutil.copy(f"/bin/{name}", root / "bin")
-    run("chmod", "-R", "a+rX", root)
-    (root / "tmp").chmod(0o1777)
-
-
-class Tarball(BuildTest):
-    @classmethod
-    def setUpClass(cls):
-        require_root_on_debian()
-        if (SYSTEM["VERSION_CODENAME"] != "bookworm"
-                or not (SERVERS / "old-glibc").exists()):
-            raise unittest.SkipTest("needs Debian 12, and fetch_servers")
-        super().setUpClass()
-        cls.packing = run("cpack", "-G", "TGZ", "-B", cls.work, "-D",
-                          "CPACK_LEASEHOLD_PORTABLE=ON", cwd=BUILD, umask=0o77)
-        cls.prefix.mkdir()
-        run("tar", "-xf", *cls.work.glob("*.tar.gz"), "-C", cls.prefix,
-            "--strip-components=1")
-        cls.keys = Path(cls.work, "keys")
-        run(SUPPORT / "certificates", cls.keys)
-        for name, file in AUTHORITIES.items():
-            root = cls.work / name
-            if name.isalpha():
-                run(ROOT / "packaging/bare-debian", name, root)
-            else:
-                make_old_root(root)
-            run("cp", "-aT", cls.prefix, root / "opt")
-            run("install", "-D", cls.keys / "ca.pem", root / file)
-
-    def run_in(self, system, script, *wrapper):
-        """As an unknown user, in an empty folder and an own network."""
-        enter = """cd "$0" && mount -t proc proc proc && mount -B /dev dev &&
-            chroot --userspec=4711:4711 . /bin/sh -c "$1" """
-        begin = 'export PATH=/opt/bin:/bin LD_BIND_NOW=1; cd "$(mktemp -d)"\n'
-        return run("unshare", "--net", "--mount", "sh", "-c",
-                   'ip link set lo up && "$@"', "sh", *wrapper, "sh", "-c",
-                   enter, self.work / system, begin + script,
-                   env={"PATH": "/usr/sbin:/usr/bin", "HOME": "/nonexistent"})
-
+class Tarball(WheelCases, PortableTest):
     def python(self, script, *arguments, **env):
         site = self.prefix / "lib/python3/dist-packages"
         return run("/usr/bin/python3", "-Bc", script, *arguments,

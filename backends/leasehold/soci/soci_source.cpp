@@ -2,10 +2,13 @@
 //
 // Reads soci: URLs.
 #include "leasehold/soci/soci_table.hpp"
+#include "leasehold/support/loaded_function.hpp"
 #include "leasehold/support/no_fork.hpp"
 #include "leasehold/url/connection_string.hpp"
 #include "leasehold/url/drivers.hpp"
 #include "leasehold/url/url_reader.hpp"
+
+#include <soci/version.h>
 
 namespace leasehold::internal {
 
@@ -31,6 +34,15 @@ const soci::backend_factory& factory_of(const std::string& name) {
   static std::mutex mtx;
   static auto& all = *new std::map<std::string, soci::connection_parameters>;
   std::lock_guard guard{mtx};
+  // The tarball and the wheel bring backends, under names of their own.
+  if (auto prefix = private_prefix(); !prefix.empty()) {
+    auto file = prefix + "libsoci_" + name + ".so."
+                + std::to_string(SOCI_VERSION / 100000) + '.'
+                + std::to_string(SOCI_VERSION / 100 % 1000);
+    if (auto* library = ::dlopen(file.c_str(), RTLD_NOW))
+      if (auto* get = ::dlsym(library, (prefix + "factory_" + name).c_str()))
+        return *reinterpret_cast<const soci::backend_factory* (*)()>(get)();
+  }
   return *all.try_emplace(name, name, "").first->second.get_factory();
 }
 

@@ -12,8 +12,8 @@ from readers import Reader, blocks_in, can_follow, text_of
 RUN_ELSEWHERE = {
     "export LEASEHOLD_STORE=sqlite:leases.db\njob=":
         "tests/apps/program/test_readme.py",
-    "import leasehold, sys": "tests/consumer/test_wheel.py",
-    "pip install ./leasehold-": "tests/consumer/test_wheel.py",
+    "import leasehold, sys": "tests/consumer/wheel_cases.py",
+    "pip install ./leasehold-": "tests/consumer/wheel_cases.py",
     "FROM debian": "tests/container/run",
     "kubectl create": "tests/container/test_api_server.py",
 }
