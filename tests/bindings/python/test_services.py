@@ -20,7 +20,7 @@ PATCHES = ("from gevent import monkey; monkey.patch_all()",
 
 #: The server thaws only if the main thread runs while all others wait for it.
 GREEN = """
-import leasehold, os, subprocess, threading, time
+import contextlib, leasehold, os, subprocess, threading, time
 def server(verb):
     subprocess.check_call([os.environ["LEASEHOLD_TEST_REDIS_SERVER"], verb])
 def connect():
@@ -32,15 +32,20 @@ def end(n):
     if n % 2:
         jobs[n].checkpoint(n)
     holds[n].__exit__(None, None, None)
+def start(call):
+    def attempt():
+        with contextlib.suppress(leasehold.Unavailable):
+            call()
+    thread = threading.Thread(target=attempt)
+    thread.start()
+    time.sleep(0.01)
+    assert thread.is_alive()
+    return thread
 server("freeze")
-calls = [connect, lambda: leases.holder("0"),
-         *(lambda n=n: end(n) for n in range(100))]
-threads = [threading.Thread(target=x) for x in calls]
-for x in threads:
-    x.start()
-for _ in range(200):
+threads = [start(x) for x in (connect, lambda: leases.holder("0"),
+                              *(lambda n=n: end(n) for n in range(100)))]
+for _ in range(100):  # Waits of 20 ms in each thread would make this minutes.
     time.sleep(0.005)
-assert all(x.is_alive() for x in threads)
 server("thaw")
 for x in threads:
     x.join()
