@@ -2,6 +2,7 @@
 """A job under asyncio. Imported late, since asyncio takes long to load."""
 
 import asyncio
+import inspect
 import os
 import queue
 import sys
@@ -9,7 +10,7 @@ import threading
 from contextlib import (ExitStack, asynccontextmanager, contextmanager,
                         nullcontext, suppress)
 from datetime import timedelta
-from typing import Any, AsyncIterator, Callable, Iterator
+from typing import Any, AsyncIterator, Callable, Coroutine, Iterator
 
 from ._errors import LeaseLost, error
 from ._job import ENDED, BaseJob, encode
@@ -28,7 +29,7 @@ STATE_SECONDS = 0.25
 def watching(run: Run, event: int, then: Callable[[], None]) -> Iterator[None]:
     """Lets the loop call `then` at the event, once."""
     loop = asyncio.get_running_loop()
-    descriptor = run.watch(event)
+    descriptor, process = run.watch(event), os.getpid()
 
     def on_readable() -> None:
         loop.remove_reader(descriptor)
@@ -38,7 +39,8 @@ def watching(run: Run, event: int, then: Callable[[], None]) -> Iterator[None]:
         loop.add_reader(descriptor, on_readable)
         yield
     finally:
-        loop.remove_reader(descriptor)
+        if os.getpid() == process:  # A forked child shares the selector.
+            loop.remove_reader(descriptor)
         os.close(descriptor)
 
 
@@ -78,6 +80,30 @@ async def prepare(request: Request) -> None:
         raise problems[0]
 
 
+class Done(Coroutine[Any, Any, None]):
+    """The result of a call that is complete, whether it is awaited or not."""
+
+    def send(self, value: Any) -> None:
+        raise StopIteration
+
+    def throw(self, problem: Any, *_: Any) -> None:
+        raise problem
+
+    def close(self) -> None:
+        pass
+
+    def __await__(self) -> Any:
+        return iter(())
+
+
+def mark_as_coroutine(function: Any) -> None:
+    """Mocks and adapters look for this mark."""
+    if mark := getattr(inspect, "markcoroutinefunction", None):
+        mark(function)
+    else:
+        function._is_coroutine = vars(asyncio.coroutines)["_is_coroutine"]
+
+
 class AsyncJob(BaseJob):
     """The lease of an `async with` block. A loss cancels the task, and the
     block then raises LeaseLost. The calls are those of Job."""
@@ -92,23 +118,47 @@ class AsyncJob(BaseJob):
         # An executor would refuse the release once the main thread has ended.
         self._calls: queue.SimpleQueue[Any] = queue.SimpleQueue()
         self._unanswered: set[Patience] = set()
+        self._has_shown_state = False
         threading.Thread(target=self._serve, daemon=True).start()
+
+    @property
+    def raw_state(self) -> bytes:
+        state, self._has_shown_state = super().raw_state, True
+        return state
 
     async def checkpoint(self, state: object) -> None:
         data = encode(state)
         async with self._cancelling_first():
             await self._ask(self._store_unless_cancelled, data)
 
-    async def checkpoint_in(self, connection: Any, state: object, *,
-                            table: str | None = None) -> None:
+    def checkpoint_in(self, connection: Any, state: object, *,
+                      table: str | None = None) -> Coroutine[Any, Any, None]:
+        """A thread without a loop, as of `to_thread`, needs no `await`."""
+        from ._frameworks import driver_of
+        if (asyncio._get_running_loop()
+                or (driver := driver_of(connection)).is_async):
+            return self._checkpoint_in(connection, state, table)
+        if self._unanswered and not self._loss:
+            asyncio.run_coroutine_threadsafe(self._await_cancelled(),
+                                             self._loop).result()
+        self._store_in(driver, encode(state), table)
+        return Done()
+
+    mark_as_coroutine(checkpoint_in)
+
+    async def _await_cancelled(self) -> None:
+        """A cancelled checkpoint in flight could overwrite the next one."""
+        if any(x.is_over for x in self._unanswered) and not self._loss:
+            await self._ask(lambda _: None)
+
+    async def _checkpoint_in(self, connection: Any, state: object,
+                             table: str | None) -> None:
         from ._frameworks import driver_of
         driver = driver_of(connection)
         if self._grant.store == "memory" and not table:
             return await self.checkpoint(state)
         async with self._cancelling_first():
-            if any(x.is_over for x in self._unanswered) and not self._loss:
-                # A cancelled checkpoint in flight could overwrite this one.
-                await self._ask(lambda _: None)
+            await self._await_cancelled()
             await driver.prepare_async()
             with self._call_in(driver, encode(state), table) as call:
                 await driver.execute_async(call)
@@ -118,6 +168,7 @@ class AsyncJob(BaseJob):
         got = []
         async with self._cancelling_first():
             await self._ask(lambda patience: got.append(self._read(patience)))
+        self._has_shown_state = True
         return self._decode(got[0])
 
     async def sleep(self, seconds: float | timedelta = float("inf")) -> bool:
@@ -128,7 +179,9 @@ class AsyncJob(BaseJob):
         return not self.stop_requested
 
     def _patience_for_state(self) -> Patience | None:
-        return None if self._newest is None else Patience(True, STATE_SECONDS)
+        if self._has_shown_state and self._newest is None:
+            return None  # A loop may depend on what its own SQL has stored.
+        return Patience(True, STATE_SECONDS)
 
     @asynccontextmanager
     async def _cancelling_first(self) -> AsyncIterator[None]:
@@ -252,13 +305,16 @@ async def async_block(request: Request) -> AsyncIterator[AsyncJob]:
         await prepare(request)
     with request.begin(asyncio.current_task()) as run:
         await await_event(run, ON_ANSWER)
-        job = AsyncJob(run)
+        job, process = AsyncJob(run), os.getpid()
         try:
             job.check()
             with job._cancelled_by_loss(request.has_time_limit):
                 yield job
+            if os.getpid() != process:
+                return
             await job._ask(job._check_end)
         except BaseException as cause:
-            await job._ask(job._end, cause, is_last=True)
+            if os.getpid() == process:
+                await job._ask(job._end, cause, is_last=True)
             raise
         await job._ask(job._end, None, is_last=True)

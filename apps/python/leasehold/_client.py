@@ -35,7 +35,7 @@ class Client:
 
     def __init__(self, url: str, options: c.Options) -> None:
         self.handle = c_void_p()
-        self.runs: set[object] = set()  # Those that have not ended.
+        self.runs: dict[object, int] = {}  # The thread of each unended one.
         # Bound now, since modules are gone when the interpreter ends.
         self._library, self._byref = c.library(), byref
         self._unreserve = partial(sqlite.reserved.pop, id(self), None)
@@ -81,6 +81,10 @@ class Clients:
         self._turns: dict[int, _thread.LockType] = {}
         self._failure: tuple[float, str, str] | None = None
 
+    def __reduce__(self) -> str:
+        raise TypeError("leases cannot be pickled; call leasehold.open in "
+                        "the other process")
+
     def own(self) -> Client | None:
         return self._by_process.get(os.getpid())
 
@@ -104,11 +108,15 @@ class Clients:
             c.library().leasehold_stop(client.handle)
 
     def shutdown(self, seconds: float) -> None:
-        self.stop()
-        client, end = self.own(), time.monotonic() + seconds
-        while client and client.runs and time.monotonic() < end:
+        if not self.is_stopped:  # A second stop would give the releases up.
+            self.stop()
+        runs = client.runs if (client := self.own()) else {}
+        caller, end = _thread.get_ident(), time.monotonic() + seconds
+        while set(runs.values()) - {caller} and time.monotonic() < end:
             time.sleep(0.01)
-        self.close(end)
+        # The caller's own blocks can end only after this call.
+        if caller not in set(runs.values()):
+            self.close(end)
 
     def close(self, end: float = float("inf")) -> None:
         self.is_closed = True

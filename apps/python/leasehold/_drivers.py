@@ -5,9 +5,15 @@ from contextlib import closing, suppress
 from typing import Any
 
 from . import _sqlite as sqlite
-from ._errors import error
+from ._errors import Error, error
 from ._library import library
 from ._transaction import Call
+
+
+def autocommit_refusal(remedy: str) -> Error:
+    return error("invalid_argument",
+                 "this connection commits each statement by itself, so the "
+                 f"checkpoint would protect no earlier write; {remedy}")
 
 
 class Driver:
@@ -20,6 +26,7 @@ class Driver:
     def __init__(self, connection: Any) -> None:
         self.db = connection
         self.is_async = hasattr(connection, "__aenter__")
+        self.loan: Any = None  # A pool's handle, which rolls back at its end.
 
     def commits_by_itself(self) -> bool:
         return getattr(self.db, "autocommit", None) is True
@@ -43,15 +50,16 @@ class Driver:
         """Whether the program itself has ended a transaction that was not
         committed. A close does that too, and so does the end of a session."""
         with suppress(Exception):
-            return self.is_open()
+            return self.is_open() and getattr(self.loan, "is_valid", True)
+        return False
+
+    def has_seen_rollback(self) -> bool:
+        """Most drivers do not tell how the routine's transaction ended."""
         return False
 
     def check(self) -> None:
         if self.commits_by_itself():
-            raise error("invalid_argument",
-                        "this connection commits each statement by itself, "
-                        "so the checkpoint would protect no earlier write; "
-                        + self.remedy)
+            raise autocommit_refusal(self.remedy)
         if (self.dialect == "sqlite" and library.cache_info().currsize
                 and sqlite.has_two_copies()):
             raise sqlite.refusal("the file of the leases")
@@ -93,6 +101,11 @@ class Sqlite(Driver):
 class Psycopg(Driver):
     dialect = "postgresql"
 
+    def __init__(self, connection: Any) -> None:
+        super().__init__(connection)
+        if "RawCursor" in repr(connection.cursor_factory):
+            self.marks = Asyncpg.marks
+
     def commits_by_itself(self) -> bool:
         return bool(self.db.autocommit and not self.db.info.transaction_status)
 
@@ -108,7 +121,8 @@ class Asyncpg(Driver):
     remedy = "call this inside `async with connection.transaction()`"
 
     def __init__(self, connection: Any) -> None:
-        self.db, self.is_async = connection, True
+        super().__init__(connection)
+        self.is_async = True
 
     def commits_by_itself(self) -> bool:
         return not self.db.is_in_transaction()

@@ -2,9 +2,11 @@
 """Finds the Driver for a connection, or for what a framework wraps it in."""
 
 import sys
+from functools import partial
 from typing import Any
+from weakref import WeakKeyDictionary
 
-from ._drivers import DRIVERS, Asyncpg, Driver
+from ._drivers import DRIVERS, Asyncpg, Driver, autocommit_refusal
 from ._errors import error
 from ._transaction import STATEMENTS, Call
 
@@ -49,6 +51,24 @@ class Django(Driver):
             raise
 
 
+#: For each connection of SQLAlchemy: how the transaction of its last
+#: checkpoint has ended. The list is empty until then.
+endings: WeakKeyDictionary[Any, list[str]] = WeakKeyDictionary()
+
+
+def note_ending(ending: str, connection: Any) -> None:
+    if endings.get(connection) == []:
+        endings[connection].append(ending)
+
+
+def connection_of(session: Any) -> Any:
+    """A session may know its one engine only by the classes that it maps."""
+    binds = getattr(session, "binds", getattr(session, "_Session__binds", {}))
+    if session.bind is None and len(engines := set(binds.values())) == 1:
+        return session.connection(bind_arguments={"bind": engines.pop()})
+    return session.connection()
+
+
 class Alchemy(Driver):
     """A session or a connection of SQLAlchemy, with any driver below."""
 
@@ -58,6 +78,7 @@ class Alchemy(Driver):
         is_scoped = hasattr(given, "session_factory")
         super().__init__(given() if is_scoped else given)
         self.connection: Any = None
+        self._ending: list[str] = []
 
     def commits_by_itself(self) -> bool:
         if not (self.connection.in_transaction()
@@ -75,13 +96,16 @@ class Alchemy(Driver):
             return False
         return bool(self.connection.in_transaction())
 
+    def has_seen_rollback(self) -> bool:
+        return self._ending == ["rollback"]
+
     def check(self) -> None:
         self._check(self.db)
 
     def _check(self, given: Any) -> None:
         if hasattr(given, "flush"):
             given.flush()  # The checkpoint locks the lease, so it comes last.
-            given = given.connection()
+            given = connection_of(given)
         self.connection = given
         self.dialect = given.dialect.name.replace("mariadb", "mysql")
         if self.dialect not in STATEMENTS:
@@ -98,6 +122,11 @@ class Alchemy(Driver):
         self.connection.execute(
             sys.modules["sqlalchemy"].text(text),
             {"work": work, "token": token, "state": hidden}).close()
+        if self.connection not in endings:
+            for ending in "commit", "rollback":
+                sys.modules["sqlalchemy.event"].listen(
+                    self.connection, ending, partial(note_ending, ending))
+        endings[self.connection] = self._ending
 
     async def prepare_async(self) -> None:
         if not self.is_async:
@@ -110,6 +139,12 @@ class Alchemy(Driver):
         await self.db.run_sync(lambda _: self.execute(call))
 
 
+def below_peewee(database: Any) -> Driver | None:
+    if not database.in_transaction():
+        raise autocommit_refusal("call this inside `with database.atomic()`")
+    return find_driver(database.connection())
+
+
 def find_driver(given: Any) -> Driver | None:
     can_commit = hasattr(given, "commit") or hasattr(given, "transaction")
     # Not `type`, since the proxies of tracing libraries show the inner class.
@@ -120,9 +155,11 @@ def find_driver(given: Any) -> Driver | None:
         if package == "django" and hasattr(given, "vendor"):
             return Django(given)
         if package == "peewee":
-            return find_driver(given.connection())
+            return below_peewee(given)
         if package == "sqlalchemy" and hasattr(given, "driver_connection"):
-            return find_driver(given.driver_connection)
+            if driver := find_driver(given.driver_connection):
+                driver.loan = given
+            return driver
         if package == "sqlalchemy" and hasattr(given, "begin_nested"):
             return Alchemy(given)
     inner = getattr(given, "__wrapped__", None)

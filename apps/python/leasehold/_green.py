@@ -4,9 +4,7 @@
 import select
 import sys
 import time
-from typing import Any, Callable
-
-from ._errors import Error
+from typing import Callable
 
 SHORTEST_PAUSE, LONGEST_PAUSE = 0.0002, 0.05
 
@@ -43,18 +41,26 @@ def wait_in_background(descriptor: int) -> None:
 
 
 def on_real_thread(function: Callable[[], None]) -> None:
-    """For a call of the C library that cannot be taken in steps."""
-    def attempt() -> Error | None:
+    """For a call of the C library that cannot be taken in steps. The pools of
+    the patchers also serve name lookups, and one does not survive a fork."""
+    results: list[Exception | None] = []
+
+    def attempt() -> None:
         try:
             function()
-        except Error as problem:  # The pool would print it.
-            return problem
-        return None
+        except Exception as problem:
+            results.append(problem)
+        results.append(None)
 
     if not (name := patcher()):
         return function()
-    module: Any = __import__("eventlet.tpool" if name == "eventlet" else name)
-    execute = (module.tpool.execute if name == "eventlet"
-               else module.get_hub().threadpool.apply)
-    if problem := execute(attempt):
-        raise problem
+    module = sys.modules[name]
+    start = (module.patcher.original("_thread").start_new_thread
+             if name == "eventlet"
+             else module.monkey.get_original("_thread", "start_new_thread"))
+    start(attempt, ())
+    began = time.monotonic()
+    while not results:
+        give_way(began)
+    if results[0]:
+        raise results[0]

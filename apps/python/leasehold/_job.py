@@ -3,13 +3,14 @@
 
 import json
 import os
+from collections import deque
 from contextlib import contextmanager, suppress
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Iterator
 
 from ._errors import Error, LeaseLost, Unavailable, error
 from ._library import in_seconds
-from ._log import DEBUG, log
+from ._log import DEBUG, WARNING, log
 from ._run import (ABANDONED, FINISHED, ON_ANSWER, ON_LOSS, ON_STOP, RETIRED,
                    Patience, Request, Run, wait_for)
 
@@ -21,6 +22,9 @@ if TYPE_CHECKING:
 
 #: These stores have no SQL routine that could change the state unseen.
 WITHOUT_ROUTINES = "memory", "redis", "etcd", "soci"
+
+#: This many states of checkpoint_in can be told from those of other SQL.
+REMEMBERED_STATES = 100_000
 
 ENDED = "lease_expired", "the block of this job has ended; stop working"
 
@@ -50,6 +54,8 @@ class BaseJob:
         self._newest: bytes | None = None  # Of the last plain checkpoint.
         self._driver: Driver | None = None  # Of the last checkpoint_in.
         self._uncommitted: bytes | None = None  # Its state, until that shows.
+        self._offered: deque[int] = deque(maxlen=REMEMBERED_STATES)  # Hashes.
+        self._failure: str | None = None  # Of a block that raises nothing.
         self._loss: tuple[str, str] | None = None
         self._exit = FINISHED
         log(DEBUG, "%r was acquired with token %d; prior exit: %s",
@@ -75,7 +81,7 @@ class BaseJob:
 
     @property
     def state(self) -> Any:
-        """A copy of the last checkpoint, of any holder; or None."""
+        """A copy of the last committed checkpoint; or None."""
         return self._decode(self.raw_state)
 
     @property
@@ -152,6 +158,14 @@ class BaseJob:
         self._is_stale = self._newest is not state
         self._known, self._uncommitted = state, None
 
+    def _store_in(self, driver: "Driver", state: bytes,
+                  table: str | None) -> None:
+        if self._grant.store == "memory" and not table:
+            return self._store(state, None)
+        driver.prepare()
+        with self._call_in(driver, state, table) as call:
+            driver.execute(call)
+
     @contextmanager
     def _call_in(self, driver: "Driver", state: bytes,
                  table: str | None) -> "Iterator[Call]":
@@ -164,6 +178,7 @@ class BaseJob:
             yield Call(routine, self.work_id,
                        -1 if self._loss else self._grant.token, state)
             self._uncommitted = state
+            self._offered.append(hash(state))
         except Exception as problem:
             if not (refusal := refusal_in(problem)):
                 raise
@@ -193,21 +208,27 @@ class BaseJob:
             raise error(why.code, f"{self.work_id!r} is locked, or its store "
                         "is down; commit checkpoint_in before the block ends")
         self._is_stale = False
-        if self._lacks_commit(known, stored):
-            raise error("invalid_argument",
-                        f"the last checkpoint_in of {self.work_id!r} was "
-                        "never committed, so the run has failed; commit "
-                        "before the session or the block ends")
+        if self._driver and self._exit != ABANDONED:
+            self._check_commit(self._driver, known, stored)
 
-    def _lacks_commit(self, known: bytes, stored: bytes) -> bool:
-        if (self._uncommitted is None or not self._driver
-                or self._exit == ABANDONED):
-            return False
-        if stored == self._grant.state:
-            return True
-        if stored != known and self._may_call_routine():
-            return False  # The stored state may be a later one.
-        return not self._driver.is_rolled_back_by_hand()
+    def _check_commit(self, driver: "Driver", known: bytes,
+                      stored: bytes) -> None:
+        if self._uncommitted is None and not driver.has_seen_rollback():
+            return
+        if (self._may_call_routine() and stored != known
+                and hash(stored) not in self._offered):
+            return  # The work's own SQL may have stored a later state.
+        is_by_hand = driver.is_rolled_back_by_hand()
+        if is_by_hand and stored != self._grant.state:
+            return
+        text = (f"the last checkpoint_in of {self.work_id!r} was never "
+                "committed, so the run has failed; commit before the session "
+                "or the block ends")
+        # A dry run expects no exception, but a pool sees only the exit code.
+        if not is_by_hand or not self._grant.store:
+            raise error("invalid_argument", text)
+        log(WARNING, "%s", text)
+        self._exit, self._failure = ABANDONED, "its checkpoint was rolled back"
 
     def _end(self, cause: BaseException | None, patience: Patience) -> None:
         """Releases the lease after its block."""
@@ -216,14 +237,15 @@ class BaseJob:
         self._driver = None
         log(DEBUG, "the block of %r has ended", self.work_id)
         if cause is None:
-            return self._run.release(self._exit, None, patience)
+            return self._run.release(self._exit, self._failure, patience)
         if not isinstance(cause, Exception) or is_locked:
             patience.end()
         patience.is_hurried |= all(isinstance(x, KeyboardInterrupt)
                                    for x in (cause, cause.__context__))
         # Only the type: every reader of the history would see the message.
         failure = f"its block raised {type(cause).__name__}"
-        has_failed = isinstance(cause, Exception) or (
+        is_green_timeout = type(cause).__name__ == "Timeout"
+        has_failed = isinstance(cause, Exception) or is_green_timeout or (
             isinstance(cause, SystemExit) and cause.code)
         with suppress(Error):
             if isinstance(cause, LeaseLost):  # We may be the first to know.
@@ -245,12 +267,7 @@ class Job(BaseJob):
         """The same in the open transaction of a connection, of Django, or of a
         session of SQLAlchemy. Call it last, and then commit."""
         from ._frameworks import driver_of
-        driver = driver_of(connection)
-        if self._grant.store == "memory" and not table:
-            return self.checkpoint(state)
-        driver.prepare()
-        with self._call_in(driver, encode(state), table) as call:
-            driver.execute(call)
+        self._store_in(driver_of(connection), encode(state), table)
 
     def sleep(self, seconds: "float | timedelta" = float("inf")) -> bool:
         """Returns True after that time, or False once the work should stop."""

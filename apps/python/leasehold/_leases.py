@@ -90,10 +90,12 @@ class Leases:
         releases that are waiting for the store."""
         self._clients.stop()
 
-    def shutdown(self, timeout: "float | timedelta" = 5) -> None:
+    def shutdown(self, timeout: "float | timedelta | None" = 5) -> None:
         """Stops, waits that long for the blocks and their releases, and
         closes. A lease that is not released by then lapses."""
-        self._clients.shutdown(c.positive("timeout", timeout or None))
+        for_ever = float("inf")
+        self._clients.shutdown(for_ever if timeout in (None, for_ever)
+                               else c.positive("timeout", timeout or None))
 
     def close(self) -> None:
         """Waits for releases that have begun, and ends the connections.

@@ -22,7 +22,8 @@ def log(level: int, text: str, *values: object) -> None:
     """A program that has not imported `logging` is spared that import."""
     if "logging" in sys.modules:
         import logging
-        if (logger := logging.getLogger("leasehold")).hasHandlers():
+        logger = logging.getLogger("leasehold")
+        if logger.hasHandlers() or not logger.isEnabledFor(level):
             return logger.log(level, text, *values)
     if level >= WARNING:
         line = f"leasehold: {text % values}\n"

@@ -71,7 +71,7 @@ class OwnRequest(Request):
             if self._terms.wait:
                 self._warn_if_blocked_by(others, task)
             others[run] = task
-            client.runs.add(run)
+            client.runs[run] = _thread.get_ident()
             c.call("leasehold_request", client.handle, self._work,
                    byref(self._terms), byref(job))
             yield run
@@ -79,7 +79,7 @@ class OwnRequest(Request):
             if not run.has_ended:
                 with suppress(Error):
                     run.release(ABANDONED, None, Patience(is_over=True))
-            client.runs.discard(run)
+            client.runs.pop(run, None)
             others.pop(run, None)
             if not others:
                 unended.pop(key, None)

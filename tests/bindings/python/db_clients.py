@@ -166,15 +166,25 @@ def count(way, url, hold, table, steps, meanwhile=lambda: None):
                     meanwhile()
                 meanwhile()
 
+    def count_with(job):
+        with globals()[way.removeprefix("thread_")](url) as step:
+            while (n := job.state or 0) < steps:
+                with step(f"insert into {table} values ({n})") as db:
+                    meanwhile()
+                    job.checkpoint_in(db, n + 1)
+                    meanwhile()
+                meanwhile()
+
+    async def count_on_thread():
+        async with hold as job:
+            await asyncio.to_thread(count_with, job)
+
     if way.startswith("async"):
         return asyncio.run(count_async())
-    with globals()[way](url) as step, hold as job:
-        while (n := job.state or 0) < steps:
-            with step(f"insert into {table} values ({n})") as db:
-                meanwhile()
-                job.checkpoint_in(db, n + 1)
-                meanwhile()
-            meanwhile()
+    if way.startswith("thread"):
+        return asyncio.run(count_on_thread())
+    with hold as job:
+        count_with(job)
 
 
 def main(way, table, steps, seed):

@@ -12,10 +12,12 @@ import db_clients
 import leasehold
 import worlds
 from holders import LONG, HolderTest, meanwhile
+from playhouse.db_url import connect
+from sqlalchemy import MetaData, Table
 from sqlalchemy.orm import Session
 
 WAYS = ["django", "session", "core", "pooled", "peewee", "async_session",
-        "async_core", "async_driver",
+        "async_core", "async_driver", "thread_django",
         *["async_pool"] * (worlds.STORE == "postgres")]
 
 
@@ -62,17 +64,38 @@ class Clients(HolderTest):
                 self.check_way(way)
 
     def test_a_session_that_ends_without_its_last_commit_is_no_success(self):
-        with self.assertRaisesRegex(leasehold.Error, "never committed"):
-            with self.leases.hold("w") as job, Session(self.engine) as db:
+        binds = {Table("mapped", MetaData()): self.engine}
+        # The last state of "same" is the one that is stored already.
+        for work, db, last in (("plain", Session(self.engine), 2),
+                               ("same", Session(binds=binds), 1),
+                               ("pooled", self.engine.raw_connection(), 2)):
+            with self.assertRaisesRegex(leasehold.Error, "never committed"):
+                with self.leases.hold(work) as job, contextlib.closing(db):
+                    self.assertGreater(job.token, 0)
+                    job.checkpoint_in(db, 1)
+                    db.commit()
+                    job.checkpoint_in(db, last)
+            self.assertEqual(self.last_run(work)["ending"], "failed")
+
+    def test_a_later_rollback_does_not_undo_a_success(self):
+        with self.leases.hold("w") as job, self.engine.connect() as db:
+            with db.begin():
                 job.checkpoint_in(db, 1)
-                db.commit()
-                job.checkpoint_in(db, 2)
+            db.begin().rollback()
+        self.assertEqual(self.last_run()["ending"], "succeeded")
+
+    def test_a_dry_run_raises_nothing_and_is_no_success(self):
+        with contextlib.closing(self.engine.raw_connection()) as db:
+            with self.assertLogs("leasehold"), self.leases.hold("w") as job:
+                job.checkpoint_in(db, 1)
+                db.rollback()
         self.assertEqual(self.last_run()["ending"], "failed")
 
     def test_autocommit_is_refused(self):
         auto = self.engine.execution_options(isolation_level="AUTOCOMMIT")
         with self.leases.hold("w") as job:
-            for db in Session(auto), db_clients.django_connection(self.url):
+            for db in (Session(auto), db_clients.django_connection(self.url),
+                       connect(self.url.replace(":///", ":////"))):
                 with contextlib.closing(db):
                     self.assertRaisesRegex(leasehold.Error, "by itself",
                                            job.checkpoint_in, db, 1)

@@ -20,12 +20,17 @@ PATCHES = ("from gevent import monkey; monkey.patch_all()",
 
 #: The server thaws only if the main thread runs while all others wait for it.
 GREEN = """
-import contextlib, leasehold, os, subprocess, threading, time
+import contextlib, leasehold, os, socket, subprocess, threading, time
 def server(verb):
     subprocess.check_call([os.environ["LEASEHOLD_TEST_REDIS_SERVER"], verb])
 def connect():
     return leasehold.open(ttl=600, store_timeout=300)
 leases = connect()
+if not (child := os.fork()):
+    with leases.hold("child"):
+        pass
+    os._exit(0)
+assert os.waitpid(child, 0)[1] == 0
 holds = [leases.hold(str(n)) for n in range(100)]
 jobs = [x.__enter__() for x in holds]
 def end(n):
@@ -42,10 +47,11 @@ def start(call):
     assert thread.is_alive()
     return thread
 server("freeze")
-threads = [start(x) for x in (connect, lambda: leases.holder("0"),
+threads = [start(x) for x in (connect, *[lambda: leases.holder("0")] * 20,
                               *(lambda n=n: end(n) for n in range(100)))]
 for _ in range(100):  # Waits of 20 ms in each thread would make this minutes.
     time.sleep(0.005)
+socket.getaddrinfo("localhost", 80)
 server("thaw")
 for x in threads:
     x.join()
@@ -170,6 +176,26 @@ class Services(HolderTest):
             # A release would be awaited for a minute.
             text = process.communicate("\n", timeout=30)[0]
         self.assertEqual(process.returncode, 0, text)
+
+    def test_a_shutdown_after_a_stop_still_waits_for_the_release(self):
+        leases = self.open(ttl=600)
+        (hold := leases.hold("w")).__enter__()
+        with self.server_is("stop", "start"):
+            leases.stop()
+            ending = meanwhile(hold.__exit__, None, None, None)
+            # A second stop counts only after a second.
+            self.assertRaises(TimeoutError, ending.result, 1.5)
+            shutdown = meanwhile(leases.shutdown, None)
+            self.assertRaises(TimeoutError, shutdown.result, 0.5)
+        shutdown.result(LONG)
+        self.assertEqual(self.last_run()["ending"], "succeeded")
+
+    def test_a_shutdown_does_not_wait_for_the_block_of_its_caller(self):
+        with self.leases.hold("w") as job:
+            self.leases.shutdown(LONG)
+            self.assertFalse(job.sleep(LONG))
+            job.checkpoint(1)
+        self.assertEqual(self.last_run()["ending"], "stopped")
 
     def test_checkpoint_in_blames_a_store_without_transactions(self):
         with self.leases.hold("w") as job:

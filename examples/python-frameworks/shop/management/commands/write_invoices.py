@@ -8,14 +8,16 @@ import time
 import leasehold
 from django import db
 from django.core.management.base import BaseCommand
+from django.db import transaction
 
 from shop.models import Invoice
 
 
 def write_invoices(job: leasehold.Job) -> None:
+    number = job.state or 0
     while job.sleep(1):
-        number = (job.state or 0) + 1
-        with db.transaction.atomic():
+        number += 1
+        with transaction.atomic():
             Invoice.objects.create(number=number)
             job.checkpoint_in(db.connection, number)
         print(f"invoice {number}", flush=True)
