@@ -31,6 +31,14 @@ def write_filter(compiler: str, folder: Path) -> None:
         text=True, check=True)
 
 
+def rename_versions(file: Path) -> None:
+    """Tools such as auditwheel and rpm would take the versions of the private
+    libstdc++ for demands on the system. Their hashes stay equal in all files,
+    which is all that the loader asks."""
+    file.write_bytes(file.read_bytes().replace(b"\0GLIBCXX_3.",
+                                               b"\0OWN_CXX_3."))
+
+
 def make_private(patchelf: str, folder: Path, ours: list[Path],
                  glibc: list[Path]) -> None:
     def patch(file: Path, *options: str) -> None:
@@ -63,3 +71,4 @@ def make_private(patchelf: str, folder: Path, ours: list[Path],
                 options += "--replace-needed", name, PREFIX + name
             patch(file, *options)
             patch(file, "--rename-dynamic-symbols", table.name)
+            rename_versions(file)

@@ -109,7 +109,9 @@ class WheelCases:
         text = run("objdump", "-p", *files)
         needed = set(re.findall(r"NEEDED +(\S+)", text))
         for name in needed - {x.name for x in files}:
-            self.assertRegex(name, r"^(ld-linux|lib(c|m|resolv)\.so)")
+            self.assertRegex(
+                name, r"^(ld-linux|lib(c|dl|m|pthread|resolv|rt)\.so)")
+        self.assertNotIn("GLIBCXX_3", text)
         self.assertEqual(max(map(int, re.findall(r"GLIBC_2\.(\d+)", text))),
                          34)
         self.assertTrue(list(folder.rglob("licenses/README")))
