@@ -166,6 +166,11 @@ private:
       case 7:
         cuts_next_run_ = true;
         return;
+      case 8:
+        // The broken member is alone for a while, and must wait for the others.
+        for (std::size_t i = 1; !broken_.empty() && i < members; ++i)
+          stage_->begin({fault_kind::crash, 0, lasts, i});
+        return;
       default:
         return;
     }
@@ -386,7 +391,7 @@ private:
   std::string broken_;
   /// The holder of the next run is cut off or crashes, at any of its steps.
   bool cuts_next_run_ = false;
-  /// No member has been disturbed tonight.
+  /// Nothing tonight excuses a broken member that uses up all attempts.
   bool is_quiet_ = true;
   /// The days with a success or a last attempt, and those that a history
   /// reports as skipped or moved.
