@@ -166,8 +166,8 @@ def count(way, url, hold, table, steps, meanwhile=lambda: None):
                     meanwhile()
                 meanwhile()
 
-    def count_with(job):
-        with globals()[way.removeprefix("thread_")](url) as step:
+    def count_with(block):
+        with globals()[way.removeprefix("thread_")](url) as step, block as job:
             while (n := job.state or 0) < steps:
                 with step(f"insert into {table} values ({n})") as db:
                     meanwhile()
@@ -177,14 +177,13 @@ def count(way, url, hold, table, steps, meanwhile=lambda: None):
 
     async def count_on_thread():
         async with hold as job:
-            await asyncio.to_thread(count_with, job)
+            await asyncio.to_thread(count_with, contextlib.nullcontext(job))
 
     if way.startswith("async"):
         return asyncio.run(count_async())
     if way.startswith("thread"):
         return asyncio.run(count_on_thread())
-    with hold as job:
-        count_with(job)
+    count_with(hold)
 
 
 def main(way, table, steps, seed):

@@ -67,11 +67,13 @@ class Clients(HolderTest):
         binds = {Table("mapped", MetaData()): self.engine}
         # The last state of "same" is the one that is stored already.
         for work, db, last in (("plain", Session(self.engine), 2),
+                               ("token", Session(self.engine), 2),
                                ("same", Session(binds=binds), 1),
                                ("pooled", self.engine.raw_connection(), 2)):
             with self.assertRaisesRegex(leasehold.Error, "never committed"):
                 with self.leases.hold(work) as job, contextlib.closing(db):
-                    self.assertGreater(job.token, 0)
+                    if work != "plain":
+                        self.assertGreater(job.token, 0)
                     job.checkpoint_in(db, 1)
                     db.commit()
                     job.checkpoint_in(db, last)
