@@ -441,12 +441,12 @@ BOOST_AUTO_TEST_CASE(a_primary_that_is_replaced_while_it_runs_is_left) {
   group("mend");
 }
 
-BOOST_AUTO_TEST_CASE(a_planned_failover_loses_no_confirmed_grant,
-                     *only_if(has_sentinels)) {
+BOOST_AUTO_TEST_CASE(a_failover_of_a_live_primary_loses_no_confirmed_grant) {
   std::size_t count = 0;
   auto take_next = [&] { return take(*st, std::to_string(++count)).number(); };
   auto first = take_next();
-  auto failover = std::async(std::launch::async, group, "switch");
+  auto failover = std::async(std::launch::async, group,
+                             has_sentinels() ? "switch" : "usurp");
   eventually([&] { return take_next() > first + day_us / 2; });
   failover.get();
   group("mend");

@@ -224,8 +224,7 @@ redis_answer redis_connection::await_replicas(limit_clock::time_point end) {
   auto got = exchange(
     {"WAIT", std::to_string(wanted), std::to_string(limit.count())}, end);
   if (auto count = got.view().integer(); got.ok() && count >= wanted)
-    return group_->settings.sentinel.empty() ? std::move(got)
-                                             : await_successors(count, end);
+    return group_->has_guides() ? await_successors(count, end) : std::move(got);
   drop();
   return redis_loss("too few replicas confirmed the call for replicas="
                       + std::to_string(wanted) + " ("
@@ -259,7 +258,7 @@ redis_answer redis_connection::await_successors(std::int64_t count,
   } while (count < replicas.wanted());
   if (is_unchanged)
     return ok_reply<redis_answer>();
-  // A new session asks the Sentinels whether the replica has been promoted.
+  // A new session finds out whether the replica has been promoted.
   auto before = session_->peer.info;
   drop();
   auto got = connect(end);

@@ -72,8 +72,8 @@ private:
 
   redis_answer await_replicas(limit_clock::time_point end);
 
-  /// Makes sure that Sentinels promote no replica without the last write, which
-  /// `count` of them have.
+  /// Makes sure that Sentinels or a cluster promote no replica without the last
+  /// write, which `count` of them have.
   redis_answer await_successors(std::int64_t count,
                                 limit_clock::time_point end);
 

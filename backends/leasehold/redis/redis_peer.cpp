@@ -72,6 +72,18 @@ redis_obstacle unexpected_sentinel(const redis_info& info,
     + "sentinel=" + (names.size() == 1 ? percent_encode(names[0]) : "NAME"));
 }
 
+/// A cluster takes the slot of a key from the CRC-16 of its hash tag.
+std::int64_t slot_of(std::string_view tagged_key) {
+  auto tag = tagged_key.substr(tagged_key.find('{') + 1);
+  std::uint32_t crc = 0;
+  for (auto byte : tag.substr(0, tag.find('}'))) {
+    crc ^= std::uint32_t{static_cast<std::uint8_t>(byte)} << 8;
+    for (int bit = 0; bit < 8; ++bit)
+      crc = (crc << 1) ^ ((crc & 0x8000) != 0 ? 0x1021 : 0);
+  }
+  return crc % 16384;
+}
+
 } // namespace
 
 std::vector<redis_address> addresses_of(const redis_place& place) {
@@ -212,6 +224,23 @@ redis_testimony redis_peer::ask_for_primary() {
 const std::string& redis_peer::identity_key() const {
   return info.is_cluster() ? group_->settings.slot_identity_key
                            : group_->settings.identity_key;
+}
+
+std::vector<redis_place> redis_peer::ask_for_replicas() {
+  auto slot = slot_of(group_->settings.slot_key);
+  auto got = ask({"CLUSTER", "SLOTS"});
+  std::vector<redis_place> found;
+  for (std::size_t i = 0; i < got.view().size(); ++i) {
+    auto range = got.view()[i];
+    if (slot < range[0].integer() || slot > range[1].integer())
+      continue;
+    // The first node of a range is its primary.
+    for (std::size_t k = 3; k < range.size(); ++k)
+      if (auto place
+          = address.named.neighbour(range[k][0].text(), range[k][1].integer()))
+        found.push_back(*place);
+  }
+  return found;
 }
 
 void redis_peer::read_identity() {

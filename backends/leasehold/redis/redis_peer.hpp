@@ -54,6 +54,10 @@ public:
   /// The Sentinels or nodes that it knows, if we may ask for them.
   std::vector<redis_place> ask_for_guides();
 
+  /// The replicas of this primary that its cluster does not count as failed, if
+  /// we may ask for them.
+  std::vector<redis_place> ask_for_replicas();
+
   /// Fills `identity`, on a primary that is greeted.
   void read_identity();
 

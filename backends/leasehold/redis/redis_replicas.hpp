@@ -7,9 +7,9 @@
 
 namespace leasehold::internal {
 
-/// What a session knows of the replicas of its primary. Sentinels may promote
-/// any of them without telling the primary, so a write waits for all that keep
-/// up, and a replica that leaves ends the session (ADR 80).
+/// What a session knows of the replicas of its primary. Sentinels and clusters
+/// may promote any of them before the primary knows, so a write waits for all
+/// that keep up, and a replica that leaves ends the session (ADR 80).
 class replica_count {
 public:
   explicit replica_count(const redis_info& info)

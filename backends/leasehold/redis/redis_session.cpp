@@ -3,6 +3,7 @@
 
 #include "leasehold/redis/redis_search.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace leasehold::internal {
@@ -80,6 +81,37 @@ void check_fitness(redis_peer& peer, const redis_settings& settings) {
     peer.require({"WAIT", "0", "1"});
 }
 
+bool has_taken_over(const redis_group_ptr& group, const redis_place& replica,
+                    const redis_peer& primary, duration patience,
+                    const std::stop_token& stop) {
+  try {
+    redis_peer asked{group, addresses_of(replica).front(), patience, stop};
+    asked.greet_server();
+    // Only a primary that has the slot answers this.
+    asked.require({"EXISTS", group->settings.slot_key});
+    asked.read_identity();
+    return asked.info["master_replid2"] == primary.info["master_replid"]
+           && asked.identity == primary.identity;
+  } catch (const redis_obstacle&) {
+    return false;
+  }
+}
+
+/// A replica that a cluster promotes leaves its primary before it tells anyone.
+/// Until it does, another replica would confirm writes that are then lost.
+void check_succession(const redis_group_ptr& group, redis_peer& primary,
+                      const std::stop_token& stop) {
+  using namespace std::chrono_literals;
+  auto listed = primary.ask_for_replicas();
+  if (listed.size() <= primary.info.replicas().size())
+    return;
+  auto patience = std::min<duration>(group->settings.timeout / 4, 1s);
+  for (auto& replica : listed)
+    if (has_taken_over(group, replica, primary, patience, stop))
+      throw redis_obstacle{redis_obstacle::kind::outage,
+                           "a failover is under way"};
+}
+
 } // namespace
 
 redis_session::redis_session(const redis_group_ptr& group,
@@ -96,6 +128,8 @@ redis_session::redis_session(const redis_group_ptr& group,
   if (settings.database != 0)
     peer.require({"SELECT", std::to_string(settings.database)});
   check_fitness(peer, settings);
+  if (!only && settings.replicas > 0 && peer.info.is_cluster())
+    check_succession(group, peer, stop);
   for (auto& script : wanted)
     scripts.push_back(load(peer, script, settings));
   if (!group->note_session(peer.info.is_cluster()))
