@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(leasehold VERSION 0.3.0 LANGUAGES CXX
+project(leasehold VERSION 0.4.0 LANGUAGES CXX
   DESCRIPTION "Lease-based work coordination, as actors")
 
 option(LEASEHOLD_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
@@ -9,10 +9,13 @@ option(LEASEHOLD_BUILD_EXAMPLES "Build the examples" ${PROJECT_IS_TOP_LEVEL})
 option(LEASEHOLD_INSTALL "Add install rules" ${PROJECT_IS_TOP_LEVEL})
 option(LEASEHOLD_SHARED_TOO "Make shared libraries beside the static ones"
   ${PROJECT_IS_TOP_LEVEL})
-option(LEASEHOLD_UNITY "Compile each folder as one translation unit" ON)
+set(LEASEHOLD_UNITY ON CACHE STRING
+  "A translation unit has several folders (ON), one (FOLDER), or one file (OFF)")
 option(LEASEHOLD_WERROR "Treat warnings as errors" OFF)
 set(LEASEHOLD_FIRST_TYPE_ID "" CACHE STRING
   "The first of the 250 CAF type IDs that leasehold reserves; the default is 700")
+set(LEASEHOLD_HOT_FLAGS "" CACHE STRING
+  "A list of further flags for the units that each call of a lease goes through")
 set(LEASEHOLD_TEST_FLAGS "" CACHE STRING
   "Further flags for the code of tests; -O0 halves the time that it takes")
 set(LEASEHOLD_SANITIZE "" CACHE STRING
@@ -35,6 +38,7 @@ if(PROJECT_IS_TOP_LEVEL)
     set(CMAKE_CXX_COMPILER_LAUNCHER "${CCACHE_PROGRAM}")
   endif()
   set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+  include(cmake/LeaseholdJobs.cmake)
 endif()
 set(CMAKE_CXX_EXTENSIONS OFF)
 

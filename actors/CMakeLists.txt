@@ -74,6 +74,7 @@ leasehold_add_component(actors
     leasehold/fleet/look_messages.hpp
     leasehold/protocol/alarms.hpp
     leasehold/protocol/call_repeats.hpp
+    leasehold/protocol/common_messages.hpp
     leasehold/protocol/entity_messages.hpp
     leasehold/protocol/inspectors.hpp
     leasehold/protocol/private_messages.hpp
@@ -107,8 +108,14 @@ target_sources(leasehold_actors PUBLIC FILE_SET HEADERS BASE_DIRS "${generated}"
 target_compile_definitions(leasehold_actors PRIVATE
   LEASEHOLD_VERSION="${PROJECT_VERSION}")
 
-# All folders instantiate the same CAF templates, so they share one unity unit.
-set_source_files_properties(${sources} PROPERTIES UNITY_GROUP actors_all)
+# Each unit pays for CAF's headers, and none should need more than 1.5 GB.
+leasehold_shared_unit(actors leasehold)
+leasehold_shared_unit(entities leasehold/entities leasehold/fleet
+  leasehold/fleet_actor)
+leasehold_shared_unit(pools leasehold/codec leasehold/lock leasehold/pool
+  leasehold/runner leasehold/settings leasehold/slot leasehold/vacuum
+  leasehold/worker)
+leasehold_hot_unit(leasehold_actors actors)
 set_source_files_properties(leasehold/protocol/type_ids.cpp PROPERTIES
   SKIP_UNITY_BUILD_INCLUSION ON)
 

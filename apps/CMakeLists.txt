@@ -30,12 +30,14 @@ leasehold_sources(sources leasehold)
 list(FILTER sources EXCLUDE REGEX "^leasehold/(process/|main.cpp)")
 add_library(leasehold_app STATIC ${sources})
 leasehold_unity(leasehold_app)
-# The first unit instantiates the templates of CLI11, the second those of CAF.
+# The units instantiate the templates of CLI11, nlohmann-json and CAF, in turn.
 leasehold_shared_unit(commands leasehold/cli leasehold/command
-  leasehold/config_text leasehold/overview leasehold/startup leasehold/store
-  leasehold/text leasehold/top leasehold/transfer)
-leasehold_shared_unit(service leasehold/bench leasehold/http leasehold/log
-  leasehold/metrics leasehold/pool leasehold/run leasehold/worker)
+  leasehold/startup leasehold/store)
+leasehold_shared_unit(views leasehold/config_text leasehold/http leasehold/log
+  leasehold/metrics leasehold/overview leasehold/text leasehold/top
+  leasehold/transfer)
+leasehold_shared_unit(service leasehold/bench leasehold/pool leasehold/run
+  leasehold/worker)
 target_compile_definitions(leasehold_app PUBLIC
   LEASEHOLD_VERSION="${PROJECT_VERSION}" LEASEHOLD_BUILT_ON_CAF="${CAF_VERSION}")
 target_link_libraries(leasehold_app

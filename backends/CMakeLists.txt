@@ -24,6 +24,8 @@ leasehold_add_component(backends
   PRIVATE_HEADERS leasehold/support/enum_names.hpp
   OLD_PATHS internal/enum_names=support/enum_names
   SOURCES ${core_sources})
+set_source_files_properties(${core_sources} PROPERTIES UNITY_GROUP core_all)
+leasehold_hot_unit(leasehold_backends core)
 
 leasehold_add_component(schedule
   ABOUT "Cron expressions"
@@ -60,6 +62,7 @@ leasehold_add_component(stores
   SOURCES ${shared_sources} "${CMAKE_CURRENT_BINARY_DIR}/templates.cpp"
   PUBLIC leasehold::backends
   PRIVATE SOCI::core Threads::Threads)
+set_source_files_properties(${shared_sources} PROPERTIES UNITY_GROUP stores_all)
 
 leasehold_sources(tls_sources leasehold/tls)
 leasehold_add_component(tls

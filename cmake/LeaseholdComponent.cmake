@@ -20,8 +20,10 @@ function(leasehold_unity target)
     cmake_path(GET folder FILENAME group)
     set_source_files_properties("${source}" PROPERTIES UNITY_GROUP "${group}_all")
   endforeach()
-  set_target_properties(${target} PROPERTIES
-    UNITY_BUILD ${LEASEHOLD_UNITY} UNITY_BUILD_MODE GROUP)
+  if(LEASEHOLD_UNITY)
+    set_target_properties(${target} PROPERTIES
+      UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
+  endif()
 endfunction()
 
 # leasehold_shared_unit(NAME FOLDER...)
@@ -29,8 +31,18 @@ endfunction()
 # After leasehold_unity: makes one translation unit of several folders, with
 # their subfolders, that instantiate the same templates.
 function(leasehold_shared_unit name)
-  leasehold_sources(sources ${ARGN})
-  set_source_files_properties(${sources} PROPERTIES UNITY_GROUP ${name}_all)
+  if(NOT LEASEHOLD_UNITY STREQUAL "FOLDER")
+    leasehold_sources(sources ${ARGN})
+    set_source_files_properties(${sources} PROPERTIES UNITY_GROUP ${name}_all)
+  endif()
+endfunction()
+
+# Compiles a unit with LEASEHOLD_HOT_FLAGS. They go on the generated file,
+# because CMake takes a source that has flags of its own out of its unit.
+function(leasehold_hot_unit target name)
+  set(folder "${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/Unity")
+  set_source_files_properties("${folder}/unity_${name}_all_cxx.cxx" PROPERTIES
+    COMPILE_OPTIONS "${LEASEHOLD_HOT_FLAGS}")
 endfunction()
 
 # One library that users can link.
@@ -65,6 +77,9 @@ function(leasehold_add_component name)
   if(arg_SOURCES)
     add_library(${target} ${arg_SOURCES})
     leasehold_unity(${target})
+    # Otherwise g++ inlines no function that a shared library exports.
+    target_compile_options(${target} PRIVATE
+      $<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition>)
     target_link_libraries(${target}
       PRIVATE ${arg_PRIVATE} $<BUILD_INTERFACE:leasehold_warnings>)
   else()

@@ -1,6 +1,7 @@
 # One shared library with the actors and all stores inside.
 leasehold_sources(sources .)
 add_library(leasehold_c SHARED ${sources})
+leasehold_unity(leasehold_c)
 add_library(leasehold::c ALIAS leasehold_c)
 target_sources(leasehold_c PUBLIC FILE_SET HEADERS FILES leasehold.h)
 target_link_libraries(leasehold_c PRIVATE $<BUILD_INTERFACE:OpenSSL::Crypto>
@@ -11,5 +12,5 @@ set(exports "${CMAKE_CURRENT_SOURCE_DIR}/exports.map")
 target_link_options(leasehold_c PRIVATE LINKER:--exclude-libs,ALL
   "LINKER:--version-script=${exports}" LINKER:-z,nodelete LINKER:--as-needed)
 set_target_properties(leasehold_c PROPERTIES
-  UNITY_BUILD ${LEASEHOLD_UNITY} LINK_DEPENDS "${exports}" EXPORT_NAME c
+  LINK_DEPENDS "${exports}" EXPORT_NAME c
   VERSION ${PROJECT_VERSION} SOVERSION 0 INSTALL_RPATH "$ORIGIN")

@@ -120,6 +120,20 @@ using inspect_result = typename Inspector::result_type;
     linkage template void inspect(caf::detail::stringification_inspector&,     \
                                   type&);
 
+/// Explicitly instantiates what CAF 0.17 needs to answer with a `type`. Global
+/// scope.
+#  define LEASEHOLD_INSTANTIATE_REPLY(linkage, type)                           \
+    linkage template caf::message caf::make_message(type&&);                   \
+    linkage template caf::message caf::make_message(type&);                    \
+    linkage template caf::message caf::make_message(const type&);
+
+/// The same for a `type` that is also sent by itself or as a request.
+#  define LEASEHOLD_INSTANTIATE_MAIL(linkage, type)                            \
+    LEASEHOLD_INSTANTIATE_REPLY(linkage, type)                                 \
+    linkage template caf::mailbox_element_ptr caf::make_mailbox_element(       \
+      caf::strong_actor_ptr, caf::message_id,                                  \
+      caf::mailbox_element::forwarding_stack, type&&);
+
 /// For a message that cannot leave its process. CAF 0.17 would send one that
 /// is merely allowed to be unsafe, and leave out its content. Global scope.
 #  define LEASEHOLD_LOCAL_MESSAGE(type)                                        \
@@ -151,6 +165,8 @@ using inspect_result = bool;
 
 // CAF 1.x instantiates `inspect` only where the type is registered.
 #  define LEASEHOLD_INSTANTIATE_INSPECT(linkage, type)
+#  define LEASEHOLD_INSTANTIATE_REPLY(linkage, type)
+#  define LEASEHOLD_INSTANTIATE_MAIL(linkage, type)
 
 #  define LEASEHOLD_LOCAL_MESSAGE(type) CAF_ALLOW_UNSAFE_MESSAGE_TYPE(type)
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Instantiates the registration and the serializers of all messages. Must be a
-// translation unit of its own, because the macro has to precede all includes.
+// Instantiates the registration and the serializers of all messages, and the
+// containers of the common ones. Must be a translation unit of its own, because
+// the macro has to precede all includes.
 #define LEASEHOLD_INSPECT_LINKAGE
 
 #include "leasehold/compat/error_text.hpp"

@@ -173,3 +173,5 @@ static_assert(caf::id_block::leasehold::end - caf::id_block::leasehold::begin
 template <>
 void leasehold::detail::register_messages<caf::id_block::leasehold>(
   caf::actor_system_config*);
+
+#include "leasehold/protocol/common_messages.hpp"
