@@ -8,6 +8,7 @@ the next token is higher.
 """
 
 import json
+import os
 import subprocess
 import sys
 
@@ -55,6 +56,7 @@ def verify_fleet(program, call):
 
 def main():
     program, commit = sys.argv[1:]
+    is_etcd = os.environ["LEASEHOLD_STORE"].startswith("etcd")
     names = set(RECORDS) | (set() if commit in WITHOUT_FLEET else FLEET)
     if commit not in WITHOUT_JOBS:
         names |= verify_jobs.NAMES
@@ -88,7 +90,9 @@ def main():
         runs = json.loads(call("history", work, "-o", "json"))["runs"]
         if work == "done" and FLEET <= names:
             assert runs.pop()["ending"] == "succeeded"
-        # In one store, the holder of "crashed" lived to note the signal.
+        if (commit, work) == ("7ce0ba6", "crashed") and is_etcd:
+            assert runs.pop()["ending"] == "crashed"
+        # In some stores, the holder of "crashed" lived to note the signal.
         ending = "failed" if runs[-1]["signal"] else ENDINGS[wanted_exit]
         assert [(x["token"], x["ending"]) for x in runs] == [
             (int(token), "succeeded"), (listed[work], ending)], runs
