@@ -1,6 +1,3 @@
-# Builds the tests with the label `unit`: no network, no processes, no real time.
-add_custom_target(unit-tests)
-
 add_library(test_main OBJECT "${PROJECT_SOURCE_DIR}/tests/support/main.cpp")
 target_link_libraries(test_main PUBLIC Boost::unit_test_framework leasehold_warnings)
 target_compile_features(test_main PUBLIC cxx_std_20)
@@ -11,6 +8,54 @@ if(LEASEHOLD_SANITIZE)
 endif()
 target_compile_definitions(test_main INTERFACE
   LEASEHOLD_TEST_SLOWDOWN=${slowdown})
+
+# Most test programs spend a third of their compile time on these headers. A
+# build without units does without them, so that it shows a missing include.
+if(LEASEHOLD_UNITY)
+  file(CONFIGURE OUTPUT empty.cpp CONTENT "")
+  foreach(target test_headers test_headers_with_caf)
+    add_library(${target} OBJECT EXCLUDE_FROM_ALL
+      "${CMAKE_CURRENT_BINARY_DIR}/empty.cpp")
+    target_link_libraries(${target} PRIVATE
+      Boost::unit_test_framework leasehold_warnings)
+    target_compile_features(${target} PRIVATE cxx_std_20)
+    target_precompile_headers(${target} PRIVATE <boost/test/unit_test.hpp>
+      <chrono> <filesystem> <fstream> <functional> <future> <random> <thread>)
+  endforeach()
+  target_link_libraries(test_headers_with_caf PRIVATE CAF::core)
+  target_precompile_headers(test_headers_with_caf PRIVATE <caf/all.hpp>)
+endif()
+
+# Call it after target_link_libraries.
+function(leasehold_use_precompiled target)
+  get_target_property(libraries ${target} LINK_LIBRARIES)
+  set(headers test_headers)
+  if(libraries MATCHES "leasehold(::actors|::network|::testing|_app)")
+    set(headers test_headers_with_caf)
+  endif()
+  if(TARGET ${headers})
+    target_link_libraries(${target} PRIVATE Boost::unit_test_framework)
+    target_precompile_headers(${target} REUSE_FROM ${headers})
+  endif()
+endfunction()
+
+# leasehold_test(NAME COMMAND ... [NEEDS TARGET...] [WORKING_DIRECTORY FOLDER])
+#
+# As add_test, but it also tells tests/run what to build: each target that the
+# command names, and those in NEEDS.
+function(leasehold_test name)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" WORKING_DIRECTORY "COMMAND;NEEDS")
+  add_test(NAME ${name} COMMAND ${arg_COMMAND} COMMAND_EXPAND_LISTS
+    WORKING_DIRECTORY "${arg_WORKING_DIRECTORY}")
+  list(GET arg_COMMAND 0 program)
+  if(TARGET "${program}")
+    list(APPEND arg_NEEDS "${program}")
+  endif()
+  string(REGEX MATCHALL "[$]<TARGET_FILE:[^>]+>" files "${arg_COMMAND}")
+  list(TRANSFORM arg_NEEDS REPLACE ".+" "$<TARGET_FILE:\\0>")
+  list(APPEND files ${arg_NEEDS})
+  set_tests_properties(${name} PROPERTIES REQUIRED_FILES "${files}")
+endfunction()
 
 # leasehold_add_test(actors SOURCES ... LINK ... LABELS unit)
 #
@@ -26,9 +71,7 @@ function(leasehold_add_test name)
   if(LEASEHOLD_SANITIZE MATCHES thread AND TARGET caf_for_tsan)
     target_link_libraries(${target} PRIVATE caf_for_tsan)
   endif()
-  if("unit" IN_LIST arg_LABELS)
-    add_dependencies(unit-tests ${target})
-  endif()
+  leasehold_use_precompiled(${target})
   # Suites are found in the sources, so that a new one cannot be forgotten.
   set(suites)
   foreach(source IN LISTS arg_SOURCES)
@@ -41,7 +84,7 @@ function(leasehold_add_test name)
     endforeach()
   endforeach()
   foreach(suite IN LISTS suites)
-    add_test(NAME ${name}.${suite}
+    leasehold_test(${name}.${suite}
       COMMAND ${arg_WRAPPER} $<TARGET_FILE:${target}> --run_test=${suite}
               --report_level=short --color_output=no ${arg_ARGS})
     set_tests_properties(${name}.${suite} PROPERTIES
@@ -57,7 +100,7 @@ endfunction()
 function(leasehold_test_on_group name server)
   string(JOIN "_" variant ${server} ${ARGN})
   string(REPLACE "--" "" test "${name}.${variant}")
-  add_test(NAME ${test}
+  leasehold_test(${test}
     COMMAND "${PROJECT_SOURCE_DIR}/tests/support/redis_group" run --steady ${ARGN}
             $<TARGET_FILE:${name}_test> --report_level=short --color_output=no)
   set_tests_properties(${test} PROPERTIES
@@ -76,7 +119,7 @@ function(leasehold_test_through_soci name filter)
     if(database STREQUAL sqlite)
       set(server)
     endif()
-    add_test(NAME ${name}.soci.${database}
+    leasehold_test(${name}.soci.${database}
       COMMAND ${server} $<TARGET_FILE:${name}_test> --run_test=${filter}
               --report_level=short --color_output=no)
     set_tests_properties(${name}.soci.${database} PROPERTIES

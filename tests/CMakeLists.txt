@@ -9,13 +9,29 @@ if(CAF_VERSION VERSION_LESS 1)
   target_compile_features(caf_for_tsan PRIVATE cxx_std_20)
 endif()
 
+# What a test needs that installs leasehold.
+set(installed leasehold leasehold_c)
+get_property(components GLOBAL PROPERTY leasehold_components)
+list(TRANSFORM components PREPEND leasehold_)
+list(TRANSFORM components APPEND _shared OUTPUT_VARIABLE shared)
+foreach(target IN LISTS components shared)
+  if(TARGET ${target})
+    get_target_property(type ${target} TYPE)
+    if(NOT type STREQUAL "INTERFACE_LIBRARY")
+      list(APPEND installed ${target})
+    endif()
+  endif()
+endforeach()
+
 foreach(folder backends conformance actors config apps network lint simulation
   chaos ordinary fuzz)
   add_subdirectory(${folder})
 endforeach()
 
-add_test(NAME support.missing_servers
+leasehold_test(support.missing_servers
   COMMAND python3 "${CMAKE_CURRENT_SOURCE_DIR}/support/test_missing_servers.py")
+leasehold_test(support.runner
+  COMMAND python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/runner/test_runner.py")
 
 add_subdirectory(bindings/python)
 if(TARGET leasehold_c)

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""usage: demo.py PROGRAM    (for example build/ci/examples/accounts)
+"""usage: demo.py PROGRAM    (for example build/dev/examples/accounts)
 
 Starts three servers of accounts and a client that moves money. Drains one
 server, kills one, freezes and thaws one, and checks every balance.

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""usage: demo.py PROGRAM    (for example build/ci/examples/nodes)
+"""usage: demo.py PROGRAM    (for example build/dev/examples/nodes)
 
 Starts one node with a database and two without. Kills one of the two and
 restarts the first while they count, and checks that the sums are exact.

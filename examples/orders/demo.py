@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""usage: demo.py PROGRAM [ORDERS]    (for example build/ci/examples/orders)
+"""usage: demo.py PROGRAM [ORDERS]    (for example build/dev/examples/orders)
 
 Starts three servers, and a client that places 600 orders or as many as you
 say. Meanwhile it restarts, kills and freezes servers, and blocks the database.

@@ -10,3 +10,5 @@ add_executable(own-store-conformance conformance.cpp)
 target_link_libraries(own-store-conformance PRIVATE leasehold::conformance)
 enable_testing()
 add_test(NAME own-store.conformance COMMAND own-store-conformance)
+set_tests_properties(own-store.conformance PROPERTIES
+  REQUIRED_FILES $<TARGET_FILE:own-store-conformance>)

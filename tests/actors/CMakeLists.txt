@@ -60,8 +60,11 @@ leasehold_add_test(actors_threads
   LABELS threads realtime)
 
 # Each test file has its own namespace, so they can share a translation unit.
-set_target_properties(actors_test actors_threads_test entities_test fleet_test
-  PROPERTIES UNITY_BUILD ${LEASEHOLD_UNITY} UNITY_BUILD_BATCH_SIZE 10)
+if(LEASEHOLD_UNITY)
+  set_target_properties(actors_test actors_threads_test entities_test fleet_test
+    PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 7)
+  set_target_properties(actors_threads_test PROPERTIES UNITY_BUILD_BATCH_SIZE 10)
+endif()
 
 leasehold_add_test(actors_wake
   SOURCES wake_test.cpp
@@ -80,7 +83,8 @@ foreach(name forgetful paused_holder lock_at_exit release_at_exit)
   target_link_libraries(${name} PRIVATE
     leasehold::actors leasehold::sql leasehold_warnings)
   target_include_directories(${name} PRIVATE "${PROJECT_SOURCE_DIR}/tests")
-  add_test(NAME actors_lock.${name} COMMAND ${name})
+  leasehold_use_precompiled(${name})
+  leasehold_test(actors_lock.${name} COMMAND ${name})
   set_tests_properties(actors_lock.${name} PROPERTIES
     LABELS "threads;realtime" TIMEOUT 600)
 endforeach()

@@ -48,35 +48,44 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(run_program_tests
   "${Python3_EXECUTABLE}" "${CMAKE_CURRENT_SOURCE_DIR}/program/run.py"
   $<TARGET_FILE:leasehold>)
-add_test(NAME program.sqlite COMMAND ${run_program_tests} sqlite)
-add_test(NAME program.postgres
+leasehold_test(program.demo
+  COMMAND "${Python3_EXECUTABLE}" "${PROJECT_SOURCE_DIR}/examples/word-count/demo.py"
+          $<TARGET_FILE:leasehold>)
+set_tests_properties(program.demo PROPERTIES LABELS "program;realtime" TIMEOUT 600)
+set(main_paths test_act. test_deploy. test_history. test_lock. test_readme.
+  test_takeover.)
+leasehold_test(program.main COMMAND ${run_program_tests} sqlite ${main_paths})
+list(TRANSFORM main_paths PREPEND -)
+leasehold_test(program.sqlite COMMAND ${run_program_tests} sqlite ${main_paths})
+leasehold_test(program.postgres
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/postgres_server" run
           ${run_program_tests} postgres)
-add_test(NAME program.mysql84
+leasehold_test(program.mysql84
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/mysql_server" run
           ${run_program_tests} mysql)
-add_test(NAME program.redis_addresses
+leasehold_test(program.redis_addresses
   COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/redis_addresses" $<TARGET_FILE:leasehold>)
 set_tests_properties(program.redis_addresses PROPERTIES
   LABELS realtime TIMEOUT 600 SKIP_RETURN_CODE 77)
-add_test(NAME program.redis
+leasehold_test(program.redis
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/redis_server" run
           ${run_program_tests} redis)
-add_test(NAME program.etcd
+leasehold_test(program.etcd
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/etcd_server" run
           ${run_program_tests} etcd)
 # These take longest, so they start first. They run one after another, because
 # `break` would take the commands of the same test on another store for its own.
 set_tests_properties(
-  program.sqlite program.postgres program.mysql84 program.redis program.etcd
+  program.main program.sqlite program.postgres program.mysql84 program.redis
+  program.etcd
   PROPERTIES LABELS "program;realtime" COST 200 RESOURCE_LOCK program
   TIMEOUT 900 SKIP_RETURN_CODE 77)
 
-add_test(NAME program.mariadb
+leasehold_test(program.mariadb
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/mariadb_server" run
           ${run_program_tests} mysql test_passwords test_new_user)
 foreach(server postgres mariadb mysql)
-  add_test(NAME program.tls.${server}
+  leasehold_test(program.tls.${server}
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/program/over_tls" ${server}
             $<TARGET_FILE:leasehold>)
 endforeach()
@@ -85,7 +94,7 @@ set_tests_properties(
   PROPERTIES LABELS "program;realtime" TIMEOUT 900 SKIP_RETURN_CODE 77)
 
 # With Debian's Python, which has Selenium.
-add_test(NAME program.browser
+leasehold_test(program.browser
   COMMAND /usr/bin/python3 -B "${CMAKE_CURRENT_SOURCE_DIR}/program/in_browser.py"
           $<TARGET_FILE:leasehold> "${PROJECT_BINARY_DIR}/screenshots")
 set_tests_properties(program.browser PROPERTIES

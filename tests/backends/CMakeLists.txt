@@ -39,12 +39,12 @@ target_compile_definitions(sql_files_test PRIVATE
   LEASEHOLD_SQL_FOLDER="${PROJECT_SOURCE_DIR}/backends/sql")
 
 set(paste "${CMAKE_CURRENT_SOURCE_DIR}/paste_sql")
-add_test(NAME sql_files.paste.sqlite COMMAND "${paste}" sqlite)
-add_test(NAME sql_files.paste.postgres
+leasehold_test(sql_files.paste.sqlite COMMAND "${paste}" sqlite)
+leasehold_test(sql_files.paste.postgres
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/postgres_server" run
           "${paste}" postgres)
 foreach(server mariadb mysql)
-  add_test(NAME sql_files.paste.${server}
+  leasehold_test(sql_files.paste.${server}
     COMMAND "${PROJECT_SOURCE_DIR}/tests/support/${server}_server" run
             "${paste}" mysql)
 endforeach()
@@ -60,7 +60,7 @@ leasehold_add_test(sql_postgres
 
 # Again, through a pooler that shares sessions between transactions.
 set(suite postgres_fault_suite)
-add_test(NAME sql_postgres.${suite}.pooled
+leasehold_test(sql_postgres.${suite}.pooled
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/postgres_server" run
           "${PROJECT_SOURCE_DIR}/tests/support/transaction_pooler"
           $<TARGET_FILE:sql_postgres_test> --report_level=short
@@ -100,24 +100,24 @@ leasehold_add_test(order
 
 # Again, on other databases.
 set(mariadb "${PROJECT_SOURCE_DIR}/tests/support/mariadb_server" run)
-add_test(NAME outage.outage_suite.mysql
+leasehold_test(outage.outage_suite.mysql
   COMMAND ${mariadb} $<TARGET_FILE:outage_test>)
-add_test(NAME full_disk.full_disk_suite.mysql
+leasehold_test(full_disk.full_disk_suite.mysql
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/small_disk" 180m
           ${mariadb} $<TARGET_FILE:full_disk_test>)
-add_test(NAME order.order_suite.mysql
+leasehold_test(order.order_suite.mysql
   COMMAND ${mariadb} $<TARGET_FILE:order_test> --run_test=order_suite)
-add_test(NAME order.order_suite.sqlite
+leasehold_test(order.order_suite.sqlite
   COMMAND order_test --run_test=order_suite/any*,sessions*,numbers*)
 set(mysql "${PROJECT_SOURCE_DIR}/tests/support/mysql_server" run)
-add_test(NAME outage.outage_suite.mysql84
+leasehold_test(outage.outage_suite.mysql84
   COMMAND ${mysql} $<TARGET_FILE:outage_test>)
-add_test(NAME order.order_suite.mysql84
+leasehold_test(order.order_suite.mysql84
   COMMAND ${mysql} $<TARGET_FILE:order_test> --run_test=order_suite)
 set(etcd "${PROJECT_SOURCE_DIR}/tests/support/etcd_server" run)
-add_test(NAME outage.outage_suite.etcd
+leasehold_test(outage.outage_suite.etcd
   COMMAND ${etcd} $<TARGET_FILE:outage_test>)
-add_test(NAME order.order_suite.etcd
+leasehold_test(order.order_suite.etcd
   COMMAND ${etcd} $<TARGET_FILE:order_test> --run_test=order_suite/any*,sessions*)
 set_tests_properties(
   outage.outage_suite.etcd order.order_suite.etcd
@@ -144,7 +144,7 @@ leasehold_add_test(sql_mysql
   LINK leasehold::sql SOCI::mysql Threads::Threads
   LABELS sql realtime
   WRAPPER "${PROJECT_SOURCE_DIR}/tests/support/mariadb_server" run)
-add_test(NAME sql_mysql.mysql_fault_suite.mysql84
+leasehold_test(sql_mysql.mysql_fault_suite.mysql84
   COMMAND ${mysql} $<TARGET_FILE:sql_mysql_test> --report_level=short
           --run_test=!mysql_fault_suite/a_lock_that_goes_*
           --run_test=!mysql_fault_suite/a_bad_record_*)
@@ -170,7 +170,7 @@ leasehold_add_test(restore
   LINK leasehold::sql Threads::Threads
   LABELS sql realtime)
 foreach(server postgres mariadb mysql redis)
-  add_test(NAME restore.restore_suite.${server}
+  leasehold_test(restore.restore_suite.${server}
     COMMAND "${PROJECT_SOURCE_DIR}/tests/support/${server}_server" run
             $<TARGET_FILE:restore_test> --report_level=short)
   set_tests_properties(restore.restore_suite.${server} PROPERTIES
@@ -184,7 +184,7 @@ leasehold_add_test(replication
   LABELS sql
   WRAPPER "${PROJECT_SOURCE_DIR}/tests/support/postgres_server" run)
 foreach(server mariadb mysql)
-  add_test(NAME replication.replication_suite.${server}
+  leasehold_test(replication.replication_suite.${server}
     COMMAND "${PROJECT_SOURCE_DIR}/tests/support/${server}_server" run
             $<TARGET_FILE:replication_test> --report_level=short)
   set_tests_properties(replication.replication_suite.${server} PROPERTIES
@@ -194,7 +194,7 @@ endforeach()
 
 # Runs a class of busy.py. The other arguments are its wrapper.
 function(leasehold_test_busy name class)
-  add_test(NAME busy.${name}
+  leasehold_test(busy.${name}
     COMMAND ${ARGN} "${Python3_EXECUTABLE}" -B
             "${CMAKE_CURRENT_SOURCE_DIR}/busy.py" $<TARGET_FILE:leasehold> ${class})
   set_tests_properties(busy.${name} PROPERTIES
@@ -218,9 +218,9 @@ if(TARGET leasehold)
 
   set(strangers "${Python3_EXECUTABLE}" -B
     "${CMAKE_CURRENT_SOURCE_DIR}/strangers.py" $<TARGET_FILE:leasehold>)
-  add_test(NAME strangers.redis
+  leasehold_test(strangers.redis
     COMMAND ${group} sentinel ${strangers} Sentinel Cluster)
-  add_test(NAME strangers.etcd COMMAND ${etcd} --three --open ${strangers} Etcd)
+  leasehold_test(strangers.etcd COMMAND ${etcd} --three --open ${strangers} Etcd)
   set_tests_properties(strangers.redis strangers.etcd PROPERTIES
     LABELS "program;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
 endif()

@@ -14,7 +14,7 @@ set(run_chaos "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/run.py"
   --program $<TARGET_FILE:chaos_process>
   --check $<TARGET_FILE:leasehold-check>
   --leasehold $<TARGET_FILE:leasehold>)
-add_test(NAME chaos
+leasehold_test(chaos
   COMMAND "${support}/postgres_server" run "${support}/mariadb_server" run
           ${run_chaos} sqlite postgres mysql)
 set_tests_properties(chaos PROPERTIES
@@ -22,7 +22,7 @@ set_tests_properties(chaos PROPERTIES
 
 # The same on a replicated store. Further arguments start it; see group.py.
 function(add_group_chaos name)
-  add_test(NAME chaos.group.${name}
+  leasehold_test(chaos.group.${name}
     COMMAND ${ARGN} ${run_chaos} --seconds 10 --units 3 group)
   set_tests_properties(chaos.group.${name} PROPERTIES
     LABELS "chaos;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
@@ -35,7 +35,7 @@ target_link_libraries(failover_process PRIVATE
 # A short run of failover.py: add_failover(NAME WRAPPER... [OPTIONS OPTION...])
 function(add_failover name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "" OPTIONS)
-  add_test(NAME chaos.failover.${name}
+  leasehold_test(chaos.failover.${name}
     COMMAND ${arg_UNPARSED_ARGUMENTS} "${Python3_EXECUTABLE}" -B
             "${CMAKE_CURRENT_SOURCE_DIR}/failover.py"
             --program $<TARGET_FILE:failover_process> --leases 40 --ttl 3
@@ -59,12 +59,17 @@ add_executable(entity_process entity_process.cpp)
 target_link_libraries(entity_process PRIVATE
   leasehold::network proof_checker leasehold_warnings)
 
+foreach(target chaos_process entity_process failover_process)
+  leasehold_use_precompiled(${target})
+endforeach()
+
 # Further arguments start a server.
 function(add_entity_chaos scene store)
-  add_test(NAME chaos.entities.${scene}.${store}
+  leasehold_test(chaos.entities.${scene}.${store}
     COMMAND ${ARGN} "${Python3_EXECUTABLE}"
             "${CMAKE_CURRENT_SOURCE_DIR}/entities.py" "${PROJECT_BINARY_DIR}"
-            ${scene} ${store})
+            ${scene} ${store}
+    NEEDS entity_process leasehold)
   set_tests_properties(chaos.entities.${scene}.${store} PROPERTIES
     LABELS "chaos;realtime" TIMEOUT 900 SKIP_RETURN_CODE 77)
 endfunction()

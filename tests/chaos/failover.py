@@ -266,7 +266,7 @@ def read_options() -> argparse.Namespace:
         help="for a busy machine, or a failover that outlasts the ttl")
     add("--must-lose-checkpoints", action="store_true",
         help="to show that a fault bites")
-    add("--program", default=ROOT + "/build/ci/tests/chaos/failover_process")
+    add("--program", default=ROOT + "/build/release/tests/chaos/failover_process")
     return parser.parse_args()
 
 

@@ -457,7 +457,7 @@ class Chaos:
 def main():
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    build = os.path.join(ROOT, "build", "ci")
+    build = os.path.join(ROOT, "build", "release")
     parser.add_argument("stores", nargs="+", metavar="STORE",
                         choices=("sqlite", "postgres", "mysql", "group"))
     parser.add_argument("--seconds", type=float, default=20)

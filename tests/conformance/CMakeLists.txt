@@ -12,7 +12,7 @@ leasehold_add_test(conformance_postgres
 # Again, through a pooler that shares sessions between transactions, and on the
 # table of another program, which lacks the columns that make these repeatable.
 set(suite postgres_conformance_suite)
-add_test(NAME conformance_postgres.${suite}.shared
+leasehold_test(conformance_postgres.${suite}.shared
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/postgres_server" run
           "${PROJECT_SOURCE_DIR}/tests/support/transaction_pooler"
           $<TARGET_FILE:conformance_postgres_test> --report_level=short
@@ -54,13 +54,13 @@ leasehold_test_through_soci(conformance_soci * postgres mariadb firebird)
 
 # Again, on the newer servers that tests/support/fetch_servers brings.
 set(servers "${PROJECT_SOURCE_DIR}/build/servers")
-add_test(NAME conformance_mysql.mysql84
+leasehold_test(conformance_mysql.mysql84
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/mysql_server" run
           $<TARGET_FILE:conformance_mysql_test> --report_level=short)
-add_test(NAME conformance_postgres.postgres18
+leasehold_test(conformance_postgres.postgres18
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/postgres_server" run
           $<TARGET_FILE:conformance_postgres_test> --report_level=short)
-add_test(NAME conformance_redis.valkey9
+leasehold_test(conformance_redis.valkey9
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/redis_server" run
           $<TARGET_FILE:conformance_redis_test> --report_level=short)
 set_tests_properties(conformance_postgres.postgres18 PROPERTIES
@@ -73,7 +73,7 @@ set_tests_properties(conformance_mysql.mysql84 conformance_postgres.postgres18
 
 # The tarball uses the system's SQLite, and RHEL 9 has 3.34.
 set(old_sqlite "${PROJECT_SOURCE_DIR}/tests/support/old_sqlite")
-add_test(NAME conformance.sqlite334
+leasehold_test(conformance.sqlite334
   COMMAND "${old_sqlite}" $<TARGET_FILE:conformance_test> --run_test=*sqlite*
           --report_level=short)
 set_tests_properties(conformance.sqlite334 PROPERTIES

@@ -1,9 +1,10 @@
 # leasehold as its users get it: installed, as a subproject, and in packages.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
+# The other arguments are the targets that it needs.
 function(leasehold_add_consumer name module labels)
-  add_test(NAME consumer.${name}
-    COMMAND Python3::Interpreter -B -m unittest -v ${module}
+  leasehold_test(consumer.${name}
+    COMMAND Python3::Interpreter -B -m unittest -v ${module} NEEDS ${ARGN}
     WORKING_DIRECTORY "${CMAKE_CURRENT_SOURCE_DIR}")
   set_tests_properties(consumer.${name} PROPERTIES
     ENVIRONMENT "LEASEHOLD_TEST_BUILD=${PROJECT_BINARY_DIR}"
@@ -11,18 +12,19 @@ function(leasehold_add_consumer name module labels)
     TIMEOUT 4800)
 endfunction()
 
-leasehold_add_consumer(installed test_linking.Installed "")
+leasehold_add_consumer(installed test_linking.Installed background ${installed})
 leasehold_add_consumer(sources test_linking.Sources background)
-leasehold_add_consumer(headers test_headers background)
+leasehold_add_consumer(headers test_headers background ${installed})
 leasehold_add_consumer(reference test_reference background)
 leasehold_add_consumer(commit test_commit background)
-leasehold_add_consumer(versions test_versions background)
+leasehold_add_consumer(versions test_versions background ${installed})
 leasehold_add_consumer(set_up test_set_up "")
-leasehold_add_consumer(bindings test_bindings realtime)
-leasehold_add_consumer(examples test_examples realtime)
-leasehold_add_consumer(guides test_guides realtime)
-leasehold_add_consumer(packages test_packages "packages;realtime")
-leasehold_add_consumer(tarball test_tarball "packages;realtime")
+leasehold_add_consumer(readme test_readme realtime leasehold leasehold_c)
+leasehold_add_consumer(bindings test_bindings realtime ${installed})
+leasehold_add_consumer(examples test_examples realtime ${installed})
+leasehold_add_consumer(guides test_guides realtime ${installed})
+leasehold_add_consumer(packages test_packages "packages;realtime" ${installed})
+leasehold_add_consumer(tarball test_tarball "packages;realtime" ${installed})
 
 # Only so that clang-tidy knows their flags.
 add_library(consumer_project OBJECT EXCLUDE_FROM_ALL

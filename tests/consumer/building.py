@@ -87,10 +87,9 @@ with leasehold.open("sqlite:python.db").hold("w") as job:
 
 
 def python_takeover():
-    """The README's script, the line that installs, and the lines that run."""
+    """The README's script, and the lines that run it."""
     section = (ROOT / "README.md").read_text().split("## In Python")[1]
-    script, commands = re.findall(r"```\w+\n(.*?)```", section, re.S)[:2]
-    return script, *commands.split("\n", 1)
+    return re.findall(r"```\w+\n(.*?)```", section, re.S)[:2]
 
 
 class BuildTest(unittest.TestCase):
@@ -121,7 +120,7 @@ class BuildTest(unittest.TestCase):
         code, output = self.configure(name, source, **settings)
         self.assertEqual(code, 0, output)
         self.assertNotIn("Warning", output)
-        run("ninja", "-j2", "-C", self.work / name, *targets)
+        run("nice", "ninja", "-j2", "-C", self.work / name, *targets)
         return self.work / name
 
     def assert_takeover(self, got):

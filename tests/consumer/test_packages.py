@@ -66,7 +66,7 @@ class Packages(BuildTest):
         run(ROOT / "tests/container/run", self.root.path, self.packages)
 
     def follow_the_readme_in_python(self):
-        script, _, commands = python_takeover()
+        script, commands = python_takeover()
         (self.packages / "invoices.py").write_text(script)
         self.assert_takeover(self.root.run(
             "cd /srv/packages && apt-get update && apt-get install -y "
@@ -265,4 +265,5 @@ class Packages(BuildTest):
         self.check("subdirectory", "direct through_plugin")
         # The preprocessor shows in seconds that the actors lack no header.
         root.run("make -C /srv/subdirectory/leasehold/actors "
-                 "Unity/unity_actors_all_cxx.i")
+                 + " ".join(f"Unity/unity_{x}_all_cxx.i"
+                            for x in ("actors", "entities", "pools")))

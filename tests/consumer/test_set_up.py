@@ -52,7 +52,7 @@ class SetUp(BuildTest):
     def test_tests_of_behaviour_install_no_linter_and_no_name_has_a_version(
             self):
         log = self.provide_apt()
-        self.set_up("build", "program", "test")
+        self.set_up("build", "main", "program", "test")
         self.assertIn("postgresql", log.read_text().split())
         self.assertNotRegex(log.read_text(), "tidy|lintian|podman|llvm")
         self.set_up()
@@ -60,7 +60,13 @@ class SetUp(BuildTest):
         self.assertNotRegex(log.read_text(), r"-\d")
         self.assertEqual(self.set_up(), (0, ""))
 
+    def test_the_main_tests_install_no_browser_and_no_framework(self):
+        log = self.provide_apt()
+        self.set_up("build", "main")
+        self.assertIn("etcd-server", log.read_text().split())
+        self.assertNotRegex(log.read_text(), "chromium|django|celery|clang")
+
     def test_an_unknown_section_is_refused(self):
         code, output = self.set_up("tests")
         self.assertEqual(code, 64)
-        self.assertIn("name one of: build program test", output)
+        self.assertIn("name one of: build main program test", output)

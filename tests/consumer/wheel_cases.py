@@ -48,7 +48,8 @@ class WheelCases:
 
     def check_wheel(self, system, python):
         """Returns the lines that enter the virtual environment."""
-        script, install, commands = python_takeover()
+        script, commands = python_takeover()
+        install = "pip install ./leasehold-*.whl"
         run("install", "-m644", self.wheel(), self.work / system)
         venv = f"/tmp/venv{python.replace('/', '-')}"
         enter = f"PATH={venv}/bin:/bin\n"

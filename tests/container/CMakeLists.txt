@@ -1,9 +1,10 @@
 # The tests of the image are part of consumer.packages, which has what they need.
 # Debian's Python has PyYAML.
 set(support "${PROJECT_SOURCE_DIR}/tests/support")
-add_test(NAME container.api_server
+leasehold_test(container.api_server
   COMMAND "${support}/private_network" "${support}/etcd_server" run --open
           /usr/bin/python3 -B -m unittest -v test_api_server
+  NEEDS leasehold
   WORKING_DIRECTORY "${CMAKE_CURRENT_SOURCE_DIR}")
 set_property(TEST container.api_server PROPERTY ENVIRONMENT
   "LEASEHOLD_TEST_BUILD=${PROJECT_BINARY_DIR}"

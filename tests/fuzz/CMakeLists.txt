@@ -16,7 +16,7 @@ function(leasehold_add_fuzzer name)
     target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
     return()
   endif()
-  add_test(NAME fuzz.${name}
+  leasehold_test(fuzz.${name}
     COMMAND fuzz_${name} "${CMAKE_CURRENT_SOURCE_DIR}/corpus")
   set_tests_properties(fuzz.${name} PROPERTIES LABELS fuzz TIMEOUT 600)
 endfunction()

@@ -1,7 +1,7 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 function(leasehold_add_lint name)
-  add_test(NAME lint.${name}
+  leasehold_test(lint.${name}
     COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/${name}.py"
             "${PROJECT_SOURCE_DIR}" ${ARGN})
   set_tests_properties(lint.${name} PROPERTIES
@@ -21,8 +21,9 @@ if(EXISTS "${llvm}/clang-tidy" AND EXISTS "${llvm}/llvm" AND NOT LEASEHOLD_SANIT
   add_library(skip_libraries MODULE skip_libraries.cpp)
   target_include_directories(skip_libraries SYSTEM PRIVATE "${llvm}")
   target_compile_features(skip_libraries PRIVATE cxx_std_17)
+  set(plugin skip_libraries)
 endif()
-leasehold_add_lint(new_files "${PROJECT_BINARY_DIR}")
+leasehold_add_lint(new_files "${PROJECT_BINARY_DIR}" NEEDS ${plugin})
 # It takes the processor time that tests in real time leave.
 set_tests_properties(lint.new_files PROPERTIES
   LABELS "lint;background" COST 1000 TIMEOUT 4800)

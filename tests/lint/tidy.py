@@ -25,6 +25,10 @@ ANALYZER_BUDGET = ["-Xclang", "-analyzer-config", "-Xclang",
 HEAVY = {"bits/stdc++.h": b"/bits/chrono.h", "caf/all.hpp": b"/caf/config.hpp",
          "boost/test/unit_test.hpp": b"/boost/test/unit_test.hpp"}
 
+#: The flags for the headers that the build has precompiled in its own format.
+BUILDS_HEADERS = re.compile(r'(-Xclang )?-include(-pch)? (-Xclang )?'
+                            r'("[^"]*cmake_pch[^"]*"|\S*cmake_pch\S*)')
+
 precompiling = threading.Lock()
 precompiled = {}
 
@@ -48,7 +52,7 @@ def compiled(build):
         if path.parent.name == "Unity":
             sources = [Path(x).resolve() for x in
                        re.findall(r'#include "(.*)"', path.read_text())]
-        words = shlex.split(entry["command"])
+        words = shlex.split(BUILDS_HEADERS.sub("", entry["command"]))
         # The flags may be those of g++.
         flags = [*words[1:words.index("-o")], "-Wno-unknown-warning-option"]
         # These change no finding, but each would need its own precompilation.

@@ -10,7 +10,7 @@ leasehold_add_test(fleet_changes
   WRAPPER "${PROJECT_SOURCE_DIR}/tests/support/postgres_server" run)
 target_sources(fleet_changes_test PRIVATE ../support/tcp_proxy.cpp)
 foreach(server mariadb mysql redis)
-  add_test(NAME fleet_changes.fleet_changes_suite.${server}
+  leasehold_test(fleet_changes.fleet_changes_suite.${server}
     COMMAND "${PROJECT_SOURCE_DIR}/tests/support/${server}_server" run
             $<TARGET_FILE:fleet_changes_test> --report_level=short)
   set_tests_properties(fleet_changes.fleet_changes_suite.${server} PROPERTIES
@@ -23,22 +23,25 @@ leasehold_add_test(peers
   LABELS network realtime)
 
 set(private_network "${PROJECT_SOURCE_DIR}/tests/support/private_network")
-add_test(NAME peers.names
+leasehold_test(peers.names
   COMMAND "${private_network}" $<TARGET_FILE:peers_test> --run_test=@names)
 set_tests_properties(peers.names PROPERTIES
   LABELS "network;realtime" TIMEOUT 300 SKIP_RETURN_CODE 77)
 
-# Further arguments are a wrapper.
+# Further arguments are a wrapper, and then perhaps CLASSES of the script.
 function(add_node_test name script)
-  add_test(NAME network.${name}
-    COMMAND ${ARGN} "${Python3_EXECUTABLE}" -B
-            "${CMAKE_CURRENT_SOURCE_DIR}/${script}" $<TARGET_FILE:leasehold> -v)
+  cmake_parse_arguments(PARSE_ARGV 2 arg "" "" CLASSES)
+  leasehold_test(network.${name}
+    COMMAND ${arg_UNPARSED_ARGUMENTS} "${Python3_EXECUTABLE}" -B
+            "${CMAKE_CURRENT_SOURCE_DIR}/${script}" $<TARGET_FILE:leasehold> -v
+            ${arg_CLASSES})
   set_tests_properties(network.${name} PROPERTIES
     LABELS "network;realtime" COST 100 TIMEOUT 900 SKIP_RETURN_CODE 77)
 endfunction()
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 if(TARGET leasehold)
+  add_node_test(main test_nodes.py CLASSES Serving)
   add_node_test(program test_nodes.py)
   add_node_test(certificates test_certificates.py)
   add_node_test(guide test_guide.py "${private_network}")

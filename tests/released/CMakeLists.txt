@@ -1,6 +1,8 @@
 # What earlier versions stored, and programs that were written against them.
-set(LEASEHOLD_TEST_BESIDE 93212f4 CACHE STRING
-  "The released commits whose program runs beside this one: 93212f4, bc6e999")
+set(LEASEHOLD_TEST_BESIDE "" CACHE STRING
+  "Further released commits whose program runs beside this one: bc6e999")
+set(beside 7ce0ba6 93212f4 ${LEASEHOLD_TEST_BESIDE})
+list(REMOVE_DUPLICATES beside)
 set(here "${CMAKE_CURRENT_SOURCE_DIR}")
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
@@ -10,20 +12,23 @@ function(leasehold_stores_of result commit)
     message(FATAL_ERROR "${commit} is no released commit; see ${here}")
   endif()
   list(TRANSFORM stores REPLACE "\\..*" "")
+  # One of the released programs checks this store.
+  list(REMOVE_ITEM stores alarms-sqlite)
   set(${result} ${stores} PARENT_SCOPE)
 endfunction()
 
-foreach(commit c1ef09b 5a1b991 bc6e999 93212f4)
+foreach(commit c1ef09b 5a1b991 bc6e999 93212f4 7ce0ba6)
   leasehold_stores_of(stores ${commit})
   foreach(store IN LISTS stores)
-    add_test(NAME released.${commit}.${store}
+    leasehold_test(released.${commit}.${store}
       COMMAND "${here}/check_data" ${commit} ${store} $<TARGET_FILE:leasehold>)
     set_tests_properties(released.${commit}.${store} PROPERTIES
       LABELS released TIMEOUT 600 SKIP_RETURN_CODE 77)
   endforeach()
   if(EXISTS "${here}/${commit}/programs")
-    add_test(NAME released.${commit}.programs
-      COMMAND "${here}/check_programs" ${commit} "${PROJECT_BINARY_DIR}")
+    leasehold_test(released.${commit}.programs
+      COMMAND "${here}/check_programs" ${commit} "${PROJECT_BINARY_DIR}"
+      NEEDS ${installed})
     set_tests_properties(released.${commit}.programs PROPERTIES
       LABELS "released;consumer;realtime" TIMEOUT 1800)
   endif()
@@ -31,23 +36,24 @@ endforeach()
 
 # A released program beside this one. Nodes need the same CAF.
 find_program(LEASEHOLD_QUICK_COMPILER NAMES clang++ c++)
-foreach(commit IN LISTS LEASEHOLD_TEST_BESIDE)
+foreach(commit IN LISTS beside)
   set(old "${CMAKE_CURRENT_BINARY_DIR}/${commit}")
-  add_test(NAME released.${commit}.build
+  leasehold_test(released.${commit}.build
     COMMAND "${here}/build_program" ${commit} "${old}"
             "-DCMAKE_CXX_COMPILER=${LEASEHOLD_QUICK_COMPILER}"
             "-DCMAKE_PREFIX_PATH=${CMAKE_PREFIX_PATH}" "-DCAF_ROOT=${CAF_ROOT}"
             "-DCAF_DIR=${CAF_DIR}")
   set_tests_properties(released.${commit}.build PROPERTIES
-    LABELS "released;consumer" FIXTURES_SETUP program_${commit} COST 300
-    TIMEOUT 1800 SKIP_RETURN_CODE 77)
+    LABELS "released;consumer;background" FIXTURES_SETUP program_${commit}
+    COST 2000 TIMEOUT 4800)
   leasehold_stores_of(stores ${commit})
+  list(REMOVE_ITEM stores export soci-sqlite)
   foreach(store IN LISTS stores)
     set(server "${PROJECT_SOURCE_DIR}/tests/support/${store}_server" run)
     if(store STREQUAL sqlite)
       set(server)
     endif()
-    add_test(NAME released.${commit}.beside.${store}
+    leasehold_test(released.${commit}.beside.${store}
       COMMAND ${server} "${Python3_EXECUTABLE}" -B "${here}/beside.py"
               "${old}/bin/leasehold" $<TARGET_FILE:leasehold> ${store})
     set_tests_properties(released.${commit}.beside.${store} PROPERTIES
@@ -58,8 +64,7 @@ endforeach()
 
 get_property(headers GLOBAL PROPERTY leasehold_components)
 list(TRANSFORM headers REPLACE ".+" "$<TARGET_PROPERTY:leasehold_\\0,HEADER_SET>")
-add_test(NAME released.enums
+leasehold_test(released.enums
   COMMAND "${Python3_EXECUTABLE}" "${here}/enums.py" ${headers}
-          "${PROJECT_SOURCE_DIR}/apps/c/leasehold.h"
-  COMMAND_EXPAND_LISTS)
+          "${PROJECT_SOURCE_DIR}/apps/c/leasehold.h")
 set_tests_properties(released.enums PROPERTIES LABELS released TIMEOUT 600)

@@ -142,8 +142,7 @@ def main():
     old, new, worlds.STORE = sys.argv[1:]
     old = os.environ.get("LEASEHOLD_TEST_OLD_PROGRAM") or old
     if not os.path.exists(old):
-        print(f"there is no {old}; build_program makes it from the history")
-        sys.exit(77)
+        sys.exit(f"there is no {old}; build_program makes it from the history")
     worlds.PROGRAM = os.path.abspath(new)
     PROGRAMS.update(old=os.path.abspath(old), new=worlds.PROGRAM)
     only = [] if worlds.STORE == "sqlite" else ["-k", "one_store"]

@@ -6,7 +6,8 @@ target_link_libraries(proof_checker
   PUBLIC leasehold::backends
   PRIVATE nlohmann_json::nlohmann_json leasehold_warnings)
 # It reads millions of lines, whatever LEASEHOLD_TEST_FLAGS say.
-target_compile_options(proof_checker PRIVATE -O2)
+target_compile_options(proof_checker PRIVATE -O1)
+leasehold_unity(proof_checker)
 
 add_executable(leasehold-check check.cpp)
 target_link_libraries(leasehold-check PRIVATE proof_checker leasehold_warnings)
@@ -24,7 +25,7 @@ add_library(simulator STATIC
 target_link_libraries(simulator
   PUBLIC proof_checker leasehold::testing
   PRIVATE leasehold_warnings)
-target_compile_options(simulator PRIVATE -O2)
+target_compile_options(simulator PRIVATE -O1)
 leasehold_unity(simulator)
 
 add_executable(simulate simulate.cpp)
@@ -33,20 +34,21 @@ target_compile_definitions(simulate PRIVATE
 target_link_libraries(simulate
   PRIVATE simulator leasehold::sql leasehold_warnings)
 
-# The same with planted bugs. It compiles copies of all actors as one unit, so
+# The same with planted bugs. It compiles copies of all actors as two units, so
 # the linker takes only the message types from the library.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
-set(planted "${CMAKE_CURRENT_BINARY_DIR}/planted_actors.cpp")
+set(planted "${CMAKE_CURRENT_BINARY_DIR}/planted_1.cpp"
+  "${CMAKE_CURRENT_BINARY_DIR}/planted_2.cpp")
 file(GLOB_RECURSE originals CONFIGURE_DEPENDS
   "${PROJECT_SOURCE_DIR}/actors/leasehold/*.cpp")
 list(FILTER originals EXCLUDE REGEX
   "/(blocking|network)/|/(actor_store|fleet_actor|fleet_call|type_ids).cpp$")
-add_custom_command(OUTPUT "${planted}"
+add_custom_command(OUTPUT ${planted}
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/plant.py"
-          "${PROJECT_SOURCE_DIR}" "${planted}" ${originals}
+          "${PROJECT_SOURCE_DIR}" ${planted} ${originals}
   DEPENDS plant.py ${originals}
   VERBATIM)
-add_executable(simulate_bugs simulate.cpp "${planted}")
+add_executable(simulate_bugs simulate.cpp ${planted})
 target_compile_definitions(simulate_bugs PRIVATE
   LEASEHOLD_VERSION="${PROJECT_VERSION}"
   LEASEHOLD_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
@@ -55,20 +57,29 @@ target_link_libraries(simulate_bugs
 
 # Each uses all cores.
 function(add_simulation name program)
-  add_test(NAME simulation.${name} COMMAND ${program} ${ARGN})
+  leasehold_test(simulation.${name} COMMAND ${program} ${ARGN})
   set_tests_properties(simulation.${name} PROPERTIES
     LABELS "simulation;background" RESOURCE_LOCK simulation TIMEOUT 4800)
 endfunction()
-add_simulation(seeds simulate --seeds 1-500)
+
+# tests/run --all plays the seeds up to `few`, and --long goes on to `many`.
+function(add_scene name few many)
+  add_simulation(${name} simulate ${ARGN} --seeds 1-${few})
+  math(EXPR next "${few} + 1")
+  add_simulation(${name}.long simulate ${ARGN} --seeds ${next}-${many})
+endfunction()
+
+add_scene(seeds 50 500)
+add_scene(sqlite 4 20 --store sqlite)
+add_scene(load 25 100 --scene load)
+add_scene(fleet 50 250 --scene fleet)
+add_scene(rolling_restart 50 200 --scene rolling)
+add_scene(entities 40 200 --scene entities)
+add_scene(due 5 25 --scene due)
+add_scene(places 1 4 --scene places)
+add_scene(ordinary 100 200 --scene ordinary)
+add_simulation(short simulate --seeds 521-540)
 add_simulation(same_seed_same_run simulate --seeds 501-520 --times 2)
-add_simulation(sqlite simulate --seeds 1-20 --store sqlite)
 add_simulation(planted_bugs simulate_bugs --seeds 1-200 --bug all)
-add_simulation(load simulate --scene load --seeds 1-100)
-add_simulation(fleet simulate --scene fleet --seeds 1-250)
-add_simulation(rolling_restart simulate --scene rolling --seeds 1-200)
-add_simulation(entities simulate --scene entities --seeds 1-200)
 add_simulation(nights simulate --scene nights --seeds 1)
-add_simulation(due simulate --scene due --seeds 1-25)
-add_simulation(places simulate --scene places --seeds 1-4)
 add_simulation(table simulate --scene table --seeds 1-2)
-add_simulation(ordinary simulate --scene ordinary --seeds 1-200)

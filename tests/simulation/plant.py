@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""plant.py ROOT OUTPUT SOURCE...: joins the sources and plants switchable bugs.
+"""plant.py ROOT OUTPUT OUTPUT SOURCE...: plants switchable bugs in copies.
 
+Each output joins half of the sources, which bounds the memory of the compiler.
 The sources themselves stay free of hooks. If you change a line that is quoted
 here, update it so that it still plants the same bug.
 """
@@ -239,7 +240,7 @@ BUGS = {
 
 
 def main():
-    root, out, *sources = sys.argv[1:]
+    root, first, second, *sources = sys.argv[1:]
     texts = {}
     for source in sources:
         with open(source, encoding="utf-8") as f:
@@ -254,10 +255,11 @@ def main():
             return 1
         switch = f"bool(proof::planted == proof::bug::{bug})"
         texts[path] = texts[path].replace(old, new.replace("BUG", switch))
-    with open(out, "w", encoding="utf-8") as f:
-        f.write('#include "simulation/bugs.hpp"\n')
-        for path, text in texts.items():
-            f.write(f'#line 1 "{path}"\n{text}')
+    parts = [f'#line 1 "{path}"\n{text}' for path, text in texts.items()]
+    middle = len(parts) // 2
+    for out, half in (first, parts[:middle]), (second, parts[middle:]):
+        with open(out, "w", encoding="utf-8") as f:
+            f.writelines(['#include "simulation/bugs.hpp"\n', *half])
     return 0
 
 

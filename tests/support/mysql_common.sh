@@ -131,6 +131,7 @@ run() {
   printf '%s\n' "${LEASEHOLD_TEST_MYSQL_OPTIONS:-}" >"$folder/options"
   if ! make_data >"$folder/log" 2>&1; then
     cat "$folder/log" >&2
+    echo "The test's server did not start." >&2
     exit 1
   fi
   # Runs at each start.
@@ -150,6 +151,7 @@ run() {
       break
     elif [[ $attempt -eq 5 ]]; then
       cat "$folder/log" >&2
+      echo "The test's server did not start." >&2
       exit 1
     fi
   done

@@ -11,15 +11,16 @@ target_link_libraries(import_worker PRIVATE ${clients} leasehold_warnings)
 if(NOT TARGET leasehold)
   return()
 endif()
-set(run "${CMAKE_CURRENT_SOURCE_DIR}/run.py" "${PROJECT_BINARY_DIR}")
-add_test(NAME transactions.sqlite COMMAND ${run})
+set(run "${CMAKE_CURRENT_SOURCE_DIR}/run.py" "${PROJECT_BINARY_DIR}"
+  NEEDS import_worker leasehold leasehold_c)
+leasehold_test(transactions.sqlite COMMAND ${run})
 # That SQLite cannot drop the columns to make an old table.
-add_test(NAME transactions.sqlite334
+leasehold_test(transactions.sqlite334
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/old_sqlite"
           $<TARGET_FILE:transaction_test> --run_test=!*/an_old_table_*)
 foreach(server postgres mariadb mysql)
   # One server for both.
-  add_test(NAME transactions.${server}
+  leasehold_test(transactions.${server}
     COMMAND "${PROJECT_SOURCE_DIR}/tests/support/${server}_server" run
             sh -c [["$0" && "$@"]] $<TARGET_FILE:transaction_test> ${run})
 endforeach()

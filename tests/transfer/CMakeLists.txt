@@ -3,13 +3,18 @@ set(servers)
 foreach(server postgres mariadb redis firebird etcd)
   list(APPEND servers "${PROJECT_SOURCE_DIR}/tests/support/${server}_server" run)
 endforeach()
-# The released program is there once the tests of tests/released have built it.
-add_test(NAME transfer
-  COMMAND ${servers} --open "${Python3_EXECUTABLE}" -B
-          "${CMAKE_CURRENT_SOURCE_DIR}/run.py" $<TARGET_FILE:leasehold>
-          "${PROJECT_BINARY_DIR}/tests/released/93212f4/bin/leasehold")
-set_tests_properties(transfer PROPERTIES
-  LABELS "program;realtime" TIMEOUT 900 SKIP_RETURN_CODE 77)
+
+# The program of `commit` must respect the seals. The other arguments choose tests.
+function(leasehold_test_transfer name commit)
+  leasehold_test(${name}
+    COMMAND ${servers} --open "${Python3_EXECUTABLE}" -B
+            "${CMAKE_CURRENT_SOURCE_DIR}/run.py" $<TARGET_FILE:leasehold>
+            "${PROJECT_BINARY_DIR}/tests/released/${commit}/bin/leasehold" ${ARGN})
+  set_tests_properties(${name} PROPERTIES FIXTURES_REQUIRED program_${commit}
+    LABELS "program;realtime" TIMEOUT 900 SKIP_RETURN_CODE 77)
+endfunction()
+leasehold_test_transfer(transfer 93212f4)
+leasehold_test_transfer(released.7ce0ba6.transfer 7ce0ba6)
 
 leasehold_add_test(transfer_fence
   SOURCES fence_test.cpp

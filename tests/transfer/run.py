@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """export, import and unseal: run.py PROGRAM OLD-PROGRAM [TEST...]
 
-It needs all servers of tests/support. The old program may be missing.
+It needs all servers of tests/support.
 """
 
 import base64
@@ -81,7 +81,7 @@ class AnyStore:
         for work in known, "new":
             call(self.url, "run", work, "--", "true", code=REFUSED,
                  says="sealed")
-            if os.path.exists(OLD) and self.kind != "firebird":
+            if self.kind != "firebird":
                 start(self.url, "schema", "apply", program=OLD).communicate()
                 old = start(self.url, "run", work, "--", "echo", program=OLD)
                 self.assertEqual(old.communicate()[0], b"")
@@ -214,4 +214,6 @@ class Released(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    if not os.path.exists(OLD):
+        sys.exit(f"there is no {OLD}; tests/released/build_program makes it")
     unittest.main(argv=["run.py", *sys.argv[3:]], warnings="ignore")

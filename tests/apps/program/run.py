@@ -2,8 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests the program end to end: run.py PROGRAM STORE [NAME...]
 
-A NAME selects the tests whose names contain it. Tests mostly wait, so several
-run at once; those that stop the server, which all share, come last and alone.
+A NAME selects the tests whose names contain it, and -NAME leaves them out.
+Tests mostly wait, so several run at once; those that stop the server, which all
+share, come last and alone.
 STORE is sqlite, postgres, mysql, redis or etcd; servers have a wrapper in
 tests/support that runs this with a server of its own.
 """
@@ -56,12 +57,12 @@ class Report:
              *(f"          {figure}" for figure in figures),
              *(text for _, text in problems)])
         (self.bad if problems else self.good).append(text)
-        if self.live:
+        if self.live or problems:
             print(text, flush=True)
 
     def end(self, took):
         if not self.live:
-            print("\n".join(self.bad + self.good))
+            print("\n".join(self.good))
         print(f"{len(self.bad) + len(self.good)} tests on {worlds.STORE}, "
               f"{len(self.bad)} failed, {took:.1f} s")
         return bool(self.good) and not self.bad
@@ -78,19 +79,21 @@ def main():
         signal.signal(number, signal.SIG_DFL)
     worlds.PROGRAM = os.path.abspath(sys.argv[1])
     worlds.STORE = sys.argv[2]
-    names = sys.argv[3:]
+    names = [x for x in sys.argv[3:] if not x.startswith("-")]
+    left_out = [x[1:] for x in sys.argv[3:] if x.startswith("-")]
     found = list(flatten(unittest.defaultTestLoader.discover(worlds.HERE)))
     broken = [x for x in found if not isinstance(x, worlds.ProgramTest)]
     if broken:
         unittest.TextTestRunner().run(unittest.TestSuite(broken))
         sys.exit(1)
     tests = [test for test in found if worlds.STORE in test.stores
-             and (not names or any(name in test.id() for name in names))]
+             and (not names or any(name in test.id() for name in names))
+             and not any(name in test.id() for name in left_out)]
     shared = worlds.STORE == "postgres"
     alone = [test for test in tests if test.alone and shared]
     others = [test for test in tests if test not in alone]
     # CTest would end us a moment later, and nobody would know where we were.
-    faulthandler.dump_traceback_later(850, exit=True)
+    faulthandler.dump_traceback_later(850)
     start = time.monotonic()
     report = Report()
     with concurrent.futures.ThreadPoolExecutor(AT_ONCE) as pool:

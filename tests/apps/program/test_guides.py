@@ -13,7 +13,9 @@ RUN_ELSEWHERE = {
     "export LEASEHOLD_STORE=sqlite:leases.db\njob=":
         "tests/apps/program/test_readme.py",
     "import leasehold, sys": "tests/consumer/wheel_cases.py",
-    "pip install ./leasehold-": "tests/consumer/wheel_cases.py",
+    "export PATH=\"$PWD/build": "tests/consumer/test_readme.py",
+    "cmake --build build/release": "tests/consumer/test_readme.py",
+    "timeout --foreground -s KILL 2.8": "tests/consumer/test_readme.py",
     "FROM debian": "tests/container/run",
     "kubectl create": "tests/container/test_api_server.py",
 }

@@ -16,11 +16,15 @@ if(TARGET leasehold)
   set(bars "${CMAKE_CURRENT_SOURCE_DIR}/../bars" "${PROJECT_BINARY_DIR}"
     --smoke)
   set(support "${PROJECT_SOURCE_DIR}/tests/support")
-  add_test(NAME bench.sqlite COMMAND ${bars})
-  add_test(NAME bench.postgres
-    COMMAND "${support}/postgres_server" run ${bars})
-  add_test(NAME bench.mysql COMMAND "${support}/mariadb_server" run ${bars})
-  add_test(NAME bench.redis COMMAND "${support}/redis_server" run ${bars})
+  leasehold_test(bench.sqlite COMMAND ${bars}
+    NEEDS leasehold limit_sqlite)
+  leasehold_test(bench.postgres
+    COMMAND "${support}/postgres_server" run ${bars}
+    NEEDS leasehold limit_postgres)
+  leasehold_test(bench.mysql COMMAND "${support}/mariadb_server" run ${bars}
+    NEEDS leasehold limit_mysql)
+  leasehold_test(bench.redis COMMAND "${support}/redis_server" run ${bars}
+    NEEDS leasehold limit_redis)
   # Each puts its store under full load, and would starve the others.
   set_tests_properties(
     bench.sqlite bench.postgres bench.mysql bench.redis PROPERTIES

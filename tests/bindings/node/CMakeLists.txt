@@ -5,9 +5,10 @@ endif()
 
 # The other arguments are a command that starts a server.
 function(add_nodejs_test name file)
-  add_test(NAME nodejs.${name}
+  leasehold_test(nodejs.${name}
     COMMAND ${ARGN} "${CMAKE_CURRENT_SOURCE_DIR}/in_example"
-            $<TARGET_FILE_DIR:leasehold_c> $<TARGET_FILE_DIR:leasehold> ${file})
+            $<TARGET_FILE_DIR:leasehold_c> $<TARGET_FILE_DIR:leasehold> ${file}
+    NEEDS leasehold leasehold_c)
   set_tests_properties(nodejs.${name} PROPERTIES
     LABELS realtime TIMEOUT 300 SKIP_RETURN_CODE 77)
 endfunction()

@@ -11,15 +11,17 @@ function(leasehold_test_python name server)
   if(name STREQUAL recipes) # Celery needs a broker.
     list(APPEND wrapper "${PROJECT_SOURCE_DIR}/tests/support/redis_server" run)
   endif()
-  add_test(NAME python.${name}
+  leasehold_test(python.${name}
     COMMAND ${wrapper} "${CMAKE_CURRENT_SOURCE_DIR}/run" "${PROJECT_BINARY_DIR}"
-            ${server} ${ARGN})
+            ${server} ${ARGN}
+    NEEDS leasehold leasehold_c)
   set_tests_properties(python.${name} PROPERTIES
     LABELS "python;realtime" TIMEOUT 900 SKIP_RETURN_CODE 77)
 endfunction()
 
-leasehold_test_python(sqlite sqlite test_arguments test_asyncio test_blocks
-  test_forks test_guide test_pool test_transactions test_db_clients)
+leasehold_test_python(main sqlite test_arguments test_blocks test_pool)
+leasehold_test_python(sqlite sqlite test_asyncio test_forks test_guide
+  test_transactions test_db_clients)
 leasehold_test_python(outages sqlite test_outages test_time_limits)
 leasehold_test_python(relay sqlite test_relay)
 leasehold_test_python(recipes postgres test_recipes)

@@ -1,0 +1,129 @@
+# SPDX-License-Identifier: Apache-2.0
+"""tests/run judges, builds and cleans up as it says, with the real tools."""
+
+import contextlib
+import io
+import os
+import shutil
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from builds import Build
+from commands import ROOT, call
+from verdict import Totals
+
+SUPPORT = ROOT / "tests/support"
+HANG = "exec sleep 600"
+FINDINGS = {
+    "lost": "acknowledged checkpoints lost: 6", "double": "double holds: 1",
+    "token": "tokens that did not grow: 2", "unittest": "..F.",
+    "boost": 'x.cpp(3): error: in "suite/case": check has failed',
+    "race": "WARNING: ThreadSanitizer: data race",
+    "crash": "sh: line 1: 7 Segmentation fault"}
+
+
+class InFolder(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(contextlib.redirect_stdout(io.StringIO()))
+
+
+class Verdicts(InFolder):
+    def totals(self, later="exit 0", is_strict=False, **firsts):
+        """Each test runs its own script at first, and then `later`."""
+        (self.folder / "CTestTestfile.cmake").write_text("".join(
+            f"add_test({name} sh -c [[mkdir {name} || {later}; {x}]])\n"
+            f"set_tests_properties({name} PROPERTIES SKIP_RETURN_CODE 77 "
+            f"TIMEOUT {5 if HANG in x else 600})\n"
+            for name, x in firsts.items()))
+        build = Build(self.folder, Totals(is_strict))
+        build.run(build.tests(), len(firsts))
+        return build.totals.text().splitlines()
+
+    def assert_all_fail_at_once(self, **firsts):
+        self.assertEqual(self.totals(**firsts), [
+            "FAILED: " + ", ".join(firsts),
+            f"0 passed, {len(firsts)} failed, 0 skipped"])
+
+    def test_a_failure_gets_no_second_try(self):
+        self.assert_all_fail_at_once(
+            silent="exit 1", killed="kill -SEGV $$",
+            **{name: f"echo '{x}'; exit 1" for name, x in FINDINGS.items()})
+
+    def test_a_timeout_does_not_hide_a_finding(self):
+        self.assert_all_fail_at_once(**{
+            name: f"echo '{x}'; {HANG}" for name, x in FINDINGS.items()})
+
+    def test_no_exit_code_hides_a_sanitizer(self):
+        report = f"seq 99999; echo '{FINDINGS['race']}'; seq 99999"
+        self.assert_all_fail_at_once(passes=report, skips=report + "; exit 77")
+
+    def test_a_timeout_and_a_server_that_did_not_start_get_one(self):
+        server = (f"LEASEHOLD_TEST_REDIS_PROGRAM={shutil.which('false')} "
+                  f"'{SUPPORT}/redis_server' run true")
+        self.assertEqual(self.totals(slow=HANG, server=server, good=":"), [
+            "Tried twice: slow, server", "3 passed, 0 failed, 0 skipped"])
+
+    def test_there_is_no_third_try(self):
+        got = self.totals(
+            later=":", x="echo \"The test's server did not start.\"; exit 1")
+        self.assertEqual(got[:2], ["Tried twice: x", "FAILED: x"])
+
+    def test_a_skipped_test_is_named_and_fails_a_strict_run(self):
+        self.assertEqual(self.totals(x="exit 77"),
+                         ["Skipped: x", "0 passed, 0 failed, 1 skipped"])
+        self.assertEqual(self.totals(is_strict=True, y="exit 77")[-1],
+                         "0 passed, 1 failed, 0 skipped")
+
+
+class Building(InFolder):
+    def test_the_pools_suite_needs_neither_the_program_nor_a_store(self):
+        build = Build(self.folder, Totals()).configure(
+            "edit", "-DLEASEHOLD_BUILD_MEMORY=4096")
+        [[file]] = [x.files for x in build.tests()
+                    if x.name == "actors.pool_suite"]
+        jobs = call("ninja", "-C", build.folder, "-t", "commands",
+                    Path(file).relative_to(build.folder))
+        self.assertIn("unity_slot_all", jobs)
+        self.assertNotRegex(jobs, "leasehold_(app|sqlite)| -O[12] ")
+        self.assertIn("pool leasehold_memory\n  depth = 2\n",
+                      (self.folder / "CMakeFiles/rules.ninja").read_text())
+
+    def test_the_tests_use_the_objects_of_the_demo(self):
+        def jobs():
+            return call("ninja", "-C", self.folder, "-t", "commands",
+                        "leasehold")
+
+        call("cmake", "--preset", "release", "-B", self.folder)
+        demo = jobs()
+        self.assertRegex(demo, r"-O2 .*unity_actors_all")
+        Build(self.folder, Totals()).configure("release")
+        self.assertEqual(jobs(), demo)
+
+    def test_a_silent_command_shows_progress_and_keeps_its_status(self):
+        with subprocess.Popen(
+                [ROOT / "packaging/with-progress", "waiting", "sh", "-c",
+                 "printf half; read x; echo ' a line'; exit 3"], text=True,
+                env=dict(os.environ, LEASEHOLD_PROGRESS_SECONDS="1"),
+                stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+            self.assertIn("Still waiting", process.stdout.readline())
+            self.assertIn("half a line\n", process.communicate("\n")[0])
+        self.assertEqual(process.returncode, 3)
+
+
+class Leftovers(unittest.TestCase):
+    def test_daemons_and_files_are_gone_afterwards(self):
+        got = subprocess.run([SUPPORT / "leave_nothing", "sh", "-c", """
+            setsid sleep 600 >/dev/null & echo /proc/$!
+            mktemp
+            touch /dev/shm/faketime_shm_$$; echo /dev/shm/faketime_shm_$$
+            exit 3"""], stdout=subprocess.PIPE, text=True)
+        self.assertEqual(got.returncode, 3)
+        self.assertEqual([os.path.exists(x) for x in got.stdout.splitlines()],
+                         [False] * 3)
+
+
+if __name__ == "__main__":
+    unittest.main()
