@@ -88,6 +88,7 @@ class Demo:
         path = os.path.dirname(self.program) + ":" + os.environ["PATH"]
         self.environment = dict(
             os.environ, PATH=path, TEXTS=texts, STORE=self.store,
+            TMPDIR=self.folder,  # A killed process leaves its sockets.
             WORK_LIST=work_list, WORKER=os.path.join(HERE, "count-words"))
         self.start = time.monotonic()
         self.lock = threading.Lock()

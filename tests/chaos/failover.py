@@ -28,7 +28,7 @@ import time
 from typing import Callable, NamedTuple
 
 from group import Group
-from run import ROOT, in_memory, now_us
+from run import ROOT, in_memory, keep, now_us
 
 
 class Event(NamedTuple):
@@ -120,7 +120,7 @@ class Scene:
             if is_so():
                 return
             time.sleep(0.1)
-        sys.exit(f"waited in vain until {what}; see {self.folder}")
+        sys.exit(f"waited in vain until {what}")
 
     def fail_over(self, verb: str) -> None:
         begin = now_us()
@@ -266,7 +266,8 @@ def read_options() -> argparse.Namespace:
         help="for a busy machine, or a failover that outlasts the ttl")
     add("--must-lose-checkpoints", action="store_true",
         help="to show that a fault bites")
-    add("--program", default=ROOT + "/build/release/tests/chaos/failover_process")
+    add("--program",
+        default=ROOT + "/build/release/tests/chaos/failover_process")
     return parser.parse_args()
 
 
@@ -274,11 +275,15 @@ def main() -> int:
     options = read_options()
     folder = tempfile.mkdtemp(prefix="leasehold-failover.", dir=in_memory())
     scene = Scene(options, folder)
-    if not judge(scene.play(), scene):
-        print("FAILED; see " + folder)
-        return 1
-    shutil.rmtree(folder)
-    return 0
+    is_good = False
+    try:
+        is_good = judge(scene.play(), scene)
+    finally:
+        if is_good:
+            shutil.rmtree(folder)
+        else:
+            print("FAILED; see " + keep(folder))
+    return int(not is_good)
 
 
 if __name__ == "__main__":

@@ -52,9 +52,15 @@ def now_us():
 def in_memory():
     """A folder where no write has to wait for a disk, or None: who waits for
     one looks as if it worked on after its window."""
-    folder = "/dev/shm"
+    folder = os.environ.get("LEASEHOLD_TEST_MEMORY", "/dev/shm")
     roomy = os.path.isdir(folder) and shutil.disk_usage(folder).free > 1 << 30
     return folder if roomy else None
+
+
+def keep(folder):
+    """Returns where the evidence is. tests/run removes temporary folders."""
+    logs = os.environ.get("LEASEHOLD_TEST_LOGS")
+    return shutil.move(folder, logs) if logs else folder
 
 
 class Worker:
@@ -83,7 +89,9 @@ class Worker:
 
     def kill(self):
         self.process.kill()
-        self.process.wait()
+        code = self.process.wait()
+        self.chaos.check(code == -signal.SIGKILL,
+                         f"{self.name} ended by itself with {code}")
         self.chaos.mark("gone", by=self.name)
 
     def memory(self):
@@ -215,7 +223,12 @@ class Chaos:
 
     def check(self, good, text):
         if not good:
-            self.problems.append(text)
+            self.note_problem(text)
+
+    def note_problem(self, text):
+        """Says it at once, since a hang would hide it."""
+        self.problems.append(text)
+        print(f"{self.kind}: PROBLEM {text}", flush=True)
 
     # -- faults ---------------------------------------------------------------
 
@@ -295,7 +308,7 @@ class Chaos:
         try:
             self.go_through()
         except Exception as e:  # pylint: disable=broad-except
-            self.problems.append(f"{type(e).__name__}: {e}")
+            self.note_problem(f"{type(e).__name__}: {e}")
         finally:
             for worker in getattr(self, "workers", []):
                 worker.process.kill()
@@ -331,7 +344,7 @@ class Chaos:
         try:
             kind(end)
         except Exception as e:  # pylint: disable=broad-except
-            self.problems.append(f"{kind.__name__}: {type(e).__name__}: {e}")
+            self.note_problem(f"{kind.__name__}: {type(e).__name__}: {e}")
 
     def mend(self):
         """Everything works again, so all units are worked on, and then all
@@ -362,7 +375,7 @@ class Chaos:
                 self.mark("gone", by=worker.name)
                 self.check(code == 0, f"{worker.name} ended with {code}")
             except subprocess.TimeoutExpired:
-                self.problems.append(f"{worker.name} does not end")
+                self.note_problem(f"{worker.name} does not end")
 
     def histories(self):
         return [os.path.join(self.folder, x) for x in os.listdir(self.folder)
@@ -401,7 +414,8 @@ class Chaos:
         overtaken = [x for x in broken if x.startswith("stray-renewal")]
         self.told.append(f"{summary}, {len(overtaken)} of them renewals that "
                          "were overtaken by a release")
-        self.problems += [x for x in broken if x not in overtaken][:20]
+        for line in [x for x in broken if x not in overtaken][:20]:
+            self.note_problem(line)
         self.check(got.returncode in (0, 1), summary)
         acked = {"fenced": collections.Counter(), "loose": collections.Counter()}
         with open(os.path.join(self.folder, "acks"), encoding="ascii") as f:
@@ -446,10 +460,8 @@ class Chaos:
               + ")")
         for line in self.told:
             print("  " + line)
-        for line in self.problems:
-            print("  PROBLEM " + line)
         if self.problems:
-            print("  see " + self.folder)
+            print("  FAILED; see " + keep(self.folder))
         else:
             shutil.rmtree(self.folder)
 

@@ -83,17 +83,18 @@ class Build:
     def try_once(self, names, at_once, suffix):
         if not names or "-N" in self.arguments:
             return {}
+        self.logs.mkdir(exist_ok=True)
         # With a folder of its own, ctest can run twice at once.
         with tempfile.TemporaryDirectory() as own:
             Path(own, "CTestTestfile.cmake").write_text(
                 f"subdirs([==[{self.folder}]==])\n")
             statuses = self.follow(start(
                 ROOT / "packaging/with-progress", "testing",
-                "ctest", "--test-dir", own, f"-j{at_once}", *self.arguments,
+                "env", f"LEASEHOLD_TEST_LOGS={self.logs}",
+                "ctest", "--test-dir", own, f"-j{at_once}",
                 "-R", f"^({'|'.join(map(re.escape, names))})$", "-FA", ".",
                 "--output-junit", f"{own}/report", *WHOLE_OUTPUT))
             outputs = read_outputs(f"{own}/report")
-        self.logs.mkdir(exist_ok=True)
         verdicts = {}
         for name in names:
             output = outputs.get(name, "")
@@ -105,7 +106,7 @@ class Build:
         return verdicts
 
     def follow(self, ctest):
-        """Returns each test's status; of repeats, the first that is bad."""
+        """Returns each test's status."""
         statuses = {}
         with ctest:
             for line in ctest.stdout:
@@ -113,8 +114,7 @@ class Build:
                     name, status, seconds = found.groups()
                     say(f"{status:8}{float(seconds):7.1f} s  "
                         + self.prefix + name)
-                    if statuses.get(name, "Passed") == "Passed":
-                        statuses[name] = status
+                    statuses[name] = status
                 elif line.startswith("Still ") and not is_background():
                     say(line.rstrip())
         return statuses

@@ -128,7 +128,11 @@ def release(*arguments):
 
 
 def fetch_servers(*more):
-    call("tests/support/fetch_servers", "build/servers", *more)
+    try:
+        call("packaging/with-progress", "fetching servers",
+             "tests/support/fetch_servers", "build/servers", *more)
+    except Failure:
+        totals.add("servers from conda-forge", SKIPPED)
 
 
 def main_mode():
@@ -178,6 +182,11 @@ def only_mode(pattern, *arguments):
     tests = choose()
     sections = set().union(*map(suites.sections_for, tests))
     install(*sorted(sections))
+    if any(suites.is_in(suites.FETCHED_FOR_PACKAGES, x) for x in tests):
+        fetch_servers("all")
+    elif any(suites.is_in(suites.FETCHED, x) and not suites.is_in(
+            suites.MAIN, x) for x in tests):
+        fetch_servers()
     # CMake looks for some of these tools.
     make_and_run(build, choose() if "check" in sections else tests)
 
@@ -222,13 +231,16 @@ def main(mode="", *arguments):
         totals.is_strict = True
         os.environ["LEASEHOLD_WERROR"] = "ON"
         return main(*arguments)
+    # A finding that waits in a buffer would be lost at a timeout.
+    os.environ["PYTHONUNBUFFERED"] = "1"
     # After these, leave_nothing ends what was started.
     for number in signal.SIGINT, signal.SIGPIPE:
         signal.signal(number, signal.SIG_DFL)
     attempt(MODES[mode.lstrip("-")], *arguments)
     note("Done")
     say(totals.text())
-    return bool(totals.names(FAILED))
+    has_worked = totals.names(PASSED) or "-N" in arguments
+    return 0 if has_worked and not totals.names(FAILED) else 1
 
 
 if __name__ == "__main__":

@@ -30,6 +30,10 @@ THREADS = (r"(actors_threads|monitor|network|process)\..*_suite",
 
 SMOKE = (r"program\.main", r"program\.sqlite")
 
+#: They may need what tests/support/fetch_servers brings.
+FETCHED = (r".*(mysql|postgres18|valkey|sqlite334).*",)
+FETCHED_FOR_PACKAGES = (r"consumer\.tarball", r"container\.api_server")
+
 
 def is_in(patterns, test):
     return any(re.fullmatch(x, test.name) for x in patterns)

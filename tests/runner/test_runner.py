@@ -18,7 +18,7 @@ SUPPORT = ROOT / "tests/support"
 HANG = "exec sleep 600"
 FINDINGS = {
     "lost": "acknowledged checkpoints lost: 6", "double": "double holds: 1",
-    "token": "tokens that did not grow: 2", "unittest": "..F.",
+    "token": "tokens that did not grow: 2", "unittest": "..Fa warning",
     "boost": 'x.cpp(3): error: in "suite/case": check has failed',
     "race": "WARNING: ThreadSanitizer: data race",
     "crash": "sh: line 1: 7 Segmentation fault"}
@@ -59,6 +59,13 @@ class Verdicts(InFolder):
     def test_no_exit_code_hides_a_sanitizer(self):
         report = f"seq 99999; echo '{FINDINGS['race']}'; seq 99999"
         self.assert_all_fail_at_once(passes=report, skips=report + "; exit 77")
+
+    def test_the_crash_of_a_child_fails_a_test_that_exits_with_0(self):
+        self.assert_all_fail_at_once(x="sh -c 'kill -SEGV $$'; exit 0")
+
+    def test_a_test_that_has_run_no_case_is_skipped(self):
+        self.assertEqual(self.totals(x="echo 'Ran 0 tests in 0.0s'"),
+                         ["Skipped: x", "0 passed, 0 failed, 1 skipped"])
 
     def test_a_timeout_and_a_server_that_did_not_start_get_one(self):
         server = (f"LEASEHOLD_TEST_REDIS_PROGRAM={shutil.which('false')} "
@@ -117,12 +124,22 @@ class Leftovers(unittest.TestCase):
     def test_daemons_and_files_are_gone_afterwards(self):
         got = subprocess.run([SUPPORT / "leave_nothing", "sh", "-c", """
             setsid sleep 600 >/dev/null & echo /proc/$!
-            mktemp
+            mktemp; mktemp -d -p "$LEASEHOLD_TEST_MEMORY"
             touch /dev/shm/faketime_shm_$$; echo /dev/shm/faketime_shm_$$
             exit 3"""], stdout=subprocess.PIPE, text=True)
         self.assertEqual(got.returncode, 3)
         self.assertEqual([os.path.exists(x) for x in got.stdout.splitlines()],
-                         [False] * 3)
+                         [False] * 4)
+
+
+class Arguments(unittest.TestCase):
+    def test_a_word_that_would_be_ignored_or_hide_output_is_refused(self):
+        for words in "a b", "a --repeat until-pass:2", "a -R", "a -N -Q":
+            got = subprocess.run(
+                [ROOT / "tests/run", "--only", *words.split()],
+                capture_output=True, text=True)
+            self.assertEqual(got.returncode, 64, words)
+            self.assertIn(f'cannot use "{words[2:]}"', got.stderr)
 
 
 if __name__ == "__main__":

@@ -9,31 +9,41 @@ PASSED, FAILED, SKIPPED, AGAIN = "passed", "failed", "skipped", "again"
 NO_SERVER = re.compile(r"^The test's server did not start\.$", re.M)
 
 #: It fails a test that passed too, since it may come from a child process.
-SANITIZER = re.compile(r"(ERROR|WARNING|SUMMARY): \w+Sanitizer"
-                       r"|:\d+: runtime error: ")
+CRASH = re.compile("|".join([
+    r"(ERROR|WARNING|SUMMARY): \w+Sanitizer|:\d+: runtime error: ",
+    r"Segmentation fault|Bus error|core dumped",
+    r"terminate called|Fatal Python error",
+]))
+
+#: unittest exits with 0 if it has skipped whole classes.
+NOTHING_RAN = re.compile(r"^Ran 0 tests ", re.M)
+
+#: unittest's mark for a failed case. Other output may follow on its line.
+FAILED_CASE = re.compile(r"^[.sx]*[FE]", re.M)
 
 #: How a test says that something went wrong before its time ran out.
 FAILURE = re.compile("|".join([
     r'error: in "',  # Boost.Test
-    r"\bFAIL|\.\.\. ERROR$|^ERROR: |^[.sx]*[FE][.sxFE]*$",  # unittest
+    r"\bFAIL|\.\.\. ERROR$|^ERROR: ",  # unittest
     r"^Traceback|AssertionError|^\s*not ok |\*\*\*(Failed|Exception)",
     r"\bPROBLEM |(checkpoints lost|double holds|did not grow): [1-9]",
-    r"Segmentation fault|Bus error|\bAborted(?! connection)|core dumped",
-    r"terminate called|Fatal Python error|SIG(SEGV|ABRT|BUS|ILL|FPE)",
+    r"\bAborted(?! connection)|SIG(SEGV|ABRT|BUS|ILL|FPE)",
 ]), re.M)
 
 
 def judge(status, output):
     """`status` is CTest's word, or empty if it has not reported the test."""
-    if SANITIZER.search(output):
+    if CRASH.search(output):
         return FAILED
     if status == "Passed":
-        return PASSED
+        return SKIPPED if NOTHING_RAN.search(output) else PASSED
     if FAILURE.search(output):
         return FAILED
     if status in ("Skipped", "Not Run (Disabled)"):
         return SKIPPED
-    if status == "Timeout" or status == "Failed" and NO_SERVER.search(output):
+    if status == "Timeout" and not FAILED_CASE.search(output):
+        return AGAIN
+    if status == "Failed" and NO_SERVER.search(output):
         return AGAIN
     return FAILED
 

@@ -470,6 +470,11 @@ class World:
         if STORE == "postgres":
             with contextlib.suppress(subprocess.CalledProcessError):
                 self.sql(f"drop table if exists {self.table}")
+        for process in [x.process for x in self.pools] + self.processes:
+            if -process.returncode in (signal.SIGABRT, signal.SIGBUS,
+                                       signal.SIGFPE, signal.SIGILL,
+                                       signal.SIGSEGV):
+                raise AssertionError(f"it has crashed: {process}")
 
 
 class ProgramTest(unittest.TestCase):
