@@ -73,7 +73,8 @@ class WheelCases:
         return enter
 
     def test_the_wheel_serves_the_python_of_a_bare_debian_13(self):
-        run("chroot", self.work / "trixie", "sh", "-c", "apt-get -q update && "
+        run("env", "-u", "TMPDIR", "chroot", self.work / "trixie", "sh", "-c",
+            "apt-get -q update && "
             "apt-get -qy --no-install-recommends install python3-venv")
         run("install", self.keys / "ca.pem",
             self.work / "trixie" / AUTHORITIES["trixie"])

@@ -12,6 +12,9 @@ from commands import ROOT, Failure, call, is_background, say, start
 from verdict import AGAIN, FAILED, PASSED, judge
 
 RESULT = re.compile(r"Test +#\d+: (\S+) [. *]*(.*?) *([\d.]+) sec$")
+START = re.compile(r" +Start +\d+: ")
+#: After any other status, ctest shows the output of the test.
+QUIET = "Passed", "Skipped"
 WHOLE_OUTPUT = [word for x in ("passed", "failed")
                 for word in (f"--test-output-size-{x}", "1000000000")]
 
@@ -88,33 +91,40 @@ class Build:
         with tempfile.TemporaryDirectory() as own:
             Path(own, "CTestTestfile.cmake").write_text(
                 f"subdirs([==[{self.folder}]==])\n")
-            statuses = self.follow(start(
+            statuses = self.follow(names, start(
                 ROOT / "packaging/with-progress", "testing",
                 "env", f"LEASEHOLD_TEST_LOGS={self.logs}",
                 "ctest", "--test-dir", own, f"-j{at_once}",
                 "-R", f"^({'|'.join(map(re.escape, names))})$", "-FA", ".",
-                "--output-junit", f"{own}/report", *WHOLE_OUTPUT))
+                "--output-on-failure", "--output-junit", f"{own}/report",
+                *WHOLE_OUTPUT))
             outputs = read_outputs(f"{own}/report")
         verdicts = {}
         for name in names:
             output = outputs.get(name, "")
             log = self.logs / f"{name}.{suffix}"
             log.write_text(output, "utf-8")
-            verdicts[name] = judge(statuses.get(name, ""), output)
+            status = statuses.get(name, "")
+            verdicts[name] = judge(status, output)
             if verdicts[name] != PASSED:
-                say(f"---- {log}\n{output}")
+                say(f"---- {log}" + f"\n{output}" * (status in QUIET))
         return verdicts
 
-    def follow(self, ctest):
-        """Returns each test's status."""
+    def follow(self, names, ctest):
+        """Returns each test's status, and shows a failure when it happens."""
         statuses = {}
+        is_failure = False
         with ctest:
             for line in ctest.stdout:
-                if found := RESULT.search(line):
-                    name, status, seconds = found.groups()
-                    say(f"{status:8}{float(seconds):7.1f} s  "
+                found = RESULT.search(line)
+                if found and found[1] in set(names) - statuses.keys():
+                    name, statuses[name], seconds = found.groups()
+                    is_failure = statuses[name] not in QUIET
+                    say(f"{statuses[name]:8}{float(seconds):7.1f} s  "
                         + self.prefix + name)
-                    statuses[name] = status
-                elif line.startswith("Still ") and not is_background():
+                elif line.startswith("Still "):
+                    if not is_background():
+                        say(line.rstrip())
+                elif is_failure and not START.match(line):
                     say(line.rstrip())
         return statuses

@@ -73,6 +73,14 @@ class Verdicts(InFolder):
         self.assertEqual(self.totals(slow=HANG, server=server, good=":"), [
             "Tried twice: slow, server", "3 passed, 0 failed, 0 skipped"])
 
+    def test_a_failure_is_shown_while_other_tests_run(self):
+        shown = self.folder / "shown"
+        with open(shown, "w") as file, contextlib.redirect_stdout(file):
+            got = self.totals(
+                bad="echo the reason; exit 1",
+                waits="until grep -q 'the reason' shown; do sleep 0.1; done")
+        self.assertEqual(got[-1], "1 passed, 1 failed, 0 skipped")
+
     def test_there_is_no_third_try(self):
         got = self.totals(
             later=":", x="echo \"The test's server did not start.\"; exit 1")
