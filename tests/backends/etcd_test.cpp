@@ -162,6 +162,9 @@ BOOST_AUTO_TEST_CASE(a_host_of_another_cluster_is_named_and_not_used) {
   const std::shared_ptr<FILE> other{::popen(line.c_str(), "r"), ::pclose};
   std::array<char, 64> address{};
   BOOST_TEST_REQUIRE(std::fscanf(other.get(), "%63s", address.data()) == 1);
+  // etcd does not answer to a token that is younger than its own last write.
+  for (int i = 0; i < 20; ++i)
+    take("earlier/" + std::to_string(i));
   auto url = db.url_on(proxy.port());
   url.back() = ',';
   auto both = world.source(url + address.data());

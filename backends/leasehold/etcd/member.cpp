@@ -20,15 +20,19 @@ call_failed mistake(const std::string& text) {
 
 /// Nothing if the host does not tell in time.
 std::optional<store_marks> marks_at(const std::shared_ptr<cluster>& all,
-                                    const host& to, int stop) {
+                                    const host& to, const member& own,
+                                    int stop) {
   using namespace std::chrono_literals;
   for (auto& address : server_addresses(to.name, to.port).addresses) {
     try {
       auto end
         = limit_clock::now() + std::min<duration>(all->timeout / 8, 300ms);
-      member other{all, to, address, end, stop};
-      other.log_in(end, stop);
-      return other.marks;
+      if (member other{all, to, address, end, stop};
+          other.visit_as(own, end, stop))
+        return other.marks;
+      member anew{all, to, address, limit_clock::now() + all->timeout, stop};
+      anew.visit_with_new_login();
+      return anew.marks;
     } catch (const std::exception&) {
       // It has no vote.
     }
@@ -46,8 +50,9 @@ void require_majority(const std::shared_ptr<cluster>& all, const host& own,
   std::vector<std::string> strangers;
   auto hosts = all->hosts.size();
   for (auto& to : all->hosts) {
-    auto marks = &to == &own || agreeing * 2 > hosts ? std::nullopt
-                                                     : marks_at(all, to, stop);
+    auto marks = &to == &own || agreeing * 2 > hosts
+                   ? std::nullopt
+                   : marks_at(all, to, found, stop);
     // The identity may have been written in between.
     if (marks && marks != found.marks)
       found.probe(limit_clock::now() + all->timeout, stop);
@@ -132,24 +137,50 @@ member::member(std::shared_ptr<cluster> all, const host& to,
   // nop
 }
 
-void member::log_in(socket_deadline end, int stop) {
+bool member::probe_as_nobody(socket_deadline end, int stop) {
   user_ = cluster_->login->current().user;
-  // First as nobody, so that no login waits for a member that is out of order.
   try {
     probe(end, stop);
+    return true;
   } catch (const call_failed& error) {
     if (user_.empty() || error.code != ec::store_failed)
       throw;
+    return false;
   }
+}
+
+bool member::visit_as(const member& own, socket_deadline end, int stop) {
+  auto patience = end - limit_clock::now();
+  if (probe_as_nobody(end, stop))
+    return true;
+  token_ = own.token_;
+  try {
+    probe(limit_clock::now() + patience, stop);
+    return true;
+  } catch (const call_failed&) {
+    return false;
+  }
+}
+
+void member::visit_with_new_login() {
+  login_token unshared;
+  user_ = cluster_->login->current().user;
+  take_token(unshared);
+  probe(limit_clock::now() + cluster_->timeout);
+}
+
+void member::log_in(socket_deadline end, int stop) {
+  // First as nobody, so that no login waits for a member that is out of order.
+  probe_as_nobody(end, stop);
   if (user_.empty() || probe_with_token(true))
     return;
   if (!probe_with_token(false))
     throw call_failed{ec::unavailable, "it refuses the token of a new login"};
 }
 
-bool member::probe_with_token(bool may_change_user) {
+void member::take_token(login_token& from) {
   token_.clear();
-  token_ = cluster_->token.get(
+  token_ = from.get(
     *cluster_->login,
     [this](const credentials& as, duration limit) {
       return read_login(call("Auth/Authenticate",
@@ -157,6 +188,10 @@ bool member::probe_with_token(bool may_change_user) {
                              limit_clock::now() + limit));
     },
     cluster_->timeout);
+}
+
+bool member::probe_with_token(bool may_change_user) {
+  take_token(cluster_->token);
   try {
     probe(limit_clock::now() + cluster_->timeout);
     return true;

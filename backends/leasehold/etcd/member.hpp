@@ -77,6 +77,15 @@ public:
   /// @throws call_failed
   void log_in(socket_deadline end, int stop);
 
+  /// Reads `marks`, with the token of `own` if it needs one. Returns false if
+  /// that does not work: another cluster refuses the token, or never answers.
+  /// @throws call_failed if the member does not answer by `end`
+  bool visit_as(const member& own, socket_deadline end, int stop);
+
+  /// Reads `marks` after a login that no other session shares.
+  /// @throws call_failed
+  void visit_with_new_login();
+
   void begin(std::string_view method, const std::string& request,
              bool is_stream = false);
 
@@ -94,6 +103,11 @@ public:
   store_marks marks;
 
 private:
+  /// Returns false if it needs a login.
+  bool probe_as_nobody(socket_deadline end, int stop);
+
+  void take_token(login_token& from);
+
   /// Returns false if the token has expired, or its user may be replaced.
   bool probe_with_token(bool may_change_user);
 
