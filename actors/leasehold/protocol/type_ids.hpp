@@ -174,4 +174,8 @@ template <>
 void leasehold::detail::register_messages<caf::id_block::leasehold>(
   caf::actor_system_config*);
 
-#include "leasehold/protocol/common_messages.hpp"
+// g++ and clang give these instantiations different symbols, so only code of
+// the library's own build can rely on them.
+#ifdef LEASEHOLD_IN_SAME_BUILD
+#  include "leasehold/protocol/common_messages.hpp"
+#endif
