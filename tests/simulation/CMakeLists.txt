@@ -49,6 +49,7 @@ add_custom_command(OUTPUT ${planted}
   DEPENDS plant.py ${originals}
   VERBATIM)
 add_executable(simulate_bugs simulate.cpp ${planted})
+target_compile_options(simulate_bugs PRIVATE -O1)
 target_compile_definitions(simulate_bugs PRIVATE
   LEASEHOLD_VERSION="${PROJECT_VERSION}"
   LEASEHOLD_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
