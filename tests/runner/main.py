@@ -79,13 +79,24 @@ def run_overlapped(build, tests, stages=()):
 
     with ThreadPoolExecutor(1) as background:
         jobs = [background.submit(attempt, x)
-                for x in (provide, *stages, lambda: run(build, computing))]
+                for x in (provide, lambda: run(build, computing), *stages)]
         run(build, tests)
         for job in jobs:
             if not job.done():
                 note("Waiting for the work in the background")
             if rest := job.result():
                 attempt(rest)
+
+
+def if_time_allows(name, stage):
+    """Each of these stages adds up to an eighth to the time."""
+    def limited():
+        if limit and (time.monotonic() - BEGAN) * 9 / 8 > limit * 60:
+            return totals.leave_out(f"{name} (no time within {limit} min)")
+        return stage()
+
+    limit = int(os.environ.get("LEASEHOLD_TEST_MINUTES") or 0)
+    return limited
 
 
 def sanitize_stage(*arguments):
@@ -147,7 +158,9 @@ def all_mode():
     build = release()
     left_out = suites.choose(suites.LONG, build)
     run_overlapped(build, [x for x in build.tests() if x not in left_out],
-                   (debian_13_stage, threads_stage, sanitize_stage))
+                   (sanitize_stage,
+                    if_time_allows("thread sanitizer", threads_stage),
+                    if_time_allows("Debian 13", debian_13_stage)))
 
 
 def long_mode(*arguments):

@@ -9,7 +9,9 @@ import subprocess
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
+import main
 from builds import Build
 from commands import ROOT, call
 from verdict import Totals
@@ -126,6 +128,19 @@ class Building(InFolder):
             self.assertIn("Still waiting", process.stdout.readline())
             self.assertIn("half a line\n", process.communicate("\n")[0])
         self.assertEqual(process.returncode, 3)
+
+
+class Clock(unittest.TestCase):
+    def test_a_stage_for_which_there_is_no_time_is_named_as_skipped(self):
+        self.enterContext(mock.patch.multiple(
+            main, BEGAN=main.BEGAN - 3600, totals=Totals(is_strict=True)))
+        for minutes, wanted in ("", "ran"), ("90", "ran"), ("61", None):
+            with mock.patch.dict(os.environ, LEASEHOLD_TEST_MINUTES=minutes):
+                stage = main.if_time_allows("x", lambda: "ran")
+            self.assertEqual(stage(), wanted)
+        self.assertEqual(main.totals.text().splitlines(), [
+            "Skipped: x (no time within 61 min)",
+            "0 passed, 0 failed, 1 skipped"])
 
 
 class Leftovers(unittest.TestCase):

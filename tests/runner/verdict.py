@@ -59,6 +59,10 @@ class Totals:
             name, verdict = f"{name} (skipped)", FAILED
         self.verdicts[name] = verdict
 
+    def leave_out(self, name):
+        """Counts as skipped, also in a strict run."""
+        self.verdicts[name] = SKIPPED
+
     def names(self, verdict):
         return [name for name, x in self.verdicts.items() if x == verdict]
 
