@@ -62,10 +62,11 @@ def main():
         print(f"commit {BASE} is not in this checkout, so nobody knows which "
               "files are new; git fetch --unshallow brings it")
         return 77
-    if not (build / tidy.PLUGIN).exists():
-        print(f"{build / tidy.PLUGIN} is not built; install libclang-dev "
-              "and llvm-dev, and build again without sanitizers")
-        return 1
+    for plugin in tidy.PLUGINS:
+        if not (build / plugin).exists():
+            print(f"{build / plugin} is not built; install libclang-dev "
+                  "and llvm-dev, and build again without sanitizers")
+            return 1
     os.nice(19)
     # Huge pages make clang faster.
     os.environ["GLIBC_TUNABLES"] = "glibc.malloc.hugetlb=1"

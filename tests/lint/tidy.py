@@ -32,8 +32,9 @@ BUILDS_HEADERS = re.compile(r'(-Xclang )?-include(-pch)? (-Xclang )?'
 precompiling = threading.Lock()
 precompiled = {}
 
-#: In the build folder; see skip_libraries.cpp.
-PLUGIN = "tests/lint/libskip_libraries.so"
+#: In the build folder. Their sources say what they skip.
+SKIP_BODIES = "tests/lint/libskip_library_bodies.so"
+PLUGINS = "tests/lint/libskip_libraries.so", SKIP_BODIES
 
 MISTAKE = """#include <chrono>
 #include <string>
@@ -87,7 +88,8 @@ def precompile(build, expanded, flags):
             header.write_text(text)
             subprocess.run(
                 ["clang++", *(x for x in flags if not x.startswith("-D")),
-                 "-fpch-instantiate-templates", header, "-o", f"{header}.pch"],
+                 f"-fplugin={build / SKIP_BODIES}", header,
+                 "-fpch-instantiate-templates", "-o", f"{header}.pch"],
                 check=True)
             precompiled[text] = ["-include-pch", f"{header}.pch"]
         return precompiled[text]
@@ -107,7 +109,8 @@ def check(root, build, unit, flags, files):
     seen = "|".join(re.escape(str(x)) for x in files if bytes(x) in expanded)
     config = root / ".clang-tidy"
     command = ["clang-tidy", "--quiet", "--warnings-as-errors=*",
-               f"--load={build / PLUGIN}", "--checks=leasehold-*",
+               *(f"--load={build / x}" for x in PLUGINS),
+               "--checks=leasehold-*",
                f"--config-file={config}", f"--header-filter=^({seen})$",
                str(source), "--", *flags, *ANALYZER_BUDGET]
     key = hashlib.sha256(expanded + config.read_bytes()
@@ -124,7 +127,7 @@ def check(root, build, unit, flags, files):
 
 
 def finds_mistakes(root, build):
-    """Whether the plugin leaves the project's own code to the checks."""
+    """Whether the plugins leave the project's own code to the checks."""
     source = build / "mistake.cpp"
     source.write_text(MISTAKE)
     found = check(root, build, [source], ["-std=c++20"], [source])
