@@ -57,8 +57,7 @@ target_include_directories(leasehold_app PRIVATE
 
 add_executable(leasehold leasehold/main.cpp)
 include(libraries/on_demand.cmake)
-target_link_libraries(leasehold PRIVATE
-  leasehold_app CLI11::CLI11 fmt::fmt leasehold_warnings)
+target_link_libraries(leasehold PRIVATE leasehold_app leasehold_warnings)
 
 add_dependencies(leasehold lease-guard)
 

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/command/command_line.hpp"
+
+#include "leasehold/cli/completion.hpp"
+#include "leasehold/cli/help.hpp"
+#include "leasehold/cli/words.hpp"
+#include "leasehold/command/command.hpp"
+#include "leasehold/exit_code.hpp"
+#include "leasehold/network/options.hpp"
+#include "leasehold/startup/plain_checkpoint.hpp"
+#include "leasehold/startup/startup.hpp"
+#include "leasehold/text/output.hpp"
+
+#include <CLI/CLI.hpp>
+
+#include <algorithm>
+#include <cstdlib>
+#include <cstring>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace leasehold::app {
+
+namespace {
+
+constexpr const char* introduction
+  = "leasehold runs work under leases and hands over its progress.\n\n"
+    "  leasehold run nightly -- ./export.sh     run one command\n"
+    "  leasehold pool --config leasehold.yaml   run the pools in a file\n"
+    "  leasehold list --config leasehold.yaml   see who works on what\n\n"
+    "A unit of work is held by one process at a time. When that process ends,\n"
+    "crashes or is cut off, another one resumes from its last checkpoint.\n\n"
+    "leasehold --help lists all commands, leasehold COMMAND --help explains "
+    "one.\n";
+
+/// Covers credentials in the URL of a store: everybody may read the command
+/// lines of all processes, and so may whoever gets a core dump.
+void hide_credentials(int argc, char** argv) {
+  auto cover = [](std::string_view part) {
+    std::fill_n(const_cast<char*>(part.data()), part.size(), '*');
+  };
+  for (auto i = 1; i < argc && std::strcmp(argv[i], "--") != 0; ++i) {
+    std::string_view word{argv[i]};
+    auto begin = word.find(':');
+    if (auto end = word.rfind('@'); begin < end && end != word.npos) {
+      begin = std::min(word.find_first_not_of("/", begin + 1), end);
+      cover(word.substr(begin, end - begin));
+    }
+    constexpr std::string_view key = "password=";
+    for (auto at = word.find(key); at != word.npos; at = word.find(key, at)) {
+      at += key.size();
+      cover(word.substr(at, std::min(word.find('&', at), word.size()) - at));
+    }
+  }
+}
+
+/// What the program says of itself to the tools that describe it; nothing if
+/// it was not asked.
+std::optional<std::string> describe(CLI::App& app,
+                                    const std::vector<std::string>& words) {
+  if (words.empty())
+    return std::nullopt;
+  if (words.front() == "__manual")
+    return words.size() > 1 ? make_configuration_manual() : make_manual(app);
+  if (words.front() == "__complete")
+    return complete(app, {words.begin() + 1, words.end()});
+  return std::nullopt;
+}
+
+// CLI11 would see a contradiction where a flag only wins over a variable, and
+// does not say which of the two it was.
+void let_flags_win(const std::vector<std::string>& words) {
+  for (auto& word : words) {
+    if (word == "--")
+      return;
+    if (word == "--quiet" || word == "-q")
+      unsetenv("LEASEHOLD_VERBOSE");
+    if (word == "--verbose" || word.starts_with("-v"))
+      unsetenv("LEASEHOLD_QUIET");
+    if (word.starts_with("--store") || word.starts_with("-s"))
+      unsetenv("LEASEHOLD_STORE");
+  }
+}
+
+// What they run is not ours to read, whatever it looks like. A work ID with a
+// dash in front stands behind a "--" of its own: run -- -x -- COMMAND.
+std::vector<std::string> take_command(CLI::App& app,
+                                      std::vector<std::string>& words) {
+  auto end = std::find(words.begin(), words.end(), "--");
+  auto ours = read_words(app, std::vector<std::string>(words.begin(), end));
+  if (end == words.end() || !takes_command(*ours.command))
+    return {};
+  if (ours.positionals == 0 && ours.command->get_name() != "detach"
+      && words.end() - end > 2 && end[2] == "--")
+    end += 2;
+  std::vector<std::string> result{end + 1, words.end()};
+  words.erase(end, words.end());
+  return result;
+}
+
+int parse_and_run(CLI::App& app, const std::vector<std::string>& words,
+                  const chosen& run) {
+  if (auto why = explain_empty_value(app, words); !why.empty()) {
+    complain(why);
+    return exit_code::usage;
+  }
+  try {
+    app.parse(std::vector<std::string>{words.rbegin(), words.rend()});
+  } catch (const CLI::CallForHelp&) {
+    print(make_help(app));
+    return exit_code::ok;
+  } catch (const CLI::CallForVersion& x) {
+    print(std::string{x.what()} + '\n');
+    return exit_code::ok;
+  } catch (const CLI::ParseError& x) {
+    complain(explain_mistake(app, words, x));
+    return exit_code::usage;
+  }
+  if (!run) {
+    print(introduction);
+    return exit_code::ok;
+  }
+  return run();
+}
+
+int run_program(int argc, char** argv) {
+  if (auto code = run_plain_checkpoint({argv, argv + argc}))
+    return *code;
+  CLI::App app{"leasehold runs work under leases and hands over its progress",
+               "leasehold"};
+  app.footer("Examples:\n  leasehold pool --config leasehold.yaml\n"
+             "  leasehold list --store postgresql://leasehold@db/leasehold\n\n"
+             "leasehold COMMAND --help explains a command.");
+  app.fallthrough();
+  app.require_subcommand(0, 1);
+  globals flags;
+  chosen run;
+  app.set_version_flag("-V,--version", "leasehold " LEASEHOLD_VERSION);
+  add_options(app, flags);
+  add_commands_for(argc > 1 ? argv[1] : "", app, flags, run);
+  refuse_bad_numbers(app);
+  std::vector<std::string> words{argv + 1, argv + argc};
+  hide_credentials(argc, argv);
+  if (auto text = describe(app, words)) {
+    print(*text);
+    return exit_code::ok;
+  }
+  if (!words.empty() && words.front() == "help") {
+    words.erase(words.begin());
+    words.emplace_back("--help");
+  }
+  let_flags_win(words);
+  flags.command = take_command(app, words);
+  name_file(app, words);
+  auto execute = [&] { return parse_and_run(app, words, run); };
+  if (read_words(app, words).path == "check ") {
+    name_plugin_options(words);
+    return run_as_plugin(execute);
+  }
+  return execute();
+}
+
+} // namespace
+
+void run_command_line(int argc, char** argv) {
+  prepare_process();
+  enable_node_urls();
+  run_and_exit([=] { return run_program(argc, argv); });
+}
+
+} // namespace leasehold::app
