@@ -50,11 +50,9 @@ def now_us():
 
 
 def in_memory():
-    """A folder where no write has to wait for a disk, or None: who waits for
-    one looks as if it worked on after its window."""
-    folder = os.environ.get("LEASEHOLD_TEST_MEMORY", "/dev/shm")
-    roomy = os.path.isdir(folder) and shutil.disk_usage(folder).free > 1 << 30
-    return folder if roomy else None
+    """A worker that waits for a disk seems to work on after its window."""
+    return subprocess.check_output([f"{ROOT}/tests/support/memory_folder"],
+                                   text=True)
 
 
 def keep(folder):
