@@ -51,12 +51,13 @@ target_compile_options(leasehold_warnings INTERFACE
   # g++ takes the sources of a unity build for headers.
   $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>
   $<$<BOOL:${LEASEHOLD_WERROR}>:-Werror>)
-# So is this; see protocol/type_ids.hpp.
+# Only our own targets link it, so it also marks them for protocol/type_ids.hpp.
 target_compile_definitions(leasehold_warnings INTERFACE LEASEHOLD_IN_SAME_BUILD)
 if(LEASEHOLD_SANITIZE)
   # Headers of CAF 0.17 form references from null pointers; nothing is read.
   add_compile_options(-fsanitize=${LEASEHOLD_SANITIZE} -fno-sanitize=null
-    -fno-sanitize-recover=all -fno-omit-frame-pointer)
+    -fno-sanitize-recover=all -fno-omit-frame-pointer
+    "$<$<COMPILE_LANG_AND_ID:CXX,Clang>:-fsanitize-ignorelist=${PROJECT_SOURCE_DIR}/cmake/sanitizer-ignore.txt>")
   add_link_options(-fsanitize=${LEASEHOLD_SANITIZE})
   set(LEASEHOLD_SHARED_TOO OFF)
 endif()

@@ -5,6 +5,8 @@ set(beside 7ce0ba6 93212f4 ${LEASEHOLD_TEST_BESIDE})
 list(REMOVE_DUPLICATES beside)
 set(here "${CMAKE_CURRENT_SOURCE_DIR}")
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
+# clang needs a third less time than g++.
+find_program(quick_compiler NAMES clang++ c++ NO_CACHE)
 
 function(leasehold_stores_of result commit)
   file(GLOB stores RELATIVE "${here}/${commit}/data" "${commit}/data/*")
@@ -30,17 +32,19 @@ foreach(commit c1ef09b 5a1b991 bc6e999 93212f4 7ce0ba6)
       COMMAND "${here}/check_programs" ${commit} "${PROJECT_BINARY_DIR}"
       NEEDS ${installed})
     set_tests_properties(released.${commit}.programs PROPERTIES
-      LABELS "released;consumer;realtime" TIMEOUT 1800)
+      LABELS "released;consumer;realtime" TIMEOUT 1800
+      ENVIRONMENT "CXX=${quick_compiler}")
   endif()
 endforeach()
+set_tests_properties(released.7ce0ba6.programs PROPERTIES
+  ENVIRONMENT "CXX=${CMAKE_CXX_COMPILER}")
 
 # A released program beside this one. Nodes need the same CAF.
-find_program(LEASEHOLD_QUICK_COMPILER NAMES clang++ c++)
 foreach(commit IN LISTS beside)
   set(old "${CMAKE_CURRENT_BINARY_DIR}/${commit}")
   leasehold_test(released.${commit}.build
     COMMAND "${here}/build_program" ${commit} "${old}"
-            "-DCMAKE_CXX_COMPILER=${LEASEHOLD_QUICK_COMPILER}"
+            "-DCMAKE_CXX_COMPILER=${quick_compiler}"
             "-DCMAKE_PREFIX_PATH=${CMAKE_PREFIX_PATH}" "-DCAF_ROOT=${CAF_ROOT}"
             "-DCAF_DIR=${CAF_DIR}")
   set_tests_properties(released.${commit}.build PROPERTIES

@@ -153,8 +153,15 @@ def main_mode():
 
 
 def all_mode():
-    install()
-    fetch_servers("all")
+    build = release()
+    with ThreadPoolExecutor(1) as background:
+        program = background.submit(call, "packaging/build", build.folder,
+                                    "leasehold")
+        install()
+        fetch_servers("all")
+        note("Building the program")
+        program.result()
+    # CMake looks for some of the tools that have just been installed.
     build = release()
     left_out = suites.choose(suites.LONG, build)
     run_overlapped(build, [x for x in build.tests() if x not in left_out],
