@@ -5,6 +5,7 @@ import contextlib
 import datetime
 import json
 import os
+import re
 import signal
 import sqlite3
 import time
@@ -49,9 +50,13 @@ class OneAnswer(HistoryTest):
 
     def test_units_are_known_before_their_first_run(self):
         self.run_as("a", "true")
+        token = self.world.show()["token"]
         self.pool("a", work=["v", "w", "x"],
                   pool={"schedule": {"cron": "0 2 29 2 *"}})
-        wait_for(lambda: "due in" in self.call("list").out, 10, "the pool")
+        # The pool holds each unit for a moment, to learn when it is due.
+        given_back = rf"due in.*\nw +free +\S+ +(?!{token} )\d.*\nx .*due in"
+        wait_for(lambda: re.search(given_back, self.call("list").out), 10,
+                 "the pool")
         got = self.call("list", "--no-headers", "--sort", "token")
         self.assertRegex(got.out, r"^v .*due in.*\nx .*due in.*\nw .*\n$")
         self.assertEqual(got.err,
