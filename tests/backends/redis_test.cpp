@@ -14,6 +14,7 @@
 #include <optional>
 #include <ostream>
 #include <thread>
+#include <vector>
 
 using namespace leasehold;
 using namespace leasehold::backend;
@@ -643,6 +644,32 @@ BOOST_AUTO_TEST_CASE(a_single_server_is_not_taken_for_a_group) {
   BOOST_TEST(
     has(source(20s, test::redis_url("sentinel=x")).check_schema().detail,
         "is not a Sentinel"));
+}
+
+BOOST_AUTO_TEST_CASE(sessions_share_the_search_while_there_is_no_primary) {
+  test::tcp_proxy first{port()};
+  test::tcp_proxy second{port()};
+  first.refuse();
+  second.refuse();
+  auto url = through(first);
+  url.insert(url.rfind('/'), ",127.0.0.1:" + std::to_string(second.port()));
+  url += url.find('?') == url.npos ? "?sentinel=x" : "&sentinel=x";
+  auto shared = source(2s, url);
+  auto op = operation::acquire("job", "ann", 60s);
+  BOOST_TEST(run(*shared.open(), op).code == ec::unavailable);
+  for (auto* x : {&first, &second}) {
+    x->heal();
+    x->swallow();
+  }
+  auto began = steady_clock::now();
+  std::vector<std::jthread> sessions(30);
+  for (auto& x : sessions)
+    x = std::jthread{[&] { shared.open()->execute({&op, 1}); }};
+  sessions.clear();
+  auto turns = static_cast<std::size_t>((steady_clock::now() - began) / 400ms);
+  BOOST_TEST(first.accepted() > 0u);
+  BOOST_TEST(first.accepted() <= turns);
+  BOOST_TEST(second.accepted() <= turns);
 }
 
 BOOST_AUTO_TEST_CASE(tls_to_a_plain_port_gets_the_other_scheme) {

@@ -128,6 +128,16 @@ bool redis_group::is_silent(const redis_place& x) const {
   return is_one_of(x, silent_);
 }
 
+bool redis_group::is_misnamed(const redis_place& x) const {
+  std::lock_guard guard{mtx_};
+  return is_one_of(x, misnamed_);
+}
+
+void redis_group::note_misnamed(const redis_place& x, bool is_misnamed) {
+  std::lock_guard guard{mtx_};
+  set_member(misnamed_, x, is_misnamed);
+}
+
 std::shared_ptr<void>
 redis_group::share_watch(const std::function<std::shared_ptr<void>()>& start) {
   std::lock_guard guard{mtx_};

@@ -3,6 +3,7 @@
 // The servers behind one URL: what the URL says, and what has been learned.
 #pragma once
 
+#include "leasehold/redis/redis_turns.hpp"
 #include "leasehold/session/login.hpp"
 #include "leasehold/session/store_call.hpp"
 #include "leasehold/tls/store_tls.hpp"
@@ -90,6 +91,8 @@ public:
 
   const redis_settings settings;
 
+  redis_turns turns{settings.timeout};
+
   /// Nothing until a session has worked.
   std::optional<bool> is_cluster() const;
 
@@ -126,6 +129,11 @@ public:
 
   bool is_silent(const redis_place& x) const;
 
+  /// Whether its certificate had the name of a seed instead of its own.
+  bool is_misnamed(const redis_place& x) const;
+
+  void note_misnamed(const redis_place& x, bool is_misnamed);
+
   /// The one watch of the group, which lives as long as somebody keeps it.
   std::shared_ptr<void>
   share_watch(const std::function<std::shared_ptr<void>()>& start);
@@ -138,6 +146,7 @@ private:
   limit_clock::time_point epoch_heard_;
   std::vector<redis_place> learned_;
   std::vector<redis_place> silent_;
+  std::vector<redis_place> misnamed_;
   std::vector<redis_place> strangers_;
   std::string identity_;
   std::weak_ptr<void> watch_;

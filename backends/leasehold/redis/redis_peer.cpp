@@ -5,6 +5,7 @@
 
 #include <netdb.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace leasehold::internal {
@@ -24,15 +25,24 @@ std::vector<std::string> certificate_names(const redis_settings& settings,
   return result;
 }
 
-server_socket dial(const redis_settings& settings, const redis_address& to,
+server_socket dial(redis_group& group, const redis_address& to,
                    duration patience) {
+  auto& settings = group.settings;
+  auto names = certificate_names(settings, to.named);
+  auto own_name = names.front();
+  // Each name that does not match costs a handshake.
+  if (group.is_misnamed(to.named))
+    std::rotate(names.begin(), names.begin() + 1, names.end());
   std::string problem;
-  for (auto& name : certificate_names(settings, to.named)) {
+  for (auto& name : names) {
     try {
       std::optional<tls_session> tls;
       if (settings.tls)
         tls = settings.tls->start(name);
-      return {to.socket, std::move(tls), limit_clock::now() + patience};
+      server_socket made{to.socket, std::move(tls),
+                         limit_clock::now() + patience};
+      group.note_misnamed(to.named, name != own_name);
+      return made;
     } catch (const certificate_error& e) {
       problem = e.what();
     } catch (const std::runtime_error& e) {
@@ -109,7 +119,7 @@ std::vector<redis_address> addresses_of(const redis_place& place) {
 redis_peer::redis_peer(redis_group_ptr group, redis_address to,
                        duration its_patience, std::stop_token stop)
   : address(std::move(to)), patience(its_patience),
-    wire(dial(group->settings, address, patience)), group_(std::move(group)) {
+    wire(dial(*group, address, patience)), group_(std::move(group)) {
   wire.is_unwanted = [stop] { return stop.stop_requested(); };
 }
 

@@ -223,14 +223,25 @@ redis_peer find_primary(const redis_group_ptr& group,
   using namespace std::chrono_literals;
   auto timeout = group->settings.timeout;
   auto end = limit_clock::now() + timeout;
+  auto is_shared = !only && group->has_guides();
   // A frozen server delays the others little, and a slow one is reached later.
   for (auto patience = std::min<duration>(timeout / 4, 400ms);;
        patience = std::min<duration>(patience * 2, 4s)) {
-    search_round round{group, patience, stop};
-    if (auto found = round.run(only))
-      return std::move(*found);
-    if (!round.has_met_silence() || limit_clock::now() >= end)
-      throw redis_obstacle{round.obstacle};
+    auto failed = is_shared ? group->turns.await_turn(stop) : std::nullopt;
+    if (!failed) {
+      auto begun = limit_clock::now();
+      search_round round{group, patience, stop};
+      auto found = round.run(only);
+      if (!found)
+        failed = redis_failed_round{round.obstacle, round.has_met_silence()};
+      // A round that was cut short says nothing about the servers.
+      if (is_shared && !stop.stop_requested())
+        group->turns.end_round(begun, failed);
+      if (found)
+        return std::move(*found);
+    }
+    if (!failed->has_met_silence || limit_clock::now() >= end)
+      throw redis_obstacle{failed->obstacle};
   }
 }
 

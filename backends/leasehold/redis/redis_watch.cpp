@@ -59,9 +59,15 @@ public:
     auto asked = std::move(guide);
     asked->wire.is_unwanted = [stop] { return stop.is_requested(); };
     auto believed = group_->believed().primary;
-    // One that names another primary may be of another store.
-    if (asked->ask_for_primary().primary == believed && believed && is_new)
-      group_->note_guides(asked->ask_for_guides());
+    try {
+      // One that names another primary may be of another store.
+      if (asked->ask_for_primary().primary == believed && believed && is_new)
+        group_->note_guides(asked->ask_for_guides());
+    } catch (const redis_obstacle& e) {
+      // All nodes say so during an election, which new connections would slow.
+      if (!std::string_view{e.what()}.starts_with("CLUSTERDOWN"))
+        throw;
+    }
     guide = std::move(asked);
   }
 
