@@ -106,7 +106,8 @@ def check(root, build, unit, flags, files):
     source.write_text(text)
     expanded = subprocess.run(["clang++", *flags, "-E", "-C", source],
                               capture_output=True).stdout
-    seen = "|".join(re.escape(str(x)) for x in files if bytes(x) in expanded)
+    included = b"".join(set(re.findall(rb'# 1 "(.*")', expanded)))
+    seen = "|".join(re.escape(str(x)) for x in files if bytes(x) in included)
     config = root / ".clang-tidy"
     command = ["clang-tidy", "--quiet", "--warnings-as-errors=*",
                *(f"--load={build / x}" for x in PLUGINS),
