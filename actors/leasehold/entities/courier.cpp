@@ -104,7 +104,7 @@ caf::actor courier::make_handle(caf::actor_system& sys,
     timeout = timeout > 0s ? std::min(timeout, max_duration) : self->timeout_;
   auto kept
     = std::pair{std::move(region), caf::actor_cast<caf::strong_actor_ptr>(
-                                     owner ? self->lease_ : caf::actor_addr{})};
+                                     self ? self->lease_ : caf::actor_addr{})};
   return caf::actor_cast<caf::actor>(inbox::make(
     sys, [self, timeout, to = caf::actor_cast<courier_impl>(std::move(owner)),
           id = std::move(id), kept = std::move(kept)](

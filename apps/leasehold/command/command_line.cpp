@@ -45,7 +45,7 @@ void hide_credentials(int argc, char** argv) {
     std::string_view word{argv[i]};
     auto begin = word.find(':');
     if (auto end = word.rfind('@'); begin < end && end != word.npos) {
-      begin = std::min(word.find_first_not_of("/", begin + 1), end);
+      begin = std::min(word.find_first_not_of('/', begin + 1), end);
       cover(word.substr(begin, end - begin));
     }
     constexpr std::string_view key = "password=";
