@@ -57,8 +57,8 @@ struct fixture {
   }
 
   /// The server's URL with another port.
-  static std::string through(const test::tcp_proxy& proxy) {
-    auto url = test::redis_url();
+  static std::string through(const test::tcp_proxy& proxy,
+                             std::string url = test::redis_url()) {
     auto begin = url.rfind(':') + 1;
     return url.replace(begin, url.rfind('/') - begin,
                        std::to_string(proxy.port()));
@@ -651,9 +651,8 @@ BOOST_AUTO_TEST_CASE(sessions_share_the_search_while_there_is_no_primary) {
   test::tcp_proxy second{port()};
   first.refuse();
   second.refuse();
-  auto url = through(first);
+  auto url = through(first, test::redis_url("sentinel=x"));
   url.insert(url.rfind('/'), ",127.0.0.1:" + std::to_string(second.port()));
-  url += url.find('?') == url.npos ? "?sentinel=x" : "&sentinel=x";
   auto shared = source(2s, url);
   auto op = operation::acquire("job", "ann", 60s);
   BOOST_TEST(run(*shared.open(), op).code == ec::unavailable);

@@ -64,7 +64,10 @@ redis_obstacle redis_obstacle::of(const redis_answer& got) {
   // `login_source` has already waited for a password that may change.
   if (is_refused_login(got))
     return {kind::unfit, with_advice(got)};
-  return {passes(got) ? kind::outage : kind::setup, with_advice(got)};
+  redis_obstacle result{passes(got) ? kind::outage : kind::setup,
+                        with_advice(got)};
+  result.is_cluster_down = got.code == "CLUSTERDOWN";
+  return result;
 }
 
 failure explain(const redis_answer& got, bool is_write) {

@@ -42,6 +42,8 @@ struct redis_obstacle : std::runtime_error {
 
   kind cause;
   ec also;
+  /// The server has answered that its cluster is down.
+  bool is_cluster_down = false;
 };
 
 failure explain(const redis_answer& got, bool is_write);

@@ -65,7 +65,7 @@ public:
         group_->note_guides(asked->ask_for_guides());
     } catch (const redis_obstacle& e) {
       // All nodes say so during an election, which new connections would slow.
-      if (!std::string_view{e.what()}.starts_with("CLUSTERDOWN"))
+      if (!e.is_cluster_down)
         throw;
     }
     guide = std::move(asked);
