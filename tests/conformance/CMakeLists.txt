@@ -1,3 +1,6 @@
+# These stores must also have what is optional for a store of a user.
+add_compile_definitions(LEASEHOLD_BUILT_IN_STORES)
+
 leasehold_add_test(conformance
   SOURCES memory_test.cpp sqlite_test.cpp
   LINK leasehold::actors leasehold::sql SOCI::sqlite3

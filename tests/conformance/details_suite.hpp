@@ -112,6 +112,32 @@ BOOST_AUTO_TEST_CASE(retired_work_does_not_wait_for_its_rerun) {
   BOOST_TEST(acquire_if({.since_end = 1h}).code == ec::none);
 }
 
+// contract 417
+BOOST_AUTO_TEST_CASE(an_acquire_that_skips_retired_work_changes_nothing) {
+  auto skip = operation::acquire("job", "bob", 100s);
+  skip.exit = exit_mode::retired;
+  end_run(acquire_if({}));
+  BOOST_TEST(release(token_of("job", "bob", run(skip)), exit_mode::abandoned)
+             == ec::none);
+  auto last = acquire_if({});
+  BOOST_TEST(run(skip).code == ec::lease_held);
+  end_run(last, exit_mode::retired);
+  auto before = row_of("job");
+  for (auto rule : {backend::due_rule{}, {.since_begin = 1h}}) {
+    skip.due = rule;
+    auto got = run(skip);
+#ifndef LEASEHOLD_BUILT_IN_STORES
+    // A store may ignore the condition.
+    if (got.ok())
+      return;
+#endif
+    BOOST_TEST((got.code == ec::not_due && got.also == ec::retire));
+    BOOST_TEST((got.number == last.number && got.holder_id == "ann"));
+    BOOST_TEST((row_of("job") == before));
+  }
+  BOOST_TEST((acquire_if({}).previous.exit == exit_mode::retired));
+}
+
 BOOST_AUTO_TEST_CASE(a_time_is_due_from_when_it_comes_until_a_success) {
   auto now = st->list({}).now_us;
   auto early = acquire_if({.at_us = now + 900'000'000});

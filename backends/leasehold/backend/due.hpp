@@ -22,7 +22,7 @@ struct past_runs {
   /// The schedule of the last grant that had one.
   std::int64_t schedule = 0;
 
-  /// Lifts `since_end`: pools learn of a retirement by acquiring.
+  /// Lifts `since_end`, so that a pool hears of a retirement at once.
   bool is_retired = false;
 };
 
@@ -41,6 +41,19 @@ inline std::int64_t end_of_pause(std::int64_t from_us, duration pause,
                                  std::int64_t now_us) noexcept {
   auto reach = pause + std::chrono::minutes{10};
   return from_us - now_us > reach.count() ? 0 : from_us + pause.count();
+}
+
+/// The answer to an acquire that skips the retired record with this token.
+inline backend::outcome refuse_retired(std::int64_t number,
+                                       std::string holder_id,
+                                       std::int64_t now_us) {
+  backend::outcome result;
+  result.code = ec::not_due;
+  result.also = ec::retire;
+  result.number = number;
+  result.now_us = now_us;
+  result.holder_id = std::move(holder_id);
+  return result;
 }
 
 /// The answer to an acquire that is not due; nothing if it is.

@@ -87,6 +87,8 @@ outcome acquire(record& rec, std::int64_t& last_number, const operation& op,
     result.holder_id = rec.holder_id;
     return result;
   }
+  if (op.skips_retired() && rec.exit == exit_mode::retired)
+    return internal::refuse_retired(rec.number, rec.holder_id, now);
   auto& details = rec.details;
   auto is_handed_over = details.reason == release_reason::handover;
   internal::past_runs past{details.success_began_us, details.success_ended_us,

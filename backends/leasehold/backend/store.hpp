@@ -120,7 +120,8 @@ struct operation {
   std::int64_t sequence = 0;
 
   /// release: finished, abandoned or retired. Anything else is answered with
-  /// `invalid_exit_mode` before every other check.
+  /// `invalid_exit_mode` before every other check. acquire: see
+  /// `skips_retired`.
   exit_mode exit = exit_mode::none;
 
   /// release: this repeats a call whose outcome was unknown; if the row shows
@@ -162,6 +163,14 @@ struct operation {
 
   bool is_annotation() const noexcept {
     return kind == op_kind::read && !note.empty();
+  }
+
+  /// Whether it is an acquire whose `exit` is retired. A record with that exit
+  /// stays as it is, and the answer is `not_due` and `retire`, with the number
+  /// and the holder of the record. This comes before `due`. A store may ignore
+  /// it, as earlier versions do, so the caller must check its grant as well.
+  bool skips_retired() const noexcept {
+    return kind == op_kind::acquire && exit == exit_mode::retired;
   }
 
   /// Whether it is a release that also clears the state.

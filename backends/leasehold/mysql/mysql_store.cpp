@@ -196,7 +196,7 @@ private:
       rows.add(ops_[i].ttl.count());
       rows.add(ops_[i].request);
       rows.add_hex(ops_[i].contact);
-      if (has_due_rule(ops_[i])) {
+      if (is_conditional(i)) {
         rows.add(ops_[i].due.schedule);
         rows.add(versions_[i]);
       }

@@ -147,7 +147,7 @@ private:
     binary_array versions{pg_type::bigint};
     for (auto i : chunk) {
       schedules.add(ops_[i].due.schedule);
-      if (has_due_rule(ops_[i]))
+      if (is_conditional(i))
         versions.add(versions_[i]);
       else
         versions.add_null();
@@ -160,7 +160,7 @@ private:
   statement_fault claim(const indexes& chunk, bool is_first_attempt,
                         indexes& incomplete) override {
     auto has_rule = std::ranges::any_of(
-      chunk, [this](auto i) { return has_due_rule(ops_[i]); });
+      chunk, [this](auto i) { return is_conditional(i); });
     auto is_plain = !has_rule && std::ranges::all_of(chunk, [this](auto i) {
       return ops_[i].contact.empty();
     });

@@ -234,6 +234,10 @@ local function acquire(key, expires, updated, exit, owner, holder, ttl, request,
     end
     return {'held', owner, expires}
   end
+  if string.sub(rule, 1, 1) == 'r' then
+    if exit == 'retired' then return {'retired', owner} end
+    rule = string.sub(rule, 2)
+  end
   local past = owner and details(key, updated, exit, owner) or no_past
   local answer, schedule = not_due(rule, past, exit)
   if answer then return answer end

@@ -48,13 +48,14 @@ std::string_view holder_of(redis_view owner) {
   return text.substr(std::min(text.find(' '), text.size() - 1) + 1);
 }
 
-/// A due rule as the script reads it; empty for none.
+/// The conditions of an acquire as the script reads them; empty for none.
 std::string rule_of(const operation& op) {
+  std::string skips = op.skips_retired() ? "r" : "";
   if (!has_due_rule(op))
-    return {};
+    return skips;
   auto word = [](std::int64_t x) { return std::to_string(x) + ' '; };
   auto& due = op.due;
-  return word(due.since_end.count()) + word(due.since_begin.count())
+  return skips + word(due.since_end.count()) + word(due.since_begin.count())
          + word(due.at_us) + word(due.missed_us) + std::to_string(due.schedule);
 }
 
@@ -310,6 +311,9 @@ private:
                         "Redis: token space exhausted: key " + keys_.number
                           + " has reached the maximum; choose another table "
                             "with `table:`, or with ?table= in the URL"});
+    if (status == "retired")
+      return refuse_retired(from[1].integer(), std::string{holder_of(from[1])},
+                            now);
     result.number = from[1].integer();
     result.expires_us = from[2].integer();
     if (status == "held") {

@@ -151,7 +151,7 @@ void batch_store::acquire(indexes chunk) {
 statement_fault batch_store::refuse_undue(indexes& chunk) {
   indexes ruled;
   for (auto i : chunk)
-    if (has_due_rule(ops_[i]))
+    if (is_conditional(i))
       ruled.push_back(i);
   if (ruled.empty())
     return {};
@@ -160,8 +160,10 @@ statement_fault batch_store::refuse_undue(indexes& chunk) {
     if (auto fault = read_past_runs(ruled); !fault.why.ok())
       return fault;
   // That statement may have been the first to find out.
-  if (!format_.has_details)
+  if (!format_.has_details) {
+    std::erase_if(ruled, [this](auto i) { return !has_due_rule(ops_[i]); });
     fail(ruled, outdated());
+  }
   chunk = unanswered(chunk);
   return {};
 }

@@ -194,7 +194,11 @@ protected:
                      row.timestamp("success_ended_at"),
                      row.timestamp("attempted_at"), row.integer("schedule"),
                      row.bytes("exit_mode") == "retired"};
-      if (auto answer = refuse_unless_due(ops_[i].due, past, result.now_us))
+      if (past.is_retired && ops_[i].skips_retired())
+        result = refuse_retired(-version, std::string{row.bytes("holder_id")},
+                                result.now_us);
+      else if (auto answer
+               = refuse_unless_due(ops_[i].due, past, result.now_us))
         result = std::move(*answer);
     } else if (!row.is_null("holder_id")
                && row.bytes("holder_id") != ops_[i].holder_id) {
@@ -206,14 +210,21 @@ protected:
     }
   }
 
+  /// Whether an acquire depends on what `decide_due` finds. A table of version
+  /// 1 cannot skip retired work.
+  bool is_conditional(std::size_t i) const {
+    return has_due_rule(ops_[i])
+           || (ops_[i].skips_retired() && format_.has_details);
+  }
+
   table_format format_;
 
   // The call in progress.
   call_deadline deadline_;
   std::span<const operation> ops_;
   std::vector<outcome> results_;
-  /// An acquire with a due rule claims an existing record only if it still has
-  /// this version.
+  /// A conditional acquire claims an existing record only if it still has this
+  /// version.
   std::vector<std::int64_t> versions_;
   /// The hooks add operations that found the effect of their earlier attempt,
   /// and so wrote nothing.

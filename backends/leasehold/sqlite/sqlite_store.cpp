@@ -272,6 +272,8 @@ private:
   /// free and due.
   std::optional<outcome> refusal(const operation& op, const sqlite_row* row,
                                  std::int64_t now) {
+    if (op.skips_retired() && row != nullptr && row->exit == "retired")
+      return refuse_retired(row->number, row->holder_id, now);
     if (!format_.has_details && has_due_rule(op))
       return result_of(outdated_table(options_));
     if (row == nullptr || row->released()
