@@ -248,6 +248,12 @@ struct run_options {
   duration time_limit{0};
   /// A success clears the state, so that only retries and successors resume.
   bool afresh = false;
+  /// Retired work does not start, and its record stays as it is. The call
+  /// succeeds with the exit `retired`.
+  bool skips_retired = false;
+  /// A run that stores no checkpoint for so long is stopped, and fails with
+  /// work_failed. Zero or less means no limit.
+  duration progress_within{0};
 };
 
 /// A run that succeeded.
@@ -289,6 +295,9 @@ struct elect_options {
   /// The function has returned and the lease was released, as finished or
   /// retired.
   std::function<void(const token&, exit_mode)> on_relinquished{};
+
+  /// As in run_options.
+  duration progress_within{0};
 };
 
 /// Zero or less means the default, except for `grace`.
@@ -326,6 +335,10 @@ struct pool_options {
   /// A success clears the state, so that only retries and successors resume.
   /// Each due time also begins without a state.
   bool afresh = false;
+  /// The function is not called for a unit that any holder has retired.
+  bool skips_retired = false;
+  /// As in run_options.
+  duration progress_within{0};
 };
 
 /// How many units retired or died. A pool also succeeds if it was stopped, or

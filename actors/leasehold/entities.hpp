@@ -141,18 +141,29 @@ concept response_promise = requires(T x) {
 /// Those of an entity are answered before its own caller stops waiting.
 /// @throws std::invalid_argument if `region` is null.
 template <class Handle = caf::actor>
-Handle entity(const region_actor& region, std::string id,
-              duration timeout = {}) {
+Handle entity(const region_actor& region, std::string id, duration timeout) {
   return caf::actor_cast<Handle>(
     detail::entity_handle(region, std::move(id), timeout));
+}
+
+/// As above, with the timeout of the REGION.
+template <class Handle = caf::actor>
+Handle entity(const region_actor& region, std::string id) {
+  return entity<Handle>(region, std::move(id), duration{0});
 }
 
 /// In an entity: a handle to another one of its type.
 /// @throws std::invalid_argument if `job` is not that of an entity.
 template <class Handle = caf::actor>
-Handle entity(const assignment& job, std::string id, duration timeout = {}) {
+Handle entity(const assignment& job, std::string id, duration timeout) {
   return caf::actor_cast<Handle>(
     detail::entity_handle(job, std::move(id), timeout));
+}
+
+/// As above, with the timeout of the REGION.
+template <class Handle = caf::actor>
+Handle entity(const assignment& job, std::string id) {
+  return entity<Handle>(job, std::move(id), duration{0});
 }
 
 /// In an entity or a singleton: a handle to an entity of any type in the same

@@ -27,6 +27,14 @@ caf::error to_error(const backend::outcome& x);
 /// Absent if its `due.at_us` is done or missed.
 std::optional<duration> due_in(const caf::error& err);
 
+namespace internal {
+
+/// The token that has retired `work_id`, if an acquire_request failed for that
+/// reason.
+std::optional<token> retired_with(const caf::error& err, std::string work_id);
+
+} // namespace internal
+
 /// The exit reason that asks a worker to stop for a wish. It equals
 /// user_shutdown, and its second code is `why`: handover or paused.
 caf::error stop_for(ec why, std::string detail);

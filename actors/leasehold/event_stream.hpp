@@ -56,7 +56,8 @@ enum class event_kind : std::uint8_t {
   fleet_warning,   ///< `result`
   fleet_waiting,   ///< `in_force` (it is quarantined)
   // leader_observer, without a leader_event
-  term_failed, ///< `result`
+  term_failed,     ///< `result`
+  election_failed, ///< `result`
 };
 
 /// The arguments of one observer call. It borrows them, so it allocates nothing
@@ -166,6 +167,9 @@ public:
 
   void on_term_failed(const token& tok, ec cause,
                       std::string_view detail) override;
+
+  void on_election_failed(std::string_view name, ec cause,
+                          std::string_view detail) override;
 
   void on_sweep(duration retention, bool include_expired, std::uint64_t deleted,
                 const result_info& info) override;

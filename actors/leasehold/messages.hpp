@@ -153,6 +153,10 @@ struct acquire_request {
 
   /// Set by leasehold's own actors, whose waits outlast a short outage.
   internal::acquire_repeats repeats{};
+
+  /// Retired work fails with not_due and retire, and its record stays as it is.
+  /// Some stores grant it all the same: see operation::skips_retired.
+  bool skips_retired = false;
 };
 
 /// Fails every pending acquire that has this ticket with `cancelled`. A grant
@@ -252,9 +256,10 @@ struct confirmation {
   std::int64_t expires_us = 0;
 };
 
-/// The API of one holder. Ends on an exit message; its HOLDs then quit with the
-/// same reason, and unreleased leases lapse. Unless it is killed, it first
-/// completes the releases that have begun, for a minute at most.
+/// The API of one holder. Ends on an exit message, unless that has the reason
+/// `normal`. Its HOLDs then quit with the same reason, and unreleased leases
+/// lapse. Unless it is killed, it first completes the releases that have begun,
+/// for a minute at most.
 ///
 /// It also ends once there is no handle to it and none of its leases is in use.
 /// A lease is in use while anybody could learn of its loss: from its window, a
@@ -435,7 +440,8 @@ using leader_actor = typed_actor<
   // never fails
   caf::result<void>(resign)>;
 
-/// Runs the pool. Answered when all slots have ended or the pool was stopped.
+/// Runs the pool. Answered when it was stopped, or when all slots have ended
+/// unless it `outlives_units`.
 struct run_pool {};
 
 struct pool_result {
@@ -449,8 +455,10 @@ struct stop_pool {
   stop_mode how = stop_mode::stop;
 };
 
-/// Adds units of work, which start at once if the pool is running. A unit that
-/// is being removed restarts when its removal is complete.
+/// Adds units of work. They start at once, also in a pool that has ended
+/// because its other units have; a run_pool then joins that run. Before the
+/// first run_pool and after a stop_pool, they wait for run_pool. A unit that is
+/// being removed restarts when its removal is complete.
 struct add_work {
   std::vector<std::string> work_ids;
 };
@@ -473,6 +481,20 @@ struct removed_work {
   std::uint32_t count = 0;
 };
 
+/// Makes these the units of a pool: adds the new ones as add_work does, and
+/// removes those that are missing as remove_work does. All others are not
+/// affected. The list may be empty, and may name a unit twice.
+struct replace_work_ids {
+  std::vector<std::string> work_ids;
+  stop_mode how = stop_mode::stop;
+};
+
+/// The units that a replace_work_ids has removed have ended.
+struct replaced_work_ids {
+  std::uint32_t added = 0;
+  std::uint32_t removed = 0;
+};
+
 struct get_active_slots {};
 
 /// The work IDs whose work is executing.
@@ -489,10 +511,16 @@ using pool_actor = typed_actor<
   // never fails; harmless if it does not run
   caf::result<void>(stop_pool), caf::result<active_slots>(get_active_slots),
   // pool_empty_work_ids, pool_empty_work_id, pool_duplicate_work_id (listed
-  // twice, or already in the pool): then none is added
+  // twice, or already in the pool), cancelled (the pool or its LEASE is
+  // ending): then none is added
   caf::result<added_work>(add_work),
   // invalid_argument if one is not in the pool: then none is removed
   caf::result<removed_work>(remove_work)>;
+
+/// A further interface of a POOL: see work_list_of.
+using work_list_actor = typed_actor<
+  // pool_empty_work_id, cancelled: then nothing changes
+  caf::result<replaced_work_ids>(replace_work_ids)>;
 
 struct assignment;
 

@@ -16,7 +16,8 @@ namespace leasehold {
 struct pool_options {
   lease_actor lease;
 
-  /// At least one, no two equal. More can be added, and any removed, later.
+  /// No two equal, and at least one unless the pool `outlives_units`. They can
+  /// change later: see work_list_of, add_work and remove_work.
   std::vector<std::string> work_ids;
 
   worker_factory work;
@@ -41,6 +42,14 @@ struct pool_options {
   /// A success clears the state, so that only retries and successors resume.
   /// Each due time also begins without a state.
   bool afresh = false;
+  /// The pool may start without units, and runs until it is stopped.
+  bool outlives_units = false;
+  /// No worker starts for a unit that any holder has retired, and its record
+  /// stays as it is.
+  bool skips_retired = false;
+  /// A run that stores no checkpoint for so long is stopped, and fails with
+  /// work_failed. Zero or less means no limit.
+  duration progress_within{0};
 };
 
 /// The first problem, in this order: pool_lease_required, pool_empty_work_ids,
@@ -50,5 +59,14 @@ caf::error check(const pool_options& options);
 
 /// Spawns a POOL; nothing starts before run_pool. See `check` for the errors.
 spawned<pool_actor> spawn_pool(caf::actor_system& sys, pool_options options);
+
+/// The same POOL, with the interface that takes a whole new list of units:
+///
+///     post_anon(work_list_of(pool), replace_work_ids{{"eu", "us"}});
+///
+/// @pre `pool` is a result of spawn_pool.
+inline work_list_actor work_list_of(const pool_actor& pool) {
+  return caf::actor_cast<work_list_actor>(pool);
+}
 
 } // namespace leasehold

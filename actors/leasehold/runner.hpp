@@ -80,6 +80,12 @@ struct runner_options {
   duration time_limit{0};
   /// A success clears the state, so that only retries and successors resume.
   bool afresh = false;
+  /// Retired work does not start, and its record stays as it is. The call
+  /// succeeds with the exit `retired`.
+  bool skips_retired = false;
+  /// A run that stores no checkpoint for so long is stopped, and fails with
+  /// work_failed. Zero or less means no limit.
+  duration progress_within{0};
 };
 
 /// The first problem, in this order: worker_lease_required,

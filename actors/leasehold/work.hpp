@@ -81,6 +81,10 @@ public:
   /// before the worker starts.
   std::shared_ptr<detail::entity_link> link;
 
+  /// The option of that name, for this run. Only the worker's factory may
+  /// change it.
+  duration progress_within{0};
+
 private:
   lease_window_ptr window_;
   std::stop_source stop_;
@@ -191,13 +195,16 @@ using work_results::used_as_lock;
 
 /// Reports the result of an actor worker and quits. A child from
 /// spawn_worker_child may call it too, which ends the worker and its other
-/// children. The first result counts.
+/// children. The first result counts. After a success, the children first
+/// handle the messages that were sent to them. A caf::blocking_actor cannot
+/// quit, and must return from its function.
 template <class Self>
 void finish(Self* self, const assignment& job, work_result result) {
   if (!job.control
       || !job.control->takes_result(internal::address_of_actor(self), result))
     post(self, std::move(result)).send(job.slot);
-  self->quit();
+  if constexpr (requires { self->quit(); })
+    self->quit();
 }
 
 } // namespace leasehold

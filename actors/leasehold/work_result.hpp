@@ -33,9 +33,23 @@ struct work_result {
 
   /// The exit to record in place of the one that follows from `code`. It states
   /// that nothing of the work is still running, so the lease is released even
-  /// if its window has closed. Ignored after a fence, with work_threw, and
-  /// unless it is finished, abandoned or retired.
+  /// if its window has closed, though not as a success. Ignored after a fence,
+  /// with work_threw, and unless it is finished, abandoned or retired.
   exit_mode exit = exit_mode::none;
+
+  /// This result with `value` as its state: `retired().with_state(at, codec)`.
+  /// If the codec fails, the run does, and its stored state stays.
+  template <class T, class Codec>
+  [[nodiscard]] work_result with_state(const T& value,
+                                       const Codec& codec) const {
+    auto bytes = codec.encode(value);
+    if (bytes)
+      return {code, detail, std::move(*bytes), reason, note, exit};
+    std::string why = "its final state could not be encoded";
+    if constexpr (requires { why += bytes.error().detail; })
+      why.append(": ").append(bytes.error().detail);
+    return {ec::work_failed, std::move(why), std::nullopt, reason, note};
+  }
 };
 
 /// What a pool tells its work about a run.

@@ -85,6 +85,11 @@ void leader_observer::on_term_failed(const token&, ec, std::string_view) {
   // nop
 }
 
+void leader_observer::on_election_failed(std::string_view, ec,
+                                         std::string_view) {
+  // nop
+}
+
 void leader_observer::on_relinquished(const token&, exit_mode) {
 }
 

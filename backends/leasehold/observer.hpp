@@ -124,7 +124,8 @@ public:
   /// The run ended and its exit is recorded.
   virtual void on_slot_released(const token& tok, exit_mode mode);
 
-  /// The work ID is done for good; the slot ended.
+  /// The work ID is done for good; the slot ended. With `skips_retired`, `tok`
+  /// may be that of another holder.
   virtual void on_slot_retired(const token& tok);
 
   /// A permanent error ended the slot.
@@ -148,7 +149,8 @@ public:
 
 /// Learns of what a leader goes through. Same rules as lease_observer. Of each
 /// election that was won, exactly one of on_lost, on_relinquished and
-/// on_term_failed follows on_elected, or none if the work was stopped.
+/// on_term_failed follows on_elected, or none if the work was stopped. With
+/// `skips_retired`, on_relinquished alone reports that the work had retired.
 class leader_observer {
 public:
   virtual ~leader_observer();
@@ -165,6 +167,10 @@ public:
   /// The work or its release has failed, though nobody had asked it to stop.
   virtual void on_term_failed(const token& tok, ec cause,
                               std::string_view detail);
+
+  /// The store has refused the election, or has not answered.
+  virtual void on_election_failed(std::string_view name, ec cause,
+                                  std::string_view detail);
 };
 
 /// Learns of sweeps that reached the store. Same rules as lease_observer.

@@ -157,6 +157,41 @@ BOOST_AUTO_TEST_CASE(the_release_waits_for_a_handler_that_is_running) {
   }
 }
 
+// contract 413
+BOOST_AUTO_TEST_CASE(children_with_threads_write_all_rows_of_a_success) {
+  std::atomic<int> written{0};
+  world own;
+  auto load = [&](caf::blocking_actor* self, const assignment& job) {
+    auto write = [&written, job](int) {
+      std::this_thread::sleep_for(1ms);
+      ++written;
+    };
+    auto detached = spawn_worker_child<caf::detached>(
+      self, job, [write] { return caf::behavior{write}; });
+    auto blocking
+      = spawn_worker_child(self, job, [write](caf::blocking_actor* me) {
+          for (auto goes_on = true; goes_on;)
+            me->receive(write, [&](const caf::exit_msg&) { goes_on = false; });
+        });
+    for (int row = 0; row < 100; ++row)
+      post_anon(row % 2 == 0 ? detached : blocking, row);
+    finish(self, job, retired("100"));
+  };
+  runner_options options;
+  options.lease = own.lasting;
+  options.work = worker_from(load);
+  options.grace = options.cleanup = 1h;
+  auto runner = *spawn_runner(own.sys, options);
+  post(own.self, run_work{"w"})
+    .request(runner, caf::infinite)
+    .receive(
+      [&](const run_result& x) {
+        BOOST_TEST((x.exit == exit_mode::retired));
+        BOOST_TEST(written == 100);
+      },
+      [](const caf::error& why) { BOOST_ERROR(render(why)); });
+}
+
 // contract 391
 BOOST_AUTO_TEST_CASE(a_running_child_hands_its_state_over_after_a_stop) {
   std::latch at_work{1};

@@ -55,12 +55,14 @@ BOOST_AUTO_TEST_CASE(the_text_of_an_error_or_exception_reaches_the_result) {
     spawn_worker_child<caf::linked>(self, job, throws, job);
     return idle(job);
   };
-  for (const auto& work :
-       {worker_from(throws), worker_from(quits), worker_from(has_child)}) {
+  for (const auto& [work, code] :
+       {std::pair{worker_from(throws), ec::work_threw},
+        {worker_from(quits), ec::work_failed},
+        {worker_from(has_child), ec::work_threw}}) {
     test_kit kit;
     const auto& run = kit.start("w", work);
     kit.await(run);
-    BOOST_TEST(code_of(run.error) == ec::work_threw);
+    BOOST_TEST(code_of(run.error) == code);
     BOOST_TEST(detail_of(run.error).ends_with(text));
   }
 }

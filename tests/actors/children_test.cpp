@@ -96,18 +96,18 @@ struct fixture {
     add(caf::actor_pool::make(home, 2, member, caf::actor_pool::round_robin()));
   }
 
-  /// The worker ignores a stop, and ends when it gets a number.
+  /// The worker ignores a stop, and ends when it gets a number: at 0 it fails.
   const test_run& start() {
-    const auto& run
-      = kit.start("w", worker_from([this](plain* self, const assignment& job) {
-                    spawn_each_form(self, job);
-                    return exit_aware(
-                      self, [](caf::exit_msg&) {},
-                      [this, self](int) {
-                        flood();
-                        self->quit();
-                      });
-                  }));
+    const auto& run = kit.start(
+      "w", worker_from([this](plain* self, const assignment& job) {
+        spawn_each_form(self, job);
+        return exit_aware(
+          self, [](caf::exit_msg&) {},
+          [this, self](int n) {
+            flood();
+            self->quit(n == 0 ? fail(ec::work_failed) : caf::error{});
+          });
+      }));
     kit.run();
     check_all_serve();
     return run;
@@ -147,9 +147,155 @@ BOOST_AUTO_TEST_CASE(no_form_of_child_handles_its_backlog_after_a_loss) {
 BOOST_AUTO_TEST_CASE(children_end_with_their_worker_and_before_the_release) {
   post_anon(start().worker, 0);
   BOOST_TEST(kit.run_until(
-    [&] { return kit.record("w")->exit == exit_mode::finished; }));
+    [&] { return kit.record("w")->exit == exit_mode::abandoned; }));
   BOOST_TEST(steps == 0);
   BOOST_TEST(ended == children.size());
+}
+
+// contract 413
+BOOST_AUTO_TEST_CASE(each_form_of_child_handles_its_backlog_after_a_success) {
+  const auto& run = start();
+  post_anon(run.worker, 1);
+  BOOST_TEST(kit.await(run, 1ms));
+  BOOST_TEST(run.exit == exit_mode::finished);
+  BOOST_TEST(steps == 9 * std::ssize(children));
+  BOOST_TEST(ended == children.size());
+}
+
+// contract 413
+BOOST_AUTO_TEST_CASE(rows_pass_a_chain_of_children_whoever_has_finished) {
+  auto load = [this](plain* self, const assignment& job) {
+    auto next = spawn_worker_child(self, job, [this, job] {
+      return caf::behavior{
+        [this, job](int) { steps += job.control->stop_requested() ? 0 : 1; }};
+    });
+    for (int hop = 0; hop < 5; ++hop)
+      next = spawn_worker_child(self, job, pass_to, next);
+    // This one never runs out of messages.
+    spawn_worker_child(self, job, [](plain* me) {
+      post(me, 0).send(caf::actor{me});
+      return caf::behavior{[me](int) { post(me, 0).send(caf::actor{me}); }};
+    });
+    for (int row = 0; row < 100; ++row)
+      post_anon(next, row);
+    finish(self, job, retired("100"));
+  };
+  auto delegate = [load](plain* self, const assignment& job) {
+    spawn_worker_child(self, job, load, job);
+    return caf::behavior{[](int) {}};
+  };
+  for (const auto& work : {worker_from(load), worker_from(delegate)}) {
+    const auto& run = kit.start("w", work);
+    BOOST_TEST(kit.await(run, 1ms));
+    BOOST_TEST(run.exit == exit_mode::retired);
+    BOOST_TEST(std::exchange(steps, 0) == 100);
+  }
+}
+
+// contract 413
+BOOST_AUTO_TEST_CASE(a_success_fails_if_a_child_does_not_get_to_its_messages) {
+  auto silent = kit.track(kit.sys.spawn([](plain* self) {
+    auto kept = std::make_shared<std::vector<caf::response_promise>>();
+    return caf::behavior{
+      [=](int) { return kept->emplace_back(self->make_response_promise()); }};
+  }));
+  auto work = worker_from([silent](plain* self, const assignment& job) {
+    auto writer = [silent, throws = job.tok.work_id() == "throws"](plain* me) {
+      return caf::behavior{[=](int row) {
+        if (throws)
+          throw std::runtime_error{"disk full"};
+        post(me, row).request(silent, 1h).await([](int) {});
+      }};
+    };
+    auto child = spawn_worker_child(self, job, writer);
+    return caf::behavior{[=](int) {
+      for (int row = 0; row < 2; ++row)
+        post_anon(child, row);
+      finish(self, job, retired("2"));
+    }};
+  });
+  for (std::string id : {"waits", "throws", "lost"}) {
+    const auto& run = kit.start(id, work);
+    post_anon(run.worker, 0);
+    kit.advance(9s);
+    BOOST_TEST(run.has_ended == (id == "throws"));
+    if (id == "lost")
+      kit.lose(id);
+    BOOST_TEST(kit.await(run, 2s));
+    BOOST_TEST(code_of(run.error)
+               == (id == "lost" ? ec::fenced : ec::work_failed));
+    BOOST_TEST(kit.record(id)->exit != exit_mode::retired);
+    BOOST_TEST(!kit.state(id));
+  }
+  auto region = *spawn_entities(kit.sys, {"n", kit.lease(), work, 1});
+  post_anon(entity(region, "x"), 0);
+  kit.advance(5min);
+  BOOST_TEST(kit.record("leasehold.entity/n:x")->exit == exit_mode::abandoned);
+  BOOST_TEST(!kit.state("leasehold.entity/n:x"));
+}
+
+// contract 391
+BOOST_AUTO_TEST_CASE(the_first_result_counts_even_if_the_factory_is_slow) {
+  struct idle : plain {
+    idle(caf::actor_config& cfg, const assignment&) : plain(cfg) {
+      // nop
+    }
+
+    caf::behavior make_behavior() override {
+      return {[](int) {}};
+    }
+  };
+
+  for (auto is_worker_first : {true, false}) {
+    // Both results come before the factory returns.
+    auto factory = [&](caf::actor_system& sys, const assignment& job) {
+      auto worker = spawn_worker<idle>(sys, job);
+      auto* self = caf::actor_cast<plain*>(worker);
+      auto child = spawn_worker_child<idle>(self, job, job);
+      auto report = [&](const caf::actor& by, const char* text) {
+        finish(caf::actor_cast<plain*>(by), job, failed(text));
+        post_anon(by, 0);
+      };
+      report(is_worker_first ? worker : child, "first");
+      report(is_worker_first ? child : worker, "second");
+      return worker;
+    };
+    const auto& run = kit.start("w", factory);
+    BOOST_TEST(kit.await(run, 1s));
+    BOOST_TEST(detail_of(run.error) == "first");
+  }
+}
+
+// contract 145
+BOOST_AUTO_TEST_CASE(only_an_exception_keeps_a_lease_from_being_released) {
+  auto refuser = [] {
+    return caf::behavior{[](int) -> caf::result<int> {
+      return caf::make_error(caf::sec::runtime_error, "busy");
+    }};
+  };
+  auto thrower = [] {
+    return caf::behavior{[](int) -> int { throw std::runtime_error{"busy"}; }};
+  };
+  auto work = worker_from([&](plain* self, const assignment& job) {
+    auto& id = job.tok.work_id();
+    if (id == "own handler")
+      self->set_exception_handler([](std::exception_ptr&) {
+        return caf::make_error(caf::sec::runtime_error);
+      });
+    auto whom = id == "child throws"    ? spawn_worker_child(self, job, thrower)
+                : id == "child refuses" ? spawn_worker_child(self, job, refuser)
+                                        : kit.track(kit.sys.spawn(refuser));
+    post(self, 1).request(whom, 1min).then([](int) {});
+  });
+  for (std::string id :
+       {"refused", "child refuses", "child throws", "own handler"}) {
+    const auto& run = kit.start(id, work);
+    BOOST_TEST(kit.await(run, 1s));
+    auto is_released = id.find("refuse") != id.npos;
+    BOOST_TEST(code_of(run.error)
+               == (is_released ? ec::work_failed : ec::work_threw));
+    BOOST_TEST((kit.record(id)->exit == exit_mode::abandoned) == is_released);
+  }
 }
 
 // contract 390

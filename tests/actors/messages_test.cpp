@@ -51,9 +51,9 @@ auto members(const T& x) {
     auto& [a, b, c, d, e, f, g, h] = x;
     return std::tie(a, b, c, d, e, f, g, h);
   } else {
-    static_assert(N == 13);
-    auto& [a, b, c, d, e, f, g, h, i, j, k, l, m] = x;
-    return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m);
+    static_assert(N == 14);
+    auto& [a, b, c, d, e, f, g, h, i, j, k, l, m, n] = x;
+    return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m, n);
   }
 }
 
@@ -287,7 +287,7 @@ BOOST_AUTO_TEST_CASE(fields_of_fleets_travel_only_when_they_are_set) {
 BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   auto tok = some_token();
   check_wire<0>(get_token{});
-  check_wire<13>(acquire_request{"w",
+  check_wire<14>(acquire_request{"w",
                                  true,
                                  duration{1},
                                  duration{2},
@@ -327,6 +327,8 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   check_wire<2>(resign{4, stop_mode::drain});
   check_wire<1>(add_work{{"v", "w"}});
   check_wire<1>(added_work{2});
+  check_wire<2>(replace_work_ids{{"v", "w"}, stop_mode::now});
+  check_wire<2>(replaced_work_ids{2, 3});
   check_wire<2>(remove_work{{"v", "w"}, stop_mode::now});
   check_wire<1>(removed_work{2});
   check_wire<0>(run_pool{});

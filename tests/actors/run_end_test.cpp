@@ -1,29 +1,153 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/backend/due.hpp"
 #include "leasehold/protocol/run_end.hpp"
 
 #include <boost/test/unit_test.hpp>
+
+#include <algorithm>
+#include <functional>
 
 namespace run_end_test {
 
 using namespace leasehold;
 using namespace leasehold::internal;
 
-void check_plan(run_facts facts, bool checkpoint, exit_mode release,
+struct simple_facts {
+  ec work;
+  ec lost;
+  bool has_state;
+  exit_mode declared = exit_mode::none;
+};
+
+void check_plan(simple_facts facts, bool checkpoint, exit_mode release,
                 ec result) {
   BOOST_TEST_CONTEXT("work " << to_string(facts.work) << ", lost "
                              << to_string(facts.lost)) {
-    auto plan = plan_end(facts);
-    BOOST_TEST(plan.checkpoint == checkpoint);
-    BOOST_TEST((plan.release == release));
-    BOOST_TEST((plan.result == result));
+    auto got = verdict_on({.work = facts.work,
+                           .has_state = facts.has_state,
+                           .declared = facts.declared,
+                           .lost = facts.lost});
+    BOOST_TEST(got.stores_state == checkpoint);
+    BOOST_TEST((got.release == release));
+    BOOST_TEST((got.result == result));
   }
 }
 
-run_plan plan_of(ec work) {
-  return plan_end({work, ec::none, true});
+run_verdict after_checkpoint(ec work, ec got) {
+  return verdict_on({.work = work, .has_state = true, .stored = got});
+}
+
+ec after_release(ec work, ec got) {
+  return verdict_on({.work = work, .released = got}).result;
+}
+
+/// Counts through all values of some fields, as an odometer does.
+class all_facts {
+public:
+  template <class T>
+  void vary(T run_facts::*field, std::vector<std::type_identity_t<T>> values) {
+    wheels_.emplace_back([=, at = std::size_t{0}](run_facts& x) mutable {
+      at = (at + 1) % values.size();
+      x.*field = values[at];
+      return at != 0;
+    });
+    now.*field = values[0];
+  }
+
+  bool turn() {
+    return std::ranges::any_of(wheels_, [this](auto& x) { return x(now); });
+  }
+
+  run_facts now;
+
+private:
+  std::vector<std::function<bool(run_facts&)>> wheels_;
+};
+
+/// The promise that `got` breaks, or null.
+const char* broken_promise(const run_facts& x, const run_verdict& got) {
+  auto is_stored_success = is_success(got.release, got.reason);
+  auto is_declared = is_success(x.declared, release_reason::none);
+  auto is_complete = x.work == ec::retire || is_declared;
+  auto was_stopped
+    = x.stop != release_reason::none || x.is_overdue || x.is_dropped;
+  auto is_refused = x.has_state && x.stored.value_or(ec::none) != ec::none;
+  auto is_fenced = x.work == ec::fenced || x.lost == ec::fenced;
+  auto is_cut = x.is_cut_short && did_not_fail(x.work);
+  auto is_released = got.release != exit_mode::none;
+  if (is_stored_success && !did_not_fail(x.work) && !is_declared)
+    return "a failure is no success";
+  if (is_stored_success && was_stopped && !is_complete)
+    return "after a stop, only complete work is a success";
+  if (x.lost != ec::none
+      && (is_stored_success || got.stores_state || got.result == ec::none))
+    return "after a loss, nothing is a success and nothing is stored";
+  if (is_fenced && (is_released || got.result != ec::fenced))
+    return "a fence comes first";
+  if (is_cut && (is_stored_success || got.stores_state))
+    return "work whose messages were dropped has failed";
+  if (is_stored_success && is_refused)
+    return "a success needs its final state";
+  if (x.work == ec::work_threw
+      && (got.stores_state || (is_released && !x.releases_thrower)))
+    return "a thrower stores nothing, and keeps its lease";
+  if (x.is_dropped && x.source == result_source::exit && !is_complete
+      && x.declared == exit_mode::none && got.result == ec::none)
+    return "an actor that follows its HOLD has no result";
+  if (x.afresh && got.release == exit_mode::finished && !is_stored_success
+      && !is_declared)
+    return "with afresh, only a success reads as finished";
+  if (got.recorded != (x.released == ec::none ? got.release : exit_mode::none))
+    return "only what the store has confirmed is recorded";
+  auto is_confirmed = x.released.value_or(ec::none) == ec::none;
+  if ((got.tally == run_tally::succeeded)
+      != (is_stored_success && is_confirmed && did_not_fail(x.work)))
+    return "a run counts as a success exactly if the store keeps one";
+  if (got.tally == run_tally::failed
+      && (got.result == ec::none || got.reason != release_reason::none
+          || x.lost != ec::none))
+    return "a stop or a loss is no failure";
+  auto is_undisturbed = !was_stopped && x.lost == ec::none && !x.is_cut_short
+                        && !is_refused && is_confirmed
+                        && x.reason == release_reason::none
+                        && x.declared == exit_mode::none && !x.has_ending;
+  if (is_undisturbed && !is_fenced
+      && got.tally
+           != (did_not_fail(x.work) ? run_tally::succeeded : run_tally::failed))
+    return "otherwise the result of the work counts";
+  return nullptr;
 }
 
 BOOST_AUTO_TEST_SUITE(run_end_suite)
+
+// contract 133, 146, 330, 393, 412
+BOOST_AUTO_TEST_CASE(each_combination_of_facts_keeps_every_promise) {
+  using f = run_facts;
+  using enum exit_mode;
+  all_facts all;
+  all.vary(&f::work, {ec::none, ec::retire, ec::work_failed, ec::work_permanent,
+                      ec::work_threw, ec::fenced});
+  all.vary(&f::declared, {none, finished, abandoned, retired});
+  all.vary(&f::reason, {release_reason::none, release_reason::unused});
+  all.vary(&f::source,
+           {result_source::work, result_source::exit, result_source::nobody});
+  all.vary(&f::stop, {release_reason::none, release_reason::stop});
+  all.vary(&f::lost,
+           {ec::none, ec::fenced, ec::lease_window_exhausted, ec::cancelled});
+  for (auto flag :
+       {&f::has_state, &f::has_ending, &f::is_cut_short, &f::is_overdue,
+        &f::is_dropped, &f::afresh, &f::releases_thrower})
+    all.vary(flag, {false, true});
+  for (auto answer : {&f::stored, &f::released})
+    all.vary(answer, {std::nullopt, ec::none, ec::fenced, ec::unavailable});
+  std::size_t count = 0;
+  do {
+    ++count;
+    if (auto* promise = broken_promise(all.now, verdict_on(all.now)))
+      BOOST_FAIL("combination " << count << " breaks this: " << promise);
+  } while (all.turn());
+  BOOST_TEST(count == 2'359'296u);
+}
 
 // contract 128, 129, 130, 148
 BOOST_AUTO_TEST_CASE(what_the_work_said_decides_while_the_lease_is_held) {
@@ -63,7 +187,7 @@ BOOST_AUTO_TEST_CASE(a_declared_exit_is_recorded_unless_work_may_be_running) {
   check_plan({ec::none, ec::none, true, retired}, true, retired, ec::none);
   check_plan({ec::work_failed, ec::none, false, retired}, false, retired,
              ec::work_failed);
-  check_plan({lost, lost, true, retired}, false, retired, lost);
+  check_plan({lost, lost, true, retired}, false, exit_mode::abandoned, lost);
   check_plan({ec::work_threw, lost, true, retired}, false, exit_mode::none,
              lost);
   check_plan({ec::work_threw, ec::none, true, retired}, false, exit_mode::none,
@@ -82,30 +206,28 @@ BOOST_AUTO_TEST_CASE(work_that_threw_releases_nothing) {
 
 // contract 140, 141
 BOOST_AUTO_TEST_CASE(a_failed_final_checkpoint_decides_the_release) {
-  auto fenced = after_checkpoint(plan_of(ec::none), ec::fenced);
+  auto fenced = after_checkpoint(ec::none, ec::fenced);
   BOOST_TEST((fenced.release == exit_mode::none));
   BOOST_TEST((fenced.result == ec::fenced));
-  auto failed = after_checkpoint(plan_of(ec::none), ec::unavailable);
+  auto failed = after_checkpoint(ec::none, ec::unavailable);
   BOOST_TEST((failed.release == exit_mode::abandoned));
   BOOST_TEST((failed.result == ec::unavailable));
-  auto retired = after_checkpoint(plan_of(ec::retire), ec::unavailable);
+  auto retired = after_checkpoint(ec::retire, ec::unavailable);
   BOOST_TEST((retired.release == exit_mode::abandoned));
   BOOST_TEST((retired.result == ec::unavailable));
-  auto both = after_checkpoint(plan_of(ec::work_failed), ec::unavailable);
+  auto both = after_checkpoint(ec::work_failed, ec::unavailable);
   BOOST_TEST((both.result == ec::work_failed));
-  auto fine = after_checkpoint(plan_of(ec::none), ec::none);
+  auto fine = after_checkpoint(ec::none, ec::none);
   BOOST_TEST((fine.release == exit_mode::finished));
 }
 
 // contract 142, 143, 144
 BOOST_AUTO_TEST_CASE(a_failed_release_counts_only_if_nothing_failed_before) {
-  BOOST_TEST((after_release(plan_of(ec::none), ec::none) == ec::none));
+  BOOST_TEST((after_release(ec::none, ec::none) == ec::none));
+  BOOST_TEST((after_release(ec::none, ec::lease_expired) == ec::lease_expired));
   BOOST_TEST(
-    (after_release(plan_of(ec::none), ec::lease_expired) == ec::lease_expired));
-  BOOST_TEST((after_release(plan_of(ec::work_failed), ec::unavailable)
-              == ec::work_failed));
-  BOOST_TEST(
-    (after_release(plan_of(ec::work_failed), ec::fenced) == ec::fenced));
+    (after_release(ec::work_failed, ec::unavailable) == ec::work_failed));
+  BOOST_TEST((after_release(ec::work_failed, ec::fenced) == ec::fenced));
 }
 
 // contract 178, 179, 182, 183, 184, 186, 187

@@ -119,8 +119,8 @@ private:
     if (granted_)
       step_slot(ev::granted{});
     else
-      step_slot(ev::refused{
-        one_of({ec::cancelled, ec::lease_held, ec::not_due, ec::unavailable})});
+      step_slot(ev::refused{one_of({ec::cancelled, ec::lease_held, ec::not_due,
+                                    ec::unavailable, ec::retire})});
   }
 
   void hear_of_worker() {
@@ -137,7 +137,9 @@ private:
   void answer_release() {
     releasing_ = granted_ = false;
     if (slot_.phase == phase::returning)
-      step_slot(ev::refused{slot_.stop ? ec::cancelled : slot_.veto});
+      step_slot(ev::refused{dice_() % 8 == 0 ? ec::retire
+                            : slot_.stop     ? ec::cancelled
+                                             : slot_.veto});
     else if (slot_.veto != ec::none && coin())
       step_slot(ev::released{slot_.veto, exit_mode::abandoned, true});
     else if (dice_() % 8 == 0)

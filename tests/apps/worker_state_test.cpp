@@ -21,7 +21,6 @@ struct model {
   bool has_child = true;
   bool was_asked = false;
   bool has_lease_ended = false;
-  bool is_stalled = false;
   bool is_lost = false;
   bool is_renewed = false;
   bool is_giving_up = false;
@@ -40,8 +39,6 @@ struct model {
     result.push_back(event::kill_requested);
     if (!has_lease_ended)
       result.push_back(event::lease_ended);
-    if (has_child && !is_stalled && !is_interrupted())
-      result.push_back(event::progress_overdue);
     if (has_stale_poll && is_renewed)
       result.insert(result.end(), {event::renewed, event::not_renewed});
     return result;
@@ -59,7 +56,7 @@ struct model {
       was_asked = true;
     else if (x == event::lease_ended)
       has_lease_ended = true;
-    else if (x != event::progress_overdue)
+    else
       pending.clear();
     has_child = has_child && x != event::exited && x != event::cut_off;
     is_renewed = is_renewed || x == event::renewed;
@@ -68,19 +65,12 @@ struct model {
   /// Checks that the effect is safe, and notes what it can lead to.
   void on_effect(effect x) {
     auto needs_child = x == effect::stop_child || x == effect::kill_child
-                       || x == effect::stop_stalled_child
                        || x == effect::enforce_window;
     // Above all, the lease is neither given up nor reported on while it lives.
     BOOST_TEST_REQUIRE((x == effect::none || needs_child == has_child));
     switch (x) {
-      case effect::stop_stalled_child:
-        is_stalled = true;
-        break;
       case effect::check:
-      case effect::check_as_stalled:
       case effect::check_as_lost:
-        BOOST_TEST_REQUIRE((x == effect::check_as_stalled)
-                           == (is_stalled && !is_interrupted()));
         is_lost = x == effect::check_as_lost;
         pending = {event::checked};
         break;
@@ -158,8 +148,6 @@ BOOST_AUTO_TEST_CASE(illegal_steps_are_refused) {
   BOOST_TEST(!next({worker_phase::checking}, event::renewed));
   BOOST_TEST(!next({worker_phase::giving_up}, event::saved));
   BOOST_TEST(!next({worker_phase::done}, event::lease_ended));
-  BOOST_TEST(!next({worker_phase::running, worker_interrupt::stop},
-                   event::progress_overdue));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

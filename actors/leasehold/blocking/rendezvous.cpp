@@ -24,6 +24,8 @@ rendezvous::start(host& owner, std::string_view work_id,
                        options.grace, owner.random};
   setup.time_limit = options.time_limit;
   setup.afresh = options.afresh;
+  setup.skips_retired = options.skips_retired;
+  setup.progress_within = options.progress_within;
   setup.policy = std::move(policy);
   setup.policy.repeat = [self](auto&, const run_report& got, bool) {
     self->answer(got);
@@ -43,6 +45,7 @@ rendezvous::start(host& owner, std::string_view work_id,
 
 work_result rendezvous::offer(leasehold::work_context& job) {
   std::unique_lock lock{mtx_};
+  was_offered_ = true;
   if (!left_) {
     job_ = &job;
     decided_.request_stop();
@@ -74,7 +77,7 @@ leasehold::work_context* rendezvous::wait_for_job(const std::stop_token& stop) {
 run_report rendezvous::refusal() {
   std::lock_guard guard{mtx_};
   // A job that was declined may have been released as finished.
-  if (answer_ && answer_->code != ec::none)
+  if (answer_ && (answer_->code != ec::none || !was_offered_))
     return *answer_;
   return leasehold::internal::failed_run(ec::cancelled,
                                          "stopped before the work began");

@@ -59,6 +59,7 @@ private:
   std::stop_source decided_;
   leasehold::work_context* job_ = nullptr;
   bool left_ = false;
+  bool was_offered_ = false;
   std::optional<work_result> done_;
   std::optional<run_report> answer_;
 };

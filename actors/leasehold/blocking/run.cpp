@@ -152,10 +152,10 @@ result<run_outcome> client::elect(std::string_view name,
   if (!work)
     return failure{ec::leader_fn_required, ec::config_invalid,
                    "elect needs a work function"};
-  auto got = run_here(*owner, name, work,
-                      {options.wait, options.poll, options.timeout,
-                       options.stop, options.cleanup, options.grace},
-                      options.on_elected);
+  run_options term{options.wait, options.poll,    options.timeout,
+                   options.stop, options.cleanup, options.grace};
+  term.progress_within = options.progress_within;
+  auto got = run_here(*owner, name, work, term, options.on_elected);
   if (got.lost != ec::none) {
     if (options.on_lost)
       options.on_lost(got.tok, loss_of(got));
@@ -182,6 +182,8 @@ result<pool_outcome> client::run_pool(std::vector<std::string> work_ids,
                  options.cleanup, options.grace, options.finish};
   real.failures = options.failures;
   real.afresh = options.afresh;
+  real.skips_retired = options.skips_retired;
+  real.progress_within = options.progress_within;
   real.max_held = options.max_held;
   real.observer = std::move(options.observer);
   real.fleet = std::move(options.fleet);

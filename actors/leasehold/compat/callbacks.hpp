@@ -53,6 +53,19 @@ auto make_sink(caf::actor_system& sys, F fn) {
     }));
 }
 
+/// Calls `fn` after `delay`, on the thread of the clock. It must not set a
+/// timer there, for which CAF 0.17 may have to wait.
+inline void call_after(caf::actor_system& sys, caf::timespan delay,
+                       std::function<void()> fn) {
+  auto to = caf::actor_cast<caf::actor>(inbox::make(
+    sys, [fn = std::move(fn)](inbox&, envelope&, executor*) { fn(); }));
+#if LEASEHOLD_CAF_017
+  caf::delayed_anon_send(to, delay, true);
+#else
+  caf::anon_mail(true).delay(delay).send(to);
+#endif
+}
+
 /// An actor that answers each request with `why`.
 template <class Handle>
 Handle make_refuser(caf::actor_system& sys, caf::error why) {

@@ -29,7 +29,10 @@ caf::invoke_message_result end_now(caf::scheduled_actor* self,
   return caf::invoke_message_result::consumed;
 }
 
-void keep_exception_text(caf::scheduled_actor::exception_handler& handler) {
+/// Makes CAF's default handler keep the text of an exception in the exit
+/// reason, as it does on CAF 1.x.
+static void
+keep_exception_text(caf::scheduled_actor::exception_handler& handler) {
   auto* standard = caf::scheduled_actor::default_exception_handler;
   auto* current = handler.target<decltype(standard)>();
   if (current == nullptr || *current != standard)
@@ -102,13 +105,35 @@ gate::~gate() {
   leave();
 }
 
-void gate::install(caf::scheduled_actor* worker) {
+void gate::install(caf::scheduled_actor* worker,
+                   caf::scheduled_actor::exception_handler& on_exception) {
   leave();
+  auto has_thrown = std::make_shared<bool>(false);
+  has_thrown_ = has_thrown;
+#if LEASEHOLD_CAF_017
+  keep_exception_text(on_exception);
+#endif
+  on_exception = [has_thrown, inner = std::move(on_exception)](
+                   caf::scheduled_actor* self, std::exception_ptr& thrown) {
+    *has_thrown = true;
+    return inner ? inner(self, thrown)
+                 : self->default_exception_handler(self, thrown);
+  };
 #if !LEASEHOLD_CAF_017
   put_in_mailbox(worker, this);
 #endif
   std::lock_guard guard{mtx_};
   worker_ = worker->address();
+}
+
+bool gate::may_have_thrown() const {
+  auto has_thrown = has_thrown_.lock();
+  return !has_thrown || *has_thrown;
+}
+
+void gate::set_filter(std::function<bool(const caf::mailbox_element&)> admits) {
+  filter_ = std::move(admits);
+  has_filter_.store(true, std::memory_order_release);
 }
 
 caf::error gate::why_closed() {

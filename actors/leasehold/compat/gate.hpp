@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <type_traits>
@@ -44,7 +45,15 @@ public:
   ~gate();
 
   /// For the constructor of the worker.
-  void install(caf::scheduled_actor* worker);
+  void install(caf::scheduled_actor* worker,
+               caf::scheduled_actor::exception_handler& on_exception);
+
+  /// For a worker that has ended. Also true if it has replaced its exception
+  /// handler, since the gate then sees no exception.
+  bool may_have_thrown() const;
+
+  /// From now on, a message passes only if `admits` it. Call it once.
+  void set_filter(std::function<bool(const caf::mailbox_element&)> admits);
 
   /// No error while it is open.
   caf::error why_closed();
@@ -60,6 +69,10 @@ public:
   verdict enter(caf::mailbox_element& x) {
     if (!enter())
       return judge(x);
+    if (has_filter_.load(std::memory_order_acquire) && !filter_(x)) {
+      leave();
+      return verdict::refuse;
+    }
     is_in_plain_message.store(x.mid.is_async(), std::memory_order_relaxed);
     if (auto id = x.mid.integer_value(); (id & tracked) != 0)
       last_tracked_.store(id & caf::message_id::request_id_mask,
@@ -128,6 +141,10 @@ private:
   caf::actor_addr worker_;
   bool hold_ended_ = false;
   std::atomic<bool> hold_failed_{false};
+  std::atomic<bool> has_filter_{false};
+  std::function<bool(const caf::mailbox_element&)> filter_;
+  /// Belongs to the exception handler.
+  std::weak_ptr<bool> has_thrown_;
   caf::error reason_;
   /// The exit message queued after the down message. Never dereferenced.
   const caf::mailbox_element* last_message_ = nullptr;
@@ -137,10 +154,6 @@ private:
 /// Makes `self` quit after this call of its `consume`, streams or not.
 caf::invoke_message_result end_now(caf::scheduled_actor* self,
                                    caf::error reason);
-
-/// Makes CAF's default handler keep the text of an exception in the exit
-/// reason, as it does on CAF 1.x.
-void keep_exception_text(caf::scheduled_actor::exception_handler& handler);
 #endif
 
 /// Lets gate::of find the gate of any `gated` class.
@@ -159,10 +172,7 @@ public:
   gated(caf::actor_config& cfg, std::shared_ptr<gate> own, Ts&&... xs)
     : Impl(cfg, std::forward<Ts>(xs)...), gate_owner{own.get()},
       gate_(std::move(own)) {
-#if LEASEHOLD_CAF_017
-    keep_exception_text(base::exception_handler_);
-#endif
-    gate_->install(this);
+    gate_->install(this, base::exception_handler_);
     is_new_.store(true, std::memory_order_release);
   }
 

@@ -2,12 +2,33 @@
 #include "leasehold/compat/mailbox.hpp"
 
 #include "leasehold/caf.hpp"
+#include "leasehold/compat/inbox.hpp"
 
 #include <functional>
 
-#if !LEASEHOLD_CAF_017
-
 namespace leasehold::detail {
+
+bool is_end_of_link(const caf::exit_msg& x) {
+  if (x.reason || !x.source)
+    return false;
+  auto source = caf::actor_cast<caf::strong_actor_ptr>(x.source);
+  return !source || internal::is_gone(source);
+}
+
+void send_marker(const caf::strong_actor_ptr& whom,
+                 std::function<void()> then) {
+  constexpr auto no_request = gate::tracked - 1;
+  std::shared_ptr<void> on_drop{nullptr,
+                                [fn = std::move(then)](void*) { fn(); }};
+  // Its sender lives as long as the marker does.
+  internal::deliver(
+    whom,
+    {internal::inbox::make(*whom->home_system,
+                           [kept = std::move(on_drop)](auto&&...) {}),
+     caf::make_message_id(no_request).response_id(), caf::make_message(true)});
+}
+
+#if !LEASEHOLD_CAF_017
 
 thread_local const caf::abstract_actor* ending_actor = nullptr;
 
@@ -166,6 +187,6 @@ void quit_with(caf::scheduled_actor* self, caf::abstract_actor* whom) {
   });
 }
 
-} // namespace leasehold::detail
-
 #endif
+
+} // namespace leasehold::detail

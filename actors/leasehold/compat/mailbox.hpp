@@ -35,6 +35,21 @@ inline bool has_mailbox(const caf::actor& whom) {
   return internal::object_of<caf::local_actor>(whom) != nullptr;
 }
 
+inline bool is_blocking(const caf::strong_actor_ptr& whom) {
+  return whom->get()->getf(caf::abstract_actor::is_blocking_flag);
+}
+
+/// Whether `x` comes from that actor, and is neither a request nor an answer.
+inline bool is_plain_message_from(caf::actor_id sender,
+                                  const caf::mailbox_element& x) {
+  return x.mid.is_async() && x.sender && x.sender->id() == sender;
+}
+
+/// Calls `then` when `whom` has got to the end of its mailbox, or has ended.
+/// The marker is the answer to no request, which an actor drops unseen.
+/// @pre !is_blocking(whom), since such an actor would keep it.
+void send_marker(const caf::strong_actor_ptr& whom, std::function<void()> then);
+
 #if !LEASEHOLD_CAF_017
 /// From now on `own` sees each message before `self` does.
 void put_in_mailbox(caf::scheduled_actor* self, gate* own);

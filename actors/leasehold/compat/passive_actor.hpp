@@ -22,13 +22,16 @@ using passive_base = caf::abstract_actor;
 extern thread_local const caf::abstract_actor* ending_actor;
 #endif
 
+/// Whether `x` only says that a linked actor has ended normally.
+bool is_end_of_link(const caf::exit_msg& x);
+
 } // namespace detail
 
-/// Base of an actor that exists to be monitored: it ends by an exit message,
-/// whatever the reason, and may answer one kind of request. It is a tenth of
-/// the size of an event-based actor, because it has no mailbox and is never
-/// scheduled: a message is handled in the thread of its sender. So `answer`
-/// must be safe to call from any thread.
+/// Base of an actor that exists to be monitored: it ends by any exit message
+/// but that of a link's normal end, and may answer one kind of request. It is a
+/// tenth of the size of an event-based actor, because it has no mailbox and is
+/// never scheduled: a message is handled in the thread of its sender. So
+/// `answer` must be safe to call from any thread.
 template <class Question, class Answer>
 class passive_actor : public detail::passive_base {
 public:
@@ -40,8 +43,9 @@ public:
   void enqueue(caf::mailbox_element_ptr what,
                caf::execution_unit* host) override {
     if (what->content().template match_elements<caf::exit_msg>()) {
-      auto reason = what->content().template get_as<caf::exit_msg>(0).reason;
-      cleanup(std::move(reason), host);
+      auto msg = what->content().template get_as<caf::exit_msg>(0);
+      if (!detail::is_end_of_link(msg))
+        cleanup(std::move(msg.reason), host);
     } else if (getf(is_cleaned_up_flag)) {
       caf::detail::sync_request_bouncer{
         caf::make_error(caf::sec::request_receiver_down)}(*what);
@@ -64,9 +68,11 @@ public:
 #else
   bool enqueue(caf::mailbox_element_ptr what, caf::scheduler* host) override {
     if (what->payload.match_elements<caf::exit_msg>()) {
-      auto reason = what->payload.get_as<caf::exit_msg>(0).reason;
+      auto msg = what->payload.get_as<caf::exit_msg>(0);
+      if (detail::is_end_of_link(msg))
+        return true;
       auto* outer = std::exchange(detail::ending_actor, this);
-      cleanup(std::move(reason), host);
+      cleanup(std::move(msg.reason), host);
       detail::ending_actor = outer;
       return true;
     }

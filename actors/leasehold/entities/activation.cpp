@@ -296,7 +296,8 @@ void activation::start_worker(host_time now) {
   due_ = now + host.options.idle;
   std::optional<work_result> failure;
   worker_ = start_work(host.options.make, host.self->system(),
-                       std::move(*std::exchange(job_, nullptr)), failure);
+                       std::move(*std::exchange(job_, nullptr)),
+                       host.options.timeout, failure);
   if (!worker_) {
     end().reported = std::move(failure);
     return on_worker_down({});

@@ -101,7 +101,7 @@ void activation::on_reply(caf::message content, host_time now) {
     auto closed = is_promised() ? gate_->why_closed() : caf::error{};
     // Whatever it has reported beside store_then, its state is not stored.
     if (closed) {
-      end().reported = result_of_exit(closed);
+      end().reported = result_of_exit(closed, true);
       step(entity_events::leaving{});
     }
     // The entity's own request was not delivered, but this one was.
@@ -109,7 +109,7 @@ void activation::on_reply(caf::message content, host_time now) {
       why = perhaps_handled(name(), "it failed because " + detail_of(why));
     else if (why == caf::sec::runtime_error)
       why = perhaps_handled(
-        name(), "it threw an exception: " + result_of_exit(why).detail,
+        name(), "it threw an exception: " + result_of_exit(why, true).detail,
         ec::work_threw);
     else if (is_broken_request(why))
       why

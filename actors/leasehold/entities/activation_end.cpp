@@ -64,14 +64,18 @@ void activation::abandon_worker() {
 void activation::conclude(const entity_state& before) {
   auto& x = end();
   auto& link = *control_->link;
-  if (auto of_child = control_->family().result_of_child(); !x.reported)
-    x.reported = std::move(of_child);
   auto lost = window_->why_lost();
+  // An entity has no work to complete, so it ends well when it is asked to.
   auto obeyed
     = before.stops > 0 && x.exit_reason == caf::exit_reason::user_shutdown;
-  x.result = x.reported ? *x.reported
-             : obeyed   ? work_result{}
-                        : result_of_exit(x.exit_reason);
+  auto result = x.reported;
+  auto facts = end_work(*control_, worker_,
+                        obeyed ? caf::error{} : x.exit_reason, result);
+  if (facts.source == result_source::work)
+    x.reported = result;
+  x.result = std::move(*result);
+  if (auto work = verdict_on(facts).work; work != x.result.code)
+    x.result = {work, std::move(x.result.detail), {}};
   auto code = lost != ec::none ? lost : x.result.code;
   x.has_failed = code != ec::none && code != ec::retire;
   auto detail = lost != ec::none ? "" : x.result.detail;
@@ -207,33 +211,38 @@ void activation::release() {
   if (alarm_)
     alarm_->seal();
   if (found_exit_ == exit_mode::retired && !is_written()
-      && x.state == found_state_)
+      && x.state == found_state_) {
     result.exit = exit_mode::retired;
-  else if (lost != ec::none && result.reason != release_reason::unused)
+    if (lost != ec::none)
+      result.reason = release_reason::unused;
+  } else if (lost != ec::none && result.reason != release_reason::unused) {
     result.exit = exit_mode::abandoned;
-  auto plan
-    = plan_end({result.code, lost, result.state.has_value(), result.exit});
+  }
+  auto facts = facts_in(result);
+  facts.lost = lost;
+  auto verdict = verdict_on(facts);
   post(host.self, stop_request{tok_}).send(host.options.lease);
   // After that the LEASE goes on alone.
   due_ = host.now() + slot_timing{}.cleanup;
   next_key();
-  if (plan.release == exit_mode::none)
-    return on_released({tok_, plan.result, ec::none, {}});
-  x.forgets = control_->link->is_deleted
-              || (plan.release != exit_mode::retired && is_record_needless());
+  if (verdict.release == exit_mode::none)
+    return on_released({tok_, verdict.result, ec::none, {}});
+  x.forgets
+    = control_->link->is_deleted
+      || (verdict.release != exit_mode::retired && is_record_needless());
   if (x.forgets)
     return shared_.requests.ask<confirmation>(
       host.options.lease, key(), forget_request{tok_, shared_.repeats},
       host.self->context());
   if (result.note.detail.empty())
     result.note.detail = result.detail;
-  close_run(host.options.lease, plan, std::move(result.state),
-            {tok_, plan.release, result.reason, std::move(result.note),
-             shared_.repeats},
-            [to = host.self->address(),
-             number = serial](run_report got, const caf::error& of_state) {
-              tell_host(to, entity_released{number, std::move(got), of_state});
-            });
+  close_run(
+    host.options.lease, facts,
+    {tok_, std::move(result.state), std::move(result.note), shared_.repeats},
+    [to = host.self->address(), number = serial](
+      run_report got, const run_facts&, const caf::error& of_state) {
+      tell_host(to, entity_released{number, std::move(got), of_state});
+    });
 }
 
 void activation::on_released(const run_report& got) {

@@ -24,11 +24,14 @@ std::optional<unit_standing> cleared(const backend::row& record,
   return x;
 }
 
-/// Leaves the mark, unless the unit is running.
+/// Leaves the mark, unless the unit is running or retired.
 void write_reset(session& steps, run_note note, reset_unit& report) {
   auto& id = report.work_id;
   auto op = backend::operation::acquire(id, note.by, writer_ttl);
+  op.exit = exit_mode::retired;
   auto got = steps.acquire_within(op, longest_check);
+  if (got.also == ec::retire)
+    return;
   if (got.code == ec::lease_held) {
     report.code = got.code;
     report.detail = printable(id) + " is running on " + printable(got.holder_id)

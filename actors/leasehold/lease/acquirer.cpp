@@ -38,6 +38,8 @@ std::string describe_holder(const std::string& work_id,
 std::string describe_due(const std::string& work_id,
                          const backend::due_rule& rule,
                          const backend::outcome& got) {
+  if (got.also == ec::retire)
+    return printable(work_id) + " is retired";
   auto text = printable(work_id) + " is not due";
   if (got.expires_us == 0)
     return text;
@@ -139,6 +141,7 @@ void acquirer::attempt(std::uint64_t id) {
   }
   attempted.due
     = x.due_ignored == ec::none ? x.request.due : backend::due_rule{};
+  attempted.skips_retired = x.request.skips_retired;
   submit(id, x.request.work_id, attempted,
          x.request.repeats != acquire_repeats::never);
 }
@@ -149,6 +152,8 @@ void acquirer::submit(std::uint64_t id, const std::string& work_id,
                                         attempted.ttl, attempted.request);
   op.contact = options_.contact;
   op.due = attempted.due;
+  if (attempted.skips_retired)
+    op.exit = exit_mode::retired;
   ++in_flight_;
   auto then = [this, id, attempted, clears_doubts, work_id = op.work_id](
                 backend::outcome& got, const send_time& sent) mutable {

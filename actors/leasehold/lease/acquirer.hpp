@@ -101,8 +101,9 @@ private:
     time_point until{};
     duration ttl{0};
     /// A later caller may get the grant of any attempt with this request ID, so
-    /// each attempt must carry the rule.
+    /// each attempt must carry the conditions.
     backend::due_rule due{};
+    bool skips_retired = false;
     /// Since when a run or a lock may have a grant that it does not know of.
     std::optional<time_point> doubt_since{};
   };

@@ -16,6 +16,8 @@
 
 namespace leasehold::internal {
 
+struct progress_mark;
+
 /// See lease_actor. Tracks the leases that this process holds and serves the
 /// calls that take a token; the acquirer handles everything before the grant.
 class lease : public lease_impl::base,
@@ -147,6 +149,11 @@ private:
               F then);
 
   caf::result<confirmation> checkpoint(checkpoint_request& request);
+
+  /// Null if the lease is unknown, or its HOLD has ended.
+  static progress_mark* mark_of(const held* entry);
+
+  void mark_progress(const token& tok, std::uint32_t digest);
 
   caf::result<confirmation> renew(renew_request& request);
 

@@ -183,7 +183,7 @@ void lease::report_loss(const held& x, ec why) {
 }
 
 void lease::wind_down(const caf::error& reason) {
-  if (std::exchange(is_ending_, true))
+  if (!reason || std::exchange(is_ending_, true))
     return;
   for (auto& [work_id, entry] : held_) {
     if (entry.hold)

@@ -2,8 +2,10 @@
 //
 // The calls of a LEASE that take a token.
 #include "leasehold/backend/due.hpp"
+#include "leasehold/fleet/counting.hpp"
 #include "leasehold/lease/lease.hpp"
 #include "leasehold/protocol/run_end.hpp"
+#include "leasehold/renewal/hold.hpp"
 
 namespace leasehold::internal {
 
@@ -93,6 +95,10 @@ caf::result<confirmation> lease::checkpoint(checkpoint_request& request) {
   auto sequence = entry != nullptr ? ++entry->sequence : 0;
   auto size = request.state ? request.state->size() : 0;
   auto ttl = entry != nullptr ? entry->terms->ttl : options_.ttl;
+  auto* mark = mark_of(entry);
+  auto digest = mark != nullptr && mark->is_watched
+                  ? fleet::state_digest(request.state)
+                  : 0;
   auto op = backend::operation::checkpoint(request.tok, ttl,
                                            std::move(request.state), sequence);
   // The IDs of our own tokens were checked at acquisition. The size limit is
@@ -102,14 +108,28 @@ caf::result<confirmation> lease::checkpoint(checkpoint_request& request) {
       return to_error(bad);
   auto promise = make_promise(entry);
   submit(entry, std::move(op), std::move(request.repeats),
-         [this, promise, size, tok = request.tok](backend::outcome& got,
-                                                  const attempt& how) {
+         [this, promise, size, digest, tok = request.tok](backend::outcome& got,
+                                                          const attempt& how) {
+           if (digest != 0 && got.ok())
+             mark_progress(tok, digest);
            if (how.was_sent)
              options_.observer->on_checkpoint(tok, size,
                                               outbox_.info_of(got, how.sent));
            settle(tok, "Checkpoint", got, how, promise);
          });
   return *promise;
+}
+
+progress_mark* lease::mark_of(const held* entry) {
+  return entry != nullptr && entry->hold ? shared_by<progress_mark>(entry->hold)
+                                         : nullptr;
+}
+
+void lease::mark_progress(const token& tok, std::uint32_t digest) {
+  if (auto* mark = mark_of(find(tok))) {
+    mark->state = digest;
+    mark->at = clock().now();
+  }
 }
 
 caf::result<confirmation> lease::renew(renew_request& request) {

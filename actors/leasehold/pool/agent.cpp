@@ -72,7 +72,7 @@ agent::agent(port& io, dispatcher& permits, settings how)
     planner_(io, permits,
              {how_.wanted, view_poller_, how_.holder_id, how_.ttl,
               how_.observer, how_.random, how_.rerun, how_.backoff,
-              how_.failures, how_.max_held != 0, track_}) {
+              how_.failures, how_.max_held != 0, track_, how_.skips_retired}) {
   self_.pool = how_.wanted.name;
   self_.holder_id = how_.holder_id;
   self_.contact = how_.contact;
@@ -203,15 +203,15 @@ void agent::admit(unit& x) {
                                        && !track_.takes_work_last())});
 }
 
-void agent::on_verdict(const unit& x, internal::run_verdict verdict) {
-  using enum internal::run_verdict;
-  if (verdict == succeeded)
+void agent::on_tally(const unit& x, internal::run_tally tally) {
+  using enum internal::run_tally;
+  if (tally == succeeded)
     track_.on_success(io_.now());
-  else if (verdict != none && how_.failures)
-    track_.on_failure(*x.id, x.number, verdict == unstarted, x.granted_at,
+  else if (tally != none && how_.failures)
+    track_.on_failure(*x.id, x.number, tally == unstarted, x.granted_at,
                       io_.now());
   // Until the next poll, it could fail many more units.
-  if (verdict >= failed && polled_us_ && !self_.stopping
+  if (tally >= failed && polled_us_ && !self_.stopping
       && self_.own_failures == 0) {
     track_.review(view_poller_.seen(), self_, io_.now());
     if (track_.takes_work_last())

@@ -32,6 +32,7 @@ public:
     /// Null if failures are not counted.
     std::function<failure_policy()> failures;
     pool_observer_ptr observer;
+    bool skips_retired = false;
   };
 
   agent(port& io, dispatcher& permits, settings how);
@@ -80,7 +81,7 @@ public:
     track_.forget(*x.id);
   }
 
-  void on_verdict(const unit& x, internal::run_verdict verdict);
+  void on_tally(const unit& x, internal::run_tally tally);
 
   void follow_trigger(const std::string& work_id);
 

@@ -79,6 +79,12 @@ public:
   /// A new SLOT has started, and rests.
   void open(unit& x);
 
+  /// A unit without a SLOT has been found retired.
+  static void retire(unit& x) {
+    x.state = {.phase = unit_phase::retired};
+    x.digest = 0;
+  }
+
   /// Moves a unit, and with it its permit and its place in the queue.
   internal::unit_effect step(unit& x, const unit_events::any& event);
 

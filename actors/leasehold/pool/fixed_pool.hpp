@@ -10,6 +10,9 @@ namespace leasehold::internal {
 /// @pre `check(options)` finds nothing.
 pool_actor spawn_fixed_pool(caf::actor_system& sys, pool_options options);
 
+/// The first work ID that breaks the rules of identifiers.
+caf::error check_each_work_id(const std::vector<std::string>& work_ids);
+
 /// The first problem with a list of work IDs by itself.
 caf::error check_work_ids(const std::vector<std::string>& work_ids);
 

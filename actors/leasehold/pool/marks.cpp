@@ -95,6 +95,8 @@ void planner::acquire_for_marks() {
     auto& op = ops.emplace_back(
       backend::operation::acquire(unmarked_.back(), how_.holder_id, how_.ttl));
     op.request = static_cast<std::int64_t>(how_.random->next() >> 1) | 1;
+    // A retired unit gets no marks.
+    op.exit = exit_mode::retired;
     if (auto pos = entries_.find(op.work_id);
         pos != entries_.end() && pos->second.asked_us != 0)
       op.due = pos->second.rule;
@@ -115,7 +117,7 @@ void planner::acquire_for_marks() {
                continue;
              auto is_over
                = outcomes[i].code == ec::not_due && outcomes[i].expires_us == 0;
-             if (is_over)
+             if (is_over && outcomes[i].also != ec::retire)
                entries_[id].refused_us = ops[i].due.at_us;
              end_mark(id, is_over);
            }

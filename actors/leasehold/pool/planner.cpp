@@ -304,12 +304,16 @@ void planner::take(unit& x, const backend::row* record) {
   auto facts = facts_of(x, record, nullptr);
   auto plan = plan_run(rules(), facts);
   auto& known = entries_[id];
-  auto is_taken = record != nullptr && is_held(*record, facts.now_us);
-  if (auto left = known.rests_until - io_.now();
-      !facts.has_history && !facts.is_called && left > 0s)
+  // Its attempt ends its slot, and need not wait for a due time or a trigger.
+  if (how_.skips_retired && record != nullptr
+      && record->exit == exit_mode::retired)
+    plan = {.act = action::run, .is_urgent = true};
+  else if (auto left = known.rests_until - io_.now();
+           !facts.has_history && !facts.is_called && left > 0s)
     plan = {.until_us = facts.now_us + left.count(),
             .is_watched = true,
             .is_quarantined = left > max_duration / 2};
+  auto is_taken = record != nullptr && is_held(*record, facts.now_us);
   if (plan.act == action::wait) {
     if (std::exchange(known.told_us, plan.until_us) != plan.until_us)
       how_.pool.observer->on_waiting(id, plan.is_quarantined);

@@ -37,6 +37,7 @@ public:
     /// Units may have to wait for their turn.
     bool has_queue;
     track_record& track;
+    bool skips_retired = false;
   };
 
   /// What it has found out since the agent last asked.

@@ -51,14 +51,21 @@ caf::error check(const fleet::options& x, const lease_actor& lease) {
 
 } // namespace
 
-caf::error internal::check_work_ids(const std::vector<std::string>& work_ids) {
-  if (work_ids.empty())
-    return bad(ec::pool_empty_work_ids);
+caf::error
+internal::check_each_work_id(const std::vector<std::string>& work_ids) {
   for (auto& work_id : work_ids) {
     if (auto problem = fleet::work_id_problem(work_id); !problem.empty())
       return bad(ec::pool_empty_work_id,
                  "work ID " + printable(work_id) + " " + std::string{problem});
   }
+  return {};
+}
+
+caf::error internal::check_work_ids(const std::vector<std::string>& work_ids) {
+  if (work_ids.empty())
+    return bad(ec::pool_empty_work_ids);
+  if (auto err = check_each_work_id(work_ids))
+    return err;
   std::unordered_set<std::string_view> seen;
   for (auto& work_id : work_ids) {
     if (!seen.insert(work_id).second)
@@ -71,8 +78,9 @@ caf::error internal::check_work_ids(const std::vector<std::string>& work_ids) {
 caf::error check(const pool_options& options) {
   if (!options.lease)
     return bad(ec::pool_lease_required);
-  if (auto err = internal::check_work_ids(options.work_ids))
-    return err;
+  if (!options.outlives_units || !options.work_ids.empty())
+    if (auto err = internal::check_work_ids(options.work_ids))
+      return err;
   if (!options.work)
     return bad(ec::pool_work_fn_required);
   return check(options.fleet, options.lease);

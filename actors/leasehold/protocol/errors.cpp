@@ -18,8 +18,15 @@ bool has_due_time(const caf::error& err) {
               .match_elements<std::string, std::uint8_t, std::int64_t>();
 }
 
+bool has_retirement(const caf::error& err) {
+  return err == ec::not_due
+         && err.context()
+              .match_elements<std::string, std::uint8_t, std::int64_t,
+                              std::string>();
+}
+
 bool has_our_context(const caf::error& err) {
-  return has_due_time(err)
+  return has_due_time(err) || has_retirement(err)
          || ((error_as<ec>(err) || err == caf::exit_reason::user_shutdown)
              && err.context().match_elements<std::string, std::uint8_t>());
 }
@@ -45,6 +52,10 @@ caf::error fail(ec code, std::string detail, ec also) {
 }
 
 caf::error to_error(const backend::outcome& x) {
+  if (x.code == ec::not_due && x.also == ec::retire)
+    return internal::make_named_error(x.code, x.detail,
+                                      static_cast<std::uint8_t>(x.also),
+                                      x.number, x.holder_id);
   if (x.code == ec::not_due && x.expires_us != 0)
     return internal::make_named_error(x.code, x.detail,
                                       static_cast<std::uint8_t>(x.also),
@@ -56,6 +67,15 @@ std::optional<duration> due_in(const caf::error& err) {
   if (!has_due_time(err))
     return std::nullopt;
   return duration{err.context().get_as<std::int64_t>(2)};
+}
+
+std::optional<token> internal::retired_with(const caf::error& err,
+                                            std::string work_id) {
+  if (!has_retirement(err))
+    return std::nullopt;
+  return token_access::make(std::move(work_id),
+                            err.context().get_as<std::string>(3),
+                            err.context().get_as<std::int64_t>(2), 0);
 }
 
 caf::error stop_for(ec why, std::string detail) {

@@ -148,6 +148,13 @@ void event_adapter::on_term_failed(const token& tok, ec cause,
             .result = {.code = cause, .detail = detail}});
 }
 
+void event_adapter::on_election_failed(std::string_view name, ec cause,
+                                       std::string_view detail) {
+  on_event({.kind = event_kind::election_failed,
+            .work_id = name,
+            .result = {.code = cause, .detail = detail}});
+}
+
 void event_adapter::on_sweep(duration retention, bool include_expired,
                              std::uint64_t deleted, const result_info& info) {
   on_event({.kind = event_kind::sweep,

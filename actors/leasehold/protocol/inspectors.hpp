@@ -214,6 +214,10 @@ LEASEHOLD_INSPECT(remove_work, field("work_ids", x.work_ids),
                   field("how", x.how))
 LEASEHOLD_INSPECT(added_work, field("count", x.count))
 LEASEHOLD_INSPECT(removed_work, field("count", x.count))
+LEASEHOLD_INSPECT(replace_work_ids, field("work_ids", x.work_ids),
+                  field("how", x.how))
+LEASEHOLD_INSPECT(replaced_work_ids, field("added", x.added),
+                  field("removed", x.removed))
 LEASEHOLD_INSPECT(get_active_slots)
 LEASEHOLD_INSPECT(active_slots, field("work_ids", x.work_ids))
 LEASEHOLD_INSPECT(stop_entities, field("how", x.how))

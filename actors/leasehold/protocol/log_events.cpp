@@ -65,6 +65,8 @@ std::string problem_in(const event_view& x) {
     case event_kind::entity_failed:
     case event_kind::term_failed:
       return "failed";
+    case event_kind::election_failed:
+      return "could not be contested";
     case event_kind::fleet_warning:
       return code == ec::config_invalid ? "the members disagree"
                                         : "the pool goes on without a feature";

@@ -93,14 +93,14 @@ bool from_string(std::string_view name, unit_phase& x);
 bool from_integer(std::uint8_t raw, unit_phase& x);
 
 /// What the run that has just ended says about this member.
-enum class run_verdict : std::uint8_t { none, succeeded, failed, unstarted };
+enum class run_tally : std::uint8_t { none, succeeded, failed, unstarted };
 
 /// SLOT to POOL: the unit has moved on, and is still the SLOT's or has ended.
 struct slot_is {
   std::uint32_t index = 0;
   unit_phase phase{};
   bool yielded = false;
-  run_verdict verdict = run_verdict::none;
+  run_tally tally = run_tally::none;
 };
 
 /// SLOT to POOL: the unit rests, and wants a permit after this pause.
@@ -111,7 +111,7 @@ struct slot_sleeps {
   /// not_due: the due time is done or missed. lease_held: another holder has
   /// it. work_failed: the work failed here.
   ec cause = ec::none;
-  run_verdict verdict = run_verdict::none;
+  run_tally tally = run_tally::none;
 };
 
 /// A worker to its SLOT, see yield_place. The fencing token tells which run it

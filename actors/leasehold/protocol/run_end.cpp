@@ -1,67 +1,117 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/protocol/run_end.hpp"
 
+#include "leasehold/backend/due.hpp"
 #include "leasehold/run_history.hpp"
 
 namespace leasehold::internal {
 
 namespace {
 
-// Success and retirement are the two ways in which work did not fail.
-bool did_not_fail(ec work) {
-  return work == ec::none || work == ec::retire;
+/// Sets `work`, `is_overdue` and `reason`. Returns the exit that was declared,
+/// if it stands.
+exit_mode judge_work(const run_facts& x, run_verdict& out) {
+  out.work = x.work;
+  out.reason = x.reason;
+  auto declared = is_declarable(x.declared) ? x.declared : exit_mode::none;
+  if (x.is_cut_short && did_not_fail(x.work)) {
+    out.work = ec::work_failed;
+    declared = exit_mode::none;
+  }
+  // Work that retires is complete, whatever it was asked. Work that declares
+  // its exit also gives the reason.
+  if (out.work == ec::retire || declared != exit_mode::none)
+    return declared;
+  if (x.is_overdue) {
+    out.is_overdue = true;
+    if (out.work != ec::work_threw && !is_loss(out.work))
+      out.work = ec::work_failed;
+    return declared;
+  }
+  if (out.reason == release_reason::none)
+    out.reason = x.stop;
+  // The end of its HOLD stops a function, and ends an actor normally.
+  if (x.is_dropped && out.work == ec::none) {
+    if (out.reason == release_reason::none)
+      out.reason = release_reason::stop;
+    if (x.source == result_source::exit)
+      out.work = ec::cancelled;
+  }
+  return declared;
+}
+
+/// Sets `stores_state`, `release` and `result` for a lease that is still held.
+void judge_held(const run_facts& x, exit_mode declared, run_verdict& out) {
+  out.result = did_not_fail(out.work) ? ec::none : out.work;
+  if (out.work == ec::work_threw) {
+    out.release = x.releases_thrower ? exit_mode::abandoned : exit_mode::none;
+    return;
+  }
+  // Some stores keep no reasons, and the successor of an `afresh` run would
+  // take `finished` for a success.
+  auto is_finished
+    = out.work == ec::none && !(x.afresh && out.reason != release_reason::none);
+  out.release = declared != exit_mode::none ? declared
+                : is_finished               ? exit_mode::finished
+                : out.work == ec::retire    ? exit_mode::retired
+                                            : exit_mode::abandoned;
+  if (!x.has_state || (x.is_cut_short && did_not_fail(x.work)))
+    return;
+  out.stores_state = !x.stored;
+  if (auto got = x.stored.value_or(ec::none); got != ec::none) {
+    out.release = got == ec::fenced ? exit_mode::none : exit_mode::abandoned;
+    if (got == ec::fenced || out.result == ec::none)
+      out.result = got;
+  }
+}
+
+/// The same for a lease that is lost.
+void judge_lost(const run_facts& x, exit_mode declared, run_verdict& out) {
+  // Work that threw, or had to be killed, gave no result of its own.
+  auto has_thrown = out.work == ec::work_threw;
+  out.result = out.work == ec::none || has_thrown ? x.lost : out.work;
+  if (!has_thrown && x.source != result_source::nobody)
+    out.release
+      = is_success(declared, out.reason) ? exit_mode::abandoned : declared;
+}
+
+run_tally tally_of(const run_facts& x, exit_mode declared,
+                   const run_verdict& out) {
+  if (x.lost != ec::none || is_loss(out.result)
+      || out.reason != release_reason::none)
+    return run_tally::none;
+  if (did_not_fail(out.work))
+    return out.result == ec::none && is_success(out.release, out.reason)
+             ? run_tally::succeeded
+             : run_tally::none;
+  return x.has_ending || is_success(declared, out.reason) ? run_tally::none
+                                                          : run_tally::failed;
 }
 
 } // namespace
 
-run_plan plan_end(const run_facts& facts) {
-  run_plan plan;
-  plan.work = facts.work;
-  if (facts.work == ec::fenced || facts.lost == ec::fenced) {
-    plan.result = ec::fenced;
-    return plan;
-  }
-  if (is_declarable(facts.declared) && facts.work != ec::work_threw)
-    plan.release = facts.declared;
-  if (facts.lost != ec::none) {
-    // Work that threw, or had to be killed, gave no verdict of its own.
-    auto is_silent = facts.work == ec::none || facts.work == ec::work_threw;
-    plan.result = is_silent ? facts.lost : facts.work;
-    return plan;
-  }
-  if (facts.work == ec::work_threw) {
-    plan.result = ec::work_threw;
-    return plan;
-  }
-  plan.checkpoint = facts.has_state;
-  if (!did_not_fail(facts.work))
-    plan.result = facts.work;
-  if (plan.release == exit_mode::none)
-    plan.release = facts.work == ec::none     ? exit_mode::finished
-                   : facts.work == ec::retire ? exit_mode::retired
-                                              : exit_mode::abandoned;
-  return plan;
+run_facts facts_in(const work_result& result) {
+  return {result.code, result.state.has_value(), result.exit, result.reason,
+          result.note.ending != run_ending::running};
 }
 
-run_plan after_checkpoint(run_plan plan, ec got) {
-  plan.checkpoint = false;
-  if (got == ec::none)
-    return plan;
-  if (got == ec::fenced) {
-    plan.release = exit_mode::none;
-    plan.result = ec::fenced;
-    return plan;
+run_verdict verdict_on(const run_facts& facts) {
+  run_verdict out;
+  auto declared = judge_work(facts, out);
+  if (facts.work == ec::fenced || facts.lost == ec::fenced)
+    out.result = ec::fenced;
+  else if (facts.lost != ec::none)
+    judge_lost(facts, declared, out);
+  else
+    judge_held(facts, declared, out);
+  if (facts.released && out.release != exit_mode::none) {
+    if (facts.released == ec::none)
+      out.recorded = out.release;
+    else if (facts.released == ec::fenced || out.result == ec::none)
+      out.result = *facts.released;
   }
-  plan.release = exit_mode::abandoned;
-  if (did_not_fail(plan.work))
-    plan.result = got;
-  return plan;
-}
-
-ec after_release(const run_plan& plan, ec got) {
-  if (got == ec::fenced)
-    return ec::fenced;
-  return plan.result == ec::none ? got : plan.result;
+  out.tally = tally_of(facts, declared, out);
+  return out;
 }
 
 bool is_loss(ec code) {

@@ -7,50 +7,94 @@
 #include "leasehold/backend/store.hpp"
 #include "leasehold/error.hpp"
 #include "leasehold/exit_mode.hpp"
+#include "leasehold/protocol/private_messages.hpp"
 #include "leasehold/run_note.hpp"
+#include "leasehold/work_result.hpp"
 
 namespace leasehold::internal {
 
-/// How a run ended, as its SLOT saw it.
-struct run_facts {
-  /// What the work said: none, retire, or an error.
-  ec work = ec::none;
+/// Who gave the result of a run.
+enum class result_source : std::uint8_t {
+  /// The worker or one of its children has reported it.
+  work,
+  /// The worker has ended without one, so it follows from its exit reason.
+  exit,
+  /// The work never began.
+  nobody,
+};
 
-  /// Why the lease was lost: fenced, lease_window_exhausted, or none.
+/// All that is known of the end of a run.
+struct run_facts {
+  // -- the result: see work_result --------------------------------------------
+
+  ec work = ec::none;
+  bool has_state = false;
+  exit_mode declared = exit_mode::none;
+  release_reason reason = release_reason::none;
+  /// Its note says how the run has ended.
+  bool has_ending = false;
+  result_source source = result_source::work;
+  /// A child has not handled all that was sent to it.
+  bool is_cut_short = false;
+
+  // -- why the hold ended -----------------------------------------------------
+
+  /// Why the work was asked to stop, if that was no fault of its own.
+  release_reason stop = release_reason::none;
+  /// It was asked to stop for its time limit, or for lack of progress.
+  bool is_overdue = false;
+  /// The HOLD ended before the run did, without a loss.
+  bool is_dropped = false;
+  /// fenced, lease_window_exhausted, or cancelled if the LEASE has ended.
   ec lost = ec::none;
 
-  /// Whether the work returned a state (an empty one included).
-  bool has_state = false;
+  // -- the rules of this run --------------------------------------------------
 
-  /// See work_result::exit.
-  exit_mode declared = exit_mode::none;
+  bool afresh = false;
+  /// Nothing of the work runs any more, even if it threw.
+  bool releases_thrower = false;
+
+  // -- the answers of the store, once it has given them -----------------------
+
+  std::optional<ec> stored = {};
+  std::optional<ec> released = {};
 };
 
-/// What is to be done about it.
-struct run_plan {
-  /// Store the returned state first.
-  bool checkpoint = false;
+/// The facts that a result states by itself.
+run_facts facts_in(const work_result& result);
 
-  /// Then release with this mode; none = leave the lease alone.
-  exit_mode release = exit_mode::none;
-
-  /// What the run amounts to if all of that succeeds; none = success.
-  ec result = ec::none;
-
-  /// What the work itself said; decides which error wins later.
+/// What a run amounts to, if the store confirms all that it has not answered.
+struct run_verdict {
+  /// What the work has achieved, which may be less than it said.
   ec work = ec::none;
+  /// Its limit has made it fail.
+  bool is_overdue = false;
+
+  /// Its final state must be stored next.
+  bool stores_state = false;
+  /// Then the lease is released with this exit; none = leave it alone.
+  exit_mode release = exit_mode::none;
+  release_reason reason = release_reason::none;
+
+  /// What the caller is told; none = the work did not fail, and all is stored.
+  ec result = ec::none;
+  /// The exit that the store has confirmed.
+  exit_mode recorded = exit_mode::none;
+  /// Whether the run counts as a success, as a failure, or as neither.
+  run_tally tally = run_tally::none;
 };
 
-/// Fenced comes first, then a lost window, then what the work said. What is
-/// lost is not stored, and is released only with a declared exit: otherwise the
-/// successor must read `expired`.
-run_plan plan_end(const run_facts& facts);
+/// The one place that decides what the end of a run means. Fenced comes first,
+/// then a lost window, then what the work said. What is lost is not stored, and
+/// is released only with a declared exit: otherwise the successor must read
+/// `expired`. After a stop, only work that retires or declares its exit is a
+/// success, and after a loss none is.
+run_verdict verdict_on(const run_facts& facts);
 
-/// The plan after its checkpoint was answered with `got`.
-run_plan after_checkpoint(run_plan plan, ec got);
-
-/// The result after the release was answered with `got`.
-ec after_release(const run_plan& plan, ec got);
+/// Success and retirement are the two ways in which work does not fail.
+inline bool did_not_fail(ec work) {
+  return work == ec::none || work == ec::retire;
+}
 
 /// Whether `code` says that the lease itself was lost.
 bool is_loss(ec code);

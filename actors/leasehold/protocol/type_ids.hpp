@@ -164,6 +164,9 @@ CAF_BEGIN_TYPE_ID_BLOCK(leasehold, LEASEHOLD_FIRST_TYPE_ID)
   CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::entity_down))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::entity_released))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::alarm_asked))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::replace_work_ids))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::replaced_work_ids))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::work_list_actor))
 CAF_END_TYPE_ID_BLOCK(leasehold)
 
 // The range that the guide reserves.

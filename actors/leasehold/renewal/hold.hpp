@@ -16,9 +16,20 @@ struct busy_flags {
   std::vector<std::shared_ptr<std::atomic<bool>>> all;
 };
 
+/// The last checkpoint that the store has confirmed under a lease. The LEASE
+/// keeps it up to date while it `is_watched`.
+struct progress_mark {
+  std::atomic<bool> is_watched{false};
+  /// A digest, written before `at`.
+  std::atomic<std::uint32_t> state{0};
+  std::atomic<caf::actor_clock::time_point> at{};
+};
+
 /// See hold_actor. Has no timer and sends nothing: its LEASE or RENEWAL ends it
 /// by an exit message, whose reason becomes its own.
-class hold : public passive_actor<get_token, token>, public shares<busy_flags> {
+class hold : public passive_actor<get_token, token>,
+             public shares<busy_flags>,
+             public shares<progress_mark> {
 public:
   hold(caf::actor_config& cfg, token tok);
 

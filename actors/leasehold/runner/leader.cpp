@@ -22,7 +22,7 @@ namespace internal {
 
 namespace {
 
-/// Turns on_slot_acquired into on_elected.
+/// Turns the events of attempts into those of elections.
 class elected_event : public pool_observer {
 public:
   explicit elected_event(leader_observer_ptr to) : to_(std::move(to)) {
@@ -31,6 +31,11 @@ public:
 
   void on_slot_acquired(const token& tok, const prior& found) override {
     to_->on_elected(tok, found);
+  }
+
+  void on_slot_backoff(std::string_view name, const token&, ec cause,
+                       std::string_view detail, duration) override {
+    to_->on_election_failed(name, cause, detail);
   }
 
 private:
@@ -97,10 +102,13 @@ spawned<leader_actor> spawn_leader(caf::actor_system& sys,
     options.observer = std::make_shared<leader_observer>();
   if (!options.random)
     options.random = system_random();
+  runner_options terms{options.lease, options.work,   options.cleanup,
+                       options.grace, options.random, options.obeys_wishes,
+                       options.policy};
+  terms.skips_retired = options.skips_retired;
+  terms.progress_within = options.progress_within;
   return leader_actor{internal::spawn_runner_impl(
-    sys,
-    {options.lease, options.work, options.cleanup, options.grace,
-     options.random, options.obeys_wishes, options.policy},
+    sys, std::move(terms),
     std::make_shared<internal::elected_event>(options.observer),
     internal::term_end{options})};
 }

@@ -299,6 +299,11 @@ private:
   void on_report(call& x, run_report got) {
     x.actor = nullptr;
     auto code = got.tok.empty() ? got.code : ec::none;
+    // At its deadline, a call has only run out of patience.
+    if ((is_outage(code) || code == ec::store_failed) && !x.is_stopped
+        && (code != ec::deadline_exceeded || clock().now() < x.deadline))
+      options_->observer->on_slot_backoff(x.request.work_id, {}, code,
+                                          got.detail, {});
     if (poller_ && (code == ec::paused || code == ec::handover))
       decide(x);
     else if (code == ec::lease_held && is_probe(x) && waits_after(x, got))
@@ -514,6 +519,8 @@ runner_impl spawn_runner_impl(caf::actor_system& sys, runner_options options,
     std::move(options.lease), std::move(options.work),   timing,
     std::move(observer),      std::move(options.random), options.obeys_wishes};
   shared.afresh = options.afresh;
+  shared.skips_retired = options.skips_retired;
+  shared.progress_within = options.progress_within;
   shared.foreign = std::move(foreign);
   shared.reports_outages = options.policy.waits_out_outages;
   shared.waits_for_release = options.policy.waits_for_release;

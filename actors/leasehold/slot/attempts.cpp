@@ -88,50 +88,41 @@ bool slot::has_singleton_ended() const {
   return run_->control && run_->control->link && run_->control->link->has_ended;
 }
 
-void slot::mark_overdue(work_result& result) const {
-  if (result.code != ec::work_threw && !is_loss(result.code))
-    result.code = ec::work_failed;
-  result.note.is_overdue = true;
-  result.detail = "it did not end within its time limit of "
-                  + format_duration(run_->policy.time_limit);
-}
-
 void slot::end_attempt() {
   auto& x = *run_;
-  auto& result = *x.result;
-  auto has_named_exit = result.exit != exit_mode::none;
-  if (x.is_overdue && result.code != ec::retire && !has_named_exit) {
-    mark_overdue(result);
-  } else {
-    x.is_overdue = false;
-    // Work that retires is complete, whatever it was asked. Work that names its
-    // exit also names the reason.
-    if (result.reason == release_reason::none && result.code != ec::retire
-        && !has_named_exit)
-      result.reason = x.control->stop_reason();
-  }
+  auto& facts = x.facts;
   if (auto seat = std::exchange(place_, nullptr)) {
     watches_.remove(this, seat->held.hold.address());
-    seat->lapses = result.code == ec::work_threw && !has_singleton_ended();
+    seat->lapses = facts.work == ec::work_threw && !has_singleton_ended();
   }
   // The HOLD's down message may still be on its way; the window knows.
   watches_.remove(this, x.held.hold.address());
-  auto has_failed = result.code != ec::none && result.code != ec::retire
-                    && !is_loss(result.code) && x.lost == ec::none
-                    && result.reason == release_reason::none
-                    && result.note.ending == run_ending::running
-                    && (!has_named_exit || result.exit == exit_mode::abandoned);
-  if (has_failed)
-    verdict_
-      = result.note.is_unstarted ? run_verdict::unstarted : run_verdict::failed;
-  else if ((result.code == ec::none || result.code == ec::retire)
-           && result.reason == release_reason::none && x.lost == ec::none
-           && x.held.found.exit != exit_mode::retired)
-    verdict_ = run_verdict::succeeded;
-  if (!has_failed || single_ || !options_->failures || !x.held.window->held())
+  facts.is_dropped
+    = is_gone(caf::actor_cast<caf::strong_actor_ptr>(x.held.hold));
+  facts.lost = x.lost != ec::none ? x.lost : x.held.window->why_lost();
+  facts.is_overdue = x.overdue != ec::none;
+  facts.afresh = options_->afresh;
+  // The callers of a singleton need not wait for its lease to lapse.
+  facts.releases_thrower = has_singleton_ended();
+  // A stop has taken the time that the children needed.
+  if (facts.is_cut_short && state_.stop == stop_mode::now)
+    facts.stop = release_reason::stop;
+  // On a schedule, only this due time is hopeless.
+  if (facts.work == ec::work_permanent && options_->has_schedule)
+    facts.work = ec::work_failed;
+  auto verdict = verdict_on(facts);
+  auto& result = *x.result;
+  if (verdict.is_overdue)
+    mark_overdue(result);
+  else if (verdict.work == ec::cancelled && facts.work == ec::none)
+    result.detail = "its lease was stopped before it gave a result";
+  if (verdict.tally != run_tally::failed || single_ || !options_->failures)
     return conclude();
-  if (result.state && result.code != ec::work_threw)
-    return count_failure(result.state);
+  if (verdict.stores_state) {
+    x.count = count_failure(fleet::state_digest(result.state));
+    x.count_without_state = count_failure(0);
+    return conclude();
+  }
   // The work may have stored its state in a transaction of its own.
   auto repeats = x.repeats = make_repeats();
   auto is_awaited
@@ -140,8 +131,10 @@ void slot::end_attempt() {
     .request(options_->lease, caf::infinite)
     .then(
       [this, is_awaited](const prior& now) {
-        if (is_awaited())
-          count_failure(now.state);
+        if (!is_awaited())
+          return;
+        run_->count = count_failure(fleet::state_digest(now.state));
+        conclude();
       },
       [this, is_awaited](const caf::error&) {
         if (is_awaited())
@@ -156,7 +149,7 @@ void slot::limit_count() {
             = std::min(run_->count_by, clock().now() + answer_limit() / 5));
 }
 
-void slot::count_failure(const std::optional<std::string>& state) {
+slot::failure_count slot::count_failure(std::uint32_t state) const {
   auto& x = *run_;
   auto& result = *x.result;
   auto standing = x.start.standing.value_or(unit_standing{});
@@ -164,14 +157,17 @@ void slot::count_failure(const std::optional<std::string>& state) {
   standing.state = fleet::state_digest(x.held.found.state);
   if (x.start.due_us != 0)
     standing.tried_us = x.start.due_us;
-  x.start.attempt = standing.attempts + 1;
-  auto& note = result.note = with_start(std::move(result.note), x.start);
+  failure_count out{with_start(result.note, x.start)};
+  auto& note = out.note;
+  note.attempt = standing.attempts + 1;
   auto length = std::chrono::floor<duration>(clock().now() - x.began);
   fleet::count_run(standing, {.holder_id = x.held.tok.holder_id(),
                               .ending = run_ending::failed,
                               .seen_us = length.count(),
                               .note = note});
-  fleet::note_progress(standing, fleet::state_digest(state));
+  // Otherwise the next grant shows whether it has made progress.
+  if (state != 0)
+    fleet::note_progress(standing, state);
   // Bad requests must not keep a singleton from its other callers ever longer.
   if (result.code == ec::work_threw && has_singleton_ended()
       && x.control->link->has_served)
@@ -182,27 +178,22 @@ void slot::count_failure(const std::optional<std::string>& state) {
     note.detail = result.detail.empty() ? std::string{explain(result.code)}
                                         : result.detail;
   auto policy = x.policy;
-  auto is_permanent = result.code == ec::work_permanent;
+  auto is_permanent
+    = result.code == ec::work_permanent && x.overdue == ec::none;
   if (is_permanent && !options_->has_schedule) {
     // Each member tries once, and its slot ends. The first reports it.
-    x.gives_up = !std::exchange(standing.has_given_up, true);
+    out.gives_up = !std::exchange(standing.has_given_up, true);
   } else if (is_permanent) {
-    // On a schedule, only this due time is hopeless.
     policy.attempts = 1;
-    result.code = ec::work_failed;
     standing.crashed_attempts.clear();
-    x.gives_up = fleet::judge_failure(standing, note, policy);
-  } else if (!fleet::rests_on_crashes(standing)) {
-    // Otherwise the planner judges, since it sees the reports of losses.
-    x.gives_up = fleet::judge_failure(standing, note, policy);
+    out.gives_up = fleet::judge_failure(standing, note, policy);
+  } else if (state != 0 && !fleet::rests_on_crashes(standing)) {
+    // Otherwise the planner judges, since it sees the state and the reports of
+    // losses.
+    out.gives_up = fleet::judge_failure(standing, note, policy);
   }
-  x.start.standing = standing;
-  if (standing.is_quarantined)
-    standing.pause = max_duration;
-  else if (x.gives_up && !options_->has_schedule)
-    standing.pause = std::max(options_->timing.rerun, options_->timing.backoff);
-  failed_ = std::make_unique<unit_standing>(std::move(standing));
-  conclude();
+  note.standing = std::move(standing);
+  return out;
 }
 
 } // namespace leasehold::internal

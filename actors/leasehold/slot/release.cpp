@@ -32,44 +32,36 @@ void slot::conclude() {
   }
   if (x.lost == ec::none)
     x.lost = x.held.window->why_lost();
-  x.plan = plan_end(
-    {x.result->code, x.lost, x.result->state.has_value(), x.result->exit});
-  // The callers of a singleton need not wait for its lease to lapse.
-  if (x.plan.result == ec::work_threw && has_singleton_ended())
-    x.plan.release = exit_mode::abandoned;
+  x.facts.lost = x.lost;
+  auto verdict = verdict_on(x.facts);
   // After a loss the worker only knows that it was stopped.
   x.detail = !x.lost_detail.empty() ? x.lost_detail
              : x.lost != ec::none   ? std::string{explain(x.lost)}
                                     : x.result->detail;
-  if (state_.phase == unit_phase::returning
-      && x.plan.release != exit_mode::none)
-    x.plan.release = unused_exit(x.held.found.exit);
-  // Some stores keep no reasons, and the successor would take it for a success.
-  else if (options_->afresh && x.plan.release == exit_mode::finished
-           && x.result->reason != release_reason::none
-           && x.result->exit == exit_mode::none)
-    x.plan.release = exit_mode::abandoned;
   // Never renew after the work has ended; and a renewal in flight is ignored.
   post(this, stop_request{x.held.tok}).send(options_->lease);
-  if (x.plan.release != exit_mode::none)
+  if (verdict.release != exit_mode::none)
     return release();
   // Its lease is left to lapse, though this process lives.
-  if (x.plan.result == ec::work_threw && !x.detail.empty()) {
+  if (verdict.result == ec::work_threw && (!x.detail.empty() || x.count)) {
     auto failure = note();
     failure.ending = std::max(failure.ending, run_ending::failed);
     post_anon(options_->lease, note_request(x.held.tok, failure));
   }
-  settle(x.plan.result);
+  settle();
 }
 
 run_note slot::note() const {
-  auto result = run_->result->note;
-  if (result.detail.empty() && run_->plan.result != ec::none)
-    result.detail = run_->detail;
-  if (!run_->interruption.empty() && run_->result->exit == exit_mode::none)
-    result.reason = run_->interruption;
+  auto& x = *run_;
+  if (x.count)
+    return x.count->note;
+  auto result = x.result->note;
+  if (result.detail.empty() && verdict_on(x.facts).result != ec::none)
+    result.detail = x.detail;
+  if (!x.interruption.empty() && x.result->exit == exit_mode::none)
+    result.reason = x.interruption;
   return single_ ? with_call(std::move(result))
-                 : with_start(std::move(result), run_->start);
+                 : with_start(std::move(result), x.start);
 }
 
 run_note slot::with_call(run_note result) const {
@@ -86,9 +78,14 @@ void slot::release() {
   x.ended_at = clock().now();
   x.repeats = make_repeats();
   x.repeats->is_given_up = state_.stop == stop_mode::now;
-  close_run(options_->lease, x.plan, std::move(x.result->state),
-            {x.held.tok, x.plan.release, x.result->reason, note(), x.repeats},
-            [self = slot_impl{this}](run_report got, const caf::error&) {
+  last_calls calls{x.held.tok, std::move(x.result->state), note(), x.repeats};
+  if (x.count_without_state)
+    calls.note_without_state = x.count_without_state->note;
+  x.answered = std::make_shared<run_facts>();
+  close_run(options_->lease, x.facts, std::move(calls),
+            [self = slot_impl{this}, answered = x.answered](
+              run_report got, const run_facts& facts, const caf::error&) {
+              *answered = facts;
               post_anon(self, std::move(got));
             });
   watch_release();
@@ -116,20 +113,26 @@ void slot::watch_release() {
   // The LEASE goes on, unless the stop was `now`.
   if (!why)
     why = fail(ec::deadline_exceeded, "the store did not answer in time");
-  on_release(failed_run(after_release(x.plan, code_of(why)), render(why)));
+  auto unanswered = x.facts;
+  unanswered.released = code_of(why);
+  on_release(unanswered, render(why));
 }
 
-void slot::on_release(run_report got) {
-  run_->recorded = got.recorded;
-  if (!got.detail.empty())
-    run_->detail = std::move(got.detail);
+void slot::on_release(const run_facts& answered, std::string detail) {
+  auto& x = *run_;
+  x.facts = answered;
+  if (x.facts.stored.value_or(ec::none) != ec::none)
+    x.count = x.count_without_state;
   // A grant that the wishes turned down was never reported as acquired, and a
   // loss is reported as such.
   auto is_vetoed
     = state_.phase == unit_phase::returning && state_.veto != ec::none;
-  if (got.recorded != exit_mode::none && !is_vetoed && run_->lost == ec::none)
-    options_->observer->on_slot_released(run_->held.tok, got.recorded);
-  settle(got.code);
+  if (auto recorded = verdict_on(x.facts).recorded;
+      recorded != exit_mode::none && !is_vetoed && x.lost == ec::none)
+    options_->observer->on_slot_released(x.held.tok, recorded);
+  if (!detail.empty())
+    x.detail = std::move(detail);
+  settle();
 }
 
 } // namespace leasehold::internal

@@ -111,7 +111,7 @@ slot::behavior_type slot::make_behavior() {
       if (is_current(x.number) && !hurry_if_ending())
         step(unit_events::interrupt{x.code}, failed_run(x.code, x.detail));
     },
-    [this](run_report& x) { on_release(std::move(x)); },
+    [this](run_report& x) { on_release(*run_->answered, std::move(x.detail)); },
     [this](const wake&) { on_wake(); },
   };
 }
@@ -147,7 +147,7 @@ void slot::step(const unit_events::any& event, const run_report& cause,
   auto tell_pool = [&] {
     if (pool_)
       post(this, slot_is{index_, after.phase, after.yielded,
-                         std::exchange(verdict_, {})})
+                         std::exchange(tally_, {})})
         .send(pool_);
   };
   // slot_asks and slot_sleeps tell of the other phases.
@@ -169,12 +169,20 @@ bool slot::is_current(std::int64_t number) const {
 }
 
 void slot::on_refusal(const caf::error& why) {
+  if (auto tok = retired_with(why, work_id_))
+    return on_retired(*tok);
   place_.reset();
   auto code = code_of(why);
   auto cause = single_ && state_.is_recalled() && code == ec::cancelled
                  ? failed_run(state_.veto, single_->recall)
                  : failed_run(code, detail_of(why), also_of(why));
   step(unit_events::refused{code}, cause, due_in(why));
+}
+
+void slot::on_retired(const token& tok) {
+  place_.reset();
+  step(unit_events::refused{ec::retire},
+       {tok, ec::none, ec::none, {}, exit_mode::retired});
 }
 
 void slot::on_grant(grant& won) {
@@ -211,11 +219,13 @@ void slot::on_wake() {
   if (run_ && run_->awaits_children && !run_->control->family().has_children())
     on_work_over();
   if (run_ && has_come(run_->overdue_at))
-    on_time_limit();
+    on_overdue(ec::deadline_exceeded);
+  if (run_ && has_come(run_->look_at))
+    look_for_progress();
   if (run_ && has_come(run_->stop_at))
     step(unit_events::stop{stop_mode::stop});
   if (run_ && has_come(run_->grace_end) && run_->worker) {
-    if (run_->awaits_children)
+    if (run_->awaits_children && !run_->control->family().is_draining())
       log_line("the release of " + printable(work_id_)
                + " waits for a child of its worker; make that child return "
                  "when its stop token fires");
@@ -235,13 +245,6 @@ void slot::on_wake() {
   if (run_ && run_->escalate_at && now >= *run_->escalate_at)
     on_grace_over();
   watch_release();
-}
-
-void slot::on_time_limit() {
-  // An earlier stop has already set a limit, unless the work is foreign.
-  if (options_->foreign ? !run_->result && run_->lost == ec::none
-                        : !hurry_if_ending())
-    step(unit_events::overdue{});
 }
 
 void slot::on_give_back(const slot_give_back& why) {
@@ -268,7 +271,7 @@ void slot::on_hold_down(const caf::error& reason) {
   run_->control->request_stop();
   auto code = code_of(reason);
   if (code == ec::none)
-    return; // We stopped it ourselves.
+    return; // The verdict asks the HOLD, whose message may come too late.
   // Anything but a lease code means that the LEASE itself ended.
   run_->lost = is_loss(code) ? code : ec::cancelled;
   run_->lost_also = also_of(reason);
@@ -281,23 +284,32 @@ void slot::on_worker_down(const caf::error& reason) {
     return;
   auto& family = run_->control->family();
   // The down message may come before the worker's thread has done this.
-  family.end_children(reason);
-  if (!run_->result)
+  if (run_->result && !did_not_fail(run_->result->code))
+    family.end_children(reason);
+  else
+    family.on_worker_end(reason);
+  run_->exit_reason = reason;
+  if (!run_->result && state_.force >= escalation::killed
+      && reason == caf::exit_reason::kill)
     run_->result
-      = state_.force >= escalation::killed && reason == caf::exit_reason::kill
-          ? work_result{ec::work_threw, "the worker had to be killed", {}}
-          : result_of_exit(reason);
+      = work_result{ec::work_threw, "the worker had to be killed", {}};
   if (!family.has_children())
     return on_work_over();
   run_->awaits_children = true;
   family.after_children([self = slot_impl{this}] { post_anon(self, wake{}); });
-  // This time only decides when the wait is logged.
-  wake_at(run_->grace_end
-          = std::min(run_->grace_end, clock().now() + slot_timing{}.grace));
+  // This time only decides when the wait is logged. A drain has its own limit.
+  if (!family.is_draining())
+    wake_at(run_->grace_end
+            = std::min(run_->grace_end, clock().now() + slot_timing{}.grace));
+}
+
+bool slot::has_result() const {
+  return run_->result || run_->awaits_children
+         || run_->control->family().has_result();
 }
 
 bool slot::hurry_if_ending() {
-  if (!run_->result && !run_->control->stop_requested())
+  if (!has_result() && !run_->control->stop_requested())
     return false;
   // A run that has ended by itself has no limit yet for a handler that is
   // stuck.
@@ -308,8 +320,8 @@ bool slot::hurry_if_ending() {
 }
 
 void slot::on_work_over() {
-  if (auto result = run_->control->family().result_of_child())
-    run_->result = std::move(result);
+  run_->facts
+    = end_work(*run_->control, run_->worker, run_->exit_reason, run_->result);
   run_->worker = nullptr;
   run_->awaits_children = false;
   run_->escalate_at.reset();
@@ -325,21 +337,38 @@ void slot::on_grace_over() {
         exit_mode::none, lost});
 }
 
-void slot::settle(ec result) {
-  if (run_->gives_up && result != ec::fenced)
-    options_->observer->on_slot_gave_up(run_->held.tok, note());
-  auto ended = std::exchange(run_, nullptr);
-  if (state_.phase == unit_phase::returning) {
-    // As if there had been no grant: nobody worked with it.
-    on_refusal(fail(ended->result->code, ended->result->detail));
-    return;
+void slot::settle() {
+  auto verdict = verdict_on(run_->facts);
+  auto result = verdict.result;
+  if (run_->count && result != ec::fenced) {
+    auto& [failure, gives_up] = *run_->count;
+    if (gives_up)
+      options_->observer->on_slot_gave_up(run_->held.tok, failure);
+    failed_ = std::make_unique<unit_standing>(*failure.standing);
+    if (failed_->is_quarantined)
+      failed_->pause = max_duration;
+    else if (gives_up && !options_->has_schedule)
+      failed_->pause
+        = std::max(options_->timing.rerun, options_->timing.backoff);
   }
-  auto is_complete = result == ec::none
-                     && ended->result->exit == exit_mode::finished
-                     && ended->result->reason == release_reason::none;
-  auto obeyed = state_.veto != ec::none && ended->recorded != exit_mode::none
-                && ended->lost == ec::none && ended->plan.work != ec::retire
-                && result != ec::work_permanent && !is_complete;
+  auto ended = std::exchange(run_, nullptr);
+  auto& facts = ended->facts;
+  if (facts.source == result_source::nobody) {
+    // As if there had been no grant: nobody worked with it.
+    return facts.work == ec::retire
+             ? on_retired(ended->held.tok)
+             : on_refusal(fail(facts.work, ended->result->detail));
+  }
+  // A look at retired work says nothing about this member.
+  if (verdict.tally != run_tally::succeeded
+      || ended->held.found.exit != exit_mode::retired)
+    tally_ = verdict.tally;
+  if (tally_ == run_tally::failed && ended->result->note.is_unstarted)
+    tally_ = run_tally::unstarted;
+  auto obeyed = state_.veto != ec::none && verdict.recorded != exit_mode::none
+                && ended->lost == ec::none && verdict.work != ec::retire
+                && result != ec::work_permanent
+                && verdict.tally != run_tally::succeeded;
   if (obeyed) {
     result = state_.veto;
     ended->detail = ended->interruption;
@@ -347,13 +376,14 @@ void slot::settle(ec result) {
   if (result == ec::fenced && !single_)
     options_->observer->on_slot_lost(ended->held.tok, result, ended->detail);
   auto lost = result == ec::fenced ? result : ended->lost;
-  step(unit_events::released{result, ended->recorded, obeyed},
+  auto is_late = verdict.is_overdue && ended->overdue == ec::deadline_exceeded;
+  step(unit_events::released{result, verdict.recorded, obeyed},
        {ended->held.tok, result,
         result == ended->lost             ? ended->lost_also
-        : ended->is_overdue               ? ec::deadline_exceeded
+        : is_late                         ? ec::deadline_exceeded
         : result != lost && is_loss(lost) ? lost
                                           : ec::none,
-        ended->detail, ended->recorded, is_loss(lost) ? lost : ec::none},
+        ended->detail, verdict.recorded, is_loss(lost) ? lost : ec::none},
        due_.at_us != 0 ? std::nullopt : std::optional{options_->timing.rerun});
 }
 
@@ -383,6 +413,9 @@ void slot::perform(unit_effect effect, const run_report& cause,
     case unit_effect::return_grant: {
       auto why = cause.code == ec::none ? stopped_before_start() : cause;
       run_->result = {why.code, why.detail, {}, release_reason::unused};
+      run_->facts = facts_in(*run_->result);
+      run_->facts.source = result_source::nobody;
+      run_->facts.declared = unused_exit(run_->held.found.exit);
       return conclude();
     }
     case unit_effect::start_worker:
@@ -395,7 +428,7 @@ void slot::perform(unit_effect effect, const run_report& cause,
       return ask_worker(stop_for(cause.code, cause.detail), timing.grace);
     case unit_effect::stop_worker:
     case unit_effect::stop_worker_now:
-      if (!run_->result)
+      if (!has_result())
         run_->control->request_stop(release_reason::stop);
       if (effect == unit_effect::stop_worker)
         return ask_worker(caf::exit_reason::user_shutdown, timing.grace);
@@ -403,10 +436,10 @@ void slot::perform(unit_effect effect, const run_report& cause,
       // before the lease is released.
       return ask_worker(fail(ec::cancelled, "stopped at once"), 0s);
     case unit_effect::stop_overdue_worker:
-      run_->is_overdue = true;
+      run_->overdue = cause.code;
       if (options_->foreign)
         options_->foreign->on_overdue();
-      return ask_worker(stop_for(ec::deadline_exceeded, "its time is up"),
+      return ask_worker(stop_for(cause.code, cause.detail),
                         options_->foreign ? options_->foreign->overdue_grace
                                           : timing.grace);
     case unit_effect::shorten_grace:
@@ -473,6 +506,8 @@ void slot::acquire() {
   request.work_id = work_id_;
   request.wait = state_.waits;
   request.ticket = ticket_;
+  request.skips_retired
+    = options_->skips_retired && (!single_ || single_->call.places == 0);
   request.repeats = !single_ || !request.wait   ? acquire_repeats::in_doubt
                     : options_->reports_outages ? acquire_repeats::never
                                                 : acquire_repeats::always;
@@ -498,9 +533,12 @@ void slot::acquire() {
 }
 
 void slot::check_wishes() {
+  auto& found = run_->held.found;
+  // Its store has not refused it: see operation::skips_retired.
+  if (options_->skips_retired && found.exit == exit_mode::retired)
+    return step(unit_events::give_back{ec::retire}, failed_run(ec::retire, {}));
   if (!admission_)
     return begin_attempt({});
-  auto& found = run_->held.found;
   auto needs_past
     = options_->failures
       && (!follows_success(found) || (options_->afresh && found.state));
@@ -533,21 +571,20 @@ void slot::start_worker() {
       post(this, stop_request{run_->held.tok}).send(options_->lease);
     });
   }
-  if (auto limit = run_->policy.time_limit; limit > 0s) {
-    run_->overdue_at = clock().now() + std::min(limit, max_duration);
-    watch_limits();
-  }
-  run_->worker
-    = start_work(options_->work, system(), std::move(job), run_->result);
-  if (run_->worker)
-    watches_.add(this, run_->worker,
-                 [this](const caf::error& reason) { on_worker_down(reason); });
-  else
-    step(unit_events::worker_down{});
+  run_->control->progress_within = options_->progress_within;
+  run_->worker = start_work(options_->work, system(), std::move(job),
+                            options_->timing.grace, run_->result);
+  if (!run_->worker)
+    return on_work_over();
+  watches_.add(this, run_->worker,
+               [this](const caf::error& reason) { on_worker_down(reason); });
+  set_limits();
 }
 
 void slot::ask_worker(const caf::error& reason, duration grace) {
-  run_->control->request_stop();
+  // Children that handle their last messages must not skip them.
+  if (!run_->control->family().is_draining())
+    run_->control->request_stop();
   send_exit(run_->worker, reason);
   // The timer of an endless grace would keep this object for ever.
   if (grace >= max_duration)
@@ -568,7 +605,7 @@ void slot::abandon_worker() {
              + " has not stopped within its grace period, so its lease "
                "will lapse; make it end when it is asked to stop");
   // The history would otherwise show a crash. A POOL counts it as one.
-  if (single_ && run_->is_overdue && run_->lost == ec::none) {
+  if (single_ && run_->overdue != ec::none && run_->lost == ec::none) {
     work_result failure;
     mark_overdue(failure);
     failure.note.ending = run_ending::failed;
@@ -589,7 +626,7 @@ void slot::escalate_in(duration pause) {
 
 void slot::watch_limits() {
   wake_at(run_ ? std::min({run_->overdue_at, run_->stop_at, run_->grace_end,
-                           run_->ask_at, run_->count_by})
+                           run_->ask_at, run_->count_by, run_->look_at})
                : cancel_at_);
 }
 
@@ -622,7 +659,7 @@ void slot::rest(std::optional<duration> time) {
 }
 
 void slot::sleep(duration pause, ec cause) {
-  post(this, slot_sleeps{index_, pause, cause, std::exchange(verdict_, {})})
+  post(this, slot_sleeps{index_, pause, cause, std::exchange(tally_, {})})
     .send(pool_);
 }
 

@@ -40,6 +40,8 @@ struct slot_options {
   bool afresh = false;
   duration late_after{0};
   std::optional<foreign_work> foreign = {};
+  bool skips_retired = false;
+  duration progress_within{0};
 };
 
 /// Fills in the defaults and caps all durations at max_duration.
@@ -104,6 +106,13 @@ private:
     std::string recall;
   };
 
+  struct failure_count {
+    /// Of the failed run, with the standing of its unit.
+    run_note note;
+    /// This failure has given the unit up.
+    bool gives_up = false;
+  };
+
   /// From the grant to the end of the release.
   struct run {
     grant held;
@@ -111,6 +120,7 @@ private:
     /// Set until the worker and all its children have ended.
     caf::actor worker;
     bool awaits_children = false;
+    caf::error exit_reason;
     std::optional<work_result> result;
     /// The detail of a slot_interrupt.
     std::string interruption;
@@ -121,8 +131,14 @@ private:
     /// When the grace period ends, and when to insist.
     time_point grace_end = time_point::max();
     std::optional<time_point> escalate_at;
-    run_plan plan;
-    exit_mode recorded = exit_mode::none;
+    /// From the end of the work on.
+    run_facts facts;
+    /// The same with the answers of the store. `close_run` writes them before
+    /// it reports.
+    std::shared_ptr<run_facts> answered;
+    /// If it has failed: when its final state is stored, and when it is not.
+    std::optional<failure_count> count;
+    std::optional<failure_count> count_without_state;
     /// A human-readable reason for the result.
     std::string detail;
     /// Of the call to the LEASE that ends the run.
@@ -141,9 +157,13 @@ private:
     /// Its time limit, and the end of its time to finish after a stop.
     time_point overdue_at = time_point::max();
     time_point stop_at = time_point::max();
-    bool is_overdue = false;
-    /// Its failure has given the unit up.
-    bool gives_up = false;
+    /// deadline_exceeded if it was stopped for its time limit, and work_failed
+    /// if for lack of progress.
+    ec overdue = ec::none;
+    /// Its last progress that is known, and when to look for the next.
+    time_point progress_at;
+    std::uint32_t progress_digest = 0;
+    time_point look_at = time_point::max();
   };
 
   // -- events: slot.cpp -------------------------------------------------------
@@ -166,10 +186,8 @@ private:
   void on_stop(stop_mode how);
   void on_wake();
 
-  void on_time_limit();
-
-  /// Turns `result` into the failure of a run that has passed its time limit.
-  void mark_overdue(work_result& result) const;
+  /// The work has retired with `tok`, and does not start.
+  void on_retired(const token& tok);
 
   /// Lets the lease of work that does not end lapse.
   void abandon_worker();
@@ -183,13 +201,15 @@ private:
   /// The worker and all its children have ended.
   void on_work_over();
 
+  bool has_result() const;
+
   /// Returns whether the work is ending already, and then limits the wait.
   bool hurry_if_ending();
 
   void on_grace_over();
 
-  /// The release is over.
-  void settle(ec result);
+  /// The release is over, or there is none.
+  void settle();
 
   // -- effects: slot.cpp ------------------------------------------------------
 
@@ -220,6 +240,21 @@ private:
 
   void sleep(duration pause, ec cause = ec::none);
 
+  // -- the time limit and the watch on progress: limits.cpp -------------------
+
+  /// For work that has just started.
+  void set_limits();
+
+  /// Stops work that has gone too long without a checkpoint. `has_read` its
+  /// state just now.
+  void look_for_progress(bool has_read = false);
+
+  /// Stops the work; `why` as in run::overdue.
+  void on_overdue(ec why);
+
+  /// Says in `result` which limit the run has passed.
+  void mark_overdue(work_result& result) const;
+
   // -- the count of failures: attempts.cpp ------------------------------------
 
   /// Clears a state that does not belong to this run, and notes the start.
@@ -237,14 +272,16 @@ private:
 
   /// Whether the work is a singleton, of which nothing runs any more.
   bool has_singleton_ended() const;
-  void count_failure(const std::optional<std::string>& state);
+
+  /// `state` is the digest of what the store has, or 0 if that is not known.
+  failure_count count_failure(std::uint32_t state) const;
 
   /// A stop does not wait out an outage only to count a failure.
   void limit_count();
 
   // -- the final checkpoint and the release: release.cpp ----------------------
 
-  /// Stops renewal, and plans the rest by the result of the run.
+  /// Stops renewal, and carries out the verdict on the run.
   void conclude();
 
   /// The history note for the run that has ended.
@@ -259,14 +296,15 @@ private:
   /// SLOT.
   void watch_release();
 
-  void on_release(run_report got);
+  /// `detail` is the last error of the store, if there was one.
+  void on_release(const run_facts& answered, std::string detail);
 
   std::string work_id_;
   std::uint32_t index_;
   unit_state state_;
   bool has_logged_stray_ = false;
   /// Goes to the POOL with the next report.
-  run_verdict verdict_ = run_verdict::none;
+  run_tally tally_ = run_tally::none;
   /// Null under a RUNNER.
   slot_keeper pool_;
   /// Null if wishes do not apply.

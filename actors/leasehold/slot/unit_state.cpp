@@ -82,6 +82,8 @@ struct unit_rules {
   effect operator()(unit_events::refused what) {
     if (x.phase != acquiring && x.phase != returning)
       return effect::illegal;
+    if (what.why == ec::retire && !x.once)
+      return leave(retired, effect::announce_retired);
     if (x.stop || x.once)
       return leave(stopped);
     if (x.is_recalled() && what.why == ec::cancelled)

@@ -158,7 +158,8 @@ struct recall {
 
 struct granted {};
 
-/// The acquire failed, or its grant has been returned.
+/// The acquire failed, or its grant has been returned. With `retire`, another
+/// run has retired the work.
 struct refused {
   ec why;
 };
@@ -180,7 +181,7 @@ struct stop {
 /// The HOLD has ended with an error.
 struct lost {};
 
-/// The run has reached its time limit.
+/// The run has reached its time limit, or has made no progress.
 struct overdue {};
 
 struct grace_over {};

@@ -24,8 +24,9 @@ add_worker_child(const assignment& job, bool is_gated,
 /// As `self->spawn<Impl, Options>(xs...)`, for a worker or one of its children.
 ///
 /// The child begins nothing after the window or the grace period, and ends
-/// with the worker. The release waits for it. If you pass `job` on to it, it
-/// may store checkpoints, spawn children and `finish` the run.
+/// with the worker: after a success, once it has handled the messages that were
+/// sent to it. The release waits for it. If you pass `job` on to it, it may
+/// store checkpoints, spawn children and `finish` the run.
 ///
 /// A `final` class or a blocking actor only gets an exit message: see
 /// spawn_worker. The release waits for it all the same.

@@ -17,47 +17,49 @@ struct closer {
     ask_then<confirmation>(whom, std::move(request), std::move(*this));
   }
 
+  void go_on() {
+    auto verdict = verdict_on(facts);
+    if (verdict.stores_state)
+      ask(checkpoint_request{calls.tok, std::move(calls.state), calls.repeats});
+    else if (!facts.released && verdict.release != exit_mode::none)
+      ask(release_request{calls.tok, verdict.release, verdict.reason,
+                          std::move(calls.note), calls.repeats});
+    else
+      then({calls.tok, verdict.result, ec::none, last_error, verdict.recorded},
+           facts, of_state);
+  }
+
   void operator()(const caf::expected<confirmation>& got) {
-    const auto* error = got ? nullptr : &got.error();
-    auto code = error != nullptr ? code_of(*error) : ec::none;
-    if (error != nullptr)
-      report.detail = render(*error);
-    if (plan.checkpoint) {
-      of_state = error != nullptr ? *error : caf::error{};
-      plan = after_checkpoint(plan, code);
-      release.exit = plan.release;
-      if (release.note.detail.empty())
-        release.note.detail = report.detail;
-      if (plan.release != exit_mode::none)
-        return ask(release);
-    } else if (error == nullptr) {
-      report.recorded = plan.release;
+    auto error = got ? caf::error{} : got.error();
+    if (error)
+      last_error = render(error);
+    if (!verdict_on(facts).stores_state) {
+      facts.released = code_of(error);
+      return go_on();
     }
-    report.tok = release.tok;
-    report.code = after_release(plan, code);
-    then(std::move(report), of_state);
+    facts.stored = code_of(error);
+    of_state = error;
+    if (error && calls.note_without_state)
+      calls.note = std::move(*calls.note_without_state);
+    if (calls.note.detail.empty())
+      calls.note.detail = last_error;
+    go_on();
   }
 
   lease_actor lease;
-  run_plan plan;
-  release_request release;
+  run_facts facts;
+  last_calls calls;
   on_closed then;
-  run_report report{};
+  std::string last_error{};
   caf::error of_state{};
 };
 
 } // namespace
 
-void close_run(const lease_actor& lease, const run_plan& plan,
-               std::optional<std::string> state, release_request release,
-               on_closed then) {
-  release.repeats->ends_run = true;
-  closer steps{lease, plan, release, std::move(then)};
-  if (plan.checkpoint)
-    steps.ask(
-      checkpoint_request{release.tok, std::move(state), release.repeats});
-  else
-    steps.ask(std::move(release));
+void close_run(const lease_actor& lease, const run_facts& facts,
+               last_calls calls, on_closed then) {
+  calls.repeats->ends_run = true;
+  closer{lease, facts, std::move(calls), std::move(then)}.go_on();
 }
 
 } // namespace leasehold::internal

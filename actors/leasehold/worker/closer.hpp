@@ -12,14 +12,26 @@
 
 namespace leasehold::internal {
 
-/// Gets the result, the recorded exit and the text of the last error; and why
-/// the state was not stored. It runs on any thread.
-using on_closed = std::function<void(run_report, const caf::error& of_state)>;
+/// What is sent at the end of a run.
+struct last_calls {
+  token tok;
+  std::optional<std::string> state;
+  run_note note;
+  /// Must be set. It serves both calls.
+  repeats_ptr repeats;
+  /// Replaces `note` if the state is not stored.
+  std::optional<run_note> note_without_state = {};
+};
 
-/// Carries out `plan`, which must have a release, whether or not the caller
-/// lives that long. `release.repeats` must be set, and serves both calls.
-void close_run(const lease_actor& lease, const run_plan& plan,
-               std::optional<std::string> state, release_request release,
-               on_closed then);
+/// Gets the result, the recorded exit and the text of the last error; the facts
+/// with the answers of the store; and why the state was not stored. It runs on
+/// any thread.
+using on_closed = std::function<void(run_report, const run_facts&,
+                                     const caf::error& of_state)>;
+
+/// Carries out the verdict on `facts`, which must have a release, whether or
+/// not the caller lives that long.
+void close_run(const lease_actor& lease, const run_facts& facts,
+               last_calls calls, on_closed then);
 
 } // namespace leasehold::internal

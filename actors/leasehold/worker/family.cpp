@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/worker/family.hpp"
 
+#include "leasehold/compat/inbox.hpp"
 #include "leasehold/compat/mailbox.hpp"
+#include "leasehold/protocol/invariant.hpp"
+#include "leasehold/protocol/run_end.hpp"
+#include "leasehold/worker/start.hpp"
 
 #include <algorithm>
 
@@ -17,15 +21,37 @@ void kill_child(const caf::actor_addr& whom, const gate* own) {
     kill_urgently(whom);
 }
 
+/// False for the reasons with which a child follows its worker or a link.
+bool is_own_failure(const caf::error& reason) {
+  using enum caf::exit_reason;
+  return reason && reason != user_shutdown && reason != kill
+         && reason != unreachable && reason != ec::retire
+         && !internal::is_broken_request(reason);
+}
+
 } // namespace
+
+worker_family::worker_family(std::stop_source stop) : stop_(std::move(stop)) {
+  // nop
+}
+
+void worker_family::set_terms(caf::actor_system& sys, const token& tok,
+                              duration grace) {
+  std::lock_guard guard{mtx_};
+  // The SLOT of a singleton comes first, and then its HOST.
+  if (std::exchange(sys_, &sys) != nullptr)
+    return;
+  tok_ = tok;
+  grace_ = grace;
+}
 
 void worker_family::set_worker(const caf::actor& worker) {
   std::unique_lock guard{mtx_};
   worker_ = worker.address();
-  auto is_finished = result_ != nullptr;
-  guard.unlock();
-  if (is_finished)
-    kill_urgently(worker.address());
+  if (workers_claim() != nullptr)
+    result_.reset();
+  if (result_)
+    follow_child(std::move(guard), nullptr);
 }
 
 void worker_family::add_worker_gate(std::weak_ptr<gate> own) {
@@ -34,28 +60,42 @@ void worker_family::add_worker_gate(std::weak_ptr<gate> own) {
   worker_gates_.push_front(std::move(own));
 }
 
-caf::actor
-worker_family::add_child(const std::shared_ptr<worker_family>& family,
-                         const std::shared_ptr<gate>& own,
-                         const std::function<caf::actor()>& spawn) {
-  std::unique_lock guard{family->mtx_};
-  family->has_had_children_ = true;
-  auto pos = family->children_.insert(family->children_.end(), {own, {}});
-  if (family->reason_ && own)
-    own->close(family->reason_);
+caf::actor worker_family::add_child(const std::shared_ptr<gate>& own,
+                                    const std::function<caf::actor()>& spawn) {
+  std::unique_lock guard{mtx_};
+  auto pos = children_.insert(children_.end(), {own, {}});
+  most_children_ = std::max(most_children_, children_.size());
+  if (reason_ && own)
+    own->close(reason_);
   guard.unlock();
   // CAF 1.x calls attached functions before `on_exit`, but destroys them after.
-  std::shared_ptr<void> entry{nullptr,
-                              [family, pos](void*) { family->remove(pos); }};
+  std::shared_ptr<void> entry{
+    nullptr, [self = shared_from_this(), pos](void*) { self->remove(pos); }};
   auto result = spawn();
   guard.lock();
   pos->address = result.address();
-  auto is_late = static_cast<bool>(family->reason_);
+  auto is_late = static_cast<bool>(reason_);
   guard.unlock();
-  result->attach_functor([kept = std::move(entry)] {});
+  result->attach_functor([this, gate = own.get(), kept = std::move(entry)](
+                           const caf::error& why) { on_child_end(why, gate); });
   if (is_late)
     kill_child(result.address(), own.get());
   return result;
+}
+
+void worker_family::on_child_end(const caf::error& reason, const gate* own) {
+  if (!is_own_failure(reason))
+    return;
+  std::unique_lock guard{mtx_};
+  if (reason == caf::sec::runtime_error
+      && (own == nullptr || own->may_have_thrown()))
+    child_may_have_thrown_ = true;
+  if (!is_draining_)
+    return;
+  shortfall_ = "a child failed before it had handled its messages: "
+               + internal::result_of_exit(reason, true).detail;
+  guard.unlock();
+  end_children(caf::exit_reason::user_shutdown);
 }
 
 void worker_family::remove(std::list<child>::iterator pos) {
@@ -78,7 +118,7 @@ caf::actor worker_family::worker() {
 
 bool worker_family::has_had_children() {
   std::lock_guard guard{mtx_};
-  return has_had_children_;
+  return most_children_ > 0;
 }
 
 bool worker_family::has_children() {
@@ -107,41 +147,93 @@ void worker_family::end_all(const caf::error& reason) {
   end_children(reason);
 }
 
+void worker_family::on_worker_end(const caf::error& reason) {
+  std::unique_lock guard{mtx_};
+  if (is_draining_)
+    return;
+  const auto* own = workers_claim();
+  auto is_success
+    = own != nullptr ? own->is_success : !reason || reason == ec::retire;
+  if (is_success && !reason_ && !children_.empty())
+    return begin_drain(std::move(guard));
+  guard.unlock();
+  end_children(reason);
+}
+
+const worker_family::claim* worker_family::workers_claim() const {
+  auto pos = std::ranges::find_if(claims_,
+                                  [this](auto& x) { return x.by == worker_; });
+  return pos != claims_.end() ? &*pos : nullptr;
+}
+
 bool worker_family::takes_result(const caf::actor_addr& caller,
                                  work_result& result) {
-  if (!has_had_children())
-    return false;
-  auto* own = gate::of(caf::actor_cast<caf::actor>(caller));
+  auto* own
+    = has_children() ? gate::of(caf::actor_cast<caf::actor>(caller)) : nullptr;
   std::unique_lock guard{mtx_};
-  if (result_)
-    return true;
-  if (caller == worker_) {
-    is_decided_ = true;
-    return false;
-  }
   // A child may run before its address is known here.
   auto is_caller = [&](const child& x) {
     return own != nullptr ? x.own.get() == own
-                          : !x.address || x.address == caller;
+                          : !x.own && (!x.address || x.address == caller);
   };
-  if (std::ranges::none_of(children_, is_caller))
+  if (caller == worker_ || std::ranges::none_of(children_, is_caller)) {
+    // The result of a child that is not followed yet may still be void.
+    if (result_ && has_followed_child_)
+      return true;
+    if (!result_ && (caller == worker_ || !worker_))
+      claims_.push_back({caller, internal::did_not_fail(result.code)});
     return false;
-  if (std::exchange(is_decided_, true))
+  }
+  if (std::exchange(is_decided_, true) || workers_claim() != nullptr) {
+    auto is_news = is_draining_ && !internal::did_not_fail(result.code);
+    guard.unlock();
+    if (is_news)
+      internal::log_stray_result(tok_.work_id(), result);
     return true;
+  }
   result_ = std::make_unique<work_result>(std::move(result));
-  auto parent = worker_;
-  guard.unlock();
-  end_workers(caf::exit_reason::user_shutdown);
-  end_others(caf::exit_reason::user_shutdown, own);
-  kill_urgently(parent);
+  if (worker_ || claims_.empty())
+    follow_child(std::move(guard), own);
   return true;
 }
 
-std::optional<work_result> worker_family::result_of_child() {
+void worker_family::follow_child(std::unique_lock<std::mutex> guard,
+                                 const gate* spared) {
+  auto parent = worker_;
+  auto drains
+    = internal::did_not_fail(result_->code) && !reason_ && sys_ != nullptr;
+  if (std::exchange(has_followed_child_, true)) {
+    guard.unlock();
+    return kill_urgently(parent);
+  }
+  if (drains)
+    begin_drain(std::move(guard));
+  else
+    guard.unlock();
+  end_workers(caf::exit_reason::user_shutdown);
+  if (!drains) {
+    end_others(caf::exit_reason::user_shutdown, spared);
+    stop_.request_stop();
+  }
+  kill_urgently(parent);
+}
+
+bool worker_family::has_result() {
   std::lock_guard guard{mtx_};
-  if (auto result = std::exchange(result_, nullptr))
-    return std::move(*result);
-  return std::nullopt;
+  return has_followed_child_ || workers_claim() != nullptr;
+}
+
+bool worker_family::is_draining() {
+  std::lock_guard guard{mtx_};
+  return is_draining_ && !children_.empty();
+}
+
+worker_family::account worker_family::take_account() {
+  std::lock_guard guard{mtx_};
+  account result{{}, shortfall_, child_may_have_thrown_};
+  if (auto own = std::exchange(result_, nullptr))
+    result.result_of_child = std::move(*own);
+  return result;
 }
 
 void worker_family::end_workers(const caf::error& reason) {
@@ -155,9 +247,14 @@ void worker_family::end_workers(const caf::error& reason) {
 
 void worker_family::end_others(const caf::error& reason, const gate* spared) {
   std::unique_lock guard{mtx_};
-  if (reason_)
+  auto was_draining = std::exchange(is_draining_, false);
+  if (was_draining && !children_.empty() && shortfall_.empty())
+    shortfall_ = "its children did not handle their messages within the grace "
+                 "period; wait for them before you finish, or raise `grace`";
+  if (reason_ && !was_draining)
     return;
-  reason_ = reason;
+  if (!reason_)
+    reason_ = reason;
   // All gates close first, so that no child reacts to the end of another.
   for (auto& x : children_)
     if (x.own && x.own.get() != spared)
@@ -166,6 +263,9 @@ void worker_family::end_others(const caf::error& reason, const gate* spared) {
   guard.unlock();
   for (auto& x : all)
     kill_child(x.address, x.own.get());
+  // Only the stop token reaches a handler that is running.
+  if (!all.empty())
+    stop_.request_stop();
 }
 
 } // namespace leasehold::detail

@@ -12,26 +12,20 @@ namespace leasehold::internal {
 
 namespace {
 
-void end_children(work_control& control, const caf::error& why) {
-  control.family().end_children(why);
-  // Only the stop token reaches a handler that is running.
-  if (control.family().has_children())
-    control.request_stop();
-}
-
-std::string runtime_error_text(const caf::error& reason) {
+std::string runtime_error_text(const caf::error& reason, const char* fallback) {
   const auto& context = reason.context();
   if (context.match_elements<std::string>())
     return context.get_as<std::string>(0);
-  return context.empty() ? "the worker threw an exception"
-                         : caf::to_string(context);
+  return context.empty() ? fallback : caf::to_string(context);
 }
 
 } // namespace
 
 caf::actor start_work(const worker_factory& make, caf::actor_system& sys,
-                      assignment job, std::optional<work_result>& result) {
+                      assignment job, duration grace,
+                      std::optional<work_result>& result) {
   auto control = job.control;
+  control->family().set_terms(sys, job.tok, grace);
   // On the thread that ends the HOLD: the caller's turn may come much later.
   job.hold->attach_functor([control](const caf::error& why) {
     if (!why)
@@ -44,8 +38,9 @@ caf::actor start_work(const worker_factory& make, caf::actor_system& sys,
       // A singleton comes here twice: as its SHARD, and as the real worker.
       if (detail::has_mailbox(worker))
         control->family().set_worker(worker);
-      worker->attach_functor(
-        [control](const caf::error& why) { end_children(*control, why); });
+      worker->attach_functor([control](const caf::error& why) {
+        control->family().on_worker_end(why);
+      });
       return worker;
     }
     result = {ec::work_threw, "the worker factory returned no actor", {}};
@@ -54,8 +49,32 @@ caf::actor start_work(const worker_factory& make, caf::actor_system& sys,
   } catch (...) {
     result = {ec::work_threw, "an exception of unknown type", {}};
   }
-  end_children(*control, fail(result->code, result->detail));
+  control->family().end_children(fail(result->code, result->detail));
   return nullptr;
+}
+
+run_facts end_work(work_control& control, const caf::actor& worker,
+                   const caf::error& exit_reason,
+                   std::optional<work_result>& result) {
+  auto family = control.family().take_account();
+  if (family.result_of_child)
+    result = std::move(family.result_of_child);
+  auto source = result ? result_source::work : result_source::exit;
+  if (!result) {
+    auto* own = exit_reason == caf::sec::runtime_error
+                  ? detail::gate::of(worker)
+                  : nullptr;
+    result
+      = result_of_exit(exit_reason, own == nullptr || own->may_have_thrown()
+                                      || family.child_may_have_thrown);
+  }
+  auto facts = facts_in(*result);
+  facts.source = source;
+  facts.is_cut_short = !family.shortfall.empty();
+  facts.stop = control.stop_reason();
+  if (facts.is_cut_short && did_not_fail(facts.work))
+    result->detail = std::move(family.shortfall);
+  return facts;
 }
 
 void log_stray_result(std::string_view subject, const work_result& result) {
@@ -66,13 +85,18 @@ void log_stray_result(std::string_view subject, const work_result& result) {
       "spawn_worker_child can finish a run");
 }
 
-work_result result_of_exit(const caf::error& reason) {
+work_result result_of_exit(const caf::error& reason, bool may_have_thrown) {
   if (!reason)
     return {};
   if (auto code = error_as<ec>(reason))
     return {*code, detail_of(reason), std::nullopt};
+  if (reason == caf::sec::runtime_error && may_have_thrown)
+    return {ec::work_threw,
+            runtime_error_text(reason, "the worker threw an exception"),
+            std::nullopt};
   if (reason == caf::sec::runtime_error)
-    return {ec::work_threw, runtime_error_text(reason), std::nullopt};
+    return failed("the worker ended with a runtime_error: "
+                  + runtime_error_text(reason, "no detail"));
   if (reason == caf::exit_reason::user_shutdown)
     return {ec::work_failed, "the worker was " + render(reason), std::nullopt};
   return {ec::work_failed, "the worker ended: " + caf::to_string(reason),

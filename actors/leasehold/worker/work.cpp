@@ -68,7 +68,7 @@ private:
 
 work_control::work_control(lease_window_ptr window)
   : window_(std::move(window)),
-    family_(std::make_shared<detail::worker_family>()) {
+    family_(std::make_shared<detail::worker_family>(stop_)) {
   // nop
 }
 
@@ -115,10 +115,7 @@ void work_control::add_gate(std::weak_ptr<detail::gate> gate) {
 
 bool work_control::takes_result(const caf::actor_addr& caller,
                                 work_result& result) {
-  if (!family_->takes_result(caller, result))
-    return false;
-  request_stop();
-  return true;
+  return family_->takes_result(caller, result);
 }
 
 internal::repeats_ptr work_control::repeats() {

@@ -39,8 +39,7 @@ caf::actor add_worker_child(
                                 "pass the worker's own, before you move it"};
   // The family watches the HOLD for all, which would keep an entry for each.
   auto own = is_gated ? new_gate(job) : nullptr;
-  return worker_family::add_child({job.control, &job.control->family()}, own,
-                                  [&] { return spawn(own); });
+  return job.control->family().add_child(own, [&] { return spawn(own); });
 }
 
 void log_missing_gate(const std::type_info& type, const assignment& job) {

@@ -31,8 +31,8 @@ protected:
 
   virtual void send_stop(stop_mode how) = 0;
 
-  /// Calls `restart` when the work has been added.
-  virtual void add(const add_work& request) = 0;
+  /// Calls `restart` when the new list applies.
+  virtual void take_list(replace_work_ids request) = 0;
 
   caf::behavior make_behavior() override {
     run();
@@ -43,9 +43,12 @@ protected:
         stop(stop_mode::stop);
         quit_if_idle();
       },
-      [this](const add_work& request) {
+      [this](replace_work_ids& request) {
         ++adding_;
-        add(request);
+        if (stopped_)
+          restart(false);
+        else
+          take_list(std::move(request));
       },
       [this](const remove_work& request) {
         // No timeout, as for all requests here: the receiver is in this process
@@ -65,7 +68,7 @@ protected:
     own_.lease = nullptr;
   }
 
-  /// The activity count of an add_work goes to the new run, if there is one.
+  /// The activity count of a new list goes to the new run, if there is one.
   void restart(bool has_work) {
     --adding_;
     if (running_ || stopped_ || !has_work)
@@ -101,8 +104,8 @@ private:
 
   void stop(stop_mode how) {
     stopped_ = true;
-    if (running_)
-      send_stop(how);
+    // A new list may have started it again.
+    send_stop(how);
   }
 
   void quit_if_idle() {
@@ -113,7 +116,7 @@ private:
   bool running_ = false;
   bool stopped_ = false;
   bool leaving_ = false;
-  /// The number of add_work requests in progress.
+  /// The number of new lists in progress.
   int adding_ = 0;
 };
 
@@ -127,11 +130,10 @@ private:
       .request(kept_, caf::infinite)
       .then(
         [this](const pool_result& result) {
-          own_.log->write(
-            log_level::info, "pool_ended",
-            {{"pool", own_.name},
-             {"retired", std::to_string(result.retired + own_.done)},
-             {"dead", std::to_string(result.dead)}});
+          own_.log->write(log_level::info, "pool_ended",
+                          {{"pool", own_.name},
+                           {"retired", std::to_string(result.retired)},
+                           {"dead", std::to_string(result.dead)}});
           end(true);
         },
         [this](const caf::error& err) {
@@ -145,13 +147,13 @@ private:
     post(this, stop_pool{how}).send(kept_);
   }
 
-  void add(const add_work& request) override {
-    post(this, request)
+  void take_list(replace_work_ids request) override {
+    post(this, std::move(request))
       .request(kept_, caf::infinite)
-      .then([this](const added_work&) { restart(true); },
+      .then([this](const replaced_work_ids& x) { restart(x.added > 0); },
             [this](const caf::error& err) {
               log_reload_error(err);
-              restart(true);
+              restart(false);
             });
   }
 };
@@ -184,7 +186,7 @@ private:
     post(this, resign{0, how}).send(kept_);
   }
 
-  void add(const add_work&) override {
+  void take_list(replace_work_ids) override {
     restart(has_failed_);
   }
 

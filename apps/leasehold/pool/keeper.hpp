@@ -61,12 +61,10 @@ struct keeper_options {
   logger* log = nullptr;
   /// @pre The spawner has called `begin` for it.
   activity* count = nullptr;
-  /// Units of a pool that were retired before it started.
-  std::size_t done = 0;
 };
 
 /// Runs a pool, and again if it gets work after it had ended. Takes
-///  - add_work, after a call of `activity::begin`, and remove_work,
+///  - replace_work_ids, after a call of `activity::begin`, and remove_work,
 ///  - stop_pool: ends the run, if there is one,
 ///  - an exit message: the same as stop_mode::stop; ends POOL and LEASE after
 ///    the run.
@@ -78,7 +76,7 @@ caf::actor spawn_pool_keeper(caf::actor_system& sys, const pool_actor& pool,
 run_policy election_policy(duration rerun, duration backoff, logger& log);
 
 /// Runs a LEADER with that policy. Takes stop_pool, and an exit message as
-/// above; also add_work, after a call of `activity::begin`: restarts an
+/// above; also replace_work_ids, after a call of `activity::begin`: restarts an
 /// election that had failed for good.
 caf::actor spawn_election_keeper(caf::actor_system& sys,
                                  const leader_actor& leader, duration poll,

@@ -167,7 +167,7 @@ changes running_pools::apply(const config::file& fresh) {
     if (auto* known = find(elections_, election.name)) {
       reload_settings(*known->settings, election, "elections[].", context_.log);
       activity_.begin();
-      post_anon(known->keeper, add_work{});
+      post_anon(known->keeper, replace_work_ids{});
     } else {
       ++done.added;
       add_election(election);
@@ -234,15 +234,7 @@ void running_pools::add_pool(const config::pool& x) {
   slots.observer = stream_events_to(
     {std::bind_front(&event_stream::on_event, watched.events),
      failure_hook(context_, live, activity_)});
-  auto done = retired_.extract(slots.work_ids, *slots.observer);
-  if (!done.empty() && slots.work_ids.empty()) {
-    done_[x.name] = x.work;
-    context_.log.write(log_level::info, "pool_ended",
-                       {{"pool", x.name},
-                        {"retired", std::to_string(done.size())},
-                        {"dead", "0"}});
-    return;
-  }
+  slots.skips_retired = true;
   slots.lease = add_lease(x, watched.events);
   slots.work = pool_workers(context_, live, watched);
   slots.timing = timing_of(x);
@@ -256,11 +248,10 @@ void running_pools::add_pool(const config::pool& x) {
   slots.fleet = fleet_.options_for(x, watched);
   auto pool = checked(spawn_pool(*sys_, slots), x.name);
   activity_.begin();
-  keeper_options keeping{x.name, slots.lease, &context_.log, &activity_,
-                         done.size()};
-  pools_.push_back({x.name, std::move(live),
-                    spawn_pool_keeper(*sys_, pool, std::move(keeping)),
-                    slots.observer, std::move(done)});
+  pools_.push_back(
+    {x.name, std::move(live),
+     spawn_pool_keeper(*sys_, pool,
+                       {x.name, slots.lease, &context_.log, &activity_})});
 }
 
 void running_pools::add_election(const config::pool& x) {
@@ -275,15 +266,13 @@ void running_pools::add_election(const config::pool& x) {
   options.cleanup = x.cleanup;
   options.grace = timing_of(x).grace;
   options.observer = events;
+  options.skips_retired = true;
   auto leader = checked(spawn_leader(*sys_, options), x.name);
   activity_.begin();
-  elections_.push_back(
-    {x.name,
-     std::move(live),
-     spawn_election_keeper(*sys_, leader, x.idle,
-                           {x.name, options.lease, &context_.log, &activity_}),
-     {},
-     {}});
+  elections_.push_back({x.name, std::move(live),
+                        spawn_election_keeper(
+                          *sys_, leader, x.idle,
+                          {x.name, options.lease, &context_.log, &activity_})});
 }
 
 void running_pools::change_work(member& known,
@@ -291,12 +280,9 @@ void running_pools::change_work(member& known,
                                 const std::vector<std::string>& fresh,
                                 const std::vector<std::string>& dead,
                                 changes& done) {
-  auto added = missing_in(fresh, old);
   auto removed = missing_in(old, fresh);
-  done.added += added.size();
+  done.added += missing_in(fresh, old).size();
   done.removed += removed.size();
-  std::erase_if(removed,
-                [&](auto& each) { return known.done.erase(each) > 0; });
   auto again = missing_in(dead, removed);
   done.revived += again.size();
   // Removing the retried units first resets their status.
@@ -304,16 +290,8 @@ void running_pools::change_work(member& known,
   context_.watch.set_work(known.name, fresh);
   if (!again.empty())
     post_anon(known.keeper, remove_work{again});
-  added.insert(added.end(), again.begin(), again.end());
-  if (!added.empty())
-    known.done.merge(retired_.extract(added, *known.observer));
-  // Add before removing, so that the pool does not end in between.
-  if (!added.empty()) {
-    activity_.begin();
-    post_anon(known.keeper, add_work{added});
-  }
-  if (!removed.empty())
-    post_anon(known.keeper, remove_work{removed});
+  activity_.begin();
+  post_anon(known.keeper, replace_work_ids{fresh});
 }
 
 std::vector<std::string>
@@ -336,7 +314,7 @@ void running_pools::take_list(const config::pool& settings,
     auto now = known->settings->get();
     known->settings->set(with_work(*now, work_ids));
     change_work(*known, now->work, work_ids, {}, done);
-  } else if (!work_ids.empty() && done_[name] != work_ids) {
+  } else if (!work_ids.empty()) {
     done.added = work_ids.size();
     add_pool(with_work(settings, std::move(work_ids)));
   }

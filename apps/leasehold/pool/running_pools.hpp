@@ -9,14 +9,12 @@
 #include "leasehold/pool/keeper.hpp"
 #include "leasehold/pool/listed_work.hpp"
 #include "leasehold/pool/live_settings.hpp"
-#include "leasehold/pool/retired_filter.hpp"
 #include "leasehold/worker/child_worker.hpp"
 
 #include <cstddef>
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -75,9 +73,6 @@ private:
     std::string name;
     live_settings_ptr settings;
     caf::actor keeper;
-    pool_observer_ptr observer;
-    /// Units that were already retired, and so never given to the POOL.
-    std::set<std::string> done;
   };
 
   using members = std::vector<member>;
@@ -117,9 +112,6 @@ private:
   listed_work lists_;
   /// Units that a command lists but another pool has, by pool.
   std::map<std::string, std::vector<std::string>> foreign_;
-  /// Pools that never started because all their units were retired.
-  std::map<std::string, std::vector<std::string>> done_;
-  retired_filter retired_{context_.source};
   fleet_watch fleet_{context_, settings_.store};
   program_config cfg_;
   std::unique_ptr<caf::actor_system> sys_;

@@ -30,8 +30,11 @@ process::output_mode to_process(config::output_mode mode) {
   }
 }
 
-/// The part of the plan that pools and elections share.
-child_plan plan_of(const pool_context& context, const settings_ptr& settings) {
+/// The part of the plan that pools and elections share. A reload changes the
+/// limit on progress, so each `run` gets its own.
+child_plan plan_of(const pool_context& context, const settings_ptr& settings,
+                   const assignment& run) {
+  run.control->progress_within = settings->progress_within;
   child_plan result;
   result.spec = [settings](auto& job) {
     return spec_of(*settings, settings->run.argv, job.tok.work_id());
@@ -39,7 +42,6 @@ child_plan plan_of(const pool_context& context, const settings_ptr& settings) {
   result.result
     = [settings](auto& how) { return result_of(how, settings->run); };
   result.min_interval = settings->min_interval;
-  result.progress_within = settings->progress_within;
   result.keeps_stderr = settings->run.keeps_stderr;
   result.has_tokens = has_fencing_tokens(context.source);
   result.is_stopping = [&context] { return context.is_stopping.load(); };
@@ -109,7 +111,7 @@ worker_factory pool_workers(const pool_context& context, live_settings_ptr live,
   return [&context, live = std::move(live), watched](caf::actor_system& sys,
                                                      assignment job) {
     auto settings = live->get();
-    auto plan = plan_of(context, settings);
+    auto plan = plan_of(context, settings, job);
     plan.events.on_exit = watched.on_exit;
     plan.on_lost = [note = watched.on_lost](auto& x) { note(x.tok); };
     return spawn_child_worker(sys, std::move(job), std::move(plan),
@@ -121,8 +123,9 @@ worker_factory election_workers(const pool_context& context,
                                 live_settings_ptr live) {
   return
     [&context, live = std::move(live)](caf::actor_system& sys, assignment job) {
-      return spawn_child_worker(
-        sys, std::move(job), plan_of(context, live->get()), context.children);
+      auto plan = plan_of(context, live->get(), job);
+      return spawn_child_worker(sys, std::move(job), std::move(plan),
+                                context.children);
     };
 }
 

@@ -38,7 +38,6 @@ child_plan leased_command::plan() {
   result.events.on_exit = [this](auto& how) { on_exit(how); };
   result.result = [this](auto& how) { return collect_result(how); };
   result.state_time = [this] { return state_out_->written(); };
-  result.keep_retired = !settings_.retired_codes.empty();
   result.keeps_stderr = settings_.keeps_stderr;
   result.late_after = settings_.late_after;
   result.is_lock = settings_.is_lock;

@@ -222,6 +222,7 @@ private:
     };
     Options options;
     options.lease = lease_;
+    options.skips_retired = !settings_.retired_codes.empty();
     options.cleanup = internal::longest_release_wait;
     options.work = [this, plan](caf::actor_system& sys, assignment job) {
       if (settings_.places != 0)

@@ -94,7 +94,7 @@ protected:
     return exit_aware(
       this,
       [this](caf::exit_msg& msg) {
-        is_overdue_ |= also_of(msg.reason) == ec::deadline_exceeded;
+        note_limit(also_of(msg.reason));
         if (is_checking_ && msg.reason != caf::exit_reason::user_shutdown)
           job_.control->repeats()->is_given_up = true;
         // A delayed checkpoint may be the last one.
@@ -113,8 +113,7 @@ protected:
       },
       [this](const window_poll_due&) { poll_window(); },
       [this](const checkpoint_due&) { flush_delayed(); },
-      [this](const progress_due&) { store_progress(); },
-      [this](const stall_check_due&) { check_for_stall(); });
+      [this](const progress_due&) { store_progress(); });
   }
 
   void on_exit() override {
@@ -147,18 +146,9 @@ private:
         return children_.stop(child_, stop_reason());
       case worker_effect::kill_child:
         return children_.kill(child_);
-      case worker_effect::stop_stalled_child:
-        if (plan_.on_stalled)
-          plan_.on_stalled(job_);
-        return children_.stop(child_, "stuck");
       case worker_effect::enforce_window:
         return children_.check_now(child_);
       case worker_effect::check:
-        return begin_check();
-      case worker_effect::check_as_stalled:
-        result_ = failed("no checkpoint within "
-                         + format_duration(plan_.progress_within)
-                         + " (progress.within), so it was stopped");
         return begin_check();
       case worker_effect::check_as_lost:
         mark_as_lost();
@@ -212,29 +202,21 @@ private:
     child_ = children_.start(std::move(spec), std::move(events));
     if (plan_.on_start)
       plan_.on_start(child_);
-    last_progress_ = steady_clock::now();
-    check_for_stall();
+  }
+
+  /// Takes the second code of an exit message from the SLOT.
+  void note_limit(ec why) {
+    if (why == ec::deadline_exceeded || why == ec::work_failed)
+      overdue_ = why;
+    if (why == ec::work_failed && plan_.on_stalled)
+      plan_.on_stalled(job_);
   }
 
   std::string stop_reason() const {
-    if (is_overdue_)
-      return "timeout";
+    if (overdue_ != ec::none)
+      return overdue_ == ec::deadline_exceeded ? "timeout" : "stuck";
     auto why = job_.control->stop_reason();
     return to_string(why == release_reason::none ? release_reason::stop : why);
-  }
-
-  void check_for_stall(bool has_read = false) {
-    auto limit = plan_.progress_within;
-    if (limit <= duration::zero() || state_ != worker_state{})
-      return;
-    auto left = last_progress_ + limit - steady_clock::now();
-    if (left > left.zero())
-      remind(stall_check_due{}, left);
-    else if (has_read)
-      handle(event::progress_overdue);
-    else
-      read_state([this](auto&) { check_for_stall(true); },
-                 job_.control->repeats());
   }
 
   void on_child_end(child_ended& end) {
@@ -404,7 +386,7 @@ private:
   void report() {
     auto has_failed = result_.code == ec::work_failed
                       || result_.code == ec::work_permanent
-                      || (is_overdue_ && result_.code != ec::retire
+                      || (overdue_ != ec::none && result_.code != ec::retire
                           && result_.exit == exit_mode::none);
     if (errors_ && has_failed)
       note_.output = errors_->text();
@@ -426,8 +408,7 @@ private:
     ask_lease(read_request{job_.tok, {}, std::move(repeats)})
       .then(
         [this, then, begun = tracker_.begin_read()](const prior& x) {
-          if (tracker_.end_read(begun, x.state))
-            last_progress_ = steady_clock::now();
+          tracker_.end_read(begun, x.state);
           then({});
         },
         [then](const caf::error& err) { then(err); });
@@ -520,7 +501,6 @@ private:
         [this, reply, digest, progress](const confirmation&) {
           note_progress(progress);
           tracker_.end_put(digest, true);
-          last_progress_ = steady_clock::now();
           reply(success());
         },
         [this, reply, digest](const caf::error& err) {
@@ -542,7 +522,8 @@ private:
   work_result result_;
   run_note note_;
   process::output_tail_ptr errors_;
-  bool is_overdue_ = false;
+  /// The limit for which the SLOT has stopped it.
+  ec overdue_ = ec::none;
   bool is_checking_ = false;
   std::vector<child_call> delayed_;
   bool is_progress_due_ = false;
@@ -550,18 +531,8 @@ private:
   window_time window_end_at_cut_{0};
   steady_clock::time_point ended_at_{};
   steady_clock::time_point last_put_{};
-  steady_clock::time_point last_progress_{};
   steady_clock::time_point progress_stored_{};
 };
-
-/// Ends a run at once, with the exit that it found.
-caf::behavior retire_again(caf::event_based_actor* self,
-                           const assignment& job) {
-  auto result = retired();
-  result.reason = release_reason::unused;
-  finish(self, job, std::move(result));
-  return {[](internal::wake) {}};
-}
 
 } // namespace
 
@@ -615,9 +586,6 @@ duration time_to_stop(duration grace, bool has_stop_command) {
 
 caf::actor spawn_child_worker(caf::actor_system& sys, assignment job,
                               child_plan plan, process::supervisor& children) {
-  // Retirement is final for all processes, and across restarts.
-  if (plan.keep_retired && job.found.exit == exit_mode::retired)
-    return caf::actor{sys.spawn(retire_again, std::move(job))};
   return caf::actor{sys.spawn<child_worker>(std::move(job), std::move(plan),
                                             std::ref(children))};
 }

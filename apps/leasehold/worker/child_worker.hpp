@@ -24,8 +24,6 @@ struct child_call {
 };
 
 /// The timers of a child worker.
-struct stall_check_due {};
-
 struct checkpoint_due {};
 
 struct progress_due {};
@@ -76,14 +74,10 @@ struct child_plan {
   duration late_after{0};
   /// False for tables of plain locks, whose tokens are random.
   bool has_tokens = true;
-  /// Whether a retired unit is retired again without starting a child.
-  bool keep_retired = true;
   /// See used_as_lock.
   bool is_lock = false;
   /// The least time between two checkpoints.
   duration min_interval{0};
-  /// The longest time without a checkpoint; 0: no limit.
-  duration progress_within{0};
 };
 
 /// Spawns the worker of one run. It passes stop requests and the loss of the
@@ -103,7 +97,6 @@ duration time_to_stop(duration grace, bool has_stop_command);
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::app::child_ended)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::app::child_call)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::app::stall_check_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::app::final_check_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::app::window_poll_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::app::checkpoint_due)
@@ -112,7 +105,6 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::app::progress_due)
 CAF_BEGIN_TYPE_ID_BLOCK(leasehold_app, caf::id_block::leasehold::end)
   CAF_ADD_TYPE_ID(leasehold_app, (leasehold::app::child_ended))
   CAF_ADD_TYPE_ID(leasehold_app, (leasehold::app::child_call))
-  CAF_ADD_TYPE_ID(leasehold_app, (leasehold::app::stall_check_due))
   CAF_ADD_TYPE_ID(leasehold_app, (leasehold::app::final_check_due))
   CAF_ADD_TYPE_ID(leasehold_app, (leasehold::app::window_poll_due))
   CAF_ADD_TYPE_ID(leasehold_app, (leasehold::app::checkpoint_due))

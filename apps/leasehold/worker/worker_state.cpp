@@ -32,17 +32,10 @@ std::optional<worker_step> next(worker_state state, worker_event event) {
     case phase::running:
       if (event == start_failed)
         return go(phase::done, effect::finish);
-      if (event == progress_overdue && !is_interrupted)
-        return go(phase::stalled, effect::stop_stalled_child);
       if (event == exited)
         return go(phase::checking, effect::check);
       if (event == cut_off)
         return go(phase::checking_cut_off, effect::check_as_lost);
-      break;
-    case phase::stalled:
-      if (event == exited || event == cut_off)
-        return go(phase::checking,
-                  is_interrupted ? effect::check : effect::check_as_stalled);
       break;
     case phase::checking:
       if (event == checked)

@@ -10,8 +10,6 @@ namespace leasehold::app {
 
 enum class worker_phase : std::uint8_t {
   running,
-  /// The child is being stopped for lack of progress.
-  stalled,
   /// The child has ended. Its final state is compared with the stored one.
   checking,
   /// The same for a child that was cut off: stopped as its window was closing.
@@ -33,7 +31,7 @@ struct worker_state {
   worker_interrupt interrupt = worker_interrupt::none;
 
   bool has_child() const {
-    return phase == worker_phase::running || phase == worker_phase::stalled;
+    return phase == worker_phase::running;
   }
 
   friend bool operator==(const worker_state&, const worker_state&) = default;
@@ -46,7 +44,6 @@ enum class worker_event : std::uint8_t {
   lease_ended,
   // About the child.
   start_failed,
-  progress_overdue,
   exited,
   cut_off,
   // The results of effects.
@@ -60,12 +57,10 @@ enum class worker_effect : std::uint8_t {
   none,
   stop_child,
   kill_child,
-  stop_stalled_child,
   /// Makes the supervisor look at the window, and stop the child if it is lost.
   enforce_window,
-  /// These three lead to `checked`; the last two replace the child's result.
+  /// These two lead to `checked`; the second replaces the child's result.
   check,
-  check_as_stalled,
   check_as_lost,
   /// These two lead to `renewed` or `not_renewed`.
   poll_window,

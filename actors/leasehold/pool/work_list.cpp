@@ -1,0 +1,249 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How units come into a POOL and leave it, and get their SLOTs.
+#include "leasehold/identifier.hpp"
+#include "leasehold/pool/fixed_pool.hpp"
+#include "leasehold/pool/pool_class.hpp"
+#include "leasehold/protocol/invariant.hpp"
+#include "leasehold/slot/place.hpp"
+
+#include <algorithm>
+#include <unordered_set>
+#include <utility>
+
+namespace leasehold::internal {
+
+namespace {
+
+template <class Reply>
+auto answer_with(caf::typed_response_promise<Reply> promise, Reply reply) {
+  return [promise, reply](const caf::error& why) mutable {
+    if (why)
+      promise.deliver(why);
+    else
+      promise.deliver(reply);
+  };
+}
+
+} // namespace
+
+// -- the list -----------------------------------------------------------------
+
+caf::result<added_work> pool::add(const add_work& request) {
+  auto& work_ids = request.work_ids;
+  for (auto& err : {check_work_ids(work_ids), why_over()})
+    if (err)
+      return refuse(err);
+  for (auto& work_id : work_ids)
+    if (has_unit(work_id))
+      return refuse(
+        fail(ec::pool_duplicate_work_id,
+             "work ID " + printable(work_id) + " is already in the pool",
+             ec::config_invalid));
+  for (auto& work_id : work_ids)
+    put(work_id);
+  end_enlisting();
+  return added_work{static_cast<std::uint32_t>(work_ids.size())};
+}
+
+caf::result<removed_work> pool::remove(const remove_work& request) {
+  std::vector<std::uint32_t> indexes;
+  for (auto& work_id : request.work_ids) {
+    auto pos = permits_.index_of.find(work_id);
+    if (pos == permits_.index_of.end())
+      return refuse(fail(ec::invalid_argument, "work ID " + printable(work_id)
+                                                 + " is not in the pool"));
+    indexes.push_back(pos->second);
+  }
+  std::ranges::sort(indexes);
+  indexes.erase(std::unique(indexes.begin(), indexes.end()), indexes.end());
+  auto promise = make_response_promise<removed_work>();
+  removed_work reply{static_cast<std::uint32_t>(indexes.size())};
+  withdraw(indexes, request.how, answer_with(promise, reply));
+  return promise;
+}
+
+caf::result<replaced_work_ids> pool::replace(const replace_work_ids& request) {
+  auto& work_ids = request.work_ids;
+  for (auto& err : {check_each_work_id(work_ids), why_over()})
+    if (err)
+      return refuse(err);
+  std::unordered_set<std::string_view> wanted{work_ids.begin(), work_ids.end()};
+  std::vector<std::uint32_t> unwanted;
+  for (auto& x : permits_.units)
+    if (x.id != nullptr && !wanted.contains(*x.id) && has_unit(*x.id))
+      unwanted.push_back(x.index);
+  replaced_work_ids reply{0, static_cast<std::uint32_t>(unwanted.size())};
+  for (auto& work_id : work_ids) {
+    if (!has_unit(work_id)) {
+      ++reply.added;
+      put(work_id);
+    }
+  }
+  end_enlisting();
+  auto promise = make_response_promise<replaced_work_ids>();
+  withdraw(unwanted, request.how, answer_with(promise, reply));
+  return promise;
+}
+
+caf::error pool::refuse(caf::error why) {
+  // CAF drops the error of a message that has no sender.
+  if (auto text = render(why);
+      !current_sender() && std::exchange(last_refusal_, text) != text)
+    log_line("a pool has refused a change of its units: " + text);
+  return why;
+}
+
+bool pool::has_unit(const std::string& work_id) const {
+  auto pos = permits_.index_of.find(work_id);
+  if (pos == permits_.index_of.end())
+    return false;
+  auto& x = slots_[pos->second];
+  return x.leaving.empty() || x.returns;
+}
+
+void pool::put(const std::string& work_id) {
+  if (auto pos = permits_.index_of.find(work_id);
+      pos != permits_.index_of.end()) {
+    // It is on its way out.
+    slots_[pos->second].returns = true;
+    return;
+  }
+  auto index = static_cast<std::uint32_t>(slots_.size());
+  if (vacant_.empty()) {
+    slots_.emplace_back();
+    permits_.units.emplace_back();
+  } else {
+    index = vacant_.back();
+    vacant_.pop_back();
+  }
+  permits_.units[index]
+    = {&permits_.index_of.emplace(work_id, index).first->first, index};
+  // All its other units have ended, and so has their run.
+  if (!running_ && !stopping_ && place_repeats_) {
+    begin_run();
+    is_resumed_ = true;
+  }
+  if (running_ && !stopping_)
+    enlist(index);
+}
+
+void pool::withdraw(const std::vector<std::uint32_t>& indexes, stop_mode how,
+                    std::function<void(const caf::error&)> answer) {
+  auto call = std::make_shared<removal>(removal{std::move(answer)});
+  for (auto index : indexes) {
+    auto& x = slots_[index];
+    x.returns = false;
+    if (x.actor) {
+      ++call->missing;
+      x.leaving.push_back(call);
+      permits_.step(permits_.units[index], unit_events::withdraw{how});
+      post(this, slot_stop{how}).send(x.actor);
+    } else {
+      alive_ -= x.is_unread ? 1 : 0;
+      erase(index);
+    }
+  }
+  if (call->missing == 0)
+    call->answer({});
+}
+
+void pool::erase(std::uint32_t index) {
+  auto work_id = *std::exchange(permits_.units[index], {}).id;
+  slots_[index] = {};
+  permits_.index_of.erase(work_id);
+  vacant_.push_back(index);
+}
+
+// -- the SLOTs ----------------------------------------------------------------
+
+void pool::enlist(std::uint32_t index) {
+  ++alive_;
+  if (!scan_)
+    return start_slot(index);
+  slots_[index].is_unread = true;
+  scan_->add(*permits_.units[index].id);
+}
+
+void pool::end_enlisting() {
+  if (scan_)
+    scan_->go_on();
+  if (alive_ == 0 && outlives_units_)
+    start_agent();
+}
+
+void pool::on_scan(std::vector<fleet::retired_scan::finding>& found) {
+  for (auto& [work_id, retired_with] : found) {
+    auto pos = permits_.index_of.find(work_id);
+    if (pos == permits_.index_of.end()
+        || !std::exchange(slots_[pos->second].is_unread, false))
+      continue;
+    if (retired_with.empty()) {
+      start_slot(pos->second);
+      continue;
+    }
+    --alive_;
+    slots_[pos->second].was_retired = true;
+    fleet::dispatcher::retire(permits_.units[pos->second]);
+    shared_->observer->on_slot_retired(retired_with);
+  }
+  end_enlisting();
+}
+
+/// Not before it knows its units, which decide who its peers are.
+void pool::start_agent() {
+  if (agent_ && agent_->has_finished() && running_ && !stopping_)
+    agent_->start();
+}
+
+void pool::start_slot(std::uint32_t index) {
+  start_agent();
+  auto& x = slots_[index];
+  auto& unit = permits_.units[index];
+  x.actor = spawn<slot>(
+    *unit.id, index, slot_keeper{pool_impl{this}},
+    agent_ ? slot_admission{pool_impl{this}} : slot_admission{}, shared_);
+  watches_.add(this, x.actor,
+               [this, index](const caf::error&) { on_slot_down(index); });
+  permits_.open(unit);
+  if (agent_)
+    unit.added = io_->now();
+  request_permit(unit);
+}
+
+void pool::on_slot_down(std::uint32_t index) {
+  auto& x = slots_[index];
+  x.actor = nullptr;
+  // A new slot must not inherit its pause or its place in the queue.
+  alarms_.clear(index);
+  auto& unit = permits_.units[index];
+  unit.has_slot = false;
+  if (auto seat = std::exchange(x.seat, nullptr))
+    vacate(*seat);
+  if (agent_)
+    agent_->forget(unit);
+  auto has_crashed = !unit.state.has_ended();
+  if (has_crashed)
+    permits_.step(unit, unit_events::follow{unit_phase::stopped});
+  auto calls = std::exchange(x.leaving, {});
+  auto returns = std::exchange(x.returns, false);
+  for (auto& call : calls)
+    if (--call->missing == 0)
+      call->answer({});
+  if (!calls.empty() && !returns) {
+    --alive_;
+    erase(index);
+  } else if (!stopping_
+             && (has_crashed
+                 || (returns && unit.state.phase == unit_phase::stopped))) {
+    // The unit was added again and has not retired or died since; or its slot
+    // crashed, for example in an observer, and the unit must not be orphaned.
+    start_slot(index);
+    return;
+  } else {
+    --alive_;
+  }
+  proceed();
+}
+
+} // namespace leasehold::internal

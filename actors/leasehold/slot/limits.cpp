@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How a SLOT stops work that takes too long, or that makes no progress.
+#include "leasehold/renewal/hold.hpp"
+#include "leasehold/slot/slot.hpp"
+
+#include <algorithm>
+
+namespace leasehold::internal {
+
+void slot::set_limits() {
+  auto& x = *run_;
+  if (auto limit = x.policy.time_limit; limit > duration::zero())
+    x.overdue_at = x.began + std::min(limit, max_duration);
+  if (x.control->progress_within > duration::zero()) {
+    if (auto* mark = shared_by<progress_mark>(x.held.hold))
+      mark->is_watched = true;
+    x.progress_at = x.began;
+    x.progress_digest = fleet::state_digest(x.held.found.state);
+    look_for_progress();
+  }
+  watch_limits();
+}
+
+void slot::look_for_progress(bool has_read) {
+  auto& x = *run_;
+  if (state_.phase != unit_phase::running)
+    return;
+  if (auto* mark = shared_by<progress_mark>(x.held.hold);
+      mark != nullptr && mark->at.load() > x.progress_at) {
+    x.progress_at = mark->at;
+    x.progress_digest = mark->state;
+  }
+  auto limit = std::min(x.control->progress_within, max_duration);
+  if (clock().now() < x.progress_at + limit)
+    return wake_at(x.look_at = x.progress_at + limit);
+  if (has_read)
+    return on_overdue(ec::work_failed);
+  // Only the state shows a checkpoint in a transaction of the work's own.
+  auto repeats = make_repeats();
+  auto go_on = [this, repeats, number = x.held.tok.number()](const prior* now) {
+    if (!is_current(number))
+      return;
+    auto digest = now != nullptr ? fleet::state_digest(now->state)
+                                 : run_->progress_digest;
+    // The work could not have stored anything during an outage.
+    if (std::exchange(run_->progress_digest, digest) != digest
+        || (now != nullptr && repeats->last_error()))
+      run_->progress_at = clock().now();
+    look_for_progress(true);
+  };
+  post(this, read_request{x.held.tok, {}, repeats})
+    .request(options_->lease, caf::infinite)
+    .then([go_on](const prior& now) { go_on(&now); },
+          [go_on](const caf::error&) { go_on(nullptr); });
+}
+
+void slot::on_overdue(ec why) {
+  // An earlier stop has already set a limit, unless the work is foreign.
+  if (options_->foreign ? !has_result() && run_->lost == ec::none
+                        : !hurry_if_ending())
+    step(unit_events::overdue{},
+         failed_run(why, why == ec::deadline_exceeded
+                           ? "its time is up"
+                           : "it has made no progress"));
+}
+
+void slot::mark_overdue(work_result& result) const {
+  result.note.is_overdue = run_->overdue == ec::deadline_exceeded;
+  result.detail = result.note.is_overdue
+                    ? "it did not end within its time limit of "
+                        + format_duration(run_->policy.time_limit)
+                    : "no checkpoint within "
+                        + format_duration(run_->control->progress_within)
+                        + " (progress.within), so it was stopped";
+}
+
+} // namespace leasehold::internal
