@@ -20,7 +20,15 @@ leasehold_test(chaos
 set_tests_properties(chaos PROPERTIES
   LABELS "chaos;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77 RUN_SERIAL ON)
 
-# The same on a replicated store. Further arguments start it; see group.py.
+set(run_one_offs "${support}/postgres_server" run "${Python3_EXECUTABLE}" -B
+  "${CMAKE_CURRENT_SOURCE_DIR}/one_offs.py" $<TARGET_FILE:leasehold>)
+leasehold_test(chaos.one_offs
+  COMMAND ${run_one_offs} --units 300 --kills 6 --retired 3000)
+leasehold_test(chaos.one_offs.long COMMAND ${run_one_offs})
+set_tests_properties(chaos.one_offs chaos.one_offs.long PROPERTIES
+  LABELS "chaos;realtime" TIMEOUT 1800 SKIP_RETURN_CODE 77)
+
+# run.py on a replicated store. Further arguments start it; see group.py.
 function(add_group_chaos name)
   leasehold_test(chaos.group.${name}
     COMMAND ${ARGN} ${run_chaos} --seconds 10 --units 3 group)

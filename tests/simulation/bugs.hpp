@@ -94,7 +94,11 @@
   X(place_is_freed_early, "a pool releases a place when its work starts")      \
   X(release_gives_up, "the end of a run is repeated for only 5 s")             \
   X(failed_checkpoint_ends_work, "a checkpoint reports its first failure")     \
-  X(pool_ends_before_its_work, "an exit message ends a pool at once")
+  X(pool_ends_before_its_work, "an exit message ends a pool at once")          \
+  X(look_undoes_retirement,                                                    \
+    "a member acquires a unit to see if it is retired")                        \
+  X(normal_exit_is_a_success, "the normal end of a link finishes all work")    \
+  X(success_drops_messages, "children end at once after a success")
 
 namespace leasehold::proof {
 
@@ -120,8 +124,11 @@ inline constexpr bug first_due_bug = bug::backoff_is_local;
 /// This and the next ones show in the scene "places".
 inline constexpr bug first_places_bug = bug::queue_is_jumped;
 
-/// This and all later ones show in the scene "ordinary".
+/// This and the next ones show in the scene "ordinary".
 inline constexpr bug first_ordinary_bug = bug::release_gives_up;
+
+/// This and all later ones show in the scene "service".
+inline constexpr bug first_service_bug = bug::look_undoes_retirement;
 
 /// The one that is planted in this run.
 inline bug planted = bug::none;

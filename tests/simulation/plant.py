@@ -43,13 +43,13 @@ BUGS = {
         "alarms_.set(id, x.in_flight ? next",
         "alarms_.set(id, x.in_flight ? (BUG ? time_point::max() : next)"),
     "retired_runs_again": (
-        "actors/leasehold/pool/pool.cpp",
+        "actors/leasehold/pool/work_list.cpp",
         "auto has_crashed = !unit.state.has_ended();",
         "if (BUG && unit.state.phase == unit_phase::retired)"
         " unit.state.phase = unit_phase::resting;"
         " auto has_crashed = !unit.state.has_ended();"),
     "unit_does_not_return": (
-        "actors/leasehold/pool/pool.cpp",
+        "actors/leasehold/pool/work_list.cpp",
         "slots_[pos->second].returns = true;",
         "slots_[pos->second].returns = !BUG;"),
     "pause_never_ends": (
@@ -236,6 +236,21 @@ BUGS = {
         "actors/leasehold/pool/pool.cpp",
         "exit_reason_ = reason;",
         "if (BUG) { return quit(reason); } exit_reason_ = reason;"),
+    "look_undoes_retirement": (
+        "actors/leasehold/lease/acquirer.cpp",
+        "if (attempted.skips_retired)",
+        "if (!BUG && attempted.skips_retired)"),
+    "normal_exit_is_a_success": (
+        "actors/leasehold/lease/lease_actor.cpp",
+        "if (!reason ||",
+        "if ((!BUG && !reason) ||",
+        "actors/leasehold/protocol/run_end.cpp",
+        "if (x.is_dropped &&",
+        "if (!BUG && x.is_dropped &&"),
+    "success_drops_messages": (
+        "actors/leasehold/worker/family.cpp",
+        "if (is_success &&",
+        "if (!BUG && is_success &&"),
 }
 
 

@@ -43,6 +43,7 @@ constexpr const char* usage
     "                entities: requests across a network that splits\n"
     "                due: 100 nights of failures, edits and wrong clocks\n"
     "                places: 50 contenders for a semaphore of 3\n"
+    "                service: pools with changing lists, killed at any step\n"
     "                table: each way of holding a lease, with each ordinary\n"
     "                       event at each of its moments\n"
     "                ordinary: several ways and ordinary events at once\n"
@@ -103,13 +104,14 @@ run_options options_for(const settings& how, std::uint64_t seed) {
   run_options result;
   result.seed = seed;
   result.only = how.only;
-  result.scene = planted >= first_ordinary_bug ? "ordinary"
-                 : planted >= first_places_bug ? "places"
-                 : planted >= first_due_bug    ? "due"
-                 : planted >= first_entity_bug ? "entities"
-                 : planted >= first_fleet_bug  ? "fleet"
-                 : planted >= first_load_bug   ? "load"
-                                               : how.scene;
+  result.scene = planted >= first_service_bug    ? "service"
+                 : planted >= first_ordinary_bug ? "ordinary"
+                 : planted >= first_places_bug   ? "places"
+                 : planted >= first_due_bug      ? "due"
+                 : planted >= first_entity_bug   ? "entities"
+                 : planted >= first_fleet_bug    ? "fleet"
+                 : planted >= first_load_bug     ? "load"
+                                                 : how.scene;
   if (how.sqlite)
     result.open = open_sqlite;
   return result;
@@ -286,8 +288,8 @@ int main(int argc, char** argv) {
                && (value == "leases" || value == "load" || value == "fleet"
                    || value == "rolling" || value == "nights"
                    || value == "crowd" || value == "entities" || value == "due"
-                   || value == "places" || value == "table"
-                   || value == "ordinary")) {
+                   || value == "places" || value == "service"
+                   || value == "table" || value == "ordinary")) {
       how.scene = value;
     } else if (name == "--only" && !value.empty()) {
       how.only = value;

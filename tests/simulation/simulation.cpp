@@ -116,6 +116,8 @@ run_report simulate(const run_options& how) {
     return simulate_due(how);
   if (how.scene == "places")
     return simulate_places(how);
+  if (how.scene == "service")
+    return simulate_service(how);
   if (how.scene == "table")
     return simulate_table(how);
   if (how.scene == "ordinary")

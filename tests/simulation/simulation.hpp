@@ -55,6 +55,8 @@ run_report simulate_due(const run_options& how);
 
 run_report simulate_places(const run_options& how);
 
+run_report simulate_service(const run_options& how);
+
 run_report simulate_table(const run_options& how);
 
 run_report simulate_ordinary(const run_options& how);
