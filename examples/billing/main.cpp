@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The program that grows in docs/guides/cpp: a pool that sends invoices, and a
-// leader that sends reminders. It runs until TERM or INT.
+// leader that sends reminders. It runs until TERM or INT. A file `regions`
+// replaces the list of its units.
 //
 //   billing --leasehold.store=sqlite:leases.db [--invoices=1000]
 #include "leasehold/network/options.hpp"
@@ -10,6 +11,7 @@
 
 #include <atomic>
 #include <csignal>
+#include <fstream>
 #include <thread>
 
 struct config : lease_config<caf::id_block::billing> {
@@ -35,10 +37,13 @@ void caf_main(caf::actor_system& sys, const config& cfg) try {
   options.work_ids = {"eu", "us"};
   options.work = worker_from(bill, cfg.total);
   options.observer = log;
+  options.outlives_units = true;
+  options.skips_retired = true;
 
   options.fleet.name = "billing";
   options.fleet.share = fleet::share_mode::move;
   options.failures.max_backoff = 10min;
+  options.progress_within = 1min;
 
   auto pool = *spawn_pool(sys, options);
   post_anon(pool, run_pool{});
@@ -51,8 +56,15 @@ void caf_main(caf::actor_system& sys, const config& cfg) try {
   auto leader = *spawn_leader(sys, election);
   post_anon(leader, elect{.name = "reminders", .wait = true});
 
-  while (!must_stop)
+  while (!must_stop) {
+    if (std::ifstream file{"regions"}) {
+      replace_work_ids list;
+      for (std::string region; file >> region;)
+        list.work_ids.push_back(region);
+      post_anon(work_list_of(pool), list);
+    }
     std::this_thread::sleep_for(100ms);
+  }
   caf::scoped_actor self{sys};
 
   self->send_exit(leader, caf::exit_reason::user_shutdown);

@@ -28,12 +28,13 @@ inline caf::behavior bill(caf::event_based_actor* self, const assignment& job,
       go_on();
     });
   };
-  auto on_exit = [=](caf::exit_msg&) {
-    finish(self, job, failed("interrupted", std::to_string(*done)));
+  auto on_exit = [=](caf::exit_msg& msg) {
+    if (msg.reason)
+      finish(self, job, failed("interrupted", std::to_string(*done)));
   };
   go_on();
   return exit_aware(self, on_exit, [=](const invoice& x) {
-    post(self, x).request(child, 1min).then(on_sent);
+    post(self, x).request(child, 1min).await(on_sent);
   });
 }
 

@@ -174,8 +174,34 @@ class Guides(Reader):
         for region in "eu", "us":
             a, b, c = (invoices(x.output(), region)
                        for x in (old, new, client))
-            self.assertIn(a[-1] + 1 - b[0], (0, 1))
+            self.assertEqual(a[-1] + 1, b[0])
             self.assertIn(max(b) + 1 - c[0], range(11))
+
+    def test_billing_follows_its_list_and_repeats_nothing_in_a_deploy(self):
+        folder = self.empty_folder()
+        command = (self.last / "build/billing", STORE, "--leasehold.ttl=1h",
+                   "--invoices=25")
+
+        def list_regions(*regions):
+            (folder / "next").write_text(" ".join(regions))
+            (folder / "next").rename(folder / "regions")
+
+        list_regions()
+        old = self.start(folder, *command)
+        self.await_text(old, "reminders\n")
+        list_regions("north", "south")
+        self.await_text(old, "south: invoice 3\n")
+        list_regions("north", "east")
+        new = self.start(folder, *command)
+        self.stop(old)
+        self.await_text(new, "east: invoice")
+        list_regions("north", "south", "east")
+        for region in "north", "south", "east":
+            def sent(region=region):
+                return sorted(invoices(old.output() + new.output(), region))
+            self.wait_for(new, lambda: 25 in sent())
+            self.assertEqual(sent(), list(range(1, 26)))
+        self.stop(new)
 
     def test_a_cart_outlasts_its_server(self):
         [script] = blocks("cpp/entities", "sh")
