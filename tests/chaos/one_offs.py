@@ -30,7 +30,7 @@ create table undone (work_id text);
 create function note_undone() returns trigger language plpgsql as
   'begin insert into undone values (old.work_id); return null; end';
 create trigger watch after update or delete on leasehold_leases for each row
-  when (old.exit_mode = 'retired' and old.work_id not like 'leasehold.%')
+  when (old.exit_mode = 'retired' and old.work_id not like 'leasehold:%')
   execute function note_undone();
 """
 
