@@ -165,12 +165,12 @@ BOOST_AUTO_TEST_CASE(each_form_of_child_handles_its_backlog_after_a_success) {
 // contract 413
 BOOST_AUTO_TEST_CASE(rows_pass_a_chain_of_children_whoever_has_finished) {
   auto load = [this](plain* self, const assignment& job) {
-    auto next = spawn_worker_child(self, job, [this, job] {
+    auto next = spawn_worker_child<caf::linked>(self, job, [this, job] {
       return caf::behavior{
         [this, job](int) { steps += job.control->stop_requested() ? 0 : 1; }};
     });
     for (int hop = 0; hop < 5; ++hop)
-      next = spawn_worker_child(self, job, pass_to, next);
+      next = spawn_worker_child<caf::linked>(self, job, pass_to, next);
     // This one never runs out of messages.
     spawn_worker_child(self, job, [](plain* me) {
       post(me, 0).send(caf::actor{me});
@@ -232,6 +232,60 @@ BOOST_AUTO_TEST_CASE(a_success_fails_if_a_child_does_not_get_to_its_messages) {
   kit.advance(5min);
   BOOST_TEST(kit.record("leasehold.entity/n:x")->exit == exit_mode::abandoned);
   BOOST_TEST(!kit.state("leasehold.entity/n:x"));
+}
+
+// contract 413
+BOOST_AUTO_TEST_CASE(
+  children_outlast_the_links_of_a_worker_that_one_has_ended) {
+  auto work = worker_from([this](plain* self, const assignment& job) {
+    // It sends the rows of a batch to itself, and stores each.
+    auto writer = spawn_worker_child<caf::linked>(
+      self, job, [=, this](plain* me) {
+        return caf::behavior{
+          [=](const std::string&) {
+            for (int row = 0; row < 10; ++row)
+              post(me, row).send(caf::actor{me});
+          },
+          [=, this](int) {
+            checkpoint(me, job, "row").await([this](confirmation) { ++steps; });
+          }};
+      });
+    spawn_worker_child(self, job, [=](plain* me) {
+      post_anon(writer, std::string{"batch"});
+      finish(me, job, retired("all"));
+    });
+    return caf::behavior{[](int) {}};
+  });
+  const auto& run = kit.start("w", work);
+  BOOST_TEST(kit.await(run, 1ms));
+  BOOST_TEST((run.exit == exit_mode::retired && kit.state("w") == "all"));
+  BOOST_TEST(steps == 10);
+}
+
+// contract 391, 413
+BOOST_AUTO_TEST_CASE(a_child_that_gives_up_spoils_a_success_if_it_drops_rows) {
+  for (auto asks_worker : {false, true}) {
+    for (auto rows : {1, 2}) {
+      auto work = worker_from([=](plain* self, const assignment& job) {
+        auto child = spawn_worker_child(
+          self, job, [=, parent = caf::actor{self}](plain* me) {
+            return caf::behavior{[=](int row) {
+              if (asks_worker)
+                post(me, row).request(parent, 1h).await([](int) {});
+              else
+                finish(me, job, failed("disk full"));
+            }};
+          });
+        for (int row = 0; row < rows; ++row)
+          post(self, row).send(child);
+        finish(self, job, succeeded());
+      });
+      const auto& run = kit.start("w", work);
+      BOOST_TEST(kit.await(run, 1ms));
+      BOOST_TEST(code_of(run.error)
+                 == (rows == 1 ? ec::none : ec::work_failed));
+    }
+  }
 }
 
 // contract 391

@@ -69,8 +69,8 @@ const char* broken_promise(const run_facts& x, const run_verdict& got) {
   auto is_stored_success = is_success(got.release, got.reason);
   auto is_declared = is_success(x.declared, release_reason::none);
   auto is_complete = x.work == ec::retire || is_declared;
-  auto was_stopped
-    = x.stop != release_reason::none || x.is_overdue || x.is_dropped;
+  auto was_stopped = x.stop != release_reason::none || x.is_overdue
+                     || x.is_stalled || x.is_dropped;
   auto is_refused = x.has_state && x.stored.value_or(ec::none) != ec::none;
   auto is_fenced = x.work == ec::fenced || x.lost == ec::fenced;
   auto is_cut = x.is_cut_short && did_not_fail(x.work);
@@ -86,6 +86,8 @@ const char* broken_promise(const run_facts& x, const run_verdict& got) {
     return "a fence comes first";
   if (is_cut && (is_stored_success || got.stores_state))
     return "work whose messages were dropped has failed";
+  if (is_stored_success && x.is_stalled && did_not_fail(x.work))
+    return "work that has hung has failed";
   if (is_stored_success && is_refused)
     return "a success needs its final state";
   if (x.work == ec::work_threw
@@ -136,7 +138,7 @@ BOOST_AUTO_TEST_CASE(each_combination_of_facts_keeps_every_promise) {
            {ec::none, ec::fenced, ec::lease_window_exhausted, ec::cancelled});
   for (auto flag :
        {&f::has_state, &f::has_ending, &f::is_cut_short, &f::is_overdue,
-        &f::is_dropped, &f::afresh, &f::releases_thrower})
+        &f::is_stalled, &f::is_dropped, &f::afresh, &f::releases_thrower})
     all.vary(flag, {false, true});
   for (auto answer : {&f::stored, &f::released})
     all.vary(answer, {std::nullopt, ec::none, ec::fenced, ec::unavailable});
@@ -146,7 +148,7 @@ BOOST_AUTO_TEST_CASE(each_combination_of_facts_keeps_every_promise) {
     if (auto* promise = broken_promise(all.now, verdict_on(all.now)))
       BOOST_FAIL("combination " << count << " breaks this: " << promise);
   } while (all.turn());
-  BOOST_TEST(count == 2'359'296u);
+  BOOST_TEST(count == 4'718'592u);
 }
 
 // contract 128, 129, 130, 148

@@ -2,6 +2,7 @@
 //
 // A pool as a service: its list changes, retired work stays retired, and only
 // work that was done counts as done.
+#include "leasehold/compat/inbox.hpp"
 #include "leasehold/test_kit.hpp"
 
 #include "support/printing.hpp"
@@ -208,7 +209,12 @@ BOOST_AUTO_TEST_CASE(runs_and_elections_skip_retired_work_on_any_store) {
       BOOST_TEST(got.value().exit == exit_mode::retired);
       BOOST_TEST((got->number == first.number) == (lease == kit.lease()));
     }
-    BOOST_TEST(std::exchange(begun, {}).size() == 1u);
+    run_work in_place{.work_id = "once of one", .places = 1};
+    first = *kit.ask<run_result>(runner, in_place);
+    BOOST_TEST(
+      (kit.ask<run_result>(runner, in_place).value().number == first.number)
+      == (lease == kit.lease()));
+    BOOST_TEST(std::exchange(begun, {}).size() == 2u);
     BOOST_TEST(kit.ask<grant>(lease, acquire_request{"once"})->found.exit
                == exit_mode::retired);
   }
@@ -325,6 +331,32 @@ BOOST_AUTO_TEST_CASE(work_without_progress_fails_however_it_was_started) {
     = "no checkpoint within 20s (progress.within), so it was stopped";
   BOOST_TEST(seen[event_kind::slot_backoff] == names{"pool" + why});
   BOOST_TEST(seen[event_kind::term_failed] == names{"term" + why});
+}
+
+// contract 420
+BOOST_AUTO_TEST_CASE(another_member_takes_over_from_a_worker_that_cannot_end) {
+  auto options = service();
+  options.work_ids = {"1", "2"};
+  options.fleet.share = fleet::share_mode::move;
+  auto healthy = options;
+  healthy.lease = kit.lease("b");
+  options.lease = kit.lease("hung", {.ttl = 3s});
+  options.progress_within = 5s;
+  options.timing.grace = 1s;
+  // No message ends an inbox.
+  caf::strong_actor_ptr stuck;
+  options.work = [&](caf::actor_system& sys, const assignment&) {
+    stuck = internal::inbox::make(sys, [](auto&&...) {});
+    return caf::actor_cast<caf::actor>(stuck);
+  };
+  auto pools = {start(options), start(healthy)};
+  kit.run_until([&] { return !seen[event_kind::slot_stuck].empty(); });
+  BOOST_TEST(begun.size() == 1u);
+  BOOST_TEST(kit.run_until([&] { return begun.size() == 2; }, 20s));
+  for (const auto& each : pools)
+    post_anon(each, stop_pool{});
+  internal::inbox::close(stuck);
+  kit.run();
 }
 
 // contract 421

@@ -136,6 +136,26 @@ void gate::set_filter(std::function<bool(const caf::mailbox_element&)> admits) {
   has_filter_.store(true, std::memory_order_release);
 }
 
+void gate::note_dropped(const caf::mailbox_element& x) {
+  if (has_filter_ && !hold_failed_ && is_mail_for(worker_.id(), x))
+    has_dropped_mail_ = true;
+}
+
+#if LEASEHOLD_CAF_017
+void gate::note_dropped(caf::scheduled_actor* worker) {
+  if (!has_filter_ || worker->mailbox().closed())
+    return;
+  worker->mailbox().fetch_more();
+  auto note = [this](const caf::mailbox_element& x) { note_dropped(x); };
+  auto look_at = [note](auto& queue) {
+    queue.peek_all(note);
+    queue.cache().peek_all(note);
+  };
+  look_at(worker->get_urgent_queue());
+  look_at(worker->get_normal_queue());
+}
+#endif
+
 caf::error gate::why_closed() {
   if (!hold_failed_.load(std::memory_order_acquire) && window_->held())
     return {};

@@ -55,6 +55,25 @@ public:
   /// From now on, a message passes only if `admits` it. Call it once.
   void set_filter(std::function<bool(const caf::mailbox_element&)> admits);
 
+  /// For a worker that ends with `x` in its mailbox.
+  void note_dropped(const caf::mailbox_element& x);
+
+#if LEASEHOLD_CAF_017
+  /// The same for all that is there.
+  void note_dropped(caf::scheduled_actor* worker);
+#endif
+
+  /// Whether a worker with a filter has ended while this was open, and has left
+  /// a message from another actor behind. Answers do not count.
+  bool has_dropped_mail() const noexcept {
+    return has_dropped_mail_.load();
+  }
+
+  /// Whether a handler is running.
+  bool is_busy() const noexcept {
+    return busy_->load(std::memory_order_relaxed);
+  }
+
   /// No error while it is open.
   caf::error why_closed();
 
@@ -142,6 +161,7 @@ private:
   bool hold_ended_ = false;
   std::atomic<bool> hold_failed_{false};
   std::atomic<bool> has_filter_{false};
+  std::atomic<bool> has_dropped_mail_{false};
   std::function<bool(const caf::mailbox_element&)> filter_;
   /// Belongs to the exception handler.
   std::weak_ptr<bool> has_thrown_;
@@ -211,6 +231,7 @@ public:
 
   bool cleanup(caf::error&& reason, caf::execution_unit* host) override {
     gate_->leave();
+    gate_->note_dropped(static_cast<base*>(this));
     if (auto why = gate_->why_closed())
       reason = std::move(why);
     if constexpr (requires { this->Impl::cleanup(std::move(reason), host); })

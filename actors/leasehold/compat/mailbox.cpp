@@ -5,6 +5,7 @@
 #include "leasehold/compat/inbox.hpp"
 
 #include <functional>
+#include <vector>
 
 namespace leasehold::detail {
 
@@ -13,6 +14,18 @@ bool is_end_of_link(const caf::exit_msg& x) {
     return false;
   auto source = caf::actor_cast<caf::strong_actor_ptr>(x.source);
   return !source || internal::is_gone(source);
+}
+
+bool is_mail_for(caf::actor_id receiver, const caf::mailbox_element& x) {
+  const auto& content = x.content();
+#if !LEASEHOLD_CAF_017
+  if (content.match_elements<caf::action>())
+    return false;
+#endif
+  return !x.mid.is_response() && !is_plain_message_from(receiver, x)
+         && !content.match_elements<caf::exit_msg>()
+         && !content.match_elements<caf::down_msg>()
+         && !content.match_elements<caf::timeout_msg>();
 }
 
 void send_marker(const caf::strong_actor_ptr& whom,
@@ -37,15 +50,19 @@ namespace {
 /// Wraps the mailbox of an actor: urgent messages overtake also those that it
 /// has fetched already, and a gate, if there is one, sees each message first.
 class gated_mailbox final : public caf::abstract_mailbox {
+  struct access : caf::scheduled_actor {
+    static auto mailbox_member() {
+      return &access::mailbox_;
+    }
+
+    static auto awaited_member() {
+      return &access::awaited_responses_;
+    }
+  };
+
 public:
   /// Wraps the mailbox of `self`, unless that has been done.
   static gated_mailbox& of(caf::scheduled_actor* self) {
-    struct access : caf::scheduled_actor {
-      static auto mailbox_member() {
-        return &access::mailbox_;
-      }
-    };
-
     auto& current = self->*access::mailbox_member();
     if (auto* wrapped = dynamic_cast<gated_mailbox*>(current))
       return *wrapped;
@@ -91,8 +108,13 @@ public:
         // CAF ends an actor only after a message.
         return anonymous_mail(caf::exit_msg{{}, caf::exit_reason::kill});
       }
-      if (verdict != gate::verdict::refuse)
-        return x;
+      if (verdict == gate::verdict::refuse)
+        continue;
+      // An actor that awaits an answer puts other messages aside.
+      if (!(self_->*access::awaited_member()).empty()
+          && is_mail_for(self_->id(), *x))
+        has_set_mail_aside_ = true;
+      return x;
     }
     return nullptr;
   }
@@ -104,10 +126,21 @@ public:
 
   std::size_t close(const caf::error& reason) override {
     leave();
+    auto* own = gate_.load(std::memory_order_relaxed);
+    if (own == nullptr || inner_->closed() || inner_->blocked())
+      return inner_->close(reason);
+    if (has_set_mail_aside_)
+      own->note_dropped(*anonymous_mail(true));
+    std::vector<caf::mailbox_element_ptr> left;
+    while (auto x = inner_->pop_front())
+      own->note_dropped(*left.emplace_back(std::move(x)));
+    for (; !left.empty(); left.pop_back())
+      inner_->push_front(std::move(left.back()));
     return inner_->close(reason);
   }
 
   void push_front(caf::mailbox_element_ptr x) override {
+    has_set_mail_aside_ = false;
     inner_->push_front(std::move(x));
   }
 
@@ -162,6 +195,7 @@ private:
   caf::abstract_mailbox* inner_;
   std::atomic<gate*> gate_{nullptr};
   std::atomic<bool> has_urgent_{false};
+  bool has_set_mail_aside_ = false;
   std::atomic<std::size_t> references_{1};
 };
 

@@ -45,6 +45,10 @@ inline bool is_plain_message_from(caf::actor_id sender,
   return x.mid.is_async() && x.sender && x.sender->id() == sender;
 }
 
+/// Whether `x` is a message or a request that another actor has for `receiver`,
+/// and not one of CAF's own.
+bool is_mail_for(caf::actor_id receiver, const caf::mailbox_element& x);
+
 /// Calls `then` when `whom` has got to the end of its mailbox, or has ended.
 /// The marker is the answer to no request, which an actor drops unseen.
 /// @pre !is_blocking(whom), since such an actor would keep it.

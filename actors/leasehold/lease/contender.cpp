@@ -178,7 +178,8 @@ private:
                                .renew = call_.renew,
                                .due = call_.due,
                                .repeats = std::min(call_.repeats,
-                                                   acquire_repeats::in_doubt)})
+                                                   acquire_repeats::in_doubt),
+                               .skips_retired = call_.skips_retired})
       .request(lease_, caf::infinite)
       .then(
         [this](grant& won) {

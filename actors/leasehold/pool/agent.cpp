@@ -440,9 +440,12 @@ void agent::replan() {
     if (x.state.has_ended() || x.state.stop)
       continue;
     ++self_.units;
-    self_.held += x.state.has_grant() && x.state.veto == ec::none ? 1u : 0u;
+    // The others look for free units only if the members' counts leave a gap.
+    auto is_stuck = x.state.is_stuck();
+    self_.held
+      += x.state.has_grant() && x.state.veto == ec::none && !is_stuck ? 1u : 0u;
     waiting += x.state.is_wanted() ? 1u : 0u;
-    failing += now - x.failed_at < failure_memory ? 1u : 0u;
+    failing += is_stuck || now - x.failed_at < failure_memory ? 1u : 0u;
     if (x.state.phase == unit_phase::running)
       track_.on_running(x.granted_at, now);
   }

@@ -101,6 +101,8 @@ struct slot_is {
   unit_phase phase{};
   bool yielded = false;
   run_tally tally = run_tally::none;
+  /// Its worker has not ended, and its lease is left to lapse.
+  bool is_stuck = false;
 };
 
 /// SLOT to POOL: the unit rests, and wants a permit after this pause.

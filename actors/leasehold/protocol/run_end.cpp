@@ -14,7 +14,7 @@ exit_mode judge_work(const run_facts& x, run_verdict& out) {
   out.work = x.work;
   out.reason = x.reason;
   auto declared = is_declarable(x.declared) ? x.declared : exit_mode::none;
-  if (x.is_cut_short && did_not_fail(x.work)) {
+  if ((x.is_cut_short || x.is_stalled) && did_not_fail(x.work)) {
     out.work = ec::work_failed;
     declared = exit_mode::none;
   }
@@ -22,7 +22,7 @@ exit_mode judge_work(const run_facts& x, run_verdict& out) {
   // its exit also gives the reason.
   if (out.work == ec::retire || declared != exit_mode::none)
     return declared;
-  if (x.is_overdue) {
+  if (x.is_overdue || x.is_stalled) {
     out.is_overdue = true;
     if (out.work != ec::work_threw && !is_loss(out.work))
       out.work = ec::work_failed;

@@ -41,8 +41,10 @@ struct run_facts {
 
   /// Why the work was asked to stop, if that was no fault of its own.
   release_reason stop = release_reason::none;
-  /// It was asked to stop for its time limit, or for lack of progress.
+  /// It was asked to stop for its time limit.
   bool is_overdue = false;
+  /// It was asked to stop for lack of progress, which no result makes good.
+  bool is_stalled = false;
   /// The HOLD ended before the run did, without a loss.
   bool is_dropped = false;
   /// fenced, lease_window_exhausted, or cancelled if the LEASE has ended.
@@ -67,7 +69,7 @@ run_facts facts_in(const work_result& result);
 struct run_verdict {
   /// What the work has achieved, which may be less than it said.
   ec work = ec::none;
-  /// Its limit has made it fail.
+  /// Its time limit, or its lack of progress, has made it fail.
   bool is_overdue = false;
 
   /// Its final state must be stored next.

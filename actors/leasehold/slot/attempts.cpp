@@ -100,7 +100,8 @@ void slot::end_attempt() {
   facts.is_dropped
     = is_gone(caf::actor_cast<caf::strong_actor_ptr>(x.held.hold));
   facts.lost = x.lost != ec::none ? x.lost : x.held.window->why_lost();
-  facts.is_overdue = x.overdue != ec::none;
+  facts.is_overdue = x.overdue == ec::deadline_exceeded;
+  facts.is_stalled = x.overdue == ec::work_failed;
   facts.afresh = options_->afresh;
   // The callers of a singleton need not wait for its lease to lapse.
   facts.releases_thrower = has_singleton_ended();

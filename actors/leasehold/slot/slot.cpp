@@ -147,12 +147,13 @@ void slot::step(const unit_events::any& event, const run_report& cause,
   auto tell_pool = [&] {
     if (pool_)
       post(this, slot_is{index_, after.phase, after.yielded,
-                         std::exchange(tally_, {})})
+                         std::exchange(tally_, {}), after.is_stuck()})
         .send(pool_);
   };
   // slot_asks and slot_sleeps tell of the other phases.
   if (after.is_active() && after.phase != unit_phase::checking
-      && (after.phase != before.phase || after.yielded != before.yielded))
+      && (after.phase != before.phase || after.yielded != before.yielded
+          || after.is_stuck() != before.is_stuck()))
     tell_pool();
   perform(effect, cause, due_in);
   if (after.has_ended()) {
@@ -506,8 +507,7 @@ void slot::acquire() {
   request.work_id = work_id_;
   request.wait = state_.waits;
   request.ticket = ticket_;
-  request.skips_retired
-    = options_->skips_retired && (!single_ || single_->call.places == 0);
+  request.skips_retired = options_->skips_retired;
   request.repeats = !single_ || !request.wait   ? acquire_repeats::in_doubt
                     : options_->reports_outages ? acquire_repeats::never
                                                 : acquire_repeats::always;

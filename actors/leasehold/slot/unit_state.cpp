@@ -51,6 +51,7 @@ struct unit_rules {
     if (what.phase <= checking)
       x.veto = ec::none;
     x.yielded = what.yielded;
+    x.force = what.is_stuck ? escalation::abandoned : escalation::none;
     return to(what.phase);
   }
 

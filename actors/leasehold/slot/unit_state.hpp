@@ -103,6 +103,11 @@ struct unit_state {
     return is_active() && phase != unit_phase::acquiring;
   }
 
+  /// Its worker has not ended, and its lease is left to lapse.
+  bool is_stuck() const {
+    return force == escalation::abandoned;
+  }
+
   bool has_permit() const {
     return is_active() && !yielded;
   }
@@ -136,6 +141,7 @@ struct withdraw {
 struct follow {
   unit_phase phase;
   bool yielded = false;
+  bool is_stuck = false;
 };
 
 // -- in the POOL and then in the SLOT -----------------------------------------

@@ -17,22 +17,22 @@ namespace {
 
 constexpr std::size_t most_hops = 16;
 
-// If no handler begins for this long, or for up to twice as long, the stop
-// token fires: a handler that is running may be waiting for it.
-constexpr duration handler_patience = std::chrono::milliseconds{500};
+// In so many rounds, a child also handles what it sends to itself.
+constexpr std::size_t own_hops = 2;
 
-// Even without a grace period, children need time to end.
-constexpr duration least_drain_time = std::chrono::milliseconds{500};
+// If no handler begins for this long, or for up to twice as long, the stop
+// token fires: a handler that is running may be waiting for it. A short grace
+// period shortens it.
+constexpr duration longest_patience = std::chrono::milliseconds{2500};
 
 } // namespace
 
 void worker_family::begin_drain(std::unique_lock<std::mutex> guard) {
   is_draining_ = is_decided_ = true;
-  auto grace = std::max(grace_, least_drain_time);
   guard.unlock();
   watch_handlers();
-  if (grace < max_duration)
-    internal::call_after(*sys_, grace, [weak = weak_from_this()] {
+  if (grace_ < max_duration)
+    internal::call_after(*sys_, grace_, [weak = weak_from_this()] {
       if (auto self = weak.lock(); self && self->is_draining())
         self->end_children(caf::exit_reason::user_shutdown);
     });
@@ -43,7 +43,7 @@ void worker_family::send_markers(std::size_t round) {
   std::unique_lock guard{mtx_};
   if (reason_)
     return;
-  if (round >= std::min(most_children_, most_hops)) {
+  if (round >= most_hops || children_.empty()) {
     guard.unlock();
     return end_drain();
   }
@@ -60,8 +60,9 @@ void worker_family::send_markers(std::size_t round) {
   for (auto& x : all)
     if (auto whom = caf::actor_cast<caf::strong_actor_ptr>(x.address);
         whom && !is_blocking(whom))
-      send_marker(
-        whom, [this_round, is_past = x.is_past_marker] { *is_past = true; });
+      send_marker(whom, [this_round, round, is_past = x.is_past_marker] {
+        *is_past = round + 1 >= own_hops;
+      });
 }
 
 void worker_family::add_filter(child& x) {
@@ -81,25 +82,30 @@ void worker_family::add_filter(child& x) {
 
 void worker_family::watch_handlers() {
   auto now = sys_->clock().now();
+  auto patience = std::min(longest_patience, grace_ / 4);
   {
     std::lock_guard guard{mtx_};
-    if (watched_at_ && now < *watched_at_ + handler_patience)
+    if (watched_at_ && now < *watched_at_ + patience)
       return;
     watched_at_ = now;
   }
-  internal::call_after(
-    *sys_, 2 * handler_patience, [weak = weak_from_this(), now] {
-      auto self = weak.lock();
-      if (!self || !self->is_draining())
-        return;
-      if (std::lock_guard guard{self->mtx_}; self->watched_at_ != now)
-        return;
-      if (self->stop_.request_stop())
-        internal::log_line(
-          "the work on " + printable(self->tok_.work_id())
-          + " has succeeded while a child is still busy, which is now asked to "
-            "stop; wait for that child before you finish, if its work matters");
-    });
+  internal::call_after(*sys_, 2 * patience, [weak = weak_from_this(), now] {
+    if (auto self = weak.lock())
+      if (std::unique_lock guard{self->mtx_}; self->watched_at_ == now)
+        self->stop_busy_children(std::move(guard));
+  });
+}
+
+void worker_family::stop_busy_children(std::unique_lock<std::mutex> guard) {
+  auto is_busy = [](const child& x) { return !x.own || x.own->is_busy(); };
+  if (!is_draining_ || std::ranges::none_of(children_, is_busy))
+    return;
+  guard.unlock();
+  if (stop_.request_stop())
+    internal::log_line(
+      "the work on " + printable(tok_.work_id())
+      + " has succeeded while a child is still busy, which is now asked to "
+        "stop; wait for that child before you finish, if its work matters");
 }
 
 void worker_family::end_drain() {
@@ -109,6 +115,7 @@ void worker_family::end_drain() {
     if (x.own)
       x.own->close(reason_);
   auto all = children_;
+  auto ends_worker = has_followed_child_;
   guard.unlock();
   auto has_backlog = false;
   for (auto& x : all) {
@@ -117,6 +124,8 @@ void worker_family::end_drain() {
     has_backlog = has_backlog || (whom && is_blocking(whom));
     caf::anon_send_exit(x.address, caf::exit_reason::kill);
   }
+  if (ends_worker)
+    end_workers(caf::exit_reason::user_shutdown);
   if (!has_backlog)
     stop_.request_stop();
 }

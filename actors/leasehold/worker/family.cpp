@@ -42,7 +42,8 @@ void worker_family::set_terms(caf::actor_system& sys, const token& tok,
   if (std::exchange(sys_, &sys) != nullptr)
     return;
   tok_ = tok;
-  grace_ = grace;
+  // Even without a grace period, children need time to end.
+  grace_ = std::max<duration>(grace, std::chrono::milliseconds{500});
 }
 
 void worker_family::set_worker(const caf::actor& worker) {
@@ -64,7 +65,7 @@ caf::actor worker_family::add_child(const std::shared_ptr<gate>& own,
                                     const std::function<caf::actor()>& spawn) {
   std::unique_lock guard{mtx_};
   auto pos = children_.insert(children_.end(), {own, {}});
-  most_children_ = std::max(most_children_, children_.size());
+  has_had_children_ = true;
   if (reason_ && own)
     own->close(reason_);
   guard.unlock();
@@ -76,26 +77,38 @@ caf::actor worker_family::add_child(const std::shared_ptr<gate>& own,
   pos->address = result.address();
   auto is_late = static_cast<bool>(reason_);
   guard.unlock();
-  result->attach_functor([this, gate = own.get(), kept = std::move(entry)](
-                           const caf::error& why) { on_child_end(why, gate); });
+  result->attach_functor([this, pos, kept = std::move(entry)](
+                           const caf::error& why) { on_child_end(*pos, why); });
   if (is_late)
     kill_child(result.address(), own.get());
   return result;
 }
 
-void worker_family::on_child_end(const caf::error& reason, const gate* own) {
-  if (!is_own_failure(reason))
-    return;
+void worker_family::on_child_end(const child& x, const caf::error& reason) {
   std::unique_lock guard{mtx_};
-  if (reason == caf::sec::runtime_error
-      && (own == nullptr || own->may_have_thrown()))
+  if (reason == caf::sec::runtime_error && (!x.own || x.own->may_have_thrown()))
     child_may_have_thrown_ = true;
   if (!is_draining_)
     return;
-  shortfall_ = "a child failed before it had handled its messages: "
-               + internal::result_of_exit(reason, true).detail;
+  auto has_dropped_mail = x.own && x.own->has_dropped_mail();
+  auto is_reported = workers_claim() != nullptr || result_ != nullptr;
+  // The result that was reported first counts, unless messages are lost.
+  auto has_failed = x.failure
+                      ? has_dropped_mail || !x.own || !is_reported
+                      : is_own_failure(reason) || (reason && has_dropped_mail);
+  auto detail
+    = x.failure ? *x.failure : internal::result_of_exit(reason, true).detail;
+  if (has_failed)
+    shortfall_ = "a child failed while it handled its last messages: " + detail;
+  auto is_ignored = x.failure && !has_failed;
   guard.unlock();
-  end_children(caf::exit_reason::user_shutdown);
+  if (has_failed)
+    end_children(caf::exit_reason::user_shutdown);
+  else if (is_ignored)
+    internal::log_line("a child of the work on " + printable(tok_.work_id())
+                       + " has failed (" + printable(detail)
+                       + "), but the success that came first counts; wait for "
+                         "that child before you finish, if its work matters");
 }
 
 void worker_family::remove(std::list<child>::iterator pos) {
@@ -118,7 +131,7 @@ caf::actor worker_family::worker() {
 
 bool worker_family::has_had_children() {
   std::lock_guard guard{mtx_};
-  return most_children_ > 0;
+  return has_had_children_;
 }
 
 bool worker_family::has_children() {
@@ -176,7 +189,9 @@ bool worker_family::takes_result(const caf::actor_addr& caller,
     return own != nullptr ? x.own.get() == own
                           : !x.own && (!x.address || x.address == caller);
   };
-  if (caller == worker_ || std::ranges::none_of(children_, is_caller)) {
+  auto pos = caller == worker_ ? children_.end()
+                               : std::ranges::find_if(children_, is_caller);
+  if (pos == children_.end()) {
     // The result of a child that is not followed yet may still be void.
     if (result_ && has_followed_child_)
       return true;
@@ -185,10 +200,8 @@ bool worker_family::takes_result(const caf::actor_addr& caller,
     return false;
   }
   if (std::exchange(is_decided_, true) || workers_claim() != nullptr) {
-    auto is_news = is_draining_ && !internal::did_not_fail(result.code);
-    guard.unlock();
-    if (is_news)
-      internal::log_stray_result(tok_.work_id(), result);
+    if (is_draining_ && !pos->failure && !internal::did_not_fail(result.code))
+      pos->failure = std::move(result.detail);
     return true;
   }
   result_ = std::make_unique<work_result>(std::move(result));
@@ -199,20 +212,27 @@ bool worker_family::takes_result(const caf::actor_addr& caller,
 
 void worker_family::follow_child(std::unique_lock<std::mutex> guard,
                                  const gate* spared) {
+  constexpr auto reason = caf::exit_reason::user_shutdown;
   auto parent = worker_;
-  auto drains
-    = internal::did_not_fail(result_->code) && !reason_ && sys_ != nullptr;
-  if (std::exchange(has_followed_child_, true)) {
-    guard.unlock();
-    return kill_urgently(parent);
+  auto is_new = !std::exchange(has_followed_child_, true);
+  auto drains = is_new ? internal::did_not_fail(result_->code) && !reason_
+                           && sys_ != nullptr
+                       : is_draining_ && !reason_;
+  // The worker ends after the drain, since its links would end the children.
+  std::vector<std::shared_ptr<gate>> closed;
+  for (auto& each : worker_gates_) {
+    if (auto own = drains ? each.lock() : nullptr) {
+      closed.emplace_back(std::move(own))->close(reason);
+      parent = nullptr;
+    }
   }
-  if (drains)
+  if (drains && is_new)
     begin_drain(std::move(guard));
   else
     guard.unlock();
-  end_workers(caf::exit_reason::user_shutdown);
-  if (!drains) {
-    end_others(caf::exit_reason::user_shutdown, spared);
+  if (!drains && is_new) {
+    end_workers(reason);
+    end_others(reason, spared);
     stop_.request_stop();
   }
   kill_urgently(parent);
@@ -253,6 +273,7 @@ void worker_family::end_others(const caf::error& reason, const gate* spared) {
                  "period; wait for them before you finish, or raise `grace`";
   if (reason_ && !was_draining)
     return;
+  auto ends_worker = was_draining && has_followed_child_;
   if (!reason_)
     reason_ = reason;
   // All gates close first, so that no child reacts to the end of another.
@@ -263,6 +284,8 @@ void worker_family::end_others(const caf::error& reason, const gate* spared) {
   guard.unlock();
   for (auto& x : all)
     kill_child(x.address, x.own.get());
+  if (ends_worker)
+    end_workers(reason);
   // Only the stop token reaches a handler that is running.
   if (!all.empty())
     stop_.request_stop();

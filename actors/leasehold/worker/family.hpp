@@ -83,8 +83,10 @@ private:
     std::shared_ptr<gate> own;
     /// Null while it is being spawned.
     caf::actor_addr address;
-    /// Null until a drain has sent it a marker. True once that has passed.
+    /// Null before a drain. True once its messages to itself are dropped.
     std::shared_ptr<std::atomic<bool>> is_past_marker = {};
+    /// The failure that it has reported during the drain.
+    std::optional<std::string> failure = {};
   };
 
   /// A call of `finish` by an actor that is no child.
@@ -97,7 +99,7 @@ private:
 
   void remove(std::list<child>::iterator pos);
 
-  void on_child_end(const caf::error& reason, const gate* own);
+  void on_child_end(const child& x, const caf::error& reason);
 
   /// Needs the mutex. Null unless the worker has called `finish` first.
   const claim* workers_claim() const;
@@ -123,6 +125,9 @@ private:
   /// A handler begins during the drain.
   void watch_handlers();
 
+  /// No handler has begun for long.
+  void stop_busy_children(std::unique_lock<std::mutex> guard);
+
   std::mutex mtx_;
   std::stop_source stop_;
   /// Null if no SLOT or HOST has started the run. Then nothing is drained.
@@ -139,11 +144,11 @@ private:
   std::vector<claim> claims_;
   std::unique_ptr<work_result> result_;
   std::string shortfall_;
-  std::size_t most_children_ = 0;
   /// When `watch_handlers` has last set its timer.
   std::optional<caf::actor_clock::time_point> watched_at_;
   /// No child can finish the run any more.
   bool is_decided_ = false;
+  bool has_had_children_ = false;
   bool has_followed_child_ = false;
   bool is_draining_ = false;
   bool child_may_have_thrown_ = false;

@@ -190,7 +190,7 @@ bool event_log::take_lost_run(const token& tok) {
 
 void event_log::write_refusal(const event_view& x) {
   // The first such line explains why a restarted pool does nothing.
-  if (x.result.code == ec::not_due)
+  if (x.result.code == ec::not_due && x.result.also != ec::retire)
     log_.write(logged_not_due_.exchange(true) ? log_level::debug
                                               : log_level::info,
                "not_due", {pool_, work_field(x), detail_field(x)});

@@ -147,15 +147,18 @@ changes running_pools::apply(const config::file& fresh) {
     });
   });
   for (auto& pool : fresh.pools) {
-    auto* known = find(pools_, pool.name);
     auto is_listed = !pool.source.command.empty();
+    if (!is_listed)
+      drop_if_done(pool.name);
+    auto* known = find(pools_, pool.name);
     if (known != nullptr) {
       // The old list applies until the command produces a new one.
       auto old = known->settings->get();
       auto& work_ids = is_listed ? old->work : pool.work;
       reload_settings(*known->settings, with_work(pool, work_ids), "pools[].",
                       context_.log);
-      change_work(*known, old->work, work_ids, dead_units(pool.name), done);
+      change_work(*known, old->work, work_ids,
+                  units_in(pool.name, shown_phase::dead), done);
     } else if (!is_listed) {
       done.added += pool.work.size();
       add_pool(pool);
@@ -231,9 +234,14 @@ void running_pools::add_pool(const config::pool& x) {
   auto live = std::make_shared<live_settings>(x);
   pool_options slots;
   slots.work_ids = x.work;
+  auto has_run = std::make_shared<std::atomic<bool>>(false);
+  auto note_run = [has_run](const event_view& event) {
+    if (event.kind == event_kind::slot_acquired)
+      *has_run = true;
+  };
   slots.observer = stream_events_to(
     {std::bind_front(&event_stream::on_event, watched.events),
-     failure_hook(context_, live, activity_)});
+     failure_hook(context_, live, activity_), note_run});
   slots.skips_retired = true;
   slots.lease = add_lease(x, watched.events);
   slots.work = pool_workers(context_, live, watched);
@@ -251,7 +259,8 @@ void running_pools::add_pool(const config::pool& x) {
   pools_.push_back(
     {x.name, std::move(live),
      spawn_pool_keeper(*sys_, pool,
-                       {x.name, slots.lease, &context_.log, &activity_})});
+                       {x.name, slots.lease, &context_.log, &activity_}),
+     has_run});
 }
 
 void running_pools::add_election(const config::pool& x) {
@@ -294,15 +303,26 @@ void running_pools::change_work(member& known,
   post_anon(known.keeper, replace_work_ids{fresh});
 }
 
-std::vector<std::string>
-running_pools::dead_units(const std::string& pool) const {
+std::vector<std::string> running_pools::units_in(const std::string& pool,
+                                                 shown_phase phase) const {
   std::vector<std::string> result;
   for (auto& each : context_.watch.status().pools)
     if (each.name == pool)
       for (auto& unit : each.units)
-        if (unit.phase == shown_phase::dead)
+        if (unit.phase == phase)
           result.push_back(unit.work_id);
   return result;
+}
+
+void running_pools::drop_if_done(const std::string& pool) {
+  std::erase_if(pools_, [&](auto& each) {
+    if (each.name != pool || *each.has_run
+        || units_in(pool, shown_phase::retired).size()
+             != each.settings->get()->work.size())
+      return false;
+    caf::anon_send_exit(each.keeper, caf::exit_reason::user_shutdown);
+    return true;
+  });
 }
 
 void running_pools::take_list(const config::pool& settings,

@@ -3,6 +3,7 @@
 
 #include "leasehold/config/options.hpp"
 #include "leasehold/messages.hpp"
+#include "leasehold/metrics/status.hpp"
 #include "leasehold/observer.hpp"
 #include "leasehold/pool/context.hpp"
 #include "leasehold/pool/fleet_watch.hpp"
@@ -73,6 +74,8 @@ private:
     std::string name;
     live_settings_ptr settings;
     caf::actor keeper;
+    /// Whether the pool has run any unit. Null for an election.
+    std::shared_ptr<std::atomic<bool>> has_run{};
   };
 
   using members = std::vector<member>;
@@ -92,8 +95,12 @@ private:
                    const std::vector<std::string>& fresh,
                    const std::vector<std::string>& dead, changes& done);
 
-  /// The units that this process has given up on.
-  std::vector<std::string> dead_units(const std::string& pool) const;
+  std::vector<std::string> units_in(const std::string& pool,
+                                    shown_phase phase) const;
+
+  /// Drops a pool that has found all its units retired, so that a reload reads
+  /// their records again.
+  void drop_if_done(const std::string& pool);
 
   void take_list(const config::pool& settings,
                  std::vector<std::string> work_ids);

@@ -386,6 +386,7 @@ private:
   void report() {
     auto has_failed = result_.code == ec::work_failed
                       || result_.code == ec::work_permanent
+                      || overdue_ == ec::work_failed
                       || (overdue_ != ec::none && result_.code != ec::retire
                           && result_.exit == exit_mode::none);
     if (errors_ && has_failed)

@@ -72,6 +72,20 @@ class ReloadTest(ReloadedFile):
         self.assertEqual(pool.stop(), 0)
         self.assertFalse(is_alive(stays))
 
+    def test_a_reload_runs_a_pool_whose_retirement_was_forgotten(self):
+        self.world.run("schema", "apply")
+        self.world.run("run", "once", "--retired-exit", "1", "--", "false")
+        path = self.configure([self.a_pool("p", ["once"]),
+                               self.a_pool("q", ["w"])])
+        pool = self.world.pool(path, holder="a")
+        pool.await_event("pool_ended", pool="p", retired="1")
+        self.assertEqual(pool.having("acquired", work="once"), [])
+        token = str(self.world.show("once")["token"])
+        self.world.run("forget", "once", "--expect-token", token, "--yes")
+        self.reload(pool)
+        pool.await_event("acquired", work="once")
+        self.assertEqual(pool.stop(), 0)
+
     def test_a_bad_file_changes_nothing(self):
         path = self.configure([self.a_pool("p", ["w"])])
         pool = self.world.pool(path, holder="a")
