@@ -62,7 +62,8 @@ inline void call_after(caf::actor_system& sys, caf::timespan delay,
 #if LEASEHOLD_CAF_017
   caf::delayed_anon_send(to, delay, true);
 #else
-  caf::anon_mail(true).delay(delay).send(to);
+  // Its `delay` would ignore the clock of a test.
+  caf::anon_mail(true).schedule(sys.clock().now() + delay).send(to);
 #endif
 }
 

@@ -127,8 +127,10 @@ public:
   std::size_t close(const caf::error& reason) override {
     leave();
     auto* own = gate_.load(std::memory_order_relaxed);
-    if (own == nullptr || inner_->closed() || inner_->blocked())
+    if (own == nullptr || inner_->closed())
       return inner_->close(reason);
+    // A blocked mailbox must not be read.
+    inner_->try_unblock();
     if (has_set_mail_aside_)
       own->note_dropped(*anonymous_mail(true));
     std::vector<caf::mailbox_element_ptr> left;

@@ -69,7 +69,8 @@ caf::actor worker_family::add_child(const std::shared_ptr<gate>& own,
   if (reason_ && own)
     own->close(reason_);
   guard.unlock();
-  // CAF 1.x calls attached functions before `on_exit`, but destroys them after.
+  // CAF 1.x calls attached functions before it closes the mailbox and calls
+  // `on_exit`, but destroys them after.
   std::shared_ptr<void> entry{
     nullptr, [self = shared_from_this(), pos](void*) { self->remove(pos); }};
   auto result = spawn();
@@ -77,15 +78,19 @@ caf::actor worker_family::add_child(const std::shared_ptr<gate>& own,
   pos->address = result.address();
   auto is_late = static_cast<bool>(reason_);
   guard.unlock();
-  result->attach_functor([this, pos, kept = std::move(entry)](
-                           const caf::error& why) { on_child_end(*pos, why); });
+  result->attach_functor(
+    [this, pos, kept = std::move(entry)](const caf::error& why) {
+      std::lock_guard own_guard{mtx_};
+      pos->exit_reason = why;
+    });
   if (is_late)
     kill_child(result.address(), own.get());
   return result;
 }
 
-void worker_family::on_child_end(const child& x, const caf::error& reason) {
+void worker_family::on_child_end(const child& x) {
   std::unique_lock guard{mtx_};
+  const auto& reason = x.exit_reason;
   if (reason == caf::sec::runtime_error && (!x.own || x.own->may_have_thrown()))
     child_may_have_thrown_ = true;
   if (!is_draining_)
@@ -112,6 +117,7 @@ void worker_family::on_child_end(const child& x, const caf::error& reason) {
 }
 
 void worker_family::remove(std::list<child>::iterator pos) {
+  on_child_end(*pos);
   // A gate may have the last handle of the HOLD, whose end calls this object.
   std::list<child> ended;
   std::unique_lock guard{mtx_};

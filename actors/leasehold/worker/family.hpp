@@ -87,6 +87,7 @@ private:
     std::shared_ptr<std::atomic<bool>> is_past_marker = {};
     /// The failure that it has reported during the drain.
     std::optional<std::string> failure = {};
+    caf::error exit_reason = {};
   };
 
   /// A call of `finish` by an actor that is no child.
@@ -99,7 +100,7 @@ private:
 
   void remove(std::list<child>::iterator pos);
 
-  void on_child_end(const child& x, const caf::error& reason);
+  void on_child_end(const child& x);
 
   /// Needs the mutex. Null unless the worker has called `finish` first.
   const claim* workers_claim() const;
