@@ -306,9 +306,12 @@ BOOST_AUTO_TEST_CASE(the_first_result_counts_even_if_the_factory_is_slow) {
       auto worker = spawn_worker<idle>(sys, job);
       auto* self = caf::actor_cast<plain*>(worker);
       auto child = spawn_worker_child<idle>(self, job, job);
+      // As `finish` does, which an actor can only call in its own turn.
       auto report = [&](const caf::actor& by, const char* text) {
-        finish(caf::actor_cast<plain*>(by), job, failed(text));
-        post_anon(by, 0);
+        auto result = failed(text);
+        if (!job.control->takes_result(by.address(), result))
+          post(caf::actor_cast<plain*>(by), result).send(job.slot);
+        caf::anon_send_exit(by, caf::exit_reason::kill);
       };
       report(is_worker_first ? worker : child, "first");
       report(is_worker_first ? child : worker, "second");
