@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Three members run one-off units on PostgreSQL, and are killed again and again.
+"""Three members run one-off units on PostgreSQL, and are killed many times.
 
     tests/support/postgres_server run tests/chaos/one_offs.py LEASEHOLD
 
@@ -53,10 +53,11 @@ def count_retired():
 
 
 class Fleet:
-    def __init__(self, program, folder, pattern):
+    def __init__(self, program, folder, prefix, count):
         self.program = program
         self.folder = folder
         self.members = {}
+        pattern = f"{prefix}-{{1..{count}}}"
         command = "echo {work} $LEASEHOLD_TOKEN >>begun; sleep 0.2; exit 10"
         (folder / "pool.yaml").write_text(json.dumps({
             "version": 1, "store": {"url": STORE},
@@ -127,7 +128,7 @@ def main():
     sql(WATCH)
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
-        with Fleet(args.program, folder, f"order-{{1..{args.units}}}") as fleet:
+        with Fleet(args.program, folder, "order", args.units) as fleet:
             run_with_kills(fleet, args.units, args.kills)
         runs = [x.split() for x in (folder / "begun").read_text().splitlines()]
         tokens = retirements()
@@ -139,10 +140,10 @@ def main():
             " select 'old-' || n, 'x', now(), 'retired'"
             f" from generate_series(1, {args.retired}) n")
         began = time.monotonic()
-        with Fleet(args.program, folder, f"old-{{1..{args.retired}}}") as fleet:
+        with Fleet(args.program, folder, "old", args.retired) as fleet:
             fleet.start("d")
             fleet.await_end()
-        print(f"{args.retired} retired units: {time.monotonic() - began:.1f} s")
+        print(f"{args.retired} retired: {time.monotonic() - began:.1f} s")
     undone = sql("select work_id from undone")
     print(f"{len(undone)} writes to retired records", *undone[:5])
     return 1 if late or undone else 0

@@ -78,6 +78,12 @@ class Worker:
              self.name, str(int(self.chaos.ttl * 1000)), *self.chaos.units],
             stderr=self.chaos.errors)
 
+    def await_start(self):
+        """It opens its history once it is ready for SIGTERM."""
+        history = os.path.join(self.chaos.folder, f"history-{self.name}")
+        while self.process.poll() is None and not os.path.exists(history):
+            time.sleep(0.01)
+
     def pause(self, duration):
         since = now_us()
         self.process.send_signal(signal.SIGSTOP)
@@ -362,6 +368,7 @@ class Chaos:
                          f"{time.monotonic() - begin:.1f} s")
         time_to_end = 10
         for worker in self.workers:
+            worker.await_start()
             self.check(worker.process.poll() is None,
                        f"{worker.name} ended by itself")
             self.mark("stopping", by=worker.name,

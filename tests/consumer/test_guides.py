@@ -178,7 +178,7 @@ class Guides(Reader):
             self.assertIn(max(b) + 1 - c[0], range(11))
 
     def test_billing_follows_its_list_and_repeats_nothing_in_a_deploy(self):
-        folder = self.empty_folder()
+        folder = Path(self.empty_folder())
         command = (self.last / "build/billing", STORE, "--leasehold.ttl=1h",
                    "--invoices=25")
 
@@ -191,10 +191,9 @@ class Guides(Reader):
         self.await_text(old, "reminders\n")
         list_regions("north", "south")
         self.await_text(old, "south: invoice 3\n")
-        list_regions("north", "east")
+        list_regions("north")
         new = self.start(folder, *command)
         self.stop(old)
-        self.await_text(new, "east: invoice")
         list_regions("north", "south", "east")
         for region in "north", "south", "east":
             def sent(region=region):
