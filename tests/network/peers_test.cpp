@@ -5,11 +5,13 @@
 #include "leasehold/network/socket.hpp"
 
 #include "support/printing.hpp"
+#include "support/tcp_proxy.hpp"
 #include "support/temporary_folder.hpp"
 
 #include <boost/test/unit_test.hpp>
 
 #include <future>
+#include <list>
 
 namespace peers_test {
 
@@ -47,9 +49,15 @@ struct surroundings {
 /// An actor system that shares nothing with others but the file and the
 /// network.
 struct process {
-  process(const surroundings& all, std::string name, const peer_options& how) {
+  process(const surroundings& all, std::string name, const peer_options& how,
+          bool has_proxy = false) {
     lease_options me{.holder_id = std::move(name)};
     me.peers = network = *open_peers(sys, how);
+    if (has_proxy) {
+      proxy.emplace(network::parse_endpoint(*network->contact("")).port);
+      me.contact = "127.0.0.1:" + std::to_string(proxy->port());
+    }
+    contact = *network->contact(me.contact);
     auto lease = *open_lease(sys, "sqlite:" + all.folder.path() + "/db", me);
     entity_options options{"n", lease, {}, 4, 60s};
     if (!how.listen.empty())
@@ -67,15 +75,17 @@ struct process {
     return result;
   }
 
-  /// Why no connection to `contact` comes about; empty if one does.
-  std::future<std::string> connect(const std::string& contact) const {
+  /// Why no connection to `to` comes about; empty if one does.
+  std::future<std::string> connect(const std::string& to) const {
     auto done = std::make_shared<std::promise<std::string>>();
-    network->connect(contact, [done](const caf::expected<caf::actor>& got) {
+    network->connect(to, [done](const caf::expected<caf::actor>& got) {
       done->set_value(got ? "" : detail_of(got.error()));
     });
     return done->get_future();
   }
 
+  std::optional<test::tcp_proxy> proxy;
+  std::string contact;
   peer_system<> sys;
   peers_ptr network;
   region_actor counters;
@@ -85,6 +95,33 @@ struct process {
 bool has(const std::string& text, std::string_view part) {
   BOOST_TEST_INFO(text);
   return text.find(part) != text.npos;
+}
+
+/// Occupies all threads of a scheduler for as long as it lives.
+struct blockade {
+  explicit blockade(caf::actor_system& sys) {
+    auto until = end.get_future().share();
+    for (unsigned i = 0; i < std::thread::hardware_concurrency() + 4; ++i)
+      sys.spawn([until] { until.wait(); });
+  }
+
+  std::promise<void> end;
+};
+
+/// Ten peers come and go, and ten come and stay, while the server is blocked.
+void change_peers(const surroundings& all, process& server) {
+  std::list<process> newcomers;
+  {
+    const blockade busy{server.sys};
+    for (int i = 0; i < 10; ++i) {
+      BOOST_TEST(process(all, "guest", {}).connect(server.contact).get() == "");
+      auto& x = newcomers.emplace_back(all, "newcomer", peer_options{});
+      BOOST_TEST(x.connect(server.contact).get() == "");
+    }
+  }
+  for (auto& x : newcomers)
+    BOOST_TEST_REQUIRE(x.ask<std::string>("x", std::string{"?"}).value()
+                       == "?");
 }
 
 BOOST_FIXTURE_TEST_SUITE(peers_suite, surroundings)
@@ -146,6 +183,30 @@ BOOST_AUTO_TEST_CASE(two_processes_may_connect_to_each_other_at_once) {
   BOOST_TEST(add_up(&a) + other.get() == 20 * (1 + 2));
 }
 
+// contract 422
+BOOST_AUTO_TEST_CASE(a_peer_that_leaves_cuts_no_newcomer_off) {
+  process server{*this, "server", {"127.0.0.1:0"}};
+  change_peers(*this, server);
+}
+
+// contract 422
+BOOST_AUTO_TEST_CASE(a_peer_may_return_before_its_old_connection_is_cleared) {
+  process server{*this, "server", {"127.0.0.1:0"}, true};
+  process client{*this, "client", {}};
+  BOOST_TEST(client.ask<int>("x", 1).value() == 1);
+  {
+    const blockade busy{server.sys};
+    // Its first message waits for the scheduler, and all cleaning up behind it.
+    const process guest{*this, "guest", {}};
+    BOOST_TEST(guest.connect(server.contact).get() == "");
+    auto before = server.proxy->accepted();
+    server.proxy->cut();
+    while (server.proxy->accepted() == before)
+      client.connect(server.contact).wait();
+  }
+  BOOST_TEST(client.ask<int>("x", 1).value() == 2);
+}
+
 // contract 357, 362
 BOOST_AUTO_TEST_CASE(strangers_and_silent_peers_keep_nobody_out) {
   auto ours = certificate("ours");
@@ -187,9 +248,17 @@ BOOST_AUTO_TEST_CASE(an_open_address_must_be_asked_for) {
 
 BOOST_AUTO_TEST_SUITE_END()
 
-// These need tests/support/private_network.
 using boost::unit_test::disabled;
 using boost::unit_test::label;
+
+BOOST_FIXTURE_TEST_CASE(three_hundred_peers_leave_and_cut_no_newcomer_off,
+                        surroundings, *label("long") * disabled()) {
+  process server{*this, "server", {"127.0.0.1:0"}};
+  for (int i = 0; i < 30; ++i)
+    change_peers(*this, server);
+}
+
+// These need tests/support/private_network.
 
 BOOST_FIXTURE_TEST_CASE(a_silent_address_of_a_contact_is_left_for_the_next,
                         surroundings, *label("names") * disabled()) {

@@ -306,6 +306,8 @@ void courier::seek_route(std::uint32_t shard) {
 
 void courier::on_found(const host_found& what) {
   auto host = caf::actor_cast<caf::actor>(current_sender());
+  if (!host && what.session != 0)
+    return;
   // While any HOST is known, the processes of the type disagree.
   if (learns_shards_ && what.session != 0 && what.shards != routes_->size()
       && links_.empty())

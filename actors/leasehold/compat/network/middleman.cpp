@@ -6,8 +6,11 @@
 
 #include <caf/io/basp_broker.hpp>
 #include <caf/io/middleman.hpp>
-#include <caf/io/scribe.hpp>
+#include <caf/io/network/default_multiplexer.hpp>
+#include <caf/io/network/scribe_impl.hpp>
+#include <sys/socket.h>
 
+#include <atomic>
 #include <set>
 #include <string>
 #include <utility>
@@ -22,6 +25,48 @@ void load_middleman(caf::actor_system_config& cfg) {
 }
 
 namespace network {
+
+namespace {
+
+/// A connection to a peer, whose messages always have a sender.
+class peer_scribe : public caf::io::network::scribe_impl {
+public:
+  peer_scribe(caf::actor_system& sys, internal::descriptor fd)
+    : scribe_impl(dynamic_cast<caf::io::network::default_multiplexer&>(
+                    sys.middleman().backend()),
+                  fd.release()) {
+    // CAF names a connection by its descriptor, and cleans up after it only
+    // when the scheduler has had time. By then, another may have that number.
+    static std::atomic<std::int64_t> last_id{INT32_MAX};
+    msg().handle = hdl_ = caf::io::connection_handle::from_int(++last_id);
+  }
+
+  bool consume(internal::executor* context, const void* bytes,
+               std::size_t count) override {
+    if (detached() || handshake_reads_++ < 2 || is_route())
+      return scribe_impl::consume(context, bytes, count);
+    // The peer uses this connection, while CAF still has another to it, and
+    // would never answer on this one. So the peer has to connect again.
+    ::shutdown(stream_.fd(), SHUT_RDWR);
+    return true;
+  }
+
+private:
+  bool is_route() {
+    auto& broker = dynamic_cast<caf::io::basp_broker&>(*parent());
+    return broker.instance.tbl().lookup_direct(hdl_) != caf::none;
+  }
+
+  /// A handshake is a header and a payload.
+  std::uint64_t handshake_reads_ = 0;
+};
+
+caf::io::scribe_ptr scribe_for(caf::actor_system& sys,
+                               internal::descriptor fd) {
+  return caf::make_counted<peer_scribe>(sys, std::move(fd));
+}
+
+} // namespace
 
 caf::actor basp_broker_of(caf::actor_system& sys) {
 #if LEASEHOLD_CAF_017
@@ -42,8 +87,7 @@ void middleman::serve(internal::descriptor fd, std::uint16_t port,
   internal::deliver(
     broker_,
     {nullptr, caf::make_message_id(),
-     caf::make_message(caf::publish_atom_v,
-                       sys_.middleman().backend().new_scribe(fd.release()),
+     caf::make_message(caf::publish_atom_v, scribe_for(sys_, std::move(fd)),
                        port, caf::actor_cast<caf::strong_actor_ptr>(published),
                        std::set<std::string>{})});
 }
@@ -70,11 +114,10 @@ void middleman::join(internal::descriptor fd, std::uint16_t port,
         fn(
           fail(ec::unavailable, "it is a CAF program, but serves no entities"));
     });
-  internal::deliver(
-    broker_, {std::move(caller), caf::make_message_id(1),
-              caf::make_message(
-                caf::connect_atom_v,
-                sys_.middleman().backend().new_scribe(fd.release()), port)});
+  internal::deliver(broker_,
+                    {std::move(caller), caf::make_message_id(1),
+                     caf::make_message(caf::connect_atom_v,
+                                       scribe_for(sys_, std::move(fd)), port)});
 }
 
 } // namespace network
