@@ -165,7 +165,7 @@ struct cancel_acquire {
   std::uint64_t ticket = 0;
 
   /// Let an attempt in flight finish: if it succeeds, the caller gets the
-  /// grant.
+  /// grant. One whose large state has not come yet is released first.
   bool after_attempt = false;
 };
 

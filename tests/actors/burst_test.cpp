@@ -2,6 +2,7 @@
 //
 // More calls at once than a store can answer within its time limit.
 #include "leasehold/backend/flow_limit.hpp"
+#include "leasehold/protocol/call_repeats.hpp"
 
 #include "support/lease_world.hpp"
 
@@ -48,6 +49,35 @@ struct fixture : test::lease_world {
           return got;
         };
   }
+
+  /// A state of 1 MiB takes a tenth of a second, and a call fails after one.
+  void narrow_link() {
+    script->after
+      = [this, call = 0, spent = duration{0}](const backend::operation& op,
+                                              backend::outcome& got) mutable {
+          if (std::exchange(call, script->calls) != script->calls)
+            spent = {};
+          if (op.may_defer_state() && got.previous.state)
+            return got.defer_state(got.previous.state->size());
+          if (!op.state && !got.previous.state)
+            return;
+          if ((spent += 100ms) <= 1s)
+            return stall(100ms);
+          got = {};
+          got.code = ec::unknown_outcome;
+        };
+  }
+
+  /// Leaves the units "w0", "w1", ... free, each with a large state.
+  void store_states(std::size_t count) {
+    for (std::size_t i = 0; i < count; ++i) {
+      auto tok = acquire(a, "w" + std::to_string(i)).tok;
+      ask<confirmation>(a, checkpoint_request{tok, large});
+      ask<confirmation>(a, release_request{tok, exit_mode::finished});
+    }
+  }
+
+  const std::string large = std::string(std::size_t{1} << 20, 'x');
 
   /// Sends all before the LEASE sees the first.
   template <class Make>
@@ -141,6 +171,146 @@ BOOST_AUTO_TEST_CASE(nobody_waits_for_long_if_the_store_hangs) {
   collect();
   BOOST_TEST(answers[ec::unknown_outcome] == few);
   BOOST_TEST(answers[ec::unavailable] == 2 * few);
+}
+
+// contract 423
+BOOST_AUTO_TEST_CASE(grants_stay_held_while_their_large_states_take_turns) {
+  store_states(40);
+  narrow_link();
+  send_all(40, [](auto i) {
+    acquire_request request;
+    request.work_id = "w" + std::to_string(i);
+    request.ttl = 2s;
+    return request;
+  });
+  advance(10s);
+  collect();
+  BOOST_TEST(answers[ec::none] == 40u);
+  for (auto& x : grants)
+    BOOST_TEST((x.found.state == large && x.found.exit == exit_mode::finished));
+}
+
+BOOST_AUTO_TEST_CASE(a_grant_whose_caller_gives_up_needs_no_state) {
+  store_states(20);
+  narrow_link();
+  send_all(20, [](auto i) {
+    acquire_request request;
+    request.work_id = "w" + std::to_string(i);
+    request.timeout = 500ms;
+    return request;
+  });
+  advance(10s);
+  collect();
+  BOOST_TEST(answers[ec::none] + answers[ec::deadline_exceeded] == 20u);
+  BOOST_TEST(script->count(op_kind::read) < 10u);
+  BOOST_TEST((row_of("w19")->exit == exit_mode::finished));
+}
+
+BOOST_AUTO_TEST_CASE(a_stop_is_confirmed_when_grants_without_state_are_back) {
+  store_states(20);
+  narrow_link();
+  std::size_t releases = 0;
+  script->filter = [&](backend::operation& op) {
+    backend::outcome got;
+    if (op.kind == op_kind::read)
+      post(self, cancel_acquire{7, true}).send(a);
+    // The first attempt at each release fails.
+    if (op.kind == op_kind::release && !op.repeat && ++releases > 0)
+      got.code = ec::unknown_outcome;
+    return got;
+  };
+  send_all(20, [](auto i) {
+    acquire_request request;
+    request.work_id = "w" + std::to_string(i);
+    request.ticket = 7;
+    return request;
+  });
+  collect();
+  BOOST_TEST(answers[ec::cancelled] == 0u);
+  advance(5s);
+  collect();
+  script->filter = nullptr;
+  BOOST_TEST(answers[ec::cancelled] == releases);
+  BOOST_TEST(answers[ec::none] + releases == 20u);
+  BOOST_TEST((row_of("w19")->exit == exit_mode::finished));
+}
+
+// contract 342, 423
+BOOST_AUTO_TEST_CASE(a_release_waits_for_its_own_large_state_and_no_other) {
+  auto other = acquire(a, "other");
+  send_acquires(20);
+  collect();
+  narrow_link();
+  script->seen.clear();
+  for (auto& x : grants) {
+    post(self, checkpoint_request{x.tok, large}).send(a);
+    post(self, release_request{x.tok, exit_mode::finished}).send(a);
+  }
+  post(self, release_request{other.tok, exit_mode::finished}).send(a);
+  collect();
+  BOOST_TEST(answers[ec::none] == 20u + 41u);
+  auto& ops = script->seen;
+  auto place = std::ranges::find(ops, "other", &backend::operation::work_id)
+               - ops.begin();
+  BOOST_TEST(place < 3);
+}
+
+// contract 423
+BOOST_AUTO_TEST_CASE(a_last_state_keeps_its_lease_while_it_waits) {
+  send_all(40, [](auto i) {
+    acquire_request request;
+    request.work_id = "w" + std::to_string(i);
+    request.ttl = 2s;
+    return request;
+  });
+  collect();
+  narrow_link();
+  for (auto& x : grants) {
+    auto repeats = internal::make_repeats();
+    repeats->ends_run = true;
+    post(self, stop_request{x.tok}).send(a);
+    post(self, checkpoint_request{x.tok, large, repeats}).send(a);
+  }
+  auto lapsed = 0;
+  script->filter = [&](backend::operation& op) {
+    lapsed += op.state && row_of(op.work_id)->expires_us < store_now() ? 1 : 0;
+    return backend::outcome{};
+  };
+  collect();
+  script->filter = nullptr;
+  BOOST_TEST(answers[ec::none] == 80u);
+  BOOST_TEST(lapsed == 0);
+}
+
+// contract 424
+BOOST_AUTO_TEST_CASE(after_a_failure_it_asks_for_less_and_then_for_more) {
+  internal::flow_limit flow{1s};
+  auto admitted = [&] {
+    std::size_t count = 0;
+    while (flow.admits(count))
+      ++count;
+    return count;
+  };
+  for (auto next : {few / 4, few / 16, few / 64, few / 64}) {
+    flow.end(flow.begin(admitted()), 1s, true);
+    BOOST_TEST(admitted() == next);
+  }
+  flow.end(flow.begin(admitted()), 900ms, false);
+  BOOST_TEST(admitted() == few / 64);
+  BOOST_TEST(flow.admits(0, flow.load_of(default_max_state_bytes)));
+  flow.end(flow.begin(admitted()), 1ms, false);
+  BOOST_TEST(admitted() == few);
+}
+
+BOOST_AUTO_TEST_CASE(states_begin_with_few_bytes_and_follow_the_link) {
+  using internal::flow_limit;
+  auto flow = flow_limit::for_states(4s);
+  auto one = flow_limit::load_of(100'000);
+  BOOST_TEST(!flow.admits(one, one));
+  flow.end(flow.begin(one), 10ms, false);
+  BOOST_TEST(flow.admits(40 * one, one));
+  flow.end(flow.begin(4 * one), 3s, false);
+  BOOST_TEST(!flow.admits(one, one));
 }
 
 BOOST_AUTO_TEST_CASE(a_full_statement_leaves_without_the_calls_after_it) {

@@ -160,7 +160,7 @@ BOOST_AUTO_TEST_CASE(an_older_format_names_no_later_column) {
       auto sql = kind == dialect::postgres
                    ? postgres_lease_sql(options, format, false, "'s'")
                    : lease_sql(kind, options, format);
-      for (const auto* name : {"rows", "highest_seen"})
+      for (const auto* name : {"rows", "highest_seen", "state_limit"})
         sql.set(name, "0");
       auto text = sql.render(kind == dialect::postgres ? "acquire" : "claim")
                   + sql.render("release") + sql.render("fence")

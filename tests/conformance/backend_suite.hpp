@@ -805,6 +805,52 @@ BOOST_AUTO_TEST_CASE(a_repeated_acquire_reads_a_large_state_too) {
   BOOST_TEST((acquire("job", "bob", 10s, 1).previous.state.value() == large));
 }
 
+BOOST_AUTO_TEST_CASE(a_state_that_may_be_deferred_comes_or_has_its_size_told) {
+  for (auto size : {std::size_t{10}, std::size_t{300'000}}) {
+    auto name = std::to_string(size);
+    auto first = take(name, "ann");
+    BOOST_TEST(checkpoint(first, std::string(size, 'q')) == ec::none);
+    BOOST_TEST(release(first, exit_mode::abandoned) == ec::none);
+    auto op = operation::acquire(name, "bob", 100s);
+    for (int i = 0; i < 2; ++i) {
+      op.repeat = true;
+      auto got = run(op);
+      BOOST_TEST_REQUIRE(got.ok());
+      BOOST_TEST((got.previous.exit == exit_mode::abandoned));
+      BOOST_TEST((got.lacks_state()
+                    ? got.detail == name
+                    : got.previous.state.value().size() == size));
+      op = operation::read(token_of(name, "bob", got));
+    }
+  }
+}
+
+// contract 423
+BOOST_AUTO_TEST_CASE(a_store_that_defers_states_bounds_the_answer_to_a_burst) {
+  std::vector<operation> ops;
+  for (std::size_t i = 0; i < 32; ++i) {
+    auto size = i == 0 ? 300'000 : 20'000 + i;
+    auto name = std::to_string(size);
+    auto first = take(name, "ann");
+    BOOST_TEST(checkpoint(first, std::string(size, 'q')) == ec::none);
+    BOOST_TEST(release(first, exit_mode::finished) == ec::none);
+    ops.push_back(operation::acquire(name, "bob", 100s));
+    ops.back().repeat = true;
+  }
+  auto all = st->execute(ops);
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; i < ops.size(); ++i) {
+    auto& got = all[i];
+    bytes += got.previous.state.value_or("").size();
+    BOOST_TEST_REQUIRE(got.ok());
+    BOOST_TEST((got.lacks_state()
+                  ? got.detail
+                  : std::to_string(got.previous.state.value().size()))
+               == ops[i].work_id);
+  }
+  BOOST_TEST((!all[0].lacks_state() || bytes < 300'000u));
+}
+
 BOOST_AUTO_TEST_CASE(a_delayed_checkpoint_does_not_replace_a_newer_one) {
   auto tok = take("job");
   auto write = [&](const char* state, std::int64_t sequence) {

@@ -169,8 +169,8 @@ BUGS = {
         "asked_ = at_us; if (BUG) exact_.times.clear();"),
     "each_marker_wakes": (
         "actors/leasehold/entities/alarm_keeper.cpp",
-        "x.times.front() <= now_us",
-        "(BUG || x.times.front() <= now_us)"),
+        "x.times.front() > now_us",
+        "(!BUG && x.times.front() > now_us)"),
     "failed_alarm_is_done": (
         "actors/leasehold/entities/alarm_plan.cpp",
         "add_time(retry_us);",

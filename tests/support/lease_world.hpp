@@ -50,6 +50,9 @@ struct store_script {
   /// also gets those on records of the fleet, which are otherwise left alone.
   std::function<backend::outcome(backend::operation&)> filter;
 
+  /// Sees each answer that the real store has given, and may change it.
+  std::function<void(const backend::operation&, backend::outcome&)> after;
+
   /// Answers every list with this code.
   ec refuse_lists = ec::none;
   std::size_t rows_listed = 0;
@@ -135,8 +138,11 @@ public:
 private:
   backend::outcome apply(backend::operation op) {
     auto got = script_->filter ? script_->filter(op) : backend::outcome{};
-    if (got.ok())
+    if (got.ok()) {
       got = real_->execute({&op, 1}).front();
+      if (script_->after)
+        script_->after(op, got);
+    }
     if (got.ok() && op.kind == backend::op_kind::release && script_->notifies
         && script_->tell_freed)
       script_->tell_freed({&op.work_id, 1});

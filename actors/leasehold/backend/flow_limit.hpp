@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/backend/store.hpp"
 #include "leasehold/duration.hpp"
 
 #include <algorithm>
@@ -12,13 +13,20 @@ namespace leasehold::internal {
 /// How many operations the stores put into one statement.
 inline constexpr std::size_t statement_rows = 256;
 
-/// Limits the operations that an actor has in flight to the number that the
-/// store has recently answered in an eighth of its timeout. The rest of a burst
-/// queues in the actor, where no timeout runs.
+/// Limits the load that an actor has in flight to what the store has recently
+/// answered in an eighth of its timeout. The rest of a burst queues in the
+/// actor, where no timeout runs. After a failure it admits a quarter of what
+/// has failed. One operation always passes, whatever its size.
 class flow_limit {
 public:
+  /// Only failures take the limit below this, since a store may be far away.
   static constexpr std::size_t least = 1024;
   static constexpr std::size_t most = 16 * least;
+
+  /// The load of an operation that carries or returns so many bytes of state.
+  static constexpr std::size_t load_of(std::size_t state_bytes) noexcept {
+    return 1 + state_bytes / 1024;
+  }
 
   /// A request in flight.
   struct ticket {
@@ -27,13 +35,29 @@ public:
     std::size_t total = 0;
   };
 
-  explicit flow_limit(duration store_timeout) : target_(store_timeout / 8) {
+  /// No failure takes the limit below `floor`, so that a few locked records do
+  /// not hold up the others.
+  explicit flow_limit(duration store_timeout, std::size_t floor = 16)
+    : target_(std::min<duration>(store_timeout / 8, std::chrono::seconds{1})),
+      floor_(floor) {
     // nop
   }
 
-  /// Whether `load` more operations stay below the limit.
-  bool admits(std::size_t load = 0) const noexcept {
-    return used_ + load < limit_;
+  /// Starts lower, since even a few large states may fill a narrow link.
+  static flow_limit for_states(duration store_timeout) {
+    flow_limit result{store_timeout};
+    result.limit_ = result.least_ = least / 8;
+    return result;
+  }
+
+  /// Whether an operation of `load` may follow those in flight, and others of
+  /// the load `taken`.
+  bool admits(std::size_t taken, std::size_t load = 1) const noexcept {
+    return used_ + taken == 0 || used_ + taken + load <= limit_;
+  }
+
+  bool is_idle() const noexcept {
+    return used_ == 0;
   }
 
   ticket begin(std::size_t load) noexcept {
@@ -41,21 +65,42 @@ public:
     return {load, used_};
   }
 
-  void end(const ticket& sent, std::chrono::duration<double> took) noexcept {
+  /// `has_failed`: the store did not answer all of the request.
+  void end(const ticket& sent, std::chrono::duration<double> took,
+           bool has_failed) noexcept {
     used_ -= sent.load;
-    // A small request measures latency, not throughput.
-    if (sent.load == 0 || (sent.total < least / 2 && took < target_))
+    if (sent.load == 0)
       return;
-    auto fits = static_cast<double>(sent.total) * target_.count()
-                / std::max(took.count(), 1e-9);
-    limit_ = static_cast<std::size_t>(
-      std::clamp(fits, static_cast<double>(least), static_cast<double>(most)));
+    if (has_failed) {
+      if (sent.total > floor_)
+        limit_ = std::min(limit_, std::max(sent.total / 4, floor_));
+      return;
+    }
+    auto fits = static_cast<std::size_t>(
+      std::min(static_cast<double>(sent.total) * target_.count()
+                 / std::max(took.count(), 1e-9),
+               static_cast<double>(most)));
+    if (limit_ < least_) {
+      // It feels its way up as long as answers come well within the timeout.
+      auto step = took < 4 * target_ ? limit_ / 16 : 0;
+      limit_ = std::min(std::max(2 * fits, limit_ + step), least_);
+    } else if (sent.total >= least_ / 2 || took >= target_) {
+      // A small request measures latency, not throughput.
+      limit_ = std::max(fits, least_);
+    }
   }
 
 private:
   std::chrono::duration<double> target_;
+  std::size_t floor_;
+  std::size_t least_ = least;
   std::size_t limit_ = least;
   std::size_t used_ = 0;
 };
+
+/// Whether an operation carries a state that smaller calls may overtake.
+inline bool has_large_state(const backend::operation& op) noexcept {
+  return op.state && op.state->size() > backend::small_state_bytes;
+}
 
 } // namespace leasehold::internal

@@ -60,9 +60,10 @@ caf::error cancelled_error(const std::string& work_id) {
 } // namespace
 
 acquirer::acquirer(lease_impl::base* self, outbox& out, repeater& again,
-                   const lease_options& options, installer install)
-  : self_(self), outbox_(out), repeater_(again), options_(options),
-    install_(std::move(install)),
+                   state_fetcher& states, const lease_options& options,
+                   installer install)
+  : self_(self), outbox_(out), repeater_(again), states_(states),
+    options_(options), install_(std::move(install)),
     terms_(std::make_shared<lease_terms>(default_terms(options))) {
   // nop
 }
@@ -112,10 +113,12 @@ void acquirer::cancel(const cancel_acquire& request) {
     ids.push_back(first->second);
   for (auto id : ids) {
     auto& x = acquisitions_.at(id);
-    if (request.after_attempt && (x.in_flight || x.outage.is_in_doubt()))
+    if (request.after_attempt && (x.in_flight || x.outage.is_in_doubt())) {
       x.cancelled = true;
-    else
+      states_.conclude(x.fetch);
+    } else {
       refuse(id, cancelled_error(x.request.work_id));
+    }
   }
 }
 
@@ -154,9 +157,11 @@ void acquirer::submit(std::uint64_t id, const std::string& work_id,
   op.due = attempted.due;
   if (attempted.skips_retired)
     op.exit = exit_mode::retired;
-  ++in_flight_;
-  auto then = [this, id, attempted, clears_doubts, work_id = op.work_id](
-                backend::outcome& got, const send_time& sent) mutable {
+  // One state always passes. The sizes of the others must be known first.
+  op.repeat = in_flight_++ > 0;
+  auto conclude = [this, id, attempted, clears_doubts](
+                    const std::string& unit, backend::outcome& got,
+                    const send_time& sent) mutable {
     --in_flight_;
     // A grant whose reply was lost lapses within one ttl.
     attempted.until = self_->clock().now() + attempted.ttl;
@@ -166,12 +171,38 @@ void acquirer::submit(std::uint64_t id, const std::string& work_id,
       settle_by_ = std::max(
         settle_by_, sent.actor + outage_wait::doubt_limit(attempted.ttl));
     }
-    on_attempt(id, work_id, attempted, got, sent);
+    on_attempt(id, unit, attempted, got, sent);
     if (attempted.doubt_since && is_outage(got.code) && !outbox_.is_closed())
       plan_clearing();
     end_if_settled();
   };
+  auto then = [this, id, conclude, unit = op.work_id](
+                backend::outcome& got, const send_time& sent) mutable {
+    if (got.lacks_state())
+      fetch_state(id, unit, got, sent, std::bind_front(conclude, unit));
+    else
+      conclude(unit, got, sent);
+  };
   outbox_.submit(std::move(op), std::move(then));
+}
+
+void acquirer::fetch_state(std::uint64_t id, const std::string& work_id,
+                           backend::outcome& got, const send_time& sent,
+                           outbox::on_outcome then) {
+  if (auto pos = acquisitions_.find(id); pos != acquisitions_.end()) {
+    auto& x = pos->second;
+    x.lacks_state = true;
+    if (!x.cancelled) {
+      auto tok = token_access::make(work_id, options_.holder_id, got.number,
+                                    got.expires_us);
+      x.fetch = states_.fetch(tok, x.terms->ttl, std::move(got), sent,
+                              std::move(then));
+      return;
+    }
+  }
+  got.also = ec::none;
+  got.detail.clear();
+  then(got, sent);
 }
 
 void acquirer::plan_clearing() {
@@ -240,6 +271,9 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
     return;
   }
   auto& x = pos->second;
+  x.fetch = 0;
+  if (std::exchange(x.lacks_state, false) && x.cancelled && got.ok())
+    return give_back(undo(tok, got.previous.exit), attempted.until, id);
   x.in_flight = false;
   auto local_handoff = std::exchange(x.local_handoff, false);
   if (!is_outage(got.code))
@@ -315,26 +349,30 @@ bool acquirer::retries_without_rule(std::uint64_t id,
   return true;
 }
 
-void acquirer::give_back(backend::operation op, time_point until) {
+void acquirer::give_back(backend::operation op, time_point until,
+                         std::uint64_t id) {
   auto window = std::make_shared<lease_window>(
     *options_.clock, options_.clock->now() + (until - self_->clock().now()));
   auto copy = op;
-  repeater_.submit(std::move(copy), std::move(window), terms_, nullptr,
-                   [this, op = std::move(op)](backend::outcome& got,
-                                              const repeater::attempt& how) {
-                     if (!how.was_sent)
-                       return;
-                     auto tok = token_access::make(op.work_id, op.holder_id,
-                                                   op.number, 0);
-                     options_.observer->on_release(
-                       tok, op.exit, outbox_.info_of(got, how.sent));
-                     if (is_released(got.code))
-                       on_free(op.work_id);
-                   });
+  repeater_.submit(
+    std::move(copy), std::move(window), terms_, nullptr,
+    [this, id, op = std::move(op)](backend::outcome& got,
+                                   const repeater::attempt& how) {
+      if (how.was_sent) {
+        auto tok = token_access::make(op.work_id, op.holder_id, op.number, 0);
+        options_.observer->on_release(tok, op.exit,
+                                      outbox_.info_of(got, how.sent));
+        if (is_released(got.code))
+          on_free(op.work_id);
+      }
+      if (how.is_last && acquisitions_.contains(id))
+        refuse(id, cancelled_error(op.work_id));
+    });
 }
 
 void acquirer::refuse(std::uint64_t id, caf::error why) {
   auto call = take(id);
+  states_.conclude(call.fetch);
   call.promise.deliver(std::move(why));
   // Pass the notification on to the next waiter.
   if (call.freed_meanwhile)
@@ -485,13 +523,14 @@ void acquirer::on_wake() {
 }
 
 void acquirer::close() {
-  for (auto& [id, call] : acquisitions_)
-    call.promise.deliver(fail(ec::cancelled, "the lease actor ended"));
-  acquisitions_.clear();
   queues_.clear();
   tickets_.clear();
   alarms_.clear();
   after_attempts_ = nullptr;
+  for (auto& [id, call] : std::exchange(acquisitions_, {})) {
+    call.promise.deliver(fail(ec::cancelled, "the lease actor ended"));
+    states_.conclude(call.fetch);
+  }
 }
 
 void acquirer::after_attempts(std::function<void()> then) {

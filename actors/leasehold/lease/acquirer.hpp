@@ -3,6 +3,7 @@
 
 #include "leasehold/lease/outage_wait.hpp"
 #include "leasehold/lease/repeater.hpp"
+#include "leasehold/lease/state_fetcher.hpp"
 #include "leasehold/protocol/alarms.hpp"
 
 #include <cstdint>
@@ -28,9 +29,10 @@ public:
     const token&, const lease_terms_ptr&, bool managed, backend::outcome&,
     const send_time&)>;
 
-  /// `out`, `again` and `options` must outlive it.
+  /// `out`, `again`, `states` and `options` must outlive it.
   acquirer(lease_impl::base* self, outbox& out, repeater& again,
-           const lease_options& options, installer install);
+           state_fetcher& states, const lease_options& options,
+           installer install);
 
   caf::result<grant> start(acquire_request& request);
 
@@ -75,10 +77,14 @@ private:
     std::optional<time_point> deadline;
     time_point next_poll;
     bool in_flight = false;
+    /// Its attempt was granted without the state.
+    bool lacks_state = false;
+    /// Not 0 while its grant waits for the state.
+    state_fetcher::serial fetch = 0;
     /// The lease was reported free during the attempt, whose result may be
     /// stale.
     bool freed_meanwhile = false;
-    /// Cancelled, unless the attempt in flight succeeds.
+    /// Cancelled, unless the attempt in flight succeeds and brings the state.
     bool cancelled = false;
     /// The attempt shares a request with the release, so no other process
     /// competes.
@@ -114,6 +120,11 @@ private:
   void submit(std::uint64_t id, const std::string& work_id,
               unanswered attempted, bool clears_doubts);
 
+  /// Has `then` called once a grant has its state, or is no longer wanted.
+  void fetch_state(std::uint64_t id, const std::string& work_id,
+                   backend::outcome& got, const send_time& sent,
+                   outbox::on_outcome then);
+
   /// Repeats the attempts in doubt that no caller has come back for.
   void clear_doubts();
 
@@ -132,8 +143,9 @@ private:
   bool waits_out(std::uint64_t id, const backend::outcome& got,
                  const send_time& sent);
 
-  /// Gives back a grant that nobody waits for.
-  void give_back(backend::operation op, time_point until);
+  /// Gives back a grant that nobody wants, and then confirms the cancellation
+  /// of the call `id`, if that still waits.
+  void give_back(backend::operation op, time_point until, std::uint64_t id = 0);
 
   void refuse(std::uint64_t id, caf::error why);
 
@@ -150,6 +162,7 @@ private:
   lease_impl::base* self_;
   outbox& outbox_;
   repeater& repeater_;
+  state_fetcher& states_;
   const lease_options& options_;
   installer install_;
   lease_terms_ptr terms_;

@@ -30,9 +30,10 @@ public:
                                         options.ttl, options.holder_id,
                                         options.contact, options.peers}},
       options_(std::move(options)), outbox_(this, std::move(store), options_),
+      states_(this, outbox_, options_.store_timeout),
       releases_(this, options_, shares<release_gauge>::shared),
       repeater_(this, outbox_, releases_, options_),
-      acquirer_(this, outbox_, repeater_, options_,
+      acquirer_(this, outbox_, repeater_, states_, options_,
                 std::bind_front(&lease::install, this)),
       watches_(this) {
     // nop
@@ -185,6 +186,7 @@ private:
 
   lease_options options_;
   outbox outbox_;
+  state_fetcher states_;
   pending_releases releases_;
   repeater repeater_;
   acquirer acquirer_;

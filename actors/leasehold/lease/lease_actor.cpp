@@ -84,6 +84,7 @@ lease::behavior_type lease::make_behavior() {
       acquirer_.on_wake();
       outbox_.on_wake();
       repeater_.on_wake();
+      states_.on_wake();
       releases_.on_wake();
     },
     [this](const freed& x) {
@@ -104,6 +105,7 @@ void lease::on_exit() {
   held_.clear();
   caf::anon_send_exit(renewal_, caf::exit_reason::user_shutdown);
   contenders_.clear();
+  states_.clear();
   acquirer_.close();
   releases_.close();
   outbox_.close();

@@ -2,6 +2,7 @@
 #include "leasehold/lease/outbox.hpp"
 
 #include "leasehold/backend/batch_wait.hpp"
+#include "leasehold/backend/failed_with.hpp"
 #include "leasehold/backend/router.hpp"
 
 #include <algorithm>
@@ -16,9 +17,8 @@ namespace leasehold::internal {
 
 namespace {
 
-/// The weight of an operation in a flow_limit.
 std::size_t load_of(const backend::operation& op) {
-  return 1 + std::min<std::size_t>(op.state ? op.state->size() / 1024 : 0, 63);
+  return flow_limit::load_of(op.state ? op.state->size() : 0);
 }
 
 template <class T>
@@ -61,19 +61,21 @@ outbox::outbox(lease_impl::base* self, backend_actor store,
                const lease_options& options)
   : self_(self), clock_(options.clock),
     requests_(std::move(store), options.store_timeout),
-    store_timeout_(options.store_timeout), acquires_(store_timeout_),
-    token_calls_(store_timeout_) {
+    store_timeout_(options.store_timeout), lanes_{
+                                             lane{flow_limit{store_timeout_}},
+                                             lane{flow_limit::for_states(
+                                               store_timeout_)},
+                                             lane{flow_limit{store_timeout_}}} {
   // nop
 }
 
 void outbox::submit(backend::operation op, on_outcome then) {
   if (is_closed_)
     return;
-  auto is_acquire = op.kind == backend::op_kind::acquire;
   // Before it is added, so that a release stays with the acquire that follows.
-  if (!is_acquire && token_calls_.queue.size() >= statement_rows)
+  if (lane_of(op) != acquires && lanes_[calls].queue.size() >= statement_rows)
     send_request();
-  if (acquires_.queue.empty() && token_calls_.queue.empty())
+  if (std::ranges::all_of(lanes_, [](auto& x) { return x.queue.empty(); }))
     last_progress_ = self_->clock().now();
   if (!std::exchange(expects_flush_, true))
     post(self_, flush{}).send(lease_impl{self_});
@@ -82,8 +84,24 @@ void outbox::submit(backend::operation op, on_outcome then) {
     op.reason = release_reason::none;
     op.note.clear();
   }
-  (is_acquire ? acquires_ : token_calls_)
-    .queue.push_back({std::move(op), std::move(then), ++last_order_});
+  line_up(std::move(op), std::move(then));
+}
+
+outbox::lane_id outbox::lane_of(const backend::operation& op) {
+  if (op.kind == backend::op_kind::acquire)
+    return acquires;
+  return has_large_state(op) ? states : calls;
+}
+
+void outbox::line_up(backend::operation op, on_outcome then) {
+  if (!followers_.empty() && op.kind != backend::op_kind::renew)
+    if (auto pos = followers_.find(op.work_id); pos != followers_.end())
+      return pos->second.push_back({std::move(op), std::move(then)});
+  auto id = lane_of(op);
+  if (id == states)
+    followers_.try_emplace(op.work_id);
+  lanes_.at(id).queue.push_back(
+    {std::move(op), std::move(then), ++last_order_});
 }
 
 void outbox::annotate(const token& tok, const run_note& note, on_outcome then) {
@@ -130,32 +148,45 @@ void outbox::on_flush() {
     ;
 }
 
+outbox::lane_id outbox::next_lane(const loads& taken,
+                                  std::size_t token_calls) const {
+  auto result = lane_count;
+  auto oldest = UINT64_MAX;
+  for (auto id : {calls, states, acquires}) {
+    auto& [queue, flow] = lanes_.at(id);
+    if (queue.empty() || queue.front().order > oldest)
+      continue;
+    oldest = queue.front().order;
+    if (flow.admits(taken.at(id), load_of(queue.front().op))
+        && (id == acquires || token_calls < statement_rows))
+      result = id;
+  }
+  return result;
+}
+
 bool outbox::send_request() {
-  auto& acquires = acquires_.queue;
-  auto& calls = token_calls_.queue;
   std::vector<backend::operation> ops;
   std::vector<on_outcome> then;
-  auto take = [&](std::deque<waiting>& from) {
+  loads taken{};
+  while (!is_closed_) {
+    auto id = next_lane(taken, ops.size() - taken[acquires]);
+    if (id == lane_count)
+      break;
+    auto& from = lanes_.at(id).queue;
     if (ops.empty()) {
-      ops.reserve(std::min(acquires.size() + calls.size(), statement_rows));
+      ops.reserve(
+        std::min(lanes_[acquires].queue.size() + lanes_[calls].queue.size() + 1,
+                 statement_rows));
       then.reserve(ops.capacity());
     }
     ops.push_back(std::move(from.front().op));
     then.push_back(std::move(from.front().then));
     from.pop_front();
-    return load_of(ops.back());
-  };
-  std::size_t acquire_load = 0;
-  std::size_t call_load = 0;
-  while (!is_closed_) {
-    if (!acquires.empty() && acquires_.flow.admits(acquire_load)
-        && (calls.empty() || acquires.front().order < calls.front().order))
-      acquire_load += take(acquires);
-    else if (!calls.empty() && token_calls_.flow.admits(call_load)
-             && ops.size() - acquire_load < statement_rows)
-      call_load += take(calls);
-    else
-      break;
+    taken.at(id) += load_of(ops.back());
+    if (id == states)
+      for (auto node = followers_.extract(ops.back().work_id);
+           auto& x : node.mapped())
+        line_up(std::move(x.op), std::move(x.then));
   }
   if (ops.empty())
     return false;
@@ -175,11 +206,11 @@ void outbox::send_by_session(std::vector<backend::operation> ops,
     std::iota(all.begin(), all.end(), 0);
   }
   for (auto& [session, positions] : parts) {
-    auto acquires = set_acquires_apart(ops, positions);
-    if (parts.size() == 1 && acquires == 0)
+    auto apart = set_acquires_apart(ops, positions);
+    if (parts.size() == 1 && apart == 0)
       return send(std::move(ops), std::move(then));
     std::span all{positions};
-    for (auto part : {all.first(all.size() - acquires), all.last(acquires)})
+    for (auto part : {all.first(all.size() - apart), all.last(apart)})
       if (!part.empty())
         send(take_at(ops, part), take_at(then, part));
   }
@@ -187,23 +218,24 @@ void outbox::send_by_session(std::vector<backend::operation> ops,
 
 void outbox::send(std::vector<backend::operation> ops,
                   std::vector<on_outcome> then) {
-  std::size_t acquire_load = 0;
-  std::size_t call_load = 0;
+  loads all{};
   for (auto& op : ops)
-    (op.kind == backend::op_kind::acquire ? acquire_load : call_load)
-      += load_of(op);
+    all.at(lane_of(op)) += load_of(op);
+  std::array<flow_limit::ticket, lane_count> tickets;
+  for (auto id : {calls, states, acquires})
+    tickets.at(id) = lanes_.at(id).flow.begin(all.at(id));
   send_time sent;
   sent.actor = self_->clock().now();
   // Read last: windows count from before the request leaves.
   sent.window = clock_->now();
   requests_.send(
     self_, lease_impl{self_}, std::move(ops),
-    [this, then = std::move(then), sent,
-     of_acquires = acquires_.flow.begin(acquire_load),
-     of_calls = token_calls_.flow.begin(call_load)](store_reply& reply) {
+    [this, then = std::move(then), sent, tickets](store_reply& reply) {
       auto took = self_->clock().now() - sent.actor;
-      acquires_.flow.end(of_acquires, took);
-      token_calls_.flow.end(of_calls, took);
+      auto has_failed = std::ranges::any_of(reply.outcomes, is_outage,
+                                            &backend::outcome::code);
+      for (auto id : {calls, states, acquires})
+        lanes_.at(id).flow.end(tickets.at(id), took, has_failed);
       on_reply(then, reply, sent);
     });
 }
@@ -232,16 +264,18 @@ void outbox::on_reply(const std::vector<on_outcome>& then, store_reply& reply,
 
 void outbox::fail_waiting(ec code, const std::string& detail) {
   send_time never{window_time{}, self_->clock().now()};
-  // Both at once: a callback may submit more.
-  std::array queues{std::exchange(token_calls_.queue, {}),
-                    std::exchange(acquires_.queue, {})};
-  for (auto& queue : queues)
-    for (auto& x : queue) {
-      backend::outcome none;
-      none.code = code;
-      none.detail = detail;
-      x.then(none, never);
-    }
+  // All at once: a callback may submit more.
+  std::vector<on_outcome> all;
+  for (auto& each : lanes_)
+    for (auto& x : std::exchange(each.queue, {}))
+      all.push_back(std::move(x.then));
+  for (auto& [work_id, later] : std::exchange(followers_, {}))
+    for (auto& x : later)
+      all.push_back(std::move(x.then));
+  for (auto& then : all) {
+    auto none = failed_with<backend::outcome>(code, detail);
+    then(none, never);
+  }
 }
 
 void outbox::on_wake() {
@@ -263,8 +297,9 @@ void outbox::close() {
   } catch (const std::exception&) {
     // The remaining callers run into their own timeouts.
   }
-  acquires_.queue.clear();
-  token_calls_.queue.clear();
+  for (auto& each : lanes_)
+    each.queue.clear();
+  followers_.clear();
   requests_.clear();
 }
 

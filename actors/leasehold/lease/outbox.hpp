@@ -8,9 +8,11 @@
 #include "leasehold/messages.hpp"
 #include "leasehold/protocol/alarms.hpp"
 
+#include <array>
 #include <deque>
 #include <functional>
 #include <map>
+#include <unordered_map>
 #include <vector>
 
 namespace leasehold::internal {
@@ -35,8 +37,8 @@ struct send_time {
 /// they fill a statement, so that the store works while more arrive.
 ///
 /// Operations beyond the flow_limit queue here, for as long as the store
-/// answers. Calls with a token do not wait for acquires; nothing else changes
-/// the order.
+/// answers. Calls with a token do not wait for acquires, nor for the large
+/// states of other work IDs. Nothing else changes the order.
 class outbox {
 public:
   using on_outcome = std::function<void(backend::outcome&, const send_time&)>;
@@ -73,6 +75,11 @@ public:
     return is_closed_;
   }
 
+  /// Whether large checkpoints wait for their turn.
+  bool has_waiting_states() const noexcept {
+    return !lanes_[states].queue.empty();
+  }
+
   /// An outcome as observers see it.
   result_info info_of(const backend::outcome& got, const send_time& sent) const;
 
@@ -84,13 +91,26 @@ private:
   };
 
   struct lane {
-    explicit lane(duration store_timeout) : flow(store_timeout) {
+    explicit lane(flow_limit limit) : flow(limit) {
       // nop
     }
 
     std::deque<waiting> queue;
     flow_limit flow;
   };
+
+  /// No operation overtakes one in a lane before its own.
+  enum lane_id : std::uint8_t { calls, states, acquires, lane_count };
+
+  /// For each lane.
+  using loads = std::array<std::size_t, lane_count>;
+
+  static lane_id lane_of(const backend::operation& op);
+
+  void line_up(backend::operation op, on_outcome then);
+
+  /// The lane whose first operation may join a request, or `lane_count`.
+  lane_id next_lane(const loads& taken, std::size_t token_calls) const;
 
   /// Returns false if nothing may be sent.
   bool send_request();
@@ -114,8 +134,9 @@ private:
   const window_clock* clock_;
   store_requests requests_;
   duration store_timeout_;
-  lane acquires_;
-  lane token_calls_;
+  std::array<lane, lane_count> lanes_;
+  /// For each work ID with a large state in its lane, the later operations.
+  std::unordered_map<std::string, std::vector<waiting>> followers_;
   std::uint64_t last_order_ = 0;
   bool expects_flush_ = false;
   bool is_closed_ = false;

@@ -21,6 +21,11 @@ struct release_gauge {
 /// `whom` must come from spawn_lease.
 release_gauge& gauge_of(const lease_actor& whom);
 
+inline bool has_unreleased(const lease_actor& whom) {
+  auto* gauge = shared_by<release_gauge>(whom);
+  return gauge != nullptr && gauge->count > 0;
+}
+
 /// The leases of a LEASE whose work has ended and whose last state or release
 /// is still unanswered, and those who wait for them. Its window names a lease.
 class pending_releases {

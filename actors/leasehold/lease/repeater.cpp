@@ -46,6 +46,9 @@ void repeater::submit(backend::operation op, lease_window_ptr window,
   auto& x = calls_[id] = {std::move(op),   std::move(window),
                           terms,           std::move(repeats),
                           std::move(then), self_->clock().now() + terms->ttl};
+  if (has_large_state(x.op))
+    plan_renewal(id,
+                 std::chrono::duration_cast<duration>(x.window->left() / 3));
   if (follows_checkpoints(x) && may_repeat(x))
     pause(id);
   else
@@ -64,6 +67,40 @@ bool repeater::follows_checkpoints(const call& x) const {
   auto pos = writes_.find(x.window);
   return x.repeats && ends_lease(x.op) && pos != writes_.end()
          && !pos->second.checkpoints.empty();
+}
+
+void repeater::plan_renewal(serial id, duration pause) {
+  renewals_.set(id, self_->clock().now() + pause);
+  renewals_.arm(self_, lease_impl{self_});
+}
+
+void repeater::renew(serial id) {
+  auto& x = calls_.at(id);
+  if (!x.window->held())
+    return;
+  auto tok = token_access::make(x.op.work_id, x.op.holder_id, x.op.number, 0);
+  outbox_.submit(backend::operation::renew(tok, x.terms->ttl),
+                 [this, id](backend::outcome& got, const send_time& sent) {
+                   auto pos = calls_.find(id);
+                   if (pos == calls_.end())
+                     return;
+                   auto& terms = *pos->second.terms;
+                   if (got.ok())
+                     prolong(pos->second, sent);
+                   if (got.ok() || is_outage(got.code))
+                     plan_renewal(id, terms.ttl / (got.ok() ? 3 : 30));
+                 });
+}
+
+void repeater::prolong(call& x, const send_time& sent) {
+  x.window->extend(sent.window + x.terms->window());
+  if (x.failure)
+    return;
+  // The wait for its turn must not use up the time for repeats.
+  auto end = calls_.find(writes_.at(x.window).end);
+  for (auto* each : {&x, end != calls_.end() ? &end->second : &x})
+    if (each->until > sent.actor)
+      each->until = sent.actor + x.terms->ttl;
 }
 
 void repeater::send(serial id) {
@@ -122,7 +159,7 @@ void repeater::on_outcome(serial id, backend::outcome& got,
   x.is_in_doubt = got.code == ec::unknown_outcome;
   if (!may_repeat(x) || (!ends_lease(x.op) && says_store_is_full(got.detail)))
     return finish(id, std::move(got), {sent});
-  x.op.repeat = x.op.kind == backend::op_kind::release;
+  x.op.repeat |= x.op.kind == backend::op_kind::release;
   x.failure = std::make_unique<backend::outcome>(got);
   if (x.repeats)
     x.repeats->note_error(to_error(got));
@@ -165,6 +202,7 @@ void repeater::finish(serial id, backend::outcome got, const attempt& how) {
     releases_.remove(x.window);
   if (x.failure && ends_lease(x.op))
     failed_ends_.erase(x.op.work_id);
+  renewals_.clear(id);
   calls_.erase(id);
   if (how.was_sent && got.ok() && paused_.empty())
     rounds_ = 0;
@@ -192,6 +230,9 @@ void repeater::on_wake() {
   if (round_.pop_due(self_->clock().now()))
     resume(calls_per_round);
   plan_round();
+  while (auto id = renewals_.pop_due(self_->clock().now()))
+    renew(*id);
+  renewals_.arm(self_, lease_impl{self_});
 }
 
 void repeater::resume(std::size_t most) {
@@ -246,6 +287,7 @@ void repeater::close() {
   }
   writes_.clear();
   paused_.clear();
+  renewals_.clear();
   keep_alive_ = nullptr;
 }
 

@@ -13,7 +13,8 @@ namespace leasehold::internal {
 /// a call again, unchanged, while the store is away and the window lasts.
 ///
 /// All calls share one timer. Each round tries only a few, and the first answer
-/// brings on the rest.
+/// brings on the rest. A large state may have to wait for its turn after
+/// the renewals of its run have ended, so its lease is renewed here meanwhile.
 class repeater {
 public:
   struct attempt {
@@ -77,6 +78,13 @@ private:
 
   void send(serial id);
 
+  void plan_renewal(serial id, duration pause);
+
+  void renew(serial id);
+
+  /// The lease of a checkpoint was renewed.
+  void prolong(call& x, const send_time& sent);
+
   /// A repeated release is fenced also if its first attempt took effect, and a
   /// successor came in between. The history tells which it was.
   void explain_fence(serial id, backend::outcome got, const send_time& sent);
@@ -112,6 +120,7 @@ private:
   bool has_backlog_ = false;
   int rounds_ = 0;
   alarms<int> round_;
+  alarms<serial> renewals_;
   /// Timers refer to the LEASE only weakly.
   caf::strong_actor_ptr keep_alive_;
 };

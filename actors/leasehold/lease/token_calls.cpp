@@ -255,21 +255,31 @@ caf::result<prior> lease::annotate(const token& tok, run_note note) {
 
 caf::result<prior> lease::read(read_request& request) {
   auto promise = make_response_promise<prior>();
-  submit(find(request.tok), backend::operation::read(request.tok),
-         std::move(request.repeats),
-         [this, promise, tok = request.tok](backend::outcome& got,
-                                            const attempt& how) mutable {
-           if (how.was_sent)
-             options_.observer->on_read_checkpoint(
-               tok, got.previous, outbox_.info_of(got, how.sent));
-           if (!how.is_last)
-             return;
-           if (got.ok())
-             promise.deliver(std::move(got.previous));
-           else if (got.code == ec::fenced)
-             promise.deliver(fenced_error(tok));
-           else
-             promise.deliver(to_error(got));
+  auto conclude = [this, promise, tok = request.tok](
+                    backend::outcome& got, const attempt& how) mutable {
+    if (how.was_sent)
+      options_.observer->on_read_checkpoint(tok, got.previous,
+                                            outbox_.info_of(got, how.sent));
+    if (!how.is_last)
+      return;
+    if (got.ok())
+      promise.deliver(std::move(got.previous));
+    else if (got.code == ec::fenced)
+      promise.deliver(fenced_error(tok));
+    else
+      promise.deliver(to_error(got));
+  };
+  auto op = backend::operation::read(request.tok);
+  op.repeat = true;
+  submit(find(request.tok), std::move(op), std::move(request.repeats),
+         [this, conclude, tok = request.tok](backend::outcome& got,
+                                             const attempt& how) mutable {
+           if (!got.lacks_state())
+             return conclude(got, how);
+           states_.fetch(tok, {}, got, how.sent,
+                         [conclude](auto& whole, auto& sent) mutable {
+                           conclude(whole, attempt{sent});
+                         });
          });
   return promise;
 }

@@ -26,7 +26,8 @@ renewal::renewal(caf::actor_config& cfg, backend_actor store,
     lease_(std::move(lease)), options_(std::move(options)),
     // Fine enough to lose little of a window, coarse enough that thousands of
     // leases make tens of requests per interval.
-    quantum_(options_.renew / 64), flow_(options_.store_timeout) {
+    quantum_(options_.renew / 64),
+    flow_(options_.store_timeout, statement_rows) {
   // nop
 }
 
@@ -212,7 +213,9 @@ void renewal::send_due() {
   store_.send(this, renewal_impl{this}, std::move(ops),
               [this, ids, sent, began,
                ticket = flow_.begin(ids.size())](const store_reply& reply) {
-                flow_.end(ticket, clock().now() - began);
+                flow_.end(ticket, clock().now() - began,
+                          std::ranges::any_of(reply.outcomes, is_outage,
+                                              &backend::outcome::code));
                 send_due();
                 for (std::size_t i = 0; i < ids.size(); ++i)
                   settle(ids[i], sent, began, reply.outcomes[i]);

@@ -126,6 +126,7 @@ struct operation {
 
   /// release: this repeats a call whose outcome was unknown; if the row shows
   /// that the first one took effect with the same mode, the answer is ok.
+  /// acquire, read: see `may_defer_state`.
   bool repeat = false;
 
   /// release: why the run ended, if not by itself.
@@ -173,6 +174,12 @@ struct operation {
     return kind == op_kind::acquire && exit == exit_mode::retired;
   }
 
+  /// Whether it is an acquire or a read with `repeat`. The store may then leave
+  /// a large state out, by `outcome::defer_state`. It need not.
+  bool may_defer_state() const noexcept {
+    return repeat && (kind == op_kind::acquire || kind == op_kind::read);
+  }
+
   /// Whether it is a release that also clears the state.
   bool is_clearing_release() const noexcept {
     return kind == op_kind::release && state && state->empty();
@@ -216,6 +223,18 @@ struct outcome {
 
   bool ok() const noexcept {
     return code == ec::none;
+  }
+
+  /// Leaves out a state of this size, which the caller then reads by itself.
+  void defer_state(std::uint64_t bytes) {
+    previous.state.reset();
+    also = ec::state_too_large;
+    detail = std::to_string(bytes);
+  }
+
+  /// Whether `defer_state` was called. `detail` is then the size.
+  bool lacks_state() const noexcept {
+    return ok() && also == ec::state_too_large;
   }
 
   friend bool operator==(const outcome&, const outcome&) = default;

@@ -59,17 +59,18 @@ struct task {
 
 class batch {
 public:
-  explicit batch(table_session& session)
-    : session_(session), table_(session.shared) {
+  batch(table_session& session, std::int64_t inline_limit)
+    : session_(session), table_(session.shared), inline_limit_(inline_limit) {
     // nop
   }
 
   task begin(const operation& op, outcome& result, bool is_alone) const {
     task x{&op, &result};
     // Many acquires at once are mostly polls, which are refused.
-    x.wants_extra = op.kind == op_kind::acquire
-                      ? is_alone
-                      : changes_runs(op) || only_reads(op);
+    x.wants_extra
+      = op.kind == op_kind::acquire
+          ? is_alone
+          : changes_runs(op) || (only_reads(op) && !op.may_defer_state());
     if (!changes_runs(op) && !only_reads(op))
       if (auto known = table_.seen.find(op.work_id)) {
         x.seen = std::move(*known);
@@ -193,12 +194,19 @@ private:
         && (x.seen.stored.is_frozen || (is_sealed_ && x.draws_token())))
       *x.result = result_of({ec::store_failed, ec::none, sealed_text});
     auto is_ok = x.result->ok();
-    if (is_ok ? lacks_runs : x.rests_on == task::basis::remembered) {
-      x.wants_extra = lacks_runs;
+    auto defers = op.may_defer_state()
+                  && std::cmp_greater(rec.external_state_bytes, inline_limit_);
+    auto lacks_extra = lacks_runs
+                       || (only_reads(op) && !x.wants_extra && !defers
+                           && rec.external_state_bytes != 0);
+    if (is_ok ? lacks_extra : x.rests_on == task::basis::remembered) {
+      x.wants_extra = lacks_extra;
       x.rests_on = task::basis::none;
       return false;
     }
-    if (is_ok && only_reads(op) && !x.extra.empty())
+    if (is_ok && defers)
+      x.result->defer_state(rec.external_state_bytes);
+    else if (is_ok && only_reads(op) && !x.extra.empty())
       x.result->previous.state = std::move(x.extra);
     x.is_done
       = !is_ok || only_reads(op) || (op.is_annotation() && !rec.exists());
@@ -235,8 +243,8 @@ private:
     } else if (rec.external_state_bytes
                != x.seen.stored.rec.external_state_bytes) {
       steps.erase(keys.state(id));
-    } else if (x.op->kind == op_kind::acquire
-               && rec.external_state_bytes != 0) {
+    } else if (x.op->kind == op_kind::acquire && rec.external_state_bytes != 0
+               && !x.result->lacks_state()) {
       steps.get({keys.state(id)});
     }
     if (auto runs = take_runs(rec); runs != x.extra)
@@ -307,6 +315,7 @@ private:
 
   table_session& session_;
   table& table_;
+  std::int64_t inline_limit_;
 
   // Of the key `token-offset`.
   std::uint64_t first_place_ = 0;
@@ -318,7 +327,7 @@ private:
 
 failure run_batch(table_session& session, std::span<const operation> ops,
                   const indexes& chosen, std::vector<outcome>& results) {
-  batch all{session};
+  batch all{session, inline_state_limit(ops, chosen)};
   std::vector<task> tasks;
   for (auto i : chosen)
     tasks.push_back(all.begin(ops[i], results[i], chosen.size() == 1));

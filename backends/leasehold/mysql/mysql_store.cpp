@@ -243,7 +243,7 @@ private:
 
   /// Reads first, so that a refusal takes no lock.
   statement_fault claim(const indexes& chunk, bool,
-                        indexes& incomplete) override {
+                        omissions& incomplete) override {
     constexpr int held = 0;
     constexpr int released = 2;
     constexpr int expired = 3;
@@ -269,8 +269,8 @@ private:
         continue;
       }
       repeats_.push_back(index_at(found));
-      if (!read_prior(found, result.previous))
-        incomplete.push_back(index_at(found));
+      if (auto bytes = read_prior(found, result.previous))
+        incomplete.emplace_back(index_at(found), bytes);
     }
     if (!lapsed.empty() && format_.has_details)
       refuse_open_transactions(lapsed);
@@ -278,9 +278,12 @@ private:
     return rest.empty() ? statement_fault{} : claim_vacant(rest, incomplete);
   }
 
-  statement_fault claim_vacant(const indexes& chunk, indexes& incomplete) {
-    auto res = run("claim",
-                   {{"highest_seen", issued()}, {"rows", acquire_rows(chunk)}});
+  statement_fault claim_vacant(const indexes& chunk, omissions& incomplete) {
+    auto res
+      = run("claim",
+            {{"highest_seen", issued()},
+             {"rows", acquire_rows(chunk)},
+             {"state_limit", std::to_string(inline_state_limit(ops_, chunk))}});
     if (!res.ok())
       return fault_of(res);
     for (auto& granted = res.rows(); granted.next();) {
@@ -293,8 +296,8 @@ private:
       result.free_since_us = granted.integer("free_since");
       // The state is also omitted if the lease has already been taken over,
       // which fetching it will report.
-      if (!read_prior(granted, result.previous))
-        incomplete.push_back(index_at(granted));
+      if (auto bytes = read_prior(granted, result.previous))
+        incomplete.emplace_back(index_at(granted), bytes);
     }
     return {};
   }
@@ -487,7 +490,7 @@ private:
       auto& row = result.rows.emplace_back();
       row.index = index_at(found);
       row.expires_us = found.integer("expires_at");
-      row.is_complete = read_prior(found, row.previous);
+      row.omitted_bytes = read_prior(found, row.previous);
     }
     return result;
   }

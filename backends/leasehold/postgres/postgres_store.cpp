@@ -104,7 +104,7 @@ private:
   // -- acquiring --------------------------------------------------------------
 
   indexes without_held(indexes all) override {
-    indexes no_grants;
+    omissions no_grants;
     for (std::size_t first = 0; first < all.size(); first += max_read_rows) {
       auto last = std::min(first + max_read_rows, all.size());
       indexes part{all.begin() + static_cast<std::ptrdiff_t>(first),
@@ -137,9 +137,11 @@ private:
     binary_array ttls{pg_type::bigint};
     for (auto i : chunk)
       ttls.add(std::int64_t{ops_[i].ttl.count()});
-    return run_on(chunk, call, ttls,
-                  array_of(chunk, pg_type::bigint, &operation::request),
-                  values...);
+    auto requests = array_of(chunk, pg_type::bigint, &operation::request);
+    return chunk.size() == 1
+             ? run_on(chunk, call, ttls, requests, values...)
+             : run_on(chunk, call, ttls, requests, values...,
+                      binary_bigint(inline_state_limit(ops_, chunk)));
   }
 
   reply claim_with_details(const indexes& chunk) {
@@ -158,7 +160,7 @@ private:
   }
 
   statement_fault claim(const indexes& chunk, bool is_first_attempt,
-                        indexes& incomplete) override {
+                        omissions& incomplete) override {
     auto has_rule = std::ranges::any_of(
       chunk, [this](auto i) { return is_conditional(i); });
     auto is_plain = !has_rule && std::ranges::all_of(chunk, [this](auto i) {
@@ -176,7 +178,7 @@ private:
     return {};
   }
 
-  reply retake(const indexes& chunk, indexes& incomplete) {
+  reply retake(const indexes& chunk, omissions& incomplete) {
     auto res = run_claim(chunk, "retake",
                          array_of(chunk, pg_type::text, &operation::contact));
     for (auto row = res.rows(); res.ok() && row.next();) {
@@ -191,7 +193,7 @@ private:
     return res;
   }
 
-  reply claim_any(const indexes& chunk, bool is_plain, indexes& incomplete) {
+  reply claim_any(const indexes& chunk, bool is_plain, omissions& incomplete) {
     auto res
       = is_plain ? run_claim(chunk, "acquire") : claim_with_details(chunk);
     if (res.ok() && read_claims(chunk, res, incomplete) == 0
@@ -206,10 +208,10 @@ private:
   }
 
   void read_predecessor(std::size_t i, const postgres_rows& row,
-                        indexes& incomplete) {
+                        omissions& incomplete) {
     results_[i].free_since_us = row.timestamp("free_since");
-    if (!read_prior(row, results_[i].previous))
-      incomplete.push_back(i);
+    if (auto bytes = read_prior(row, results_[i].previous))
+      incomplete.emplace_back(i, bytes);
   }
 
   void after_claims() override {
@@ -219,7 +221,7 @@ private:
   /// Returns the number of answers. There is none for a lease that someone else
   /// claimed between the statement's read and its write.
   std::size_t read_claims(const indexes& chunk, const reply& res,
-                          indexes& incomplete) {
+                          omissions& incomplete) {
     constexpr int repeated = 0;
     constexpr int held = 2;
     constexpr int ahead_of_sequence = 3;
@@ -472,7 +474,7 @@ private:
       auto& found = result.rows.emplace_back();
       found.index = index_at(chunk, row);
       found.expires_us = row.timestamp("expires_at");
-      found.is_complete = read_prior(row, found.previous);
+      found.omitted_bytes = read_prior(row, found.previous);
     }
     return result;
   }

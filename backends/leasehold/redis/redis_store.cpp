@@ -84,7 +84,7 @@ public:
     // The given order is all that operations on one work ID need.
     for_each_chunk(ops, all, limits, [&](const indexes& chunk) {
       if (!renew_all(ops, chunk, results))
-        run_chunk(ops, chunk, max_inline_state, results);
+        run_chunk(ops, chunk, inline_state_limit(ops, chunk), results);
     });
     return results;
   }
@@ -220,7 +220,11 @@ private:
                      ? to_outcome(ops[i], view[0].integer(), view[k + 1])
                      : result_of(explain(got, ops[i].kind != op_kind::read));
       auto size = view[k + 1][5].integer();
-      if (results[i].ok() && size > inline_limit)
+      if (!results[i].ok() || size <= inline_limit)
+        continue;
+      if (ops[i].may_defer_state())
+        results[i].defer_state(static_cast<std::uint64_t>(size));
+      else
         fetch_state(ops[i], results[i]);
     }
     if (is_moving(got))

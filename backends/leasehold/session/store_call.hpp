@@ -3,6 +3,7 @@
 // The deadline, retries and failures of one call on any store.
 #pragma once
 
+#include "leasehold/backend/chunks.hpp"
 #include "leasehold/backend/open.hpp"
 #include "leasehold/backend/store.hpp"
 
@@ -33,6 +34,18 @@ inline constexpr int max_attempts = 5;
 
 /// Larger states are fetched one at a time, which bounds the size of a reply.
 inline constexpr std::int64_t max_inline_state = std::int64_t{64} * 1024;
+
+/// The largest state that the answers to `chunk` include. In a burst whose
+/// callers can fetch their states, only small ones come unasked.
+inline std::int64_t inline_state_limit(std::span<const backend::operation> ops,
+                                       const indexes& chunk) {
+  constexpr std::ptrdiff_t few = 4;
+  auto count = std::ranges::count_if(
+    chunk, [ops](auto i) { return ops[i].may_defer_state(); });
+  return count > std::max(few, std::ssize(chunk) / 2)
+           ? backend::small_state_bytes
+           : max_inline_state;
+}
 
 /// The largest state that a page of a listing includes; -1 for none.
 inline std::int64_t listed_state_limit(const list_query& query) noexcept {

@@ -131,7 +131,7 @@ void batch_store::isolate(op_kind kind, const indexes& chunk,
 }
 
 void batch_store::acquire(indexes chunk) {
-  indexes incomplete;
+  omissions incomplete;
   for (int attempt = 0; attempt < max_attempts && !chunk.empty(); ++attempt) {
     auto fault = refuse_undue(chunk);
     if (fault.why.ok() && !chunk.empty())
@@ -143,8 +143,8 @@ void batch_store::acquire(indexes chunk) {
   // These lost every race, so someone holds them. A last read may tell who.
   for (auto i : without_held(std::move(chunk)))
     results_[i].code = ec::lease_held;
-  for (auto i : incomplete)
-    fetch_state(i);
+  for (auto [i, bytes] : incomplete)
+    fetch_state(i, bytes);
   after_claims();
 }
 
@@ -169,7 +169,7 @@ statement_fault batch_store::refuse_undue(indexes& chunk) {
 }
 
 void batch_store::read(const indexes& chunk) {
-  auto found = find(chunk, max_inline_state);
+  auto found = find(chunk, inline_state_limit(ops_, chunk));
   if (!found.fault.why.ok())
     return isolate(op_kind::read, chunk, found.fault);
   if (found.is_replica)
@@ -177,14 +177,16 @@ void batch_store::read(const indexes& chunk) {
   assume_fenced(chunk, found.now_us);
   for (auto& row : found.rows) {
     auto i = row.index;
-    if (row.is_complete)
-      results_[i] = to_outcome(std::move(row), found.now_us);
-    else
-      fetch_state(i);
+    auto omitted = row.omitted_bytes;
+    results_[i] = to_outcome(std::move(row), found.now_us);
+    if (omitted != 0)
+      fetch_state(i, omitted);
   }
 }
 
-void batch_store::fetch_state(std::size_t i) {
+void batch_store::fetch_state(std::size_t i, std::int64_t bytes) {
+  if (results_[i].ok() && ops_[i].may_defer_state())
+    return results_[i].defer_state(static_cast<std::uint64_t>(bytes));
   auto found = find({i}, all_states);
   auto answer = result_of(found.fault.why);
   answer.now_us = found.now_us;

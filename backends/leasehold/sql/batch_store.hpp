@@ -47,9 +47,12 @@ protected:
     std::size_t index = 0;
     std::int64_t expires_us = 0;
     prior previous;
-    /// False if the state is over the inline limit.
-    bool is_complete = true;
+    /// The size of a state that is over the inline limit.
+    std::int64_t omitted_bytes = 0;
   };
+
+  /// Of each such state, the index of its operation and its size.
+  using omissions = std::vector<std::pair<std::size_t, std::int64_t>>;
 
   struct matches {
     statement_fault fault;
@@ -93,7 +96,7 @@ protected:
   /// Answers acquires, except those that lose a race. Adds to `incomplete` the
   /// grants whose state is still to be fetched.
   virtual statement_fault claim(const indexes& chunk, bool is_first_attempt,
-                                indexes& incomplete)
+                                omissions& incomplete)
     = 0;
 
   /// Runs when a chunk of acquires has all its answers and states, which a
@@ -241,7 +244,7 @@ private:
   statement_fault refuse_undue(indexes& chunk);
   void read(const indexes& chunk);
   listing list_whole(const list_query& query);
-  void fetch_state(std::size_t i);
+  void fetch_state(std::size_t i, std::int64_t bytes);
   outcome to_outcome(match&& row, std::int64_t now_us) const;
 
   const std::string_view name_;

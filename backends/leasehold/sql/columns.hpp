@@ -78,19 +78,20 @@ private:
   std::array<std::uint8_t, column_names.size() + 1> from_one_{};
 };
 
-/// Reads the previous run of a grant. Returns false if the state was omitted.
+/// Reads the previous run of a grant. Returns the size of a state that was
+/// omitted, and else 0.
 template <class Row>
-bool read_prior(const Row& row, prior& out) {
+std::int64_t read_prior(const Row& row, prior& out) {
   out.exit = exit_mode_from_store(row.bytes("prev_exit_mode"));
   out.holder_id = row.bytes("prev_holder_id");
   out.reason = reason_from_store(row.bytes("prev_reason"));
   out.state.reset();
   // Other programs may store an empty state, which means the same as none.
-  if (row.integer("state_bytes") == 0)
-    return true;
-  if (!row.is_null("state"))
-    out.state.emplace(row.bytes("state"));
-  return out.state.has_value();
+  auto bytes = row.integer("state_bytes");
+  if (bytes == 0 || row.is_null("state"))
+    return bytes;
+  out.state.emplace(row.bytes("state"));
+  return 0;
 }
 
 /// Reads one row of a listing.

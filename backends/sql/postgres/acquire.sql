@@ -3,8 +3,9 @@
 --
 -- PostgreSQL: acquiring leases. A ttl is in microseconds here.
 -- `acquire` is the general statement, and `retake` is tried first where the rows
--- are likely to be released. `many` takes arrays, for a batch. `extended` is for
--- acquires with a contact or a due rule.
+-- are likely to be released. `many` takes arrays, for a batch, and then the size
+-- of the largest state to return. `extended` is for acquires with a contact or a
+-- due rule.
 
 -- acquire
 -- Grants each lease that is free. `answer` is 0 for a repeated grant, 1 for a
@@ -282,13 +283,13 @@ with p as materialized (
 select g.answer, statement_timestamp() as now, g.work_id, g.fencing_token,
   g.expires_at, g.prev_exit_mode, g.prev_holder_id,
   octet_length(g.checkpoint)::bigint as state_bytes,
-  case when octet_length(g.checkpoint) <= 65536 then g.checkpoint end as state,
+  case when octet_length(g.checkpoint) <= $5::bigint then g.checkpoint end as state,
   g.free_since, g.reason as prev_reason
 from g
 union all
 select 0, statement_timestamp(), p.work_id, p.fencing_token, p.expires_at,
   p.prev_exit_mode, p.prev_holder_id, octet_length(p.checkpoint)::bigint,
-  case when octet_length(p.checkpoint) <= 65536 then p.checkpoint end,
+  case when octet_length(p.checkpoint) <= $5::bigint then p.checkpoint end,
   null, p.reason
 from p where p.repeated
 union all
@@ -580,13 +581,13 @@ with p as materialized (
 select g.answer, statement_timestamp() as now, g.work_id, g.fencing_token,
   g.expires_at, g.prev_exit_mode, g.prev_holder_id,
   octet_length(g.checkpoint)::bigint as state_bytes,
-  case when octet_length(g.checkpoint) <= 65536 then g.checkpoint end as state,
+  case when octet_length(g.checkpoint) <= $8::bigint then g.checkpoint end as state,
   g.free_since, g.reason as prev_reason
 from g
 union all
 select 0, statement_timestamp(), p.work_id, p.fencing_token, p.expires_at,
   p.prev_exit_mode, p.prev_holder_id, octet_length(p.checkpoint)::bigint,
-  case when octet_length(p.checkpoint) <= 65536 then p.checkpoint end,
+  case when octet_length(p.checkpoint) <= $8::bigint then p.checkpoint end,
   null, p.reason
 from p where p.repeated
 union all
@@ -692,7 +693,7 @@ where l.work_id between i.work_id and i.work_id
 returning i.ord, l.fencing_token, l.updated_at as now,
   l.prev_exit_mode, l.prev_holder_id,
   octet_length(l.checkpoint)::bigint as state_bytes,
-  case when octet_length(l.checkpoint) <= 65536 then l.checkpoint end as state,
+  case when octet_length(l.checkpoint) <= $6::bigint then l.checkpoint end as state,
   l.free_since as free_since,
   case when l.grant_token = l.fencing_token
     then l.prev_exit_reason end::text as prev_reason;

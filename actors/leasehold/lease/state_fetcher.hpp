@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/lease/outbox.hpp"
+
+#include <cstdint>
+#include <map>
+#include <set>
+
+namespace leasehold::internal {
+
+/// The part of a LEASE that reads the large states which the store has left out
+/// of its answers. Their sizes are known by then, so they can take turns within
+/// a flow_limit. A grant is renewed while its state waits.
+class state_fetcher {
+public:
+  using serial = std::uint64_t;
+
+  /// `out` must outlive it.
+  state_fetcher(lease_impl::base* self, outbox& out, duration store_timeout);
+
+  /// Gives `then` the outcome `got` with its state, or a failure. `ttl` is that
+  /// of a grant, and zero for a read. @pre `got.lacks_state()`
+  serial fetch(const token& tok, duration ttl, backend::outcome got,
+               const send_time& sent, outbox::on_outcome then);
+
+  /// Gives `then` the outcome as it is now, if that still waits.
+  void conclude(serial id);
+
+  void on_wake();
+
+  /// For on_exit: nobody is answered any more.
+  void clear();
+
+private:
+  struct entry {
+    token tok;
+    duration ttl;
+    /// Its times and `sent` are those of the last renewal.
+    backend::outcome got;
+    send_time sent;
+    outbox::on_outcome then;
+    std::size_t load = 0;
+    bool has_failed = false;
+  };
+
+  void send_reads();
+
+  void on_read(serial id, backend::outcome& read);
+
+  static void fail(entry x, const backend::outcome& read);
+
+  void fail_all(const backend::outcome& read);
+
+  void plan_renewal(serial id, const entry& x);
+
+  void renew(serial id);
+
+  lease_impl::base* self_;
+  outbox& outbox_;
+  flow_limit flow_;
+  std::map<serial, entry> entries_;
+  /// Those without a read in flight.
+  std::set<serial> unread_;
+  serial last_serial_ = 0;
+  alarms<serial> renewals_;
+};
+
+} // namespace leasehold::internal
