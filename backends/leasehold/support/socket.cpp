@@ -158,6 +158,10 @@ descriptor listen_at(socket_address& where, bool is_dual_stack) noexcept {
 }
 
 bool send_all(int fd, std::string_view bytes, socket_deadline end) noexcept {
+  return send_rest(fd, bytes, end);
+}
+
+bool send_rest(int fd, std::string_view& bytes, socket_deadline end) noexcept {
   while (!bytes.empty()) {
     auto n
       = ::send(fd, bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);

@@ -95,4 +95,7 @@ descriptor listen_at(socket_address& where,
 /// False with errno set on failure. Raises no SIGPIPE.
 bool send_all(int fd, std::string_view bytes, socket_deadline end) noexcept;
 
+/// As `send_all`, and leaves in `bytes` what it has not sent.
+bool send_rest(int fd, std::string_view& bytes, socket_deadline end) noexcept;
+
 } // namespace leasehold::internal

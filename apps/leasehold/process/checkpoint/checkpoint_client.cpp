@@ -30,6 +30,9 @@ constexpr std::size_t max_reply_bytes = std::size_t{1024} * 1024 * 1024;
 // A runner recreates a socket that was removed from /tmp, usually within 1 s.
 constexpr auto socket_return_timeout = 3s;
 
+// A runner with a thousand busy commands takes seconds to tell a window.
+constexpr auto window_timeout = 10s;
+
 checkpoint_result failed_result(ec code, int exit_code, std::string message) {
   checkpoint_result result;
   result.exit_code = exit_code;
@@ -217,20 +220,30 @@ checkpoint_result checkpoint_client::ask(const child_request& request) const {
                   "user; nothing was sent to it",
                   socket_path_));
   std::string line;
-  // A runner may refuse a request, and reply, before it has read all of it.
-  auto sent = internal::send_all(fd.get(), format_request(request), until);
-  auto code = errno;
-  auto is_answered = [&] {
-    while (!receive_line(fd.get(), line, until)) {
-      code = sent ? errno : code;
-      if (code != ETIMEDOUT || !follows_window_
-          || request.op == checkpoint_op::window
-          || checkpoint_client{socket_path_, 1s}.window().window_left <= 0s)
-        return false;
-      until = steady::now() + timeout_;
-    }
+  auto code = 0;
+  // Both the request and its answer may wait behind those of other commands.
+  auto waits_on = [&] {
+    if (code != ETIMEDOUT || !follows_window_
+        || request.op == checkpoint_op::window
+        || checkpoint_client{socket_path_, window_timeout}.window().window_left
+             <= 0s)
+      return false;
+    until = steady::now() + timeout_;
     return true;
   };
+  auto text = format_request(request);
+  std::string_view rest = text;
+  while (!internal::send_rest(fd.get(), rest, until))
+    if (code = errno; !waits_on())
+      break;
+  auto sent = rest.empty();
+  auto is_answered = [&] {
+    while (!receive_line(fd.get(), line, until))
+      if (code = sent ? errno : code; !waits_on())
+        return false;
+    return true;
+  };
+  // A runner may refuse a request, and reply, before it has read all of it.
   if ((sent || code == EPIPE || code == ECONNRESET) && is_answered()) {
     if (auto result = parse_reply(line))
       return std::move(*result);
