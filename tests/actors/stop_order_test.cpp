@@ -64,6 +64,23 @@ BOOST_AUTO_TEST_CASE(a_pool_is_down_after_its_releases_and_its_membership) {
   check_exit_waits_for_the_release(pools["b"]);
 }
 
+// contract 139
+BOOST_AUTO_TEST_CASE(a_membership_adds_nothing_to_the_cleanup_time) {
+  next.lease = node("b");
+  next.timing.cleanup = 7s;
+  auto pool = make(next);
+  auto out = run_it(pool);
+  advance(2s);
+  *line_is_up = false;
+  post_anon(pool, stop_pool{});
+  run();
+  tell("w", succeeded("last"));
+  advance(7s - 1ms);
+  BOOST_TEST(!out->ended);
+  advance(1ms);
+  BOOST_TEST(out->ended);
+}
+
 // contract 387
 BOOST_AUTO_TEST_CASE(a_runner_is_down_after_its_releases) {
   auto runner = runner_of("b");

@@ -114,9 +114,12 @@ void agent::count_remaining() {
   self_.max_held = std::max(self_.held, 1u);
 }
 
-bool agent::finish(bool is_hurried) {
+bool agent::finish(bool is_hurried, bool has_unreleased) {
   if (leave_until_ == not_planned) {
-    leave_until_ = membership_.silent_since() + leave_limit;
+    auto is_store_away = has_unreleased && self_.stopping
+                         && membership_.outage_at() > stopped_at_;
+    leave_until_
+      = is_store_away ? io_.now() : membership_.silent_since() + leave_limit;
     planner_.is_stopping = true;
     membership_.leave();
   }

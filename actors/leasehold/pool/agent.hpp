@@ -47,7 +47,8 @@ public:
 
   /// Leaves, and returns whether that is done or no longer worth waiting for.
   /// A mark that is being written outlasts an outage, unless `is_hurried`.
-  bool finish(bool is_hurried);
+  /// `has_unreleased`: the wait for some release was given up.
+  bool finish(bool is_hurried, bool has_unreleased);
 
   bool has_finished() const {
     return !running_;

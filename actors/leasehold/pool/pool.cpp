@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/lease/pending_releases.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/pool/fixed_pool.hpp"
 #include "leasehold/pool/pool_class.hpp"
@@ -386,7 +387,8 @@ void pool::finish_if_all_ended() {
   if (!running_ || alive_ > 0 || (awaits_units && !stopping_))
     return;
   if (place_request_.ticket != 0 || vacating_ > 0 || awaits_releases()
-      || (agent_ && !agent_->finish(is_hurried())))
+      || (agent_
+          && !agent_->finish(is_hurried(), has_unreleased(shared_->lease))))
     return;
   if (exit_reason_)
     return quit(exit_reason_);
