@@ -72,6 +72,13 @@ struct entity_options {
 
   /// Null means the system's random source.
   random_source_ptr random{};
+
+  /// The most alarms that this process handles at once. Zero means 1,024, not
+  /// counting those whose handlers wait for an answer.
+  std::uint32_t max_alarms = 0;
+
+  /// Each start of an entity first reads its alarm, for `next_entity_alarm`.
+  bool reads_alarms = false;
 };
 
 /// Spawns the REGION of a type, and starts to take shards if there is a `make`.
@@ -210,6 +217,12 @@ entity_time set_entity_alarm(const assignment& job,
                              std::chrono::duration<Rep, Period> delay) {
   return set_entity_alarm(job, detail::saturated(delay));
 }
+
+/// In an entity: when its alarm comes, if it has one. While the alarm is being
+/// handled, that is its own time.
+/// @throws std::invalid_argument if `job` is not that of an entity, or if its
+///         type lacks entity_options::reads_alarms.
+std::optional<entity_time> next_entity_alarm(const assignment& job);
 
 /// In an entity: removes its alarm, if it has one.
 /// @throws std::invalid_argument if `job` is not that of an entity.

@@ -30,6 +30,8 @@ struct alarm_world : entity_world {
     ++starts;
     if (cannot_start)
       throw std::runtime_error{"as ordered"};
+    if (options.reads_alarms)
+      read_at_start = next_entity_alarm(job);
     return {
       [=, this](int seconds) {
         due = set_entity_alarm(job, seconds * 1s).time_since_epoch();
@@ -43,6 +45,15 @@ struct alarm_world : entity_world {
       [=, this](const order& what) -> caf::result<int> {
         if (what == "cancel and finish")
           finish(me, job, succeeded("0"));
+        if (what.ends_with("and decline")) {
+          if (what.starts_with("cancel"))
+            cancel_entity_alarm(job);
+          else
+            set_entity_alarm(job, 100s);
+          return fail(ec::work_failed);
+        }
+        if (what == "has alarm")
+          return next_entity_alarm(job) ? 1 : 0;
         if (what == "never")
           set_entity_alarm(job, std::chrono::hours::max());
         else if (what == "at no time")
@@ -98,6 +109,7 @@ struct alarm_world : entity_world {
   duration due{0};
   std::vector<duration> delays;
   entity_alarm last;
+  std::optional<entity_time> read_at_start;
   bool cannot_start = false;
 };
 
@@ -307,6 +319,107 @@ BOOST_AUTO_TEST_CASE(more_alarms_than_active_entities_all_come) {
   advance(11s);
   BOOST_TEST(delays.size() == 100u);
   BOOST_TEST(failed->all.empty());
+}
+
+// contract 430
+BOOST_AUTO_TEST_CASE(a_crash_in_the_handler_counts_as_an_attempt) {
+  options.timeout = 1h;
+  on_alarm = [](auto*, auto&) { return caf::delegated<void>{}; };
+  value(serve("0"), "x", 1);
+  for (std::uint32_t attempt = 1; attempt < 4; ++attempt) {
+    advance(50s);
+    BOOST_TEST(delays.size() == attempt);
+    BOOST_TEST(last.attempt == attempt);
+    BOOST_TEST(last.due_us == due.count());
+    kill(std::to_string(attempt - 1));
+    serve(std::to_string(attempt));
+  }
+}
+
+// contract 431
+BOOST_AUTO_TEST_CASE(alarms_that_wait_leave_room_unless_they_have_a_limit) {
+  options.timeout = 20s;
+  on_alarm = [](auto*, auto&) { return caf::delegated<void>{}; };
+  for (auto [limit, count] : {std::pair{0u, 1100u}, {5u, 5u}}) {
+    options.max_alarms = limit;
+    options.type += 'n';
+    auto home = serve(options.type);
+    advance(2s);
+    for (int i = 0; i < (limit == 0 ? 1100 : 20); ++i)
+      call(home, std::to_string(i), 1);
+    delays.clear();
+    advance(2s);
+    BOOST_TEST(delays.size() == count);
+    post_anon(home, stop_entities{stop_mode::now});
+  }
+}
+
+// contract 431
+BOOST_AUTO_TEST_CASE(under_one_limit_an_alarm_that_keeps_failing_gets_a_turn) {
+  options.max_alarms = 1;
+  options.timeout = 2s;
+  std::uint32_t attempts = 0;
+  on_alarm = [&](auto*, auto& job) -> caf::result<void> {
+    if (!job.tok.work_id().ends_with(":bad"))
+      return caf::delegated<void>{};
+    attempts = last.attempt;
+    return fail(ec::work_failed);
+  };
+  auto home = serve("a");
+  value(home, "bad", 1);
+  advance(12s);
+  BOOST_TEST(attempts == 4u);
+  // These fill the window for a minute, one after the other.
+  for (int i = 0; i < 30; ++i)
+    call(home, std::to_string(i), i);
+  advance(30s);
+  BOOST_TEST(attempts > 4u);
+  on_alarm = [](auto*, auto&) { return caf::unit; };
+}
+
+// contract 402
+BOOST_AUTO_TEST_CASE(a_request_that_declines_keeps_the_time_that_it_moved) {
+  auto home = serve("a");
+  value(home, "x", 10);
+  await(call(home, "x", order{"move and decline"}));
+  advance(20s);
+  BOOST_TEST(came_once_within(10ms));
+  advance(90s);
+  BOOST_TEST(std::exchange(delays, {}).size() == 1u);
+  value(home, "x", 200);
+  await(call(home, "x", order{"move and decline"}));
+  advance(210s);
+  BOOST_TEST(std::exchange(delays, {}).size() == 2u);
+  value(home, "x", 10);
+  await(call(home, "x", order{"cancel and decline"}));
+  advance(20s);
+  BOOST_TEST(delays.empty());
+}
+
+// contract 432
+BOOST_AUTO_TEST_CASE(an_entity_can_read_its_alarm_from_its_start_on) {
+  options.reads_alarms = true;
+  auto home = serve("a");
+  BOOST_TEST(value(home, "x", order{"has alarm"}) == 0);
+  value(home, "x", 60);
+  BOOST_TEST(value(home, "x", order{"has alarm"}) == 1);
+  advance(20s);
+  BOOST_TEST(value(home, "x", order{"has alarm"}) == 1);
+  BOOST_TEST((read_at_start == entity_time{due}));
+  read_at_start.reset();
+  advance(41s);
+  BOOST_TEST(came_once_within(10ms));
+  BOOST_TEST((read_at_start == entity_time{due}));
+  BOOST_TEST(value(home, "x", order{"has alarm"}) == 0);
+  advance(20s);
+  BOOST_TEST(value(home, "x", order{"has alarm"}) == 0);
+  advance(20s);
+  BOOST_TEST(rows("#") == 0u);
+}
+
+BOOST_AUTO_TEST_CASE(without_the_option_reading_the_alarm_names_it) {
+  auto& got = await(call(serve("a"), "x", order{"has alarm"}));
+  BOOST_TEST(detail_of(got.error).find("reads_alarms") != std::string::npos);
 }
 
 BOOST_AUTO_TEST_CASE(an_id_that_is_too_long_for_an_alarm_is_named) {

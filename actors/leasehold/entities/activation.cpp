@@ -151,7 +151,10 @@ entity_events::look activation::circumstances(host_time now,
 queue_head activation::head() const {
   if (queue_.empty())
     return queue_head::none;
-  if (alarm_ && alarm_->is_awaited())
+  if (alarm_
+      && (alarm_->is_awaited()
+          || (state_.phase == entity_phase::granted
+              && shared_.host.options.reads_alarms && !alarm_->is_loaded())))
     return queue_head::blocked;
   auto& marker = queue_.front().marker;
   if (!marker)
@@ -282,6 +285,8 @@ void activation::on_granted(assignment job) {
   found_state_ = digest_of_state(job.found.state);
   job.slot = slot_actor{host_impl{shared_.host.self}};
   job_ = std::make_unique<assignment>(std::move(job));
+  if (shared_.host.options.reads_alarms && may_have_alarm())
+    alarm().hold();
 }
 
 std::uint64_t

@@ -70,6 +70,10 @@ public:
     return queue_.size();
   }
 
+  /// Whether its handler began a call before `when`, and has neither answered
+  /// it nor passed it on to `store_then`.
+  bool waits_since(host_time when) const;
+
   /// Takes all steps that are possible now, and returns the last effect.
   entity_effect advance(host_time now);
 

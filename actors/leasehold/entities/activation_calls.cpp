@@ -73,6 +73,7 @@ void activation::expire_waiting(host_time now) {
 void activation::dispatch(host_time now) {
   auto& x = queue_.front();
   dispatched_at_ = now;
+  control_->link->has_written.store(false, std::memory_order_relaxed);
   due_ = now + shared_.host.options.timeout;
   // A singleton has no timeout of its own.
   if (state_.is_singleton && !x.is_patient)
@@ -92,6 +93,11 @@ bool activation::may_have_begun() const {
 
 bool activation::is_promised() const {
   return gate_ != nullptr && relay::is_promised(*gate_, key());
+}
+
+bool activation::waits_since(host_time when) const {
+  return state_.has_call && dispatched_at_ <= when && may_have_begun()
+         && !is_promised();
 }
 
 void activation::on_reply(caf::message content, host_time now) {
@@ -170,18 +176,14 @@ void activation::finish_call(answered_call call) {
   };
   if (!marker && !has_new_alarm())
     return send({});
-  if (!call.failure) {
+  if (call.failure)
+    alarm().fail(std::move(marker), call.failure == caf::sec::unexpected_message
+                                      ? "it has no handler for entity_alarm"
+                                      : describe_error(call.failure));
+  else if (error_in(call.content) && !control_->link->has_written)
+    alarm().confirm_without_state();
+  else
     alarm().confirm(std::move(marker));
-  } else if (auto pause = alarm().fail(std::move(marker)); pause > 0s) {
-    auto why = call.failure == caf::sec::unexpected_message
-                 ? "it has no handler for entity_alarm"
-                 : describe_error(call.failure);
-    shared_.host.options.observer->on_entity_failed(
-      tok_.work_id(), ec::work_failed,
-      "its alarm comes again in "
-        + format_duration(std::chrono::floor<std::chrono::seconds>(pause))
-        + ": " + why);
-  }
   if (call.failure && error_in(call.content))
     send({});
   else if (call.request.from)
@@ -206,12 +208,17 @@ alarm_keeper& activation::alarm() {
   if (!alarm_)
     alarm_ = std::make_shared<alarm_keeper>(
       shared_.store, shared_.scans,
-      alarm_keeper::settings{id, window_, control_->link,
-                             found_exit_ == exit_mode::none
-                               || found_exit_ == exit_mode::retired,
-                             [&touched = shared_.touched, number = serial] {
-                               touched.push_back(number);
-                             }});
+      alarm_keeper::settings{
+        id, window_, control_->link,
+        found_exit_ == exit_mode::none || found_exit_ == exit_mode::retired,
+        found_exit_ == exit_mode::finished,
+        [observer = shared_.host.options.observer,
+         work_id = tok_.work_id()](auto& detail) {
+          observer->on_entity_failed(work_id, ec::work_failed, detail);
+        },
+        [&touched = shared_.touched, number = serial] {
+          touched.push_back(number);
+        }});
   return *alarm_;
 }
 

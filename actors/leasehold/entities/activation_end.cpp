@@ -136,8 +136,10 @@ void activation::inspect() {
   due_ = host.now() + longest_release_wait;
   if (host.is_hurried || !window_->held())
     return;
-  if (x.result.state)
+  if (x.result.state) {
     x.state = x.result.state->empty() ? 0 : 1;
+    link.has_written = true;
+  }
   auto was_retired = found_exit_ == exit_mode::retired;
   auto is_for_good = link.is_deleted || x.result.code == ec::retire
                      || x.result.exit == exit_mode::retired;

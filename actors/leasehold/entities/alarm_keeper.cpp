@@ -44,8 +44,13 @@ void alarm_keeper::proceed() {
   is_settled_ = false;
   while (!is_settled_) {
     take_ask();
+    if (auto& times = plan_.exact().times; !plan_.has_ask())
+      how_.link->show_alarm(times.empty() ? detail::entity_link::no_alarm
+                                          : times.front());
     if (failure_ || is_busy_ || call_store())
       return;
+    if (verdict_ == queue_head::blocked)
+      verdict_ = queue_head::ready;
     auto [first_us, last_us] = plan_.served_times();
     is_settled_ = is_sealed_ || how_.link->resume(first_us, last_us);
   }
@@ -65,8 +70,9 @@ void alarm_keeper::check(const due_marker_ptr& marker) {
   verdict_ = queue_head::blocked;
   intent_ = intent::none;
   take_ask();
+  plan_.set_begun(false);
   plan_.drop_slack();
-  if (!is_loaded_ && !is_busy_)
+  if (!is_loaded_ && !is_busy_ && marker->is_of_backlog && how_.follows_success)
     peek(marker->tok);
   // The worker may have moved the alarm between requests.
   confirm();
@@ -82,16 +88,31 @@ void alarm_keeper::confirm(due_marker_ptr marker) {
   drop(std::move(marker));
 }
 
-duration alarm_keeper::fail(due_marker_ptr marker) {
+void alarm_keeper::confirm_without_state() {
+  take_ask();
+  plan_.confirm_without_state();
+  proceed();
+}
+
+void alarm_keeper::fail(due_marker_ptr marker, const std::string& why) {
   take_ask();
   plan_.doubt();
-  auto pause
-    = marker ? plan_.fail(store_.now_us(), store_.how.random->fraction()) : 0s;
+  if (marker)
+    count_failure(store_.now_us(), why);
   drop(std::move(marker));
-  return pause;
+}
+
+void alarm_keeper::count_failure(std::int64_t now_us, const std::string& why) {
+  auto pause = plan_.fail(now_us, store_.how.random->fraction());
+  how_.on_failure(
+    "its alarm comes again in "
+    + format_duration(std::chrono::floor<std::chrono::seconds>(pause)) + ": "
+    + why);
 }
 
 void alarm_keeper::drop(due_marker_ptr marker) {
+  if (marker)
+    plan_.set_begun(false);
   if (marker && marker->tok.work_id() == marker_.work_id())
     marker_ = {};
   if (marker)
@@ -123,6 +144,12 @@ void alarm_keeper::cancel() {
 
 void alarm_keeper::let_go() {
   take_ask();
+  // Its marker was returned before the handler was called.
+  if (plan_.exact().has_begun) {
+    plan_.set_begun(false);
+    checked_.reset();
+    verdict_ = queue_head::none;
+  }
   plan_.drop_slack();
   intent_ = intent::let_go;
   proceed();
@@ -154,7 +181,7 @@ bool alarm_keeper::call_store() {
     retire_marker();
   auto wanted = plan_.record();
   wanted.marker = marker_;
-  auto must_read = verdict_ == queue_head::blocked;
+  auto must_read = verdict_ == queue_head::blocked && !wanted.has_begun;
   auto lacks_marker = !times.empty() && marker_.empty();
   if (times.empty() && !must_read && !peeked_.empty()) {
     tok_ = std::exchange(peeked_, {});
@@ -191,8 +218,9 @@ void alarm_keeper::peek(const token& marker) {
       // Any change of such a record needs a new token, which fences the
       // deletion.
       if (auto found = fleet::decode_alarm(got.previous.state);
-          got.ok() && found.is_final && found.times.size() == 1
-          && found.times.front() <= got.now_us && is_held()) {
+          got.ok() && found.is_final && !found.has_begun && found.failures == 0
+          && found.times.size() == 1 && found.times.front() <= got.now_us
+          && is_held()) {
         peeked_ = tok;
         stored_ = std::move(found);
         on_read(got);
@@ -233,21 +261,29 @@ void alarm_keeper::on_read(const backend::outcome& got) {
     marker_ = stored_->marker;
     if (!how_.ignores_stored)
       plan_.load(*stored_);
+    if (stored_->has_begun && !how_.ignores_stored && !plan_.was_set()
+        && !plan_.has_ask() && !plan_.exact().times.empty())
+      count_failure(now_us,
+                    "its process or its lease ended during the handler");
     // Somebody may have deleted a marker that should have come long ago.
     if (checked_.expired()
         && fleet::marker_in(marker_.work_id()).at_us
              < now_us - fleet::alarm_lateness.count())
       retire_marker();
   }
-  if (verdict_ != queue_head::blocked)
-    return;
   auto& x = plan_.exact();
+  if (verdict_ != queue_head::blocked || x.has_begun)
+    return;
   checked_us_ = now_us;
-  verdict_ = queue_head::needless_alarm;
-  if (!x.times.empty() && x.times.front() <= now_us) {
-    verdict_ = queue_head::ready;
-    message_ = {x.failures != 0 ? x.due_us : x.times.front(), x.failures + 1};
+  if (x.times.empty() || x.times.front() > now_us) {
+    verdict_ = queue_head::needless_alarm;
+    return;
   }
+  message_ = {x.failures != 0 ? x.due_us : x.times.front(), x.failures + 1};
+  if (peeked_.empty())
+    plan_.set_begun(true);
+  else
+    verdict_ = queue_head::ready;
 }
 
 void alarm_keeper::add_marker() {

@@ -21,6 +21,9 @@ namespace leasehold::internal {
 /// A marker is stored before the record names it, and deleted after the record
 /// has stopped naming it. The record is acquired only within the entity's
 /// window, so the next run's acquire fences all that this one may still write.
+///
+/// The record says that the handler is called before it is, so the next run can
+/// count a crash as an attempt.
 class alarm_keeper : public std::enable_shared_from_this<alarm_keeper> {
 public:
   struct settings {
@@ -30,6 +33,12 @@ public:
 
     /// The entity was retired or had no record, so a stored alarm is void.
     bool ignores_stored = false;
+
+    /// The last run of the entity has ended well.
+    bool follows_success = false;
+
+    /// Told of each attempt that has failed.
+    std::function<void(const std::string& detail)> on_failure;
 
     /// Called when it has settled, or has given up.
     std::function<void()> on_change;
@@ -52,6 +61,11 @@ public:
   /// Whether the store has all that it should have.
   bool is_settled() const {
     return is_settled_;
+  }
+
+  /// Whether it knows what earlier runs have stored.
+  bool is_loaded() const {
+    return is_loaded_;
   }
 
   /// Why it has given up; no error before that.
@@ -89,8 +103,10 @@ public:
 
   void confirm(due_marker_ptr marker = nullptr);
 
-  /// Returns the pause before the alarm comes again, if there is a marker.
-  duration fail(due_marker_ptr marker = nullptr);
+  /// See alarm_plan::confirm_without_state.
+  void confirm_without_state();
+
+  void fail(due_marker_ptr marker, const std::string& why);
 
   /// Deletes a marker whose verdict is `needless_alarm`.
   void drop(due_marker_ptr marker);
@@ -117,13 +133,16 @@ private:
   /// Begins the next call that the store needs. Returns false if there is none.
   bool call_store();
 
-  /// Reads the record with the token that its marker names. Most alarms are
-  /// then only deleted, and never acquired.
+  /// Reads the record with the token that its marker names. Most alarms of a
+  /// backlog are then only deleted, and never acquired. So only a second crash
+  /// counts there.
   void peek(const token& marker);
 
   void acquire();
 
   void on_read(const backend::outcome& got);
+
+  void count_failure(std::int64_t now_us, const std::string& why);
 
   void add_marker();
 

@@ -74,6 +74,12 @@ void alarm_plan::confirm(std::int64_t served_us) {
   is_replaced_ = true;
 }
 
+void alarm_plan::confirm_without_state() {
+  if (asked_.value_or(0) == 0)
+    return confirm();
+  asked_.reset();
+}
+
 void alarm_plan::doubt() {
   asked_.reset();
 }

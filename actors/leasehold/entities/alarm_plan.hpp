@@ -26,6 +26,15 @@ public:
   /// up to `served_us`.
   void confirm(std::int64_t served_us = 0);
 
+  /// The request has ended with an error of the entity, and has stored nothing.
+  /// So a time that it has moved stays beside the new one.
+  void confirm_without_state();
+
+  /// Whether the handler of the alarm is being called.
+  void set_begun(bool value) {
+    exact_.has_begun = value;
+  }
+
   /// The request has failed, and its state may or may not be stored.
   void doubt();
 

@@ -211,6 +211,20 @@ entity_time set_entity_alarm(const assignment& job, duration delay) {
     job, entity_now(job) + std::clamp(delay, duration::zero(), max_duration));
 }
 
+std::optional<entity_time> next_entity_alarm(const assignment& job) {
+  auto& host = require_entity(job);
+  if (std::lock_guard guard{host.mtx};
+      !host.options.reads_alarms && host.options.lease)
+    throw std::invalid_argument{
+      printable(internal::entity_name(job.tok.work_id()))
+      + " does not know its alarm; set reads_alarms in the options of its "
+        "type"};
+  auto at_us = job.control->link->next_alarm();
+  if (at_us == detail::entity_link::no_alarm)
+    return std::nullopt;
+  return entity_time{duration{at_us}};
+}
+
 void cancel_entity_alarm(const assignment& job) {
   require_entity(job);
   if (name_bytes(job) <= fleet::max_alarm_name_bytes)

@@ -64,9 +64,23 @@ struct entity_host::parts {
         shards.of_entity(id), std::string{id}, now,
         [&](activation& x) { x.enqueue({.marker = std::move(marker)}, now); });
     };
+    auto is_waiting = [this](std::string_view id, duration patience) {
+      auto& all = shards.of_entity(id).entities;
+      auto pos = all.find(std::string{id});
+      return pos != all.end()
+             && pos->second->waits_since(host.now() - patience);
+    };
+    auto most = host.options.max_alarms;
+    auto taken_by_others = [this, list, most](std::int64_t at_us) {
+      auto& other = scans.at(list == fleet::marker_list::wake ? 1 : 0);
+      return most == 0 ? 0 : other.claim_against(at_us);
+    };
+    // Requests need active entities too.
+    auto room = host.options.max_active / 4;
     return {store,
-            {list, std::clamp(host.options.max_active / 4, 1u, alarm_window),
-             is_own, on_due}};
+            {list, most != 0 ? most : std::clamp(room, 1u, alarm_window),
+             most != 0 ? 0 : room / 2, taken_by_others, is_waiting, is_own,
+             on_due}};
   }
 
   fleet::actor_port<host_impl> io;
@@ -165,14 +179,16 @@ void entity_host::handle(wake&) {
 }
 
 void entity_host::end_turn() {
-  for (auto is_done = false; !std::exchange(is_done, true);) {
+  for (;;) {
     parts_->entities.settle();
-    for (auto& x : parts_->scans) {
-      if (x.has_returns() && !is_ending_) {
-        x.tick();
-        is_done = false;
-      }
-    }
+    auto& scans = parts_->scans;
+    if (is_ending_ || std::ranges::none_of(scans, &marker_scan::has_returns))
+      break;
+    // They may share a window.
+    for (auto& x : scans)
+      x.take_returns();
+    for (auto& x : scans)
+      x.tick();
   }
   end_if_done();
   parts_->store.flush();
@@ -264,6 +280,9 @@ void entity_host::handle(slot_yields& x) {
 // -- COURIERs -----------------------------------------------------------------
 
 void entity_host::handle(find_host& question) {
+  // CAF can lose the senders on a connection that the application has made.
+  if (!current_sender())
+    return;
   host_found found{question.work_id, question.number, 0,
                    parts_->host.options.shards};
   if (auto* shard = parts_->shards.of_work(question.work_id);
@@ -280,6 +299,8 @@ void entity_host::handle(find_host& question) {
 void entity_host::handle(entity_requests& batch) {
   auto& clients = parts_->clients;
   auto& options = parts_->host.options;
+  if (!current_sender())
+    return;
   if (batch.is_last)
     return clients.forget(caf::actor_cast<caf::actor_addr>(current_sender()));
   auto from = clients.current(batch.items.size());

@@ -27,6 +27,12 @@ constexpr std::size_t max_kept_markers = 65'536;
 // The pause after a failed read, and before a marker comes again.
 constexpr duration marker_pause = 1s;
 
+// A handler that has not answered after this time waits for somebody else.
+constexpr duration handler_patience = 100ms;
+
+// So many alarms at once are a backlog.
+constexpr std::size_t backlog_size = 64;
+
 // Spent markers wait at most this long for a backlog to end.
 constexpr duration max_deletion_delay = 30s;
 constexpr std::size_t max_deleting = 512;
@@ -119,13 +125,14 @@ void marker_scan::tick() {
   hand_over();
   delete_spent();
   if (!is_closed_ && gained_at_ != fleet::not_planned && !is_reading_
-      && upcoming_.size() + taken_.size() < max_read_markers)
+      && upcoming_.size() + taken_.size() - set_aside_ < max_read_markers)
     read_if_due();
 }
 
 void marker_scan::take_returns() {
   for (auto& x : std::exchange(*returned_, {})) {
-    --handed_over_;
+    if (in_window_.erase(x.tok.work_id()) == 0)
+      --set_aside_;
     if (x.is_spent)
       taken_.erase(x.tok.work_id());
     else
@@ -136,24 +143,51 @@ void marker_scan::take_returns() {
   }
 }
 
+std::size_t marker_scan::claim_against(std::int64_t at_us) const {
+  auto has_older = !upcoming_.empty()
+                   && fleet::marker_in(upcoming_.begin()->first).at_us < at_us;
+  return std::max<std::size_t>(in_window_.size(), has_older ? 1 : 0);
+}
+
 void marker_scan::hand_over() {
-  for (auto now_us = store_.now_us();
-       !upcoming_.empty() && handed_over_ < how_.window;) {
+  for (auto now_us = store_.now_us(); !upcoming_.empty();) {
     auto marker = upcoming_.begin()->second;
     auto name = fleet::marker_in(marker.work_id());
     if (name.at_us > now_us)
       return store_.io.wake_at(moment_of(name.at_us));
+    if (in_window_.size() + how_.taken_by_others(name.at_us) >= how_.window
+        && !set_waiting_aside())
+      return;
     upcoming_.erase(upcoming_.begin());
     if (!how_.is_own(name.id))
       continue;
-    ++handed_over_;
+    in_window_.insert(marker.work_id());
     taken_.insert(marker.work_id());
-    how_.on_due(name.id,
-                {new due_marker{marker}, [to = returned_](due_marker* x) {
-                   to->push_back(std::move(*x));
-                   delete x;
-                 }});
+    how_.on_due(
+      name.id, {new due_marker{marker, false, in_window_.size() > backlog_size},
+                [to = returned_](due_marker* x) {
+                  to->push_back(std::move(*x));
+                  delete x;
+                }});
   }
+}
+
+bool marker_scan::set_waiting_aside() {
+  if (set_aside_ >= how_.waiting_room)
+    return false;
+  auto before = set_aside_;
+  if (auto now = store_.io.now(); now >= look_at_) {
+    look_at_ = now + handler_patience;
+    for (auto pos = in_window_.begin();
+         pos != in_window_.end() && set_aside_ < how_.waiting_room;)
+      if (auto own = pos++;
+          how_.is_waiting(fleet::marker_in(*own).id, handler_patience)) {
+        in_window_.erase(own);
+        ++set_aside_;
+      }
+  }
+  store_.io.wake_at(look_at_);
+  return set_aside_ > before;
 }
 
 fleet::moment marker_scan::next_pass() const {

@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string_view>
 #include <unordered_set>
 #include <vector>
@@ -19,6 +20,8 @@ namespace leasehold::internal {
 struct due_marker {
   token tok;
   bool is_spent = false;
+  /// Many others were being handled when its turn came.
+  bool is_of_backlog = false;
 };
 
 using due_marker_ptr = std::shared_ptr<due_marker>;
@@ -32,6 +35,15 @@ public:
 
     /// How many markers may be handed over at the same time.
     std::size_t window = 1;
+
+    /// How many more, whose handlers wait.
+    std::size_t waiting_room = 0;
+
+    /// The `claim_against` of a list that shares the window.
+    std::function<std::size_t(std::int64_t at_us)> taken_by_others;
+
+    /// Whether the handler of an entity has waited for `patience`.
+    std::function<bool(std::string_view id, duration patience)> is_waiting;
 
     /// Whether this process serves the shard of an entity.
     std::function<bool(std::string_view id)> is_own;
@@ -56,15 +68,24 @@ public:
     return !returned_->empty();
   }
 
+  /// How much of a shared window a marker that was due at `at_us` must leave to
+  /// this list: what it takes up, and at least one place for an older marker.
+  std::size_t claim_against(std::int64_t at_us) const;
+
+  /// Makes room for the markers that follow. `tick` does so too.
+  void take_returns();
+
   void tick();
 
   /// No further tick will come, so the spent markers are deleted now.
   void close();
 
 private:
-  void take_returns();
-
   void hand_over();
+
+  /// Takes the markers whose handlers wait out of a full window. Returns
+  /// whether that has made room.
+  bool set_waiting_aside();
 
   void delete_spent();
 
@@ -86,7 +107,10 @@ private:
   std::map<std::string, token> upcoming_;
   /// The markers that are handed over, or that pause before they come again.
   std::unordered_set<std::string> taken_;
-  std::size_t handed_over_ = 0;
+  /// The markers that are handed over, unless they are set aside.
+  std::set<std::string> in_window_;
+  std::size_t set_aside_ = 0;
+  fleet::moment look_at_ = fleet::long_ago;
   /// A marker may outlive this scan.
   std::shared_ptr<std::vector<due_marker>> returned_;
   /// The markers to delete, by work ID, and until when they may wait.

@@ -40,6 +40,8 @@ std::string encode(const alarm_record& x) {
     out("failures", x.failures);
     out("due", x.due_us);
   }
+  if (x.has_begun)
+    out("begun", x.has_begun);
   out("final", x.is_final);
   out("marker", x.marker.work_id());
   out("holder", x.marker.holder_id());
@@ -60,6 +62,7 @@ alarm_record decode_alarm(const std::optional<std::string>& state) {
     in("failures", x.failures);
     in("due", x.due_us);
     in("final", x.is_final);
+    in("begun", x.has_begun);
     in("marker", marker.work_id);
     in("holder", marker.holder_id);
     in("token", marker.number);

@@ -38,6 +38,9 @@ struct alarm_record {
   /// The token that has stored this will write nothing more.
   bool is_final = false;
 
+  /// The handler was called, and its end is not stored yet.
+  bool has_begun = false;
+
   friend bool operator==(const alarm_record&, const alarm_record&) = default;
 };
 

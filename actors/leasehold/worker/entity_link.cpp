@@ -15,6 +15,7 @@ lease_actor checkpoint_receiver(const assignment& job,
   auto& link = *job.control->link;
   link.last_write = state && !state->empty() ? entity_link::write::stored
                                              : entity_link::write::cleared;
+  link.has_written.store(true, std::memory_order_relaxed);
   return link.has_asked_alarm ? entity_link::receiver_for(job) : job.lease;
 }
 
@@ -30,10 +31,22 @@ entity_link::alarm_state& entity_link::alarm_part() {
 bool entity_link::ask_alarm(std::int64_t at_us) {
   auto& x = alarm_part();
   std::lock_guard guard{x.mtx};
-  x.asked = at_us;
+  x.asked = x.shown_us = at_us;
   has_asked_alarm = true;
   return (at_us < x.first_us || at_us > x.last_us)
          && !std::exchange(x.is_holding, true);
+}
+
+std::int64_t entity_link::next_alarm() const {
+  auto* x = alarm_.load();
+  return x != nullptr ? x->shown_us.load() : no_alarm;
+}
+
+void entity_link::show_alarm(std::int64_t at_us) {
+  auto& x = alarm_part();
+  std::lock_guard guard{x.mtx};
+  if (!x.asked)
+    x.shown_us = at_us;
 }
 
 lease_actor entity_link::receiver_for(const assignment& job) {

@@ -36,6 +36,8 @@ public:
   const std::uint64_t serial;
 
   std::atomic<write> last_write{write::none};
+  /// Since the HOST has passed on the current request.
+  std::atomic<bool> has_written{false};
   std::atomic<bool> has_asked_alarm{false};
   std::atomic<bool> is_deleted{false};
 
@@ -50,6 +52,9 @@ public:
   /// Returns whether the HOST must be told.
   bool ask_alarm(std::int64_t at_us);
 
+  /// The next time of the alarm, or `no_alarm`.
+  std::int64_t next_alarm() const;
+
   static lease_actor receiver_for(const assignment& job);
 
   // -- for the HOST -----------------------------------------------------------
@@ -57,6 +62,9 @@ public:
   /// Takes the newest time that was asked for. Until the next `resume`, no time
   /// counts as stored.
   std::optional<std::int64_t> take_alarm();
+
+  /// Sets `next_alarm`, unless there is a new time to take.
+  void show_alarm(std::int64_t at_us);
 
   /// Lets the checkpoints go on. The store already serves the times from
   /// `first_us` to `last_us`, so an alarm among them holds nothing up. Returns
@@ -72,6 +80,7 @@ private:
   struct alarm_state {
     std::mutex mtx;
     std::optional<std::int64_t> asked;
+    std::atomic<std::int64_t> shown_us{no_alarm};
     std::int64_t first_us = 0;
     std::int64_t last_us = -1;
     bool is_holding = false;

@@ -5,6 +5,7 @@
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/worker/family.hpp"
 
+#include <atomic>
 #include <exception>
 #include <utility>
 
@@ -19,12 +20,24 @@ std::string runtime_error_text(const caf::error& reason, const char* fallback) {
   return context.empty() ? fallback : caf::to_string(context);
 }
 
+void name_remote_worker(const std::string& work_id) {
+  static std::atomic<bool> has_told{false};
+  if (!has_told.exchange(true))
+    log_line(
+      "the worker of " + printable(work_id)
+      + " runs on another CAF node, where it is unprotected: while this "
+        "process is frozen or cut off, it goes on beside its successor; "
+        "spawn the lease actor and the pool or runner on that node, on a "
+        "store that both reach");
+}
+
 } // namespace
 
 caf::actor start_work(const worker_factory& make, caf::actor_system& sys,
                       assignment job, duration grace,
                       std::optional<work_result>& result) {
   auto control = job.control;
+  auto tok = job.tok;
   control->family().set_terms(sys, job.tok, grace);
   // On the thread that ends the HOLD: the caller's turn may come much later.
   job.hold->attach_functor([control](const caf::error& why) {
@@ -35,6 +48,8 @@ caf::actor start_work(const worker_factory& make, caf::actor_system& sys,
   });
   try {
     if (auto worker = make(sys, std::move(job))) {
+      if (worker.node() != sys.node())
+        name_remote_worker(tok.work_id());
       // A singleton comes here twice: as its SHARD, and as the real worker.
       if (detail::has_mailbox(worker))
         control->family().set_worker(worker);
