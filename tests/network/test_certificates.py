@@ -121,6 +121,25 @@ class Life(NodeTest):
                                  url=self.url_of(self.node(tls=FILES)))
         self.live_through(self.serve(path), "client", "store")
 
+    def test_so_does_a_leader(self) -> None:
+        self.issue("client", -99, 1)
+        self.expect(0, "client.pem expires", self.url_of(self.node(tls=FILES)),
+                    "lead", "job", "--once", "--", "true")
+
+    def test_a_revocation_list_in_the_ca_file_counts(self) -> None:
+        url = self.url_of(self.node(tls=FILES))
+        page = (ROOT / "docs/reference/nodes.md").read_text(encoding="utf-8")
+        script, = re.findall(r"```sh\n([^`]*-revoke[^`]*)```", page)
+        overdue = script.replace("-crldays 30",
+                                 "-crl_nextupdate 20200101000000Z")
+        subprocess.run(["sh", "-ec", overdue], cwd=self.world.folder,
+                       check=True, capture_output=True)
+        self.expect(0, "", url, "list")
+        self.join("ca", "node-ca")
+        self.expect(77, "certificate revoked", url, "list")
+        self.issue("client", -1, 100)
+        self.expect(0, "", url, "list")
+
     def test_a_node_keeps_its_files_until_better_ones_are_valid(self) -> None:
         node = self.serve(self.node_file(tls=FILES))
         url = self.url_of(node)

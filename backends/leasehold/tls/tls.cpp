@@ -101,6 +101,27 @@ void trust_the_system(SSL_CTX* ctx) {
   ERR_clear_error();
 }
 
+/// An issuer needs no revocation list, and one that is out of date still
+/// counts.
+int forgive_missing_lists(int is_ok, X509_STORE_CTX* check) {
+  auto error = X509_STORE_CTX_get_error(check);
+  if (is_ok != 0
+      || (error != X509_V_ERR_UNABLE_TO_GET_CRL
+          && error != X509_V_ERR_CRL_HAS_EXPIRED
+          && error != X509_V_ERR_CRL_NOT_YET_VALID))
+    return is_ok;
+  X509_STORE_CTX_set_error(check, X509_V_OK);
+  return 1;
+}
+
+bool has_revocation_list(SSL_CTX* ctx) {
+  auto* all = X509_STORE_get0_objects(SSL_CTX_get_cert_store(ctx));
+  for (int i = 0; i < sk_X509_OBJECT_num(all); ++i)
+    if (X509_OBJECT_get_type(sk_X509_OBJECT_value(all, i)) == X509_LU_CRL)
+      return true;
+  return false;
+}
+
 std::shared_ptr<SSL_CTX> load_files(const tls_files& files, tls_role role) {
   std::shared_ptr<SSL_CTX> result{SSL_CTX_new(TLS_method()), SSL_CTX_free};
   auto* ctx = result.get();
@@ -123,6 +144,13 @@ std::shared_ptr<SSL_CTX> load_files(const tls_files& files, tls_role role) {
     trust_the_system(ctx);
   else if (SSL_CTX_load_verify_locations(ctx, files.ca.c_str(), nullptr) != 1)
     bad_file("CA", files.ca, "has no certificate in PEM format");
+  if (!files.ca.empty() && has_revocation_list(ctx)) {
+    X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ctx),
+                                X509_V_FLAG_CRL_CHECK
+                                  | X509_V_FLAG_CRL_CHECK_ALL);
+    SSL_CTX_set_verify(ctx, SSL_CTX_get_verify_mode(ctx),
+                       forgive_missing_lists);
+  }
   if (!files.certificate.empty())
     load_identity(ctx, files, role == tls_role::server);
   return result;
