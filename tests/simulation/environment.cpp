@@ -219,12 +219,19 @@ void environment::send(std::size_t who, std::vector<backend::operation> ops,
     if (luck_.chance(rate(fault_kind::deliver_twice, place))) {
       auto is_acquire = [](auto& op) { return op.kind == op_kind::acquire; };
       auto done = [](auto& y) { return y.ok(); };
-      // A number for a repeat must not be used again after the answer.
-      if (std::any_of(x->ops.begin(), x->ops.end(), is_acquire))
-        apply(*x, true);
-      else if (std::all_of(got.begin(), got.end(), done))
+      // A number for a repeat must not be used again after the answer, and a
+      // refused acquire must not win what its own request has freed since.
+      if (std::any_of(x->ops.begin(), x->ops.end(), is_acquire)) {
+        auto again = *x;
+        again.ops.clear();
+        for (std::size_t i = 0; i < got.size(); ++i)
+          if (got[i].ok() || !is_acquire(x->ops[i]))
+            again.ops.push_back(x->ops[i]);
+        apply(again, true);
+      } else if (std::all_of(got.begin(), got.end(), done)) {
         after(luck_.between(0, how_.ttl.count() * microsecond),
               [this, x] { apply(*x, true); });
+      }
     }
     if (luck_.chance(rate(fault_kind::lose_replies, place))) {
       after(luck_.between(millisecond, how_.limit), give_up);
