@@ -281,7 +281,7 @@ network:
   # holder-prefix: billing-
   # Clients can see and change only work whose ID starts with one of these.
   # work-prefixes: [billing/]
-  # How many connections the node accepts. A client uses up to five.
+  # How many connections the node serves. A client uses up to five.
   max-connections: 4096
   # Size limit for the checkpoints of clients.
   max-checkpoint-size: 16MiB

@@ -145,6 +145,29 @@ groups:
         annotations:
           summary: "the {{ $labels.use }} {{ $labels.file }} of {{ $labels.instance }} is not valid"
           description: "New connections fail. /readyz names the file and the date."
+      - alert: LeaseholdNodeNearlyFull
+        expr: leasehold_node_connections / leasehold_node_connections_max > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "node {{ $labels.instance }} has nearly all of its connections in use"
+          description: "Raise network.max-connections, add nodes, or let clients spread."
+      - alert: LeaseholdNodeRefusing
+        expr: increase(leasehold_node_refusals_total{reason=~"full|overloaded"}[5m]) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "node {{ $labels.instance }} is {{ $labels.reason }}, and turns clients away"
+          description: "Its log names them in client_refused."
+      - alert: LeaseholdNodeSlow
+        expr: >-
+          histogram_quantile(0.95, rate(
+            leasehold_node_request_duration_seconds_bucket{operation="renew"}[5m])) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "node {{ $labels.instance }} takes more than a second for renewals"
+          description: "Check its processor time and its database."
       - alert: LeaseholdEntitiesInTrouble
         expr: >-
           max by (job, type) (leasehold_entity_alarms_overdue

@@ -350,3 +350,46 @@ tests:
             exp_annotations:
               summary: entities of the type order miss alarms or fail requests
               description: leasehold check says which, and why.
+
+  - name: a node is full and slow from the tenth minute on
+    interval: 1m
+    input_series:
+      - series: leasehold_node_connections{instance="a"}
+        values: 5x9 10x15
+      - series: leasehold_node_connections_max{instance="a"}
+        values: 10x25
+      - series: leasehold_node_refusals_total{instance="a", reason="full"}
+        values: 0x9 1+1x15
+      - series: leasehold_node_refusals_total{instance="a", reason="connection"}
+        values: 0+1x25
+      - series: leasehold_node_request_duration_seconds_bucket{instance="a", operation="renew", le="1"}
+        values: 0+1x9 9x15
+      - series: leasehold_node_request_duration_seconds_bucket{instance="a", operation="renew", le="2.5"}
+        values: 0+1x25
+      - series: leasehold_node_request_duration_seconds_bucket{instance="a", operation="renew", le="+Inf"}
+        values: 0+1x25
+    alert_rule_test:
+      - {alertname: LeaseholdNodeNearlyFull, eval_time: 9m, exp_alerts: []}
+      - {alertname: LeaseholdNodeRefusing, eval_time: 9m, exp_alerts: []}
+      - {alertname: LeaseholdNodeSlow, eval_time: 9m, exp_alerts: []}
+      - alertname: LeaseholdNodeNearlyFull
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: node a has nearly all of its connections in use
+              description: Raise network.max-connections, add nodes, or let clients spread.
+      - alertname: LeaseholdNodeRefusing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, reason: full}
+            exp_annotations:
+              summary: node a is full, and turns clients away
+              description: Its log names them in client_refused.
+      - alertname: LeaseholdNodeSlow
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, operation: renew}
+            exp_annotations:
+              summary: node a takes more than a second for renewals
+              description: Check its processor time and its database.

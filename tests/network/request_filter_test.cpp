@@ -325,14 +325,53 @@ BOOST_AUTO_TEST_CASE(a_peer_has_a_limit_of_unanswered_requests) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_full_node_keeps_its_clients_and_drops_idle_newcomers) {
+// contract 425
+BOOST_AUTO_TEST_CASE(a_full_node_keeps_its_clients_and_refuses_newcomers) {
   auto server = serve({.max_connections = 1, .max_silence = 1h});
-  raw_client idle{*server};
+  const raw_client idle{*server};
   auto store = open(server->address());
   BOOST_TEST(run(*store, claim).ok());
-  BOOST_TEST(idle.next().empty());
-  BOOST_TEST(run(*open(server->address()), claim).code == ec::unavailable);
+  auto refusal = run(*open(server->address()), claim);
+  BOOST_TEST(refusal.code == ec::unavailable);
+  BOOST_TEST(refusal.detail.find("limit of 1 connections")
+             != std::string::npos);
   BOOST_TEST(run(*store, claim).ok());
+}
+
+// contract 425
+BOOST_AUTO_TEST_CASE(a_full_node_makes_room_for_a_call_with_a_token) {
+  auto server = serve({.max_connections = 2, .max_silence = 1h});
+  auto renewal = operation::renew(take("job", "ann"), 1h);
+  auto is_served = [](raw_client& x, const operation& op) {
+    x.write(x.frame(store_request{{op}}));
+    return x.expect<store_reply>().outcomes.at(0).code != ec::unavailable;
+  };
+  raw_client holder{*server};
+  raw_client waiter{*server};
+  raw_client late_holder{*server};
+  BOOST_TEST(is_served(holder, renewal));
+  BOOST_TEST(is_served(waiter, operation::acquire("job", "bob", 1h)));
+  BOOST_TEST(is_served(late_holder, renewal));
+  BOOST_TEST(waiter.next().empty());
+  BOOST_TEST(is_served(holder, renewal));
+}
+
+// contract 423
+BOOST_AUTO_TEST_CASE(a_reply_defers_the_states_that_would_make_it_large) {
+  auto server = serve();
+  const std::string state(backend::small_state_bytes, 'x');
+  std::vector<operation> reads;
+  for (auto* name : {"a", "b", "c"}) {
+    auto tok = take(name, "ann");
+    run(root,
+        operation::checkpoint(tok, 1h, *name == 'c' ? state : state + 'y'));
+    reads.emplace_back(operation::read(tok)).repeat = *name != 'a';
+  }
+  auto got = open(server->address())->execute(reads);
+  BOOST_TEST((got.at(0).previous.state == state + 'y'));
+  BOOST_TEST(got.at(1).lacks_state());
+  BOOST_TEST(got.at(1).detail == std::to_string(state.size() + 1));
+  BOOST_TEST((got.at(2).previous.state == state));
 }
 
 BOOST_AUTO_TEST_CASE(only_a_peer_without_heartbeats_is_dropped) {

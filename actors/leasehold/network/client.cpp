@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/network/client.hpp"
 
+#include "leasehold/random.hpp"
 #include "leasehold/session/server_io.hpp"
 
 #include <poll.h>
@@ -12,6 +13,8 @@
 namespace leasehold::network {
 
 namespace {
+
+constexpr duration longest_silence = 30 * heartbeat_interval;
 
 std::vector<endpoint> parse_endpoints(const std::vector<std::string>& names) {
   if (names.empty())
@@ -25,6 +28,10 @@ std::vector<endpoint> parse_endpoints(const std::vector<std::string>& names) {
   return result;
 }
 
+bool is_silent(const connection& link) {
+  return limit_clock::now() - link.last_heard() > 2 * heartbeat_interval;
+}
+
 } // namespace
 
 node_list::node_list(const std::vector<std::string>& names,
@@ -36,6 +43,12 @@ node_list::node_list(const std::vector<std::string>& names,
   if (!options.server_name.empty() && options.tls.empty())
     throw std::runtime_error{
       "a server name needs TLS; set a CA, a certificate and a key"};
+  if (options.spread == 0s)
+    return;
+  if (options.spread < 1s || options.spread > 24h)
+    throw std::runtime_error{"the spread of " + format_duration(options.spread)
+                             + " is not between 1s and 24h"};
+  recommended = preferred = system_random()->next() % endpoints.size();
 }
 
 std::optional<tls_session> node_list::start_tls(const endpoint& to) {
@@ -49,7 +62,8 @@ std::optional<tls_session> node_list::start_tls(const endpoint& to) {
 }
 
 client::client(std::shared_ptr<node_list> nodes, int stop)
-  : nodes_(std::move(nodes)), stop_(stop) {
+  : nodes_(std::move(nodes)), stop_(stop),
+    picks_at_random_(nodes_->options.spread > duration::zero()) {
   // nop
 }
 
@@ -57,18 +71,18 @@ deadline client::connect(std::size_t which, deadline end) {
   index_ = which % nodes_->endpoints.size();
   auto& to = nodes_->endpoints[index_];
   // Unusable files end the turn of this endpoint.
-  auto rest = std::exchange(addresses_, dialer{to});
+  auto rest = std::exchange(addresses_,
+                            dialer{to, std::exchange(picks_at_random_, false)});
   auto tls = nodes_->start_tls(to);
   if (rest.has_more())
     addresses_ = std::move(rest);
   // A node expects the greeting right after the connection.
   basp_session::prepare();
-  link_.emplace(addresses_.dial(end, stop_), std::move(tls), side::client,
-                INT32_MAX);
+  link_ = std::make_unique<connection>(addresses_.dial(end, stop_),
+                                       std::move(tls), side::client, INT32_MAX);
+  note_start();
   try {
-    while (!link_->next() && !session().is_ready())
-      if (!exchange(end))
-        throw std::runtime_error{std::string{internal::too_late}};
+    shake_hands(end);
   } catch (const connection_closed&) {
     throw std::runtime_error{
       std::string{"it closed the connection during the handshake; check "}
@@ -77,12 +91,87 @@ deadline client::connect(std::size_t which, deadline end) {
            : "that it uses TLS")
       + ", and see its log: it may have too many connections"};
   }
-  is_proven_ = false;
   return end;
 }
 
+void client::note_start() {
+  is_proven_ = owes_answer_ = false;
+  since_ = limit_clock::now();
+  if (auto spread = nodes_->options.spread; spread > duration::zero())
+    lifetime_ = std::chrono::duration_cast<limit_clock::duration>(
+      spread * (0.5 + system_random()->fraction()));
+}
+
+void client::shake_hands(deadline end) {
+  auto patience = nodes_->options.timeout / 3;
+  while (!link_->next() && !session().is_ready()) {
+    if (age() >= patience ? go_back() : go_back_after_stall())
+      return;
+    auto look_at
+      = former_.link ? std::min(end, limit_clock::now() + patience / 8) : end;
+    if (!exchange(look_at) && look_at == end)
+      throw std::runtime_error{std::string{internal::too_late}};
+  }
+}
+
+void client::spread(deadline end) {
+  leave();
+  addresses_ = dialer{};
+  picks_at_random_ = true;
+  connect(system_random()->next(), end);
+}
+
+void client::leave() {
+  // The rest of a request must not follow later, nor the rest of a large reply.
+  if (link_ && session().is_ready() && link_->buffered_bytes() == 0) {
+    auto was_silent = is_silent(*link_);
+    former_ = {std::move(link_), index_, addresses_, owes_answer_, was_silent};
+  }
+  link_.reset();
+}
+
+bool client::look_back() {
+  constexpr std::size_t most_bytes = std::size_t{64} * 1024;
+  auto& link = former_.link;
+  if (!link)
+    return false;
+  try {
+    while (link->buffered_bytes() < most_bytes && link->receive())
+      while (link->next())
+        former_.owes_answer = false;
+    link->flush();
+  } catch (const std::exception&) {
+    stay();
+    return false;
+  }
+  if (link->buffered_bytes() >= most_bytes
+      || limit_clock::now() - link->last_heard() > longest_silence)
+    stay();
+  return link && !former_.owes_answer && !is_silent(*link);
+}
+
+bool client::go_back() {
+  if (!look_back())
+    return false;
+  link_ = std::move(former_.link);
+  index_ = former_.index;
+  addresses_ = std::move(former_.addresses);
+  note_start();
+  return true;
+}
+
+bool client::go_back_after_stall() {
+  return look_back() && former_.was_silent
+         && former_.index == nodes_->recommended && go_back();
+}
+
+void client::request(std::uint64_t id, const caf::message& what) {
+  session().request(id, what);
+  owes_answer_ = true;
+}
+
 std::size_t client::choose() {
-  if (is_proven_
+  if (is_proven_ && nodes_->options.spread == duration::zero()
       && (index_ != nodes_->recommended
           || (addresses_.has_several() && addresses_.has_failed())))
     link_.reset();
@@ -101,7 +190,7 @@ void client::recommend() {
 }
 
 void client::move_on() {
-  link_.reset();
+  leave();
   addresses_.note_failure();
   auto ours = index_;
   nodes_->preferred.compare_exchange_strong(ours, (index_ + 1)
@@ -117,7 +206,10 @@ bool client::exchange(deadline end) {
     std::min(end, limit_clock::now() + heartbeat_interval), stop_);
   // Callers that allow long calls also allow long pauses.
   auto max_silence = std::clamp<duration>(
-    nodes_->options.timeout, 3 * heartbeat_interval, 30 * heartbeat_interval);
+    nodes_->options.timeout, 3 * heartbeat_interval, longest_silence);
+  // Notifications are not worth a handshake with a node that is struggling.
+  if (stop_ >= 0 && has_one_address())
+    max_silence = longest_silence;
   auto now = limit_clock::now();
   if (!link_->receive() && now - link_->last_heard() > max_silence)
     throw std::runtime_error{"it sent no heartbeat for "
@@ -128,12 +220,14 @@ bool client::exchange(deadline end) {
 std::optional<packet> client::wait(deadline end) {
   has_sent_ = false;
   for (auto has_time = true;; has_time = exchange(end))
-    if (auto result = link_->next(); result || !has_time)
+    if (auto result = link_->next(); result || !has_time) {
+      owes_answer_ = owes_answer_ && !result;
       return result;
+    }
 }
 
 void client::keep_alive() {
-  if (!link_)
+  if (!link_ && !go_back_after_stall())
     return;
   try {
     // The end of the connection may be queued behind a heartbeat.

@@ -23,7 +23,9 @@ connect_options take_parameters(internal::url_reader& in) {
     if (in.has(key))
       in.refuse("has " + key + " twice; keep one");
     if (is_given && (value.empty() || value.find("-----") != value.npos))
-      in.refuse("needs a name after " + key + "=");
+      in.refuse(
+        (key == "spread" ? "needs a duration after " : "needs a name after ")
+        + key + "=");
     if (is_given)
       in.show(key, value);
     return value;
@@ -32,9 +34,16 @@ connect_options take_parameters(internal::url_reader& in) {
   auto& tls = result.tls;
   tls = {take("ssl-ca"), take("ssl-cert"), take("ssl-key")};
   result.server_name = take("ssl-name");
+  if (auto text = take("spread"); !text.empty()) {
+    auto spread = parse_duration(text);
+    if (!spread)
+      in.refuse("has spread=" + printable(text)
+                + ", which is no duration; use one such as spread=1m");
+    result.spread = *spread;
+  }
   if (!in.query.empty())
     in.refuse("has an unknown parameter " + printable(in.query.front().first)
-              + "; use ssl-ca, ssl-cert, ssl-key and ssl-name, and set "
+              + "; use ssl-ca, ssl-cert, ssl-key, ssl-name and spread, and set "
                 "everything else on the node");
   if (!tls.empty()
       && (tls.ca.empty() || tls.certificate.empty() || tls.key.empty()))

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/network/dialer.hpp"
 
+#include "leasehold/random.hpp"
 #include "leasehold/support/no_fork.hpp"
 
 #include <algorithm>
@@ -63,14 +64,22 @@ private:
 
 } // namespace
 
-dialer::dialer(endpoint name) : name_(std::move(name)) {
+dialer::dialer(endpoint name, bool is_random)
+  : name_(std::move(name)), is_random_(is_random) {
   // nop
 }
 
 descriptor dialer::dial(deadline& end, int stop) {
   if (!has_more()) {
     addresses_ = resolve(name_, end);
-    address_ranks::instance().sort(addresses_);
+    if (is_random_)
+      std::rotate(addresses_.begin(),
+                  addresses_.begin()
+                    + static_cast<std::ptrdiff_t>(system_random()->next()
+                                                  % addresses_.size()),
+                  addresses_.end());
+    else
+      address_ranks::instance().sort(addresses_);
     tried_ = 0;
   }
   for (;;) {

@@ -14,7 +14,8 @@ namespace leasehold::network {
 /// end with the one that failed last. Errors are std::runtime_error.
 class dialer {
 public:
-  explicit dialer(endpoint name = {});
+  /// With `is_random`, it starts with a random address instead.
+  explicit dialer(endpoint name = {}, bool is_random = false);
 
   const endpoint& name() const noexcept {
     return name_;
@@ -48,6 +49,7 @@ public:
 
 private:
   endpoint name_;
+  bool is_random_;
   std::vector<internal::socket_address> addresses_;
   std::size_t tried_ = 0;
   std::string present_;

@@ -5,6 +5,7 @@
 
 #include "leasehold/compat/inbox.hpp"
 #include "leasehold/network/connection.hpp"
+#include "leasehold/network/node_report.hpp"
 #include "leasehold/network/request_filter.hpp"
 #include "leasehold/support/passing_error.hpp"
 #include "leasehold/support/threads.hpp"
@@ -29,8 +30,14 @@ namespace {
 constexpr std::chrono::seconds max_handshake_time{5};
 constexpr std::chrono::milliseconds max_drain_time{300};
 
-/// A connection is pending until it has sent a request.
+/// A connection is pending until one of its requests was let in.
 constexpr std::size_t max_pending = 512;
+
+/// Handshakes go on for this long before others get a turn.
+constexpr std::chrono::milliseconds greeting_turn{1};
+
+/// While established connections have work, they get this many times as long.
+constexpr int established_share = 4;
 
 /// Subscribed actors of one connection.
 constexpr std::size_t max_sinks = 256;
@@ -56,6 +63,11 @@ struct peer {
   std::unordered_multiset<std::size_t> states;
   /// Its part of the node's `buffered_`.
   std::size_t buffered = 0;
+  deadline last_request;
+  /// It has made a call with a token.
+  bool is_holder = false;
+  /// Its handshake waits for its turn.
+  bool awaits_greeting = false;
   bool is_closed = false;
   std::set<caf::actor_id> sinks;
 };
@@ -64,6 +76,12 @@ std::size_t half_of_open_files() {
   rlimit limit{};
   ::getrlimit(RLIMIT_NOFILE, &limit);
   return limit.rlim_cur / 2;
+}
+
+bool has_token(const store_request* batch) {
+  return batch != nullptr && std::ranges::any_of(batch->ops, [](auto& op) {
+           return op.kind != backend::op_kind::acquire;
+         });
 }
 
 } // namespace
@@ -77,6 +95,7 @@ public:
               [this](const freed& x) { announce(x); }) {
     options_.max_connections = std::clamp<std::size_t>(options_.max_connections,
                                                        1, half_of_open_files());
+    report_.note_connections(0);
     options_.max_state_bytes
       = std::min(options_.max_state_bytes, 512 * mebibyte);
     options_.max_silence = std::min(options_.max_silence, max_duration);
@@ -104,7 +123,8 @@ public:
 
 private:
   event_loop::watch watch(const descriptor& fd, event_loop::handler on_event) {
-    auto result = loop_.add(fd.get(), EPOLLIN, std::move(on_event));
+    auto result
+      = loop_.add(fd.get(), EPOLLIN | EPOLLRDHUP, std::move(on_event));
     or_errno(result ? 0 : -1);
     return result;
   }
@@ -123,6 +143,7 @@ private:
       }
       keep_budget();
       loop_.run_round();
+      greet_some();
     }
   }
 
@@ -143,8 +164,10 @@ private:
     try {
       action(x);
       x.link.flush();
-      x.watch.change(x.link.unsent_bytes() != 0 ? EPOLLIN | EPOLLOUT
-                                                : +EPOLLIN);
+      x.watch.change(EPOLLRDHUP
+                     | (x.awaits_greeting            ? 0
+                        : x.link.unsent_bytes() != 0 ? EPOLLIN | EPOLLOUT
+                                                     : +EPOLLIN));
     } catch (const connection_closed&) {
       close(id, {});
     } catch (const std::exception& error) {
@@ -155,29 +178,26 @@ private:
   }
 
   /// Callers may still refer to the peer, so `reap` destroys it later.
-  void close(peer_id id, const std::string& why) {
+  void close(peer_id id, const std::string& why,
+             node_refusal kind = node_refusal::connection) {
     auto& x = peers_.at(id);
     if (std::exchange(x.is_closed, true))
       return;
     closed_.push_back(id);
+    if (!pending_.contains(id))
+      report_.note_connections(--established_);
     if (!why.empty())
-      report(x.address, why);
+      report_.note_refusal(x.address, kind, why);
   }
 
   void reap() {
     for (auto id : std::exchange(closed_, {})) {
       buffered_ -= peers_.at(id).buffered;
+      greetings_.erase({!silent_.contains(id), id});
       for (auto* group : {&silent_, &pending_, &subscribers_})
         group->erase(id);
       peers_.erase(id);
     }
-  }
-
-  void report(const std::string& address, const std::string& why) {
-    if (!options_.on_refused || limit_clock::now() < next_report_)
-      return;
-    next_report_ = limit_clock::now() + std::chrono::seconds{1};
-    options_.on_refused(address, why);
   }
 
   // Only a few at a time, so that a flood cannot starve the others.
@@ -195,7 +215,8 @@ private:
         make_room();
         admit(std::move(fd), from);
       } catch (const std::exception& error) {
-        report(to_string(from), error.what());
+        report_.note_refusal(to_string(from), node_refusal::connection,
+                             error.what());
       }
     }
   }
@@ -204,13 +225,8 @@ private:
   /// nothing.
   void make_room() {
     reap();
-    if (peers_.size() < options_.max_connections
-        && pending_.size() < max_pending)
+    if (pending_.size() < max_pending_)
       return;
-    if (pending_.empty())
-      throw std::runtime_error{"the node has reached its limit of "
-                               + std::to_string(options_.max_connections)
-                               + " connections"};
     // A real client is silent for a moment as well.
     auto& group = silent_.size() > pending_.size() / 2 ? silent_ : pending_;
     close(*group.begin(), "it sent no request while others were waiting");
@@ -223,7 +239,7 @@ private:
       tls.emplace(*tls_, "");
     }
     auto id = ++last_peer_;
-    auto reading = watch(fd, [this, id](auto) { read_from(id); });
+    auto reading = watch(fd, [this, id](auto events) { on_event(id, events); });
     auto& x
       = peers_
           .try_emplace(id, std::move(fd), std::move(tls), max_message_bytes())
@@ -241,7 +257,8 @@ private:
       tls_->refresh();
     } catch (const certificate_error& error) {
       next_refresh_ = limit_clock::now() + std::chrono::seconds{1};
-      report("-", error.what() + std::string{"; the old files stay in use"});
+      report_.log("-",
+                  error.what() + std::string{"; the old files stay in use"});
     }
   }
 
@@ -249,7 +266,43 @@ private:
     return options_.max_state_bytes + message_allowance;
   }
 
+  void on_event(peer_id id, std::uint32_t events) {
+    auto& x = peers_.at(id);
+    if (x.link.session().is_ready())
+      return read_from(id);
+    auto has_begun = !silent_.contains(id);
+    // After a stall, most of those who are waiting have given up.
+    if (!has_begun && tls_ && (events & EPOLLRDHUP) != 0)
+      return close(id, {});
+    greetings_.emplace(has_begun, id);
+    with_peer(id, [](peer& waiting) { waiting.awaits_greeting = true; });
+  }
+
+  /// Handshakes are costly, and get the time that established connections
+  /// leave. Those that have begun come first, and then the newest, whose
+  /// clients are the most likely to be still waiting at their end.
+  void greet_some() {
+    auto has_served = std::exchange(has_served_, false);
+    if (greetings_.empty())
+      return;
+    auto began = limit_clock::now();
+    if (!has_served || began >= next_greeting_) {
+      do {
+        auto id = greetings_.extract(*greetings_.rbegin()).value().second;
+        peers_.at(id).awaits_greeting = false;
+        read_from(id);
+      } while (!greetings_.empty()
+               && limit_clock::now() < began + greeting_turn);
+      auto now = limit_clock::now();
+      next_greeting_ = now + established_share * (now - began);
+    }
+    // The next round must not wait.
+    if (!greetings_.empty())
+      loop_.inbox()->post([] {});
+  }
+
   void read_from(peer_id id) {
+    has_served_ = has_served_ || !pending_.contains(id);
     with_peer(id, [&](peer& x) {
       if (x.link.receive())
         silent_.erase(id);
@@ -258,14 +311,54 @@ private:
     });
   }
 
-  void serve(peer_id id, peer& x, packet request) {
+  /// Returns false if there is no room. A call with a token gets that of the
+  /// connection which is missed least.
+  bool establish(peer_id id, bool is_holder) {
+    if (!pending_.contains(id))
+      return true;
+    if (established_ >= options_.max_connections) {
+      auto idle = is_holder ? least_needed() : 0;
+      if (idle == 0)
+        return false;
+      close(idle, "it was idle, and " + fullness(), node_refusal::full);
+    }
     pending_.erase(id);
+    report_.note_connections(++established_);
+    return true;
+  }
+
+  /// 0 if all established connections are busy.
+  peer_id least_needed() const {
+    peer_id result = 0;
+    std::pair lowest{true, deadline::max()};
+    for (auto& [id, x] : peers_)
+      if (std::pair rank{x.is_holder, x.last_request};
+          rank < lowest && !x.is_closed && x.outstanding == 0
+          && x.link.buffered_bytes() == 0 && !pending_.contains(id)) {
+        lowest = rank;
+        result = id;
+      }
+    return result;
+  }
+
+  std::string fullness() const {
+    return "the node has reached its limit of "
+           + std::to_string(options_.max_connections)
+           + " connections; raise max-connections, or add nodes";
+  }
+
+  void serve(peer_id id, peer& x, packet request) {
+    auto* batch = content_as<store_request>(request.content);
+    auto is_holder = has_token(batch);
+    x.is_holder = x.is_holder || is_holder;
+    x.last_request = limit_clock::now();
+    auto has_room = establish(id, is_holder);
     if (x.link.unsent_bytes() > max_message_bytes())
       throw std::runtime_error{"it sends requests but reads no replies"};
     if (request.content.match_elements<watch_freed>())
-      return subscribe(id, x, request.sender);
+      return has_room ? subscribe(id, x, request.sender)
+                      : close(id, fullness(), node_refusal::full);
     // Until it is answered, each operation takes more memory than on the wire.
-    auto* batch = content_as<store_request>(request.content);
     auto weight
       = request.bytes + 512 * (batch != nullptr ? batch->ops.size() + 1 : 128);
     std::vector<std::size_t> states;
@@ -279,16 +372,22 @@ private:
           is_over_limit = x.outstanding > 0
                           && x.states.count(states.back()) > max_state_copies;
         }
-    auto* refusal = is_stopping_ ? "the node is shutting down"
-                    : is_over_limit
-                      ? "too many requests of this client are unanswered"
-                    : in_flight_ > memory_budget ? "the node is overloaded"
-                                                 : nullptr;
+    // The last quarter is kept for calls with a token.
+    auto budget = is_holder ? memory_budget : memory_budget / 4 * 3;
+    auto refusal = is_stopping_ ? "the node is shutting down"
+                   : !has_room  ? fullness()
+                   : is_over_limit
+                     ? "too many requests of this client are unanswered"
+                   : in_flight_ > budget ? "the node is overloaded"
+                                         : "";
     ++x.outstanding;
     in_flight_ += weight;
     auto reply = [this, id, weight, states, to = request.sender,
-                  answer = request.id.response_id()](const caf::message& what) {
+                  answer = request.id.response_id(), from = x.address,
+                  asked = node_report::of(batch)](const caf::message& what) {
       in_flight_ -= weight;
+      has_served_ = true;
+      report_.note_answer(from, asked, what);
       with_peer(id, [&](peer& requester) {
         --requester.outstanding;
         for (auto hash : states)
@@ -296,10 +395,13 @@ private:
         requester.link.session().send(to, answer, what);
       });
     };
-    if (refusal != nullptr)
-      reply(request_filter::refusal(request.content, ec::unavailable, refusal));
-    else
-      filter_.handle(std::move(request), reply);
+    if (refusal.empty())
+      return filter_.handle(std::move(request), reply);
+    if (!is_stopping_)
+      report_.note_refusal(
+        x.address, has_room ? node_refusal::overloaded : node_refusal::full,
+        refusal);
+    reply(request_filter::refusal(request.content, ec::unavailable, refusal));
   }
 
   void subscribe(peer_id id, peer& x, caf::actor_id sink) {
@@ -333,7 +435,8 @@ private:
     auto now = limit_clock::now();
     for (auto& entry : peers_) {
       // This process may have been suspended, and the heartbeats be unread.
-      if (now - entry.second.link.last_heard() > options_.max_silence)
+      if (now - entry.second.link.last_heard() > options_.max_silence
+          && !entry.second.awaits_greeting)
         read_from(entry.first);
       with_peer(entry.first, [&](peer& x) {
         if (!x.link.session().is_ready()
@@ -360,6 +463,7 @@ private:
   }
 
   node_options options_;
+  node_report report_{options_};
   endpoint where_;
   event_loop loop_;
   event_loop::timer timer_;
@@ -371,11 +475,18 @@ private:
   peer_id last_peer_ = 0;
   std::set<peer_id> silent_;
   std::set<peer_id> pending_;
+  std::size_t max_pending_
+    = std::clamp<std::size_t>(half_of_open_files() / 2, 1, max_pending);
+  std::size_t established_ = 0;
+  /// The handshakes that wait for their turn, and whether they have begun.
+  std::set<std::pair<bool, peer_id>> greetings_;
+  deadline next_greeting_;
+  /// In this round, an established connection has had work.
+  bool has_served_ = false;
   std::set<peer_id> subscribers_;
   std::vector<peer_id> closed_;
   std::size_t buffered_ = 0;
   std::size_t in_flight_ = 0;
-  deadline next_report_ = deadline::min();
   deadline next_refresh_ = deadline::min();
   bool is_stopping_ = false;
   std::thread thread_;

@@ -6,13 +6,17 @@
 #include "leasehold/duration.hpp"
 #include "leasehold/error.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/run_note.hpp"
 #include "leasehold/tls_files.hpp"
+#include "leasehold/token.hpp"
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace leasehold {
@@ -28,6 +32,46 @@ struct node_rights {
   std::vector<std::string> work_prefixes = {};
 };
 
+/// Why a node has refused a request, or closed a connection.
+enum class node_refusal : std::uint8_t {
+  /// It has `max_connections`.
+  full,
+  /// Too many requests are unanswered.
+  overloaded,
+  /// The request is beyond the `node_rights`.
+  not_allowed,
+  /// The connection has broken a rule or a limit, or its handshake has failed.
+  connection,
+};
+
+/// Hears of the work of a node. It is called on the node's thread, and must not
+/// block or throw. An `operation` is "acquire", "read", "checkpoint", "renew",
+/// "release", "forget", "fence", "list" or "sweep".
+class node_observer {
+public:
+  virtual ~node_observer() = default;
+
+  /// The number of connections that it serves, at the start and after a change.
+  virtual void on_connections(std::size_t /*count*/, std::size_t /*limit*/) {
+    // nop
+  }
+
+  /// It has answered a request that begins with `operation`.
+  virtual void on_request(std::string_view /*operation*/, duration /*took*/) {
+    // nop
+  }
+
+  /// So many operations of that request have ended with `code`.
+  virtual void on_operations(std::string_view /*operation*/, ec /*code*/,
+                             std::size_t /*count*/) {
+    // nop
+  }
+
+  virtual void on_refusal(node_refusal /*why*/) {
+    // nop
+  }
+};
+
 struct node_options {
   /// "ADDRESS:PORT"; port 0 picks a free one. Any address other than loopback
   /// needs `tls`.
@@ -40,20 +84,31 @@ struct node_options {
   /// Larger checkpoints are refused with `state_too_large`.
   std::size_t max_state_bytes = default_max_state_bytes;
 
-  /// Lowered to half of the process's limit on open files.
+  /// Lowered to half of the process's limit on open files. At the limit, a call
+  /// with a token takes the place of an idle connection, and others are
+  /// refused.
   std::size_t max_connections = 4096;
 
   /// A client that sends nothing for this long, not even a heartbeat, is
   /// disconnected.
   duration max_silence = std::chrono::seconds{30};
 
-  /// Told why the node closed a connection, at most once a second. Called on
-  /// the node's thread; must not block or throw.
+  /// Told why the node closed a connection or refused a request, at most once a
+  /// second. Called on the node's thread; must not block or throw.
   std::function<void(const std::string& peer, const std::string& why)>
     on_refused = {};
 
   /// Told after each call whether the store failed, or `none`. Likewise.
   std::function<void(ec code, const std::string& detail)> on_store = {};
+
+  /// Told that the client at `peer` has ended a lease by a fence. `note` has
+  /// the user and the reason that the client gave. Likewise.
+  std::function<void(const std::string& peer, const token& tok,
+                     const run_note& note)>
+    on_break = {};
+
+  /// May be null.
+  std::shared_ptr<node_observer> observer = {};
 };
 
 struct connect_options {
@@ -68,6 +123,11 @@ struct connect_options {
   duration timeout = std::chrono::seconds{3};
 
   std::size_t max_state_bytes = default_max_state_bytes;
+
+  /// If it is positive, each connection goes to a random node, and is made anew
+  /// after about this time. Otherwise the endpoints are tried in their order,
+  /// and a connection lasts as long as it works.
+  duration spread{0};
 };
 
 inline constexpr std::uint16_t default_peer_port = 4801;

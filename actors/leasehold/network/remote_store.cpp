@@ -23,6 +23,9 @@ namespace {
 using backend::failure;
 using internal::result_of;
 
+/// A session leaves the only address at most this often for a failing store.
+constexpr std::chrono::seconds reconnect_pause{1};
+
 /// The parts of a reply that have a code and a detail.
 template <class Reply>
 std::span<Reply> answers_in(Reply& x) {
@@ -170,8 +173,14 @@ private:
     std::lock_guard lock{mtx_};
     client_.keep_alive();
     outgoing message{std::move(request)};
-    auto count = nodes_->endpoints.size();
+    if (client_.should_spread())
+      spread(end);
     auto first = client_.choose();
+    auto count = nodes_->endpoints.size();
+    // Behind a load balancer, a new connection may reach another node.
+    if (client_.is_connected() && client_.has_one_address()
+        && client_.age() >= reconnect_pause)
+      ++count;
     failure result{ec::store_failed, ec::none, {}};
     auto note = [&](const std::exception& error) {
       result.detail.append(result.detail.empty() ? "" : "; ")
@@ -194,7 +203,8 @@ private:
       try {
         if (!client_.is_connected()) {
           auto share = connect(first + i,
-                               now + (end - now) / static_cast<int>(count - i));
+                               now + (end - now) / static_cast<int>(count - i),
+                               i + 1 == count);
           // Every command starts with a read. If this node's database hangs,
           // find out while there is time for the next node.
           if (!writes && !is_last())
@@ -247,9 +257,7 @@ private:
     }
     if (works)
       client_.recommend();
-    else if (may_have_acted
-             && (nodes_->endpoints.size() > 1
-                 || client_.addresses().has_several()))
+    else if (may_have_acted && !(is_last && client_.has_one_address()))
       client_.move_on();
     return works || may_have_acted || is_last;
   }
@@ -259,7 +267,7 @@ private:
   }
 
   caf::message round_trip(const outgoing& request, deadline end) {
-    client_.session().request(++last_id_, request);
+    client_.request(++last_id_, request);
     auto got = client_.wait(end);
     if (!got)
       throw std::runtime_error{std::string{internal::too_late}};
@@ -268,8 +276,33 @@ private:
     return std::move(got->content);
   }
 
-  deadline connect(std::size_t which, deadline end) {
-    auto share = client_.connect(which, end);
+  /// Changes to a random node, if that works within a third of the time.
+  void spread(deadline end) {
+    auto now = limit_clock::now();
+    auto until = now + (end - now) / 3;
+    try {
+      client_.spread(until);
+      auto got = round_trip(list_request{probe_query()}, until);
+      if (auto* page = content_as<backend::listing>(got);
+          page != nullptr && page->code == ec::none)
+        return client_.stay();
+    } catch (const std::exception&) {
+      // The call goes on with the connection that it had.
+    }
+    if (!client_.go_back())
+      client_.move_on();
+  }
+
+  deadline connect(std::size_t which, deadline end, bool is_last) {
+    auto share = end;
+    try {
+      share = client_.connect(which, end);
+    } catch (const std::runtime_error&) {
+      if (!is_last || client_.addresses().has_more()
+          || limit_clock::now() >= end || !client_.go_back())
+        throw;
+    }
+    client_.stay();
     // Between calls, nobody else would send or miss heartbeats.
     if (!heartbeats_)
       heartbeats_ = internal::start_listener([this](internal::listener_stop) {

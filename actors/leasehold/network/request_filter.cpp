@@ -39,6 +39,15 @@ listing unless_stale(listing answer) {
   return answer;
 }
 
+/// Takes a small state off `room`, and leaves others out of the reply.
+void defer_beyond(std::size_t& room, backend::outcome& got) {
+  auto bytes = got.ok() && got.previous.state ? got.previous.state->size() : 0;
+  if (bytes <= std::min<std::size_t>(room, backend::small_state_bytes))
+    room -= bytes;
+  else if (bytes >= 1024)
+    got.defer_state(bytes);
+}
+
 } // namespace
 
 /// A list that is put together from the prefixes that the client may see, and
@@ -190,6 +199,7 @@ void request_filter::execute(store_request request, const on_reply& reply) {
     /// The lease that it would free.
     std::string freed_id;
     bool is_screened;
+    bool may_defer_state;
   };
 
   std::vector<place> places;
@@ -208,8 +218,8 @@ void request_filter::execute(store_request request, const on_reply& reply) {
         allowed.not_after = 0;
       auto frees = op.kind == op_kind::release || op.kind == op_kind::forget
                    || op.kind == op_kind::fence;
-      places.push_back(
-        {result->outcomes.size(), frees ? op.work_id : "", is_screened});
+      places.push_back({result->outcomes.size(), frees ? op.work_id : "",
+                        is_screened, op.may_defer_state()});
       allowed.ops.push_back(std::move(op));
       verdict = unanswered<backend::outcome>(ec::unknown_outcome);
     }
@@ -218,12 +228,15 @@ void request_filter::execute(store_request request, const on_reply& reply) {
   ask(std::move(allowed), store_reply{},
       [this, reply, result, at = std::move(places)](store_reply answer) {
         freed notice;
+        auto room = inline_state_bytes;
         if (answer.outcomes.size() == at.size())
           for (std::size_t i = 0; i < at.size(); ++i) {
             if (answer.outcomes[i].ok() && !at[i].freed_id.empty())
               notice.work_ids.push_back(at[i].freed_id);
             if (at[i].is_screened)
               fleet_screen::conceal(answer.outcomes[i]);
+            if (at[i].may_defer_state)
+              defer_beyond(room, answer.outcomes[i]);
             result->outcomes[at[i].index] = std::move(answer.outcomes[i]);
           }
         reply(std::move(*result));

@@ -35,6 +35,10 @@ inline bool may_return_state(const backend::operation& op) noexcept {
          || op.kind == backend::op_kind::read;
 }
 
+/// What a reply includes of the small states that may be deferred, beyond those
+/// under 1 KiB.
+inline constexpr std::size_t inline_state_bytes = mebibyte / 4;
+
 /// The second code of a `store_failed` that comes from the node's rights.
 inline constexpr auto not_allowed = ec::invalid_argument;
 

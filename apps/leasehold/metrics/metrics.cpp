@@ -3,7 +3,9 @@
 
 #include "leasehold/caf.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/metrics/node_metrics.hpp"
 #include "leasehold/metrics/process_stats.hpp"
+#include "leasehold/metrics/request_labels.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
@@ -44,17 +46,9 @@ buckets margin_buckets(duration ttl) {
   return result;
 }
 
-const buckets request_buckets{0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05,
-                              0.1,    0.25,  0.5,    1,     2.5,  5,     10};
 const buckets stop_buckets{0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60};
 const buckets gap_buckets{0.002, 0.01, 0.05, 0.25, 1, 5, 30, 60, 300, 3600};
 const buckets size_buckets{100, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8};
-
-// What a store said of a lease that it knows; anything else is an error.
-bool is_refusal(ec code) {
-  return code == ec::lease_held || code == ec::not_due || code == ec::fenced
-         || code == ec::lease_expired || code == ec::lease_window_exhausted;
-}
 
 // -- gauges that are computed when they are asked for -------------------------
 
@@ -406,14 +400,12 @@ public:
       for (auto* outcome : {"ok", "refused", "error"})
         all_.emplace(std::pair{operation, outcome},
                      &in.Add({{"operation", operation}, {"outcome", outcome}},
-                             request_buckets));
+                             request_buckets()));
   }
 
   void note(std::string_view operation, const result_info& info) const {
-    auto* outcome = info.code == ec::none   ? "ok"
-                    : is_refusal(info.code) ? "refused"
-                                            : "error";
-    all_.find({operation, outcome})->second->Observe(to_seconds(info.took));
+    all_.find({operation, outcome_label(info.code)})
+      ->second->Observe(to_seconds(info.took));
   }
 
 private:
@@ -599,6 +591,10 @@ std::shared_ptr<pool_metrics> metrics::add_pool(const std::string& name,
 void metrics::remove_pool(const std::string& name) {
   std::lock_guard guard{impl_->mtx};
   impl_->pools.erase(name);
+}
+
+std::shared_ptr<node_observer> metrics::add_node() {
+  return count_node_in(impl_->all.registry);
 }
 
 void metrics::begin_stop() {

@@ -4,6 +4,7 @@
 #include "leasehold/event_stream.hpp"
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/metrics/status.hpp"
+#include "leasehold/network/options.hpp"
 #include "leasehold/process/supervisor.hpp"
 
 #include <memory>
@@ -35,6 +36,9 @@ public:
 
   /// Drops its series, which `add_pool` would continue.
   void remove_pool(const std::string& name);
+
+  /// The result must not be called after the end of this object.
+  std::shared_ptr<node_observer> add_node();
 
   /// From now on runs end because the process stops.
   void begin_stop();

@@ -53,6 +53,10 @@ public:
   /// Returns the observer for a VACUUM.
   event_stream_ptr add_vacuum();
 
+  std::shared_ptr<node_observer> add_node() {
+    return metrics_.add_node();
+  }
+
   void remove_election(const std::string& name);
 
   /// The units of a pool have changed.

@@ -9,7 +9,7 @@
 #include "leasehold/exit_mode.hpp"
 #include "leasehold/fleet/view.hpp"
 #include "leasehold/metrics/session_board.hpp"
-#include "leasehold/tls/certificate_dates.hpp"
+#include "leasehold/store/certificates.hpp"
 
 #include <array>
 #include <chrono>
@@ -154,12 +154,6 @@ struct store_status {
   /// The store's clock minus ours; counts only after a look that went well.
   duration clock_offset{0};
   steady_time at;
-};
-
-struct certificate_status {
-  /// "node" or "store".
-  std::string use;
-  internal::certificate_term term;
 };
 
 struct process_status {

@@ -2,9 +2,9 @@
 #include "leasehold/pool/pool_program.hpp"
 
 #include "leasehold/exit_code.hpp"
+#include "leasehold/log/certificate_watch.hpp"
 #include "leasehold/log/log_files.hpp"
 #include "leasehold/log/supervisor_log.hpp"
-#include "leasehold/pool/certificate_watch.hpp"
 #include "leasehold/pool/failure_hook.hpp"
 #include "leasehold/pool/reload.hpp"
 #include "leasehold/pool/running_pools.hpp"
@@ -141,8 +141,9 @@ public:
     }
     try {
       if (!settings_.network.listen.empty())
-        node_ = start_serving(pools_.system(), pools_.store(),
-                              settings_.network, log_, outages_);
+        node_
+          = start_serving(pools_.system(), pools_.store(), settings_.network,
+                          log_, outages_, monitor_.add_node());
     } catch (const std::runtime_error& x) {
       log_.write(log_level::error, "node_failed", {{"detail", x.what()}});
       return exit_code_of(x);
@@ -262,7 +263,9 @@ private:
   // Declared after all members that its last callbacks use.
   process::supervisor children_{folder_, options_};
   running_pools pools_;
-  certificate_watch certificates_{source_, settings_.network, monitor_, log_};
+  certificate_watch certificates_{
+    source_, settings_.network, log_,
+    std::bind_front(&monitor::note_certificates, &monitor_)};
   std::unique_ptr<backend::listener> quota_
     = watch_quota(source_, [this](auto& space, bool warns) {
         monitor_.note_space(space.used_bytes, space.quota_bytes);

@@ -8,7 +8,8 @@ namespace leasehold::app {
 
 std::unique_ptr<node> start_serving(caf::actor_system& sys, backend_actor store,
                                     const config::network_options& settings,
-                                    logger& log, outage_log& outages) {
+                                    logger& log, outage_log& outages,
+                                    std::shared_ptr<node_observer> counts) {
   node_options options;
   options.listen = settings.listen;
   options.tls = {settings.ca, settings.certificate, settings.key};
@@ -23,6 +24,17 @@ std::unique_ptr<node> start_serving(caf::actor_system& sys, backend_actor store,
     outages.read({.kind = event_kind::acquire,
                   .result = {.code = code, .detail = detail}});
   };
+  options.observer = std::move(counts);
+  options.on_break
+    = [&log](const std::string& peer, const token& tok, const run_note& note) {
+        log.write(log_level::warning, "lease_broken",
+                  {{"work", tok.work_id()},
+                   {"token", std::to_string(tok.number())},
+                   {"from", tok.holder_id()},
+                   {"by", note.by},
+                   {"reason", note.reason},
+                   {"peer", peer}});
+      };
   auto result = std::make_unique<node>(sys, std::move(store), options);
   log.write(log_level::info, "node_listening",
             {{"address", result->address()},

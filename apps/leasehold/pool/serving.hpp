@@ -13,6 +13,7 @@ namespace leasehold::app {
 /// @throws std::runtime_error if it cannot.
 std::unique_ptr<node> start_serving(caf::actor_system& sys, backend_actor store,
                                     const config::network_options& settings,
-                                    logger& log, outage_log& outages);
+                                    logger& log, outage_log& outages,
+                                    std::shared_ptr<node_observer> counts);
 
 } // namespace leasehold::app

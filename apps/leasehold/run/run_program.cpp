@@ -6,6 +6,7 @@
 #include "leasehold/identifier.hpp"
 #include "leasehold/leader.hpp"
 #include "leasehold/lease_actor.hpp"
+#include "leasehold/log/certificate_watch.hpp"
 #include "leasehold/log/event_log.hpp"
 #include "leasehold/log/supervisor_log.hpp"
 #include "leasehold/process/shortage.hpp"
@@ -458,6 +459,13 @@ int run_command(const run_settings& settings,
       log.write(log_level::warning, "store_filling",
                 {{"detail", space.warning}});
   });
+  // Cron would mail the warning for each short run.
+  const certificate_watch certificates{
+    source,
+    {},
+    log,
+    {},
+    settings.is_election ? duration::zero() : std::chrono::minutes{10}};
   return program.run();
 }
 

@@ -3,11 +3,18 @@
 
 #include "leasehold/backend/open.hpp"
 #include "leasehold/config/options.hpp"
-#include "leasehold/tls_files.hpp"
+#include "leasehold/tls/certificate_dates.hpp"
 
+#include <string>
 #include <string_view>
 
 namespace leasehold::app {
+
+struct certificate_status {
+  /// "node" or "store".
+  std::string use;
+  internal::certificate_term term;
+};
 
 /// The CA and the certificate that a store's URL names, if any.
 tls_files certificates_of(const backend::store_source& source);

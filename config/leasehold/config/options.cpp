@@ -312,7 +312,7 @@ constexpr std::array options{
     "Clients can see and change only work whose ID starts with one of these.",
     "[billing/]"},
   option{"network.max-connections", count, "4096", "8 1000000",
-    "How many connections the node accepts. A client uses up to five.",
+    "How many connections the node serves. A client uses up to five.",
     "500"},
   option{"network.max-checkpoint-size", size, "16MiB", "1 512MiB",
     "Size limit for the checkpoints of clients.",

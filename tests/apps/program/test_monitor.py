@@ -196,6 +196,8 @@ class MetricsPage(MonitorTest):
             page = dict(re.findall(r"^\| `(\w+)` \| (\w+) \|", f.read(), re.M))
         # These need TLS; see tests/network/test_certificates.py.
         types |= {x: "gauge" for x in page if "_certificate_" in x}
+        # These need a node; see tests/network/test_load.py.
+        types |= {x: page[x] for x in page if x.startswith("leasehold_node_")}
         # These need etcd; see tests/backends/strangers.py.
         types |= {f"leasehold_store_{x}_bytes": "gauge"
                   for x in ("used", "quota")}

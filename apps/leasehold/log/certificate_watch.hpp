@@ -3,10 +3,12 @@
 
 #include "leasehold/backend/open.hpp"
 #include "leasehold/config/options.hpp"
-#include "leasehold/metrics/status.hpp"
+#include "leasehold/store/certificates.hpp"
 #include "leasehold/tls/tls.hpp"
 
 #include <atomic>
+#include <chrono>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -15,24 +17,26 @@
 namespace leasehold::app {
 
 class logger;
-class monitor;
 
 /// Follows the certificates of the node and of the store's URL, and logs when
 /// they expire or are renewed. If there are any, it has a thread, so that a
 /// slow file system delays no signal.
 class certificate_watch {
 public:
+  using on_look = std::function<void(std::vector<certificate_status>)>;
+
+  /// `tell` may be null. The first look comes after `delay`.
   certificate_watch(const backend::store_source& source,
-                    const config::network_options& network, monitor& status,
-                    logger& log);
+                    const config::network_options& network, logger& log,
+                    on_look tell, duration delay = {});
 
   /// Logs all problems again, as it does once a day by itself.
   void remind() noexcept {
-    next_reminder_ = steady_time{};
+    next_reminder_.store({});
   }
 
 private:
-  void look_until(const std::stop_token& stop);
+  void look_until(const std::stop_token& stop, duration delay);
 
   void look();
 
@@ -47,11 +51,11 @@ private:
   tls_files node_files_;
   /// Accepts and refuses the same files as that of the node.
   std::optional<internal::tls_context> node_;
-  monitor& monitor_;
+  on_look tell_;
   logger& log_;
   /// The texts of the last look.
   std::set<std::string> known_;
-  std::atomic<steady_time> next_reminder_{};
+  std::atomic<std::chrono::steady_clock::time_point> next_reminder_{};
   std::jthread thread_;
 };
 

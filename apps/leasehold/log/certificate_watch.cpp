@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/pool/certificate_watch.hpp"
+#include "leasehold/log/certificate_watch.hpp"
 
 #include "leasehold/log/log.hpp"
-#include "leasehold/metrics/monitor.hpp"
-#include "leasehold/store/certificates.hpp"
 
 #include <chrono>
 #include <condition_variable>
@@ -14,22 +12,25 @@ namespace leasehold::app {
 
 certificate_watch::certificate_watch(const backend::store_source& source,
                                      const config::network_options& network,
-                                     monitor& status, logger& log)
-  : store_files_(certificates_of(source)), monitor_(status), log_(log) {
+                                     logger& log, on_look tell, duration delay)
+  : store_files_(certificates_of(source)), tell_(std::move(tell)), log_(log) {
   if (!network.listen.empty())
     node_files_ = {network.ca, network.certificate, network.key};
   if (store_files_.empty() && node_files_.empty())
     return;
-  look();
-  thread_
-    = std::jthread{[this](const std::stop_token& stop) { look_until(stop); }};
+  if (delay == duration::zero())
+    look();
+  thread_ = std::jthread{
+    [this, delay](const std::stop_token& stop) { look_until(stop, delay); }};
 }
 
-void certificate_watch::look_until(const std::stop_token& stop) {
+void certificate_watch::look_until(const std::stop_token& stop,
+                                   duration delay) {
   std::mutex mtx;
   std::condition_variable_any never;
   std::unique_lock guard{mtx};
-  while (!never.wait_for(guard, stop, std::chrono::seconds{1},
+  while (!never.wait_for(guard, stop,
+                         std::exchange(delay, {}) + std::chrono::seconds{1},
                          [&] { return stop.stop_requested(); }))
     look();
 }
@@ -49,7 +50,8 @@ void certificate_watch::look() {
   if (node_)
     for (auto& x : node_->dates().terms())
       result.push_back({"node", x});
-  monitor_.note_certificates(result);
+  if (tell_)
+    tell_(result);
   std::set<std::string> texts{refusal};
   for (auto& [use, x] : result)
     if (auto is_new = !known_.contains(x.text);
