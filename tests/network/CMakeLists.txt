@@ -21,6 +21,9 @@ leasehold_add_test(peers
   SOURCES peers_test.cpp
   LINK leasehold::network
   LABELS network realtime)
+target_sources(peers_test PRIVATE ../support/tcp_proxy.cpp)
+leasehold_test(peers.long COMMAND $<TARGET_FILE:peers_test> --run_test=@long)
+set_tests_properties(peers.long PROPERTIES LABELS "network;realtime" TIMEOUT 600)
 
 set(private_network "${PROJECT_SOURCE_DIR}/tests/support/private_network")
 leasehold_test(peers.names
@@ -44,6 +47,10 @@ if(TARGET leasehold)
   add_node_test(main test_nodes.py CLASSES Serving)
   add_node_test(program test_nodes.py)
   add_node_test(certificates test_certificates.py)
+  add_node_test(load test_load.py
+    CLASSES NarrowLink Queued Balanced Stalled Watched)
+  add_node_test(load.long test_load.py
+    CLASSES NarrowLinkBars MediumNarrowLinkBars Starved StarvedBars)
   add_node_test(guide test_guide.py "${private_network}")
   add_node_test(names test_names.py "${private_network}")
 endif()

@@ -9,20 +9,22 @@ target_link_libraries(ordinary_holder PRIVATE
 leasehold_use_precompiled(ordinary_holder)
 
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
-leasehold_test(ordinary.postgres
-  COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/run.py"
-          "${PROJECT_BINARY_DIR}"
-  NEEDS leasehold ordinary_holder)
-# Alone: a server that is starved as all holders return makes the outage longer.
-set_tests_properties(ordinary.postgres PROPERTIES
-  LABELS "ordinary;realtime" TIMEOUT 1200 SKIP_RETURN_CODE 77 RUN_SERIAL ON)
-
-foreach(group sentinel mariadb-group)
-  leasehold_test(ordinary.${group}
+function(add_ordinary_test name)
+  leasehold_test(ordinary.${name}
     COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/run.py"
-            "${PROJECT_BINARY_DIR}" --store ${group}
-            --ways pool-actor singleton program-run
+            "${PROJECT_BINARY_DIR}" ${ARGN}
     NEEDS leasehold ordinary_holder)
-  set_tests_properties(ordinary.${group} PROPERTIES
-    LABELS "ordinary;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
+  set_tests_properties(ordinary.${name} PROPERTIES
+    LABELS "ordinary;realtime" TIMEOUT 1200 SKIP_RETURN_CODE 77)
+endfunction()
+
+set(loads narrow-link node-full busy-scheduler)
+set(some_ways --ways pool-actor singleton program-run)
+add_ordinary_test(postgres --without ${loads})
+add_ordinary_test(load --events ${loads} ${some_ways})
+add_ordinary_test(load.long --events ${loads})
+foreach(group sentinel mariadb-group)
+  add_ordinary_test(${group} --store ${group} ${some_ways})
 endforeach()
+# Alone: a server that is starved as all holders return makes the outage longer.
+set_tests_properties(ordinary.postgres ordinary.load.long PROPERTIES RUN_SERIAL ON)

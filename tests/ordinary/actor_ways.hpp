@@ -30,7 +30,20 @@ struct host {
       sys, {.holder_id = holder_name(),
             .observer = std::move(observer),
             .peers = *open_peers(sys, {.listen = "127.0.0.1:0"})})) {
-    // nop
+    if (!internal::environment_value("BLOCKS").empty())
+      blocker = std::jthread{
+        [this](const std::stop_token& stop) { block_scheduler(stop); }};
+  }
+
+  /// Occupies both threads of the scheduler between two gates.
+  void block_scheduler(const std::stop_token& stop) {
+    while (!is_open("blocked") && !stop.stop_requested())
+      std::this_thread::sleep_for(look_interval);
+    for (int i = 0; i < 2 && !stop.stop_requested(); ++i)
+      sys.spawn([] {
+        while (!is_open("unblocked"))
+          std::this_thread::sleep_for(look_interval);
+      });
   }
 
   ~host() {
@@ -66,6 +79,7 @@ struct host {
   quiet_config config;
   caf::actor_system sys{config};
   lease_actor lease;
+  std::jthread blocker;
 };
 
 // -- workers ------------------------------------------------------------------

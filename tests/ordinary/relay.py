@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A proxy that outlives its server, and can lose its answers.
+"""A proxy that outlives its server, and can delay or lose its answers.
 
 One thread serves all connections. With a thread for each, hundreds that come
 back at once would make an outage last longer on a busy machine.
@@ -13,6 +13,25 @@ LOOP = asyncio.new_event_loop()
 threading.Thread(target=LOOP.run_forever, daemon=True).start()
 
 
+class Link:
+    """What all relays share: so many bytes a second, or no limit."""
+
+    rate = None
+    free_at = 0
+
+    def send(self, action, size=0):
+        now = LOOP.time()
+        if not self.rate and self.free_at + 0.1 < now:
+            return action()
+        # Each at a time of its own, which keeps their order.
+        self.free_at = (max(self.free_at, now) + 1e-6
+                        + size / (self.rate or 1e9))
+        return LOOP.call_at(self.free_at, action)
+
+
+LINK = Link()
+
+
 class End(asyncio.Protocol):
     """Passes on what `admit` agrees to, and else ends the connection."""
 
@@ -24,11 +43,12 @@ class End(asyncio.Protocol):
         if self.other.is_closing() or not self.admit(data):
             self.other.close()
         else:
-            self.other.write(data)
+            LINK.send(lambda: self.other.is_closing()
+                      or self.other.write(data), len(data))
 
     def connection_lost(self, error):
         if self.other:
-            self.other.close()
+            LINK.send(self.other.close)
 
 
 class ClientEnd(End):

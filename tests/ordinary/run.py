@@ -26,6 +26,9 @@ def parse_arguments():
         names = [x.name for x in rows]
         parser.add_argument(option, nargs="*", choices=names, default=names,
                             metavar="NAME", help=", ".join(names))
+    parser.add_argument("--without", nargs="*", default=(), metavar="NAME",
+                        choices=[x.name for x in table.EVENTS],
+                        help="events to leave out")
     parser.add_argument("--outage", type=float, default=8, metavar="SECONDS",
                         help="how long each outage lasts (default: 8)")
     parser.add_argument("--keep", type=Path, metavar="FOLDER",
@@ -40,7 +43,8 @@ def can_happen(event, store):
         return store in stage.GROUPS and event.outage == "store_switched"
     return store != "sqlite" or not (
         event.outage in ("store_stopped", "user_rotated")
-        or event.outage == "connections_dropped" and not event.through_node)
+        or event.outage in ("connections_dropped", "link_narrowed")
+        and not event.through_node)
 
 
 class Run:
@@ -102,6 +106,7 @@ def main():
     stage.use(how.build, how.store)
     run = Run(how)
     played = [x for x in table.EVENTS if x.name in how.events
+              and x.name not in how.without
               and can_happen(x, how.store) and table.cells_of(x, run.ways)]
     for event in table.NO_EVENT, *played:
         run.play(event)

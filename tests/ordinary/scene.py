@@ -36,8 +36,8 @@ def mentions(request, text):
 
 class Scene(Stage):
     def __init__(self, build, event, cells, outage_seconds):
-        super().__init__(build)
         self.event = event
+        super().__init__(build)
         self.cells = cells
         self.outage_seconds = outage_seconds
         if event.outage == "user_rotated":
@@ -62,7 +62,9 @@ class Scene(Stage):
     # -- processes ------------------------------------------------------------
 
     def environment(self, more):
-        return super().environment({"QUIET": "1", **more})
+        blocks = self.event.outage == "schedulers_blocked"
+        return super().environment({"QUIET": "1", "BLOCKS": "1" * blocks,
+                                    **more})
 
     def command_for(self, holder, cell):
         verb, work = cell.way.process, str(HERE / "work.sh")
@@ -153,7 +155,8 @@ class Scene(Stage):
                 and any(x.moment == "waiting" for x in cells)):
             return self.relayed_url(self.note_request)
         if (self.event.through_node
-                or self.event.outage == "connections_dropped"):
+                or self.event.outage in ("connections_dropped",
+                                         "link_narrowed")):
             return self.relayed_url(lambda request: None)
         return self.url
 

@@ -3,6 +3,7 @@
 
 import collections
 import contextlib
+import json
 import os
 import re
 import signal
@@ -13,7 +14,7 @@ import threading
 import time
 from pathlib import Path
 
-from relay import Relay
+from relay import LINK, Relay
 
 HERE = Path(__file__).resolve().parent
 sys.path.append(str(HERE.parent / "apps/program"))
@@ -143,13 +144,15 @@ class Stage(worlds.World):
         self.relays.append(Relay(self.holders_url, look, self.dropping))
         return self.relays[-1].url
 
-    def start_node(self):
+    def start_node(self, **network):
         def address():
             return re.search(r'node_listening.*?(127\.0\.0\.1):(\d+)\D',
                              self.read("the.node.log").decode())
 
-        self.node = self.start("the", "node", [worlds.PROGRAM, "node",
-                                               "--listen", "127.0.0.1:0"])
+        config = self.write("node.yaml", json.dumps({
+            "version": 1, "network": {"listen": "127.0.0.1:0", **network}}))
+        self.node = self.start("the", "node",
+                               [worlds.PROGRAM, "node", "-c", config])
         host, port = worlds.wait_for(address, 5, "the node listens").groups()
         self.holders_url = f"leasehold://{host}:{port}"
         for relay in self.relays:
@@ -204,11 +207,32 @@ class Stage(worlds.World):
         self.dropping.clear()
 
     @contextlib.contextmanager
-    def node_stopped(self):
+    def node_stopped(self, **network):
         self.node.terminate()
         self.node.wait(TTL)
         yield
-        self.start_node()
+        self.start_node(**network)
+
+    @contextlib.contextmanager
+    def node_filled(self):
+        """It comes back with room for a fraction of the connections."""
+        with self.node_stopped(**{"max-connections": 8}):
+            pass
+        yield
+        with self.node_stopped():
+            pass
+
+    @contextlib.contextmanager
+    def link_narrowed(self):
+        LINK.rate = 100_000
+        yield
+        LINK.rate = None
+
+    @contextlib.contextmanager
+    def schedulers_blocked(self):
+        self.open_gates("blocked")
+        yield
+        self.open_gates("unblocked")
 
     @contextlib.contextmanager
     def node_frozen(self):

@@ -21,6 +21,12 @@ class Way:
     obeys_handovers: bool = True
 
     @property
+    def shares_scheduler(self):
+        """It runs in an actor system of the application."""
+        return self.process == "c++" and not self.name.startswith(
+            ("blocking", "named-lock", "c"))
+
+    @property
     def is_command(self):
         return self.process not in ("c++", "python")
 
@@ -78,6 +84,11 @@ EVENTS = (
     Event("restart-behind-node", "outage", "store_stopped", through_node=True),
     Event("store-switches", "outage", "store_switched", meets_renewal=True),
     Event("user-rotates", "outage", "user_rotated"),
+    Event("narrow-link", "outage", "link_narrowed", meets_renewal=True),
+    Event("node-full", "outage", "node_filled", through_node=True,
+          meets_renewal=True),
+    Event("busy-scheduler", "outage", "schedulers_blocked",
+          meets_renewal=True),
     Event("stop", "stop"),
     Event("stop-in-restart", "stop", "store_stopped"),
     Event("handover", "handover"),
@@ -103,6 +114,7 @@ def cells_of(event, ways):
     return [Cell(way, moment) for way in ways for moment in MOMENTS
             if not (way.is_lock and moment == "checkpoint")
             and (way.is_command or event.name != "user-rotates")
+            and (way.shares_scheduler or event.name != "busy-scheduler")
             and (way.obeys_handovers or event.play != "handover")]
 
 

@@ -22,7 +22,7 @@ LONG = (
     r"(restore|replication|fleet_changes|transactions|python)\.(.*\.)?mysql",
     r".*\.(postgres18|valkey9|valkey_cluster|sqlite334)",
     r"released\.93212f4\.(build|beside\..*)", r"transfer",
-    r"(simulation|chaos)\..*\.long",
+    r".*\.long",
 )
 
 THREADS = (r"(actors_threads|monitor|network|process)\..*_suite",
