@@ -151,6 +151,7 @@ public:
     pools_.start();
     monitor_.manager().ready();
     loop_.run();
+    pools_.end_waits();
     node_.reset();
     auto unreleased = report_unreleased(
       monitor_.held(), stops_ > 0 ? first_stop_ : steady_clock::now(), log_);

@@ -210,15 +210,23 @@ void running_pools::begin_sweeps(const config::sweep_options& x) {
   post_anon(vacuum_, sweep_now{});
 }
 
+void running_pools::end_waits() {
+  std::lock_guard guard{waits_mtx_};
+  awaits_releases_ = false;
+}
+
 lease_actor running_pools::add_lease(const config::pool& x,
                                      lease_observer_ptr observer) {
   auto options = options_of(settings_, x, context_.watch.holder_id());
   options.max_state_bytes
     = std::min(options.max_state_bytes, context_.max_state_bytes);
   options.observer = std::move(observer);
-  options.on_release_wait = [&log = context_.log, name = x.name,
+  options.on_release_wait = [this, name = x.name,
                              cleanup = x.cleanup](auto& text) {
-    log.write(
+    std::lock_guard guard{waits_mtx_};
+    if (!awaits_releases_)
+      return;
+    context_.log.write(
       log_level::warning, "release_pending",
       {{"pool", name},
        {"detail", text},

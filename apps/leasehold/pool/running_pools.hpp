@@ -15,6 +15,7 @@
 #include <cstddef>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
@@ -43,6 +44,9 @@ public:
   void start();
 
   void stop(bool now);
+
+  /// Nobody waits for releases any more, so no later log line may say so.
+  void end_waits();
 
   /// Applies a reloaded configuration.
   changes apply(const config::file& fresh);
@@ -120,6 +124,8 @@ private:
   /// Units that a command lists but another pool has, by pool.
   std::map<std::string, std::vector<std::string>> foreign_;
   fleet_watch fleet_{context_, settings_.store};
+  std::mutex waits_mtx_;
+  bool awaits_releases_ = true;
   program_config cfg_;
   std::unique_ptr<caf::actor_system> sys_;
   backend_actor store_;
