@@ -251,11 +251,15 @@ BOOST_AUTO_TEST_SUITE_END()
 using boost::unit_test::disabled;
 using boost::unit_test::label;
 
-BOOST_FIXTURE_TEST_CASE(three_hundred_peers_leave_and_cut_no_newcomer_off,
-                        surroundings, *label("long") * disabled()) {
-  process server{*this, "server", {"127.0.0.1:0"}};
-  for (int i = 0; i < 30; ++i)
-    change_peers(*this, server);
+BOOST_AUTO_TEST_CASE(three_hundred_peers_leave_and_cut_no_newcomer_off,
+                     *label("long") * disabled()) {
+  // In one process, CAF 0.17 gives each 256th actor system the same node ID.
+  for (int k = 0; k < 3; ++k) {
+    const surroundings own;
+    process server{own, "server", {"127.0.0.1:0"}};
+    for (int i = 0; i < 10; ++i)
+      change_peers(own, server);
+  }
 }
 
 // These need tests/support/private_network.
