@@ -148,6 +148,9 @@ def limits_of(event, cell):
     if not event.outage:
         return []
     # A stop ends the work, wherever that is.
-    moment = "end" if event.moves_work else cell.moment
+    moments = {"end" if event.moves_work else cell.moment}
+    # Work goes on over a narrow link, and may reach its end there.
+    if event.name == "narrow-link":
+        moments.add("end")
     return [x for x in LIMITS
-            if cell.way.name in x.ways and moment in x.moments]
+            if cell.way.name in x.ways and moments & set(x.moments)]
