@@ -25,6 +25,7 @@ add_ordinary_test(load --events ${loads} ${some_ways})
 add_ordinary_test(load.long --events ${loads})
 foreach(group sentinel mariadb-group)
   add_ordinary_test(${group} --store ${group} ${some_ways})
+  set_tests_properties(ordinary.${group} PROPERTIES TIMEOUT 600)
 endforeach()
 # Alone: a server that is starved as all holders return makes the outage longer.
 set_tests_properties(ordinary.postgres ordinary.load.long PROPERTIES RUN_SERIAL ON)
