@@ -70,6 +70,34 @@ bool has(const std::string& text, std::string_view part) {
 
 BOOST_FIXTURE_TEST_SUITE(sqlite_fault_suite, fixture)
 
+BOOST_AUTO_TEST_CASE(a_call_does_not_read_the_checkpoints_of_other_units) {
+  constexpr std::size_t state_bytes = std::size_t{1} << 20;
+  auto bytes_read = [] {
+    std::string key;
+    std::size_t count = 0;
+    std::ifstream{"/proc/self/io"} >> key >> count;
+    return count;
+  };
+  auto from = source();
+  BOOST_TEST_REQUIRE(from.apply_schema().ok());
+  auto st = from.open();
+  for (int i = 0; i < 32; ++i) {
+    auto id = "unit-" + std::to_string(i);
+    auto op = operation::checkpoint(
+      internal::token_access::make(id, "ann", acquire(*st, id).number, 0), 60s,
+      std::string(state_bytes, 'x'));
+    BOOST_TEST_REQUIRE(st->execute({&op, 1}).front().ok());
+  }
+  // Now and then a call also copies the log into the file.
+  auto least = SIZE_MAX;
+  for (const auto* id : {"unit-1a", "unit-2a", "unit-3a"}) {
+    auto before = bytes_read();
+    BOOST_TEST(acquire(*st, id).ok());
+    least = std::min(least, bytes_read() - before);
+  }
+  BOOST_TEST(least < state_bytes);
+}
+
 BOOST_AUTO_TEST_CASE(a_record_that_others_wrote_harms_no_other) {
   auto src = source();
   {

@@ -6,7 +6,8 @@
 -- create_tables
 -- The lease table and the counter of tokens. Idempotent. Times are microseconds
 -- since the Unix epoch. 64-bit columns are declared bigint: some drivers cut a
--- column that is declared integer to 32 bits.
+-- column that is declared integer to 32 bits. The lease table has a rowid:
+-- without one, a search reads the whole checkpoint of each row that it passes.
 create table if not exists "leasehold_leases" (
   work_id text not null primary key,
   holder_id text not null,
@@ -36,7 +37,7 @@ create table if not exists "leasehold_leases" (
   past_runs text,
   last_failed_run text,
   checkpoint blob
-) without rowid;
+);
 create table if not exists "leasehold_leases_seq" (
   id bigint not null primary key check (id = 1),
   last_number bigint not null
