@@ -77,7 +77,7 @@ void alarm_plan::confirm(std::int64_t served_us) {
 void alarm_plan::confirm_without_state() {
   if (asked_.value_or(0) == 0)
     return confirm();
-  asked_.reset();
+  doubt();
 }
 
 void alarm_plan::doubt() {

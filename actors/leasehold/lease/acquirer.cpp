@@ -200,8 +200,7 @@ void acquirer::fetch_state(std::uint64_t id, const std::string& work_id,
       return;
     }
   }
-  got.also = ec::none;
-  got.detail.clear();
+  got.take_deferred_size();
   then(got, sent);
 }
 

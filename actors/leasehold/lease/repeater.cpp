@@ -27,7 +27,8 @@ bool ends_lease(const backend::operation& op) {
 
 repeater::repeater(lease_impl::base* self, outbox& out,
                    pending_releases& releases, const lease_options& options)
-  : self_(self), outbox_(out), releases_(releases), options_(options) {
+  : self_(self), outbox_(out), releases_(releases), options_(options),
+    renewals_(self, out) {
   // nop
 }
 
@@ -47,8 +48,14 @@ void repeater::submit(backend::operation op, lease_window_ptr window,
                           terms,           std::move(repeats),
                           std::move(then), self_->clock().now() + terms->ttl};
   if (has_large_state(x.op))
-    plan_renewal(id,
-                 std::chrono::duration_cast<duration>(x.window->left() / 3));
+    renewals_.add(
+      id,
+      {token_access::make(x.op.work_id, x.op.holder_id, x.op.number, 0),
+       terms->ttl, x.window,
+       [this, id](auto&, const send_time& sent) {
+         prolong(calls_.at(id), sent);
+       }},
+      std::chrono::duration_cast<duration>(x.window->left() / 3));
   if (follows_checkpoints(x) && may_repeat(x))
     pause(id);
   else
@@ -67,29 +74,6 @@ bool repeater::follows_checkpoints(const call& x) const {
   auto pos = writes_.find(x.window);
   return x.repeats && ends_lease(x.op) && pos != writes_.end()
          && !pos->second.checkpoints.empty();
-}
-
-void repeater::plan_renewal(serial id, duration pause) {
-  renewals_.set(id, self_->clock().now() + pause);
-  renewals_.arm(self_, lease_impl{self_});
-}
-
-void repeater::renew(serial id) {
-  auto& x = calls_.at(id);
-  if (!x.window->held())
-    return;
-  auto tok = token_access::make(x.op.work_id, x.op.holder_id, x.op.number, 0);
-  outbox_.submit(backend::operation::renew(tok, x.terms->ttl),
-                 [this, id](backend::outcome& got, const send_time& sent) {
-                   auto pos = calls_.find(id);
-                   if (pos == calls_.end())
-                     return;
-                   auto& terms = *pos->second.terms;
-                   if (got.ok())
-                     prolong(pos->second, sent);
-                   if (got.ok() || is_outage(got.code))
-                     plan_renewal(id, terms.ttl / (got.ok() ? 3 : 30));
-                 });
 }
 
 void repeater::prolong(call& x, const send_time& sent) {
@@ -202,7 +186,7 @@ void repeater::finish(serial id, backend::outcome got, const attempt& how) {
     releases_.remove(x.window);
   if (x.failure && ends_lease(x.op))
     failed_ends_.erase(x.op.work_id);
-  renewals_.clear(id);
+  renewals_.remove(id);
   calls_.erase(id);
   if (how.was_sent && got.ok() && paused_.empty())
     rounds_ = 0;
@@ -230,9 +214,7 @@ void repeater::on_wake() {
   if (round_.pop_due(self_->clock().now()))
     resume(calls_per_round);
   plan_round();
-  while (auto id = renewals_.pop_due(self_->clock().now()))
-    renew(*id);
-  renewals_.arm(self_, lease_impl{self_});
+  renewals_.on_wake();
 }
 
 void repeater::resume(std::size_t most) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/lease/outbox.hpp"
+#include "leasehold/lease/interim_renewals.hpp"
 #include "leasehold/lease/pending_releases.hpp"
 
 #include <set>
@@ -78,10 +78,6 @@ private:
 
   void send(serial id);
 
-  void plan_renewal(serial id, duration pause);
-
-  void renew(serial id);
-
   /// The lease of a checkpoint was renewed.
   void prolong(call& x, const send_time& sent);
 
@@ -120,7 +116,7 @@ private:
   bool has_backlog_ = false;
   int rounds_ = 0;
   alarms<int> round_;
-  alarms<serial> renewals_;
+  interim_renewals renewals_;
   /// Timers refer to the LEASE only weakly.
   caf::strong_actor_ptr keep_alive_;
 };

@@ -2,7 +2,6 @@
 #include "leasehold/lease/state_fetcher.hpp"
 
 #include "leasehold/backend/failed_with.hpp"
-#include "leasehold/support/text.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -11,7 +10,8 @@ namespace leasehold::internal {
 
 state_fetcher::state_fetcher(lease_impl::base* self, outbox& out,
                              duration store_timeout)
-  : self_(self), outbox_(out), flow_(flow_limit::for_states(store_timeout)) {
+  : self_(self), outbox_(out), flow_(flow_limit::for_states(store_timeout)),
+    renewals_(self, out) {
   // nop
 }
 
@@ -20,11 +20,9 @@ state_fetcher::serial state_fetcher::fetch(const token& tok, duration ttl,
                                            const send_time& sent,
                                            outbox::on_outcome then) {
   auto id = ++last_serial_;
-  auto load
-    = flow_limit::load_of(parse_number<std::uint32_t>(got.detail).value_or(0));
-  got.also = ec::none;
-  got.detail.clear();
-  plan_renewal(id, entries_[id]
+  auto load = flow_limit::load_of(
+    std::min<std::uint64_t>(got.take_deferred_size(), UINT32_MAX));
+  keep_renewed(id, entries_[id]
                    = {tok, ttl, std::move(got), sent, std::move(then), load});
   unread_.insert(id);
   send_reads();
@@ -33,7 +31,7 @@ state_fetcher::serial state_fetcher::fetch(const token& tok, duration ttl,
 
 void state_fetcher::conclude(serial id) {
   unread_.erase(id);
-  renewals_.clear(id);
+  renewals_.remove(id);
   if (auto node = entries_.extract(id))
     node.mapped().then(node.mapped().got, node.mapped().sent);
 }
@@ -67,7 +65,7 @@ void state_fetcher::on_read(serial id, backend::outcome& read) {
     x.got.previous = std::move(read.previous);
     conclude(id);
   } else if (!is_outage(read.code)) {
-    renewals_.clear(id);
+    renewals_.remove(id);
     fail(std::move(entries_.extract(pos).mapped()), read);
   } else if (!std::exchange(x.has_failed, true)) {
     unread_.insert(id);
@@ -100,38 +98,25 @@ void state_fetcher::clear() {
   renewals_.clear();
 }
 
-void state_fetcher::plan_renewal(serial id, const entry& x) {
+void state_fetcher::keep_renewed(serial id, const entry& x) {
   if (x.ttl == duration::zero())
     return;
+  auto on_renewed = [this, id](backend::outcome& got, const send_time& sent) {
+    auto& renewed = entries_.at(id);
+    renewed.got.now_us = got.now_us;
+    renewed.got.expires_us = got.expires_us;
+    renewed.sent = sent;
+  };
   // A repeated request may be answered with a grant that is older than it.
-  auto lasts = std::min(x.ttl, duration{x.got.expires_us - x.got.now_us});
-  renewals_.set(id, std::max(x.sent.actor + lasts - x.ttl * 2 / 3,
-                             self_->clock().now() + x.ttl / 30));
-  renewals_.arm(self_, lease_impl{self_});
-}
-
-void state_fetcher::renew(serial id) {
-  auto& waiting = entries_.at(id);
-  outbox_.submit(backend::operation::renew(waiting.tok, waiting.ttl),
-                 [this, id](backend::outcome& got, const send_time& sent) {
-                   auto pos = entries_.find(id);
-                   if (pos == entries_.end())
-                     return;
-                   auto& x = pos->second;
-                   if (got.ok()) {
-                     x.got.now_us = got.now_us;
-                     x.got.expires_us = got.expires_us;
-                     x.sent = sent;
-                   }
-                   if (got.ok() || is_outage(got.code))
-                     plan_renewal(id, x);
-                 });
+  auto left = std::min(x.ttl, duration{x.got.expires_us - x.got.now_us})
+              - std::chrono::duration_cast<duration>(self_->clock().now()
+                                                     - x.sent.actor);
+  renewals_.add(id, {x.tok, x.ttl, nullptr, on_renewed},
+                std::max(left - x.ttl * 2 / 3, x.ttl / 30));
 }
 
 void state_fetcher::on_wake() {
-  while (auto id = renewals_.pop_due(self_->clock().now()))
-    renew(*id);
-  renewals_.arm(self_, lease_impl{self_});
+  renewals_.on_wake();
 }
 
 } // namespace leasehold::internal

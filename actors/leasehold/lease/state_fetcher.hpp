@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/lease/outbox.hpp"
+#include "leasehold/lease/interim_renewals.hpp"
 
 #include <cstdint>
 #include <map>
@@ -52,9 +52,7 @@ private:
 
   void fail_all(const backend::outcome& read);
 
-  void plan_renewal(serial id, const entry& x);
-
-  void renew(serial id);
+  void keep_renewed(serial id, const entry& x);
 
   lease_impl::base* self_;
   outbox& outbox_;
@@ -63,7 +61,7 @@ private:
   /// Those without a read in flight.
   std::set<serial> unread_;
   serial last_serial_ = 0;
-  alarms<serial> renewals_;
+  interim_renewals renewals_;
 };
 
 } // namespace leasehold::internal

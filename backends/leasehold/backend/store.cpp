@@ -3,6 +3,7 @@
 
 #include "leasehold/run_note.hpp"
 #include "leasehold/support/enum_names.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <algorithm>
 #include <numeric>
@@ -107,6 +108,12 @@ operation operation::annotate(const token& tok, std::string note) {
   // An empty note would make it a read.
   op.note = note.empty() ? "&" : std::move(note);
   return op;
+}
+
+std::uint64_t outcome::take_deferred_size() {
+  also = ec::none;
+  return internal::parse_number<std::uint64_t>(std::exchange(detail, {}))
+    .value_or(0);
 }
 
 duration reach_of_fence(const operation& op) noexcept {

@@ -237,6 +237,9 @@ struct outcome {
     return ok() && also == ec::state_too_large;
   }
 
+  /// Removes what `defer_state` has set, and returns the size.
+  std::uint64_t take_deferred_size();
+
   friend bool operator==(const outcome&, const outcome&) = default;
 };
 

@@ -50,7 +50,8 @@ std::vector<outcome> apply_all(soci_table& table,
     if (!got.ok() || !writes || (op.is_annotation() && !rec.exists()))
       continue;
     auto only_reads = op.kind == op_kind::read && !op.is_annotation();
-    if (rec.external_state_bytes != 0 && op.may_defer_state())
+    if (rec.external_state_bytes > backend::small_state_bytes
+        && op.may_defer_state())
       got.defer_state(rec.external_state_bytes);
     else if (rec.external_state_bytes != 0
              && (only_reads || op.kind == op_kind::acquire))

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/lease/outbox.hpp"
+
+#include <cstdint>
+#include <unordered_map>
+
+namespace leasehold::internal {
+
+/// Renews leases while their large states wait to be read or written. RENEWAL
+/// has not begun with such a lease, or may be done with it.
+class interim_renewals {
+public:
+  using serial = std::uint64_t;
+
+  struct lease {
+    token tok;
+    duration ttl;
+    /// If there is one, the renewals end when it closes.
+    lease_window_ptr window;
+    /// Hears of each renewal that succeeded.
+    outbox::on_outcome on_renewed;
+  };
+
+  /// `out` must outlive it.
+  interim_renewals(lease_impl::base* self, outbox& out);
+
+  /// Renews after `pause`, and from then on three times in each ttl.
+  void add(serial id, lease x, duration pause);
+
+  void remove(serial id);
+
+  void clear();
+
+  void on_wake();
+
+private:
+  void plan(serial id, duration pause);
+
+  void renew(serial id);
+
+  lease_impl::base* self_;
+  outbox& outbox_;
+  std::unordered_map<serial, lease> leases_;
+  alarms<serial> due_;
+};
+
+} // namespace leasehold::internal
