@@ -100,6 +100,10 @@ pools:
       # Delay between runs of work.command. By default it runs again only on
       # HUP.
       # every: 1m
+      # Text that is put before each listed name to make its work ID. It keeps
+      # pools apart that list the same names. The command finds the name
+      # without it in LEASEHOLD_WORK_NAME.
+      # prefix: invoices/
     # How many units this process works on at once; 0 means no limit.
     max-held: 0
     # How processes divide the units. greedy: take all that are free, but leave
@@ -264,6 +268,12 @@ sweep:
   # Whether to also delete expired leases that nobody took over, along with
   # their checkpoints.
   include-expired: false
+  # Prefixes of work IDs under which old records are deleted with their
+  # checkpoints, whatever their exit. A unit of a pool stays until its removal
+  # is recorded. Off by default.
+  # all-under: [upload-, lock-]
+  # Whether to delete nothing, and only log how many records would go.
+  dry-run: false
 
 network:
   # The ADDRESS:PORT on which to serve the store to processes with a

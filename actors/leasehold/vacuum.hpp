@@ -4,6 +4,9 @@
 #include "leasehold/messages.hpp"
 #include "leasehold/observer.hpp"
 
+#include <string>
+#include <vector>
+
 namespace leasehold {
 
 /// The options of a VACUUM.
@@ -14,23 +17,31 @@ struct vacuum_options {
   /// positive; independent of any ttl.
   duration retention{0};
 
-  /// Also rows whose holder vanished without declaring anything. Finished and
-  /// abandoned rows, and held ones, are never deleted.
+  /// Also rows whose holder vanished without declaring anything. Held ones are
+  /// never deleted, and finished and abandoned ones only by `all_under`.
   bool include_expired = false;
 
   /// Pause between sweeps; the first one comes after the first pause. Zero or
   /// less: only on sweep_now.
   duration every{0};
 
-  /// Timeout for one sweep.
+  /// Timeout for each call to the store.
   duration timeout = std::chrono::minutes{1};
 
   /// May be null.
   vacuum_observer_ptr observer;
+
+  /// Under these prefixes of work IDs, old records are deleted with their
+  /// checkpoints, whatever their exit. A unit of a pool stays until its removal
+  /// is recorded.
+  std::vector<std::string> all_under{};
+
+  /// Deletes nothing, and reports how many records would be deleted.
+  bool dry_run = false;
 };
 
-/// nil_backend, then retention_required, both matching config_invalid; or no
-/// error.
+/// nil_backend, then retention_required, then invalid_argument for a prefix;
+/// all match config_invalid. Or no error.
 caf::error check(const vacuum_options& options);
 
 /// Spawns a VACUUM; end it by exit message. See `check` for the errors. Any

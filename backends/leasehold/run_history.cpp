@@ -16,6 +16,8 @@ run_ending ending_of(const run_line& x, const run_note& note, bool is_held) {
     return note.ending;
   if (is_held)
     return run_ending::running;
+  if (note.is_removed)
+    return run_ending::removed;
   if (x.exit == internal::broken_exit)
     return run_ending::broken;
   auto mode = exit_mode_from_store(x.exit);

@@ -12,11 +12,11 @@ namespace leasehold {
 
 namespace {
 
-constexpr internal::enum_names<15> ending_names{
+constexpr internal::enum_names<16> ending_names{
   "run_ending",
   {"running", "succeeded", "retired", "failed", "quarantined", "handed_over",
    "paused", "stopped", "crashed", "lost", "broken", "gave_up", "skipped",
-   "reset", "scheduled"}};
+   "reset", "scheduled", "removed"}};
 
 /// Text comes last, since it gets only the room that is left.
 template <class Note, class F>
@@ -36,6 +36,10 @@ void each_note_field(Note& x, F&& f) {
   f("unstarted", x.is_unstarted);
   f("overdue", x.is_overdue);
   f("afresh", x.is_afresh);
+  f("list", x.list);
+  f("removed", x.is_removed);
+  f("place", x.is_place);
+  f("lock", x.is_lock);
   f("standing", x.standing);
   f("pool", x.pool);
   f("by", x.by);
@@ -335,6 +339,7 @@ std::optional<run_progress> progress_in(std::string_view state) {
 
 run_note with_start(run_note note, const run_note& start) {
   note.pool = start.pool;
+  note.list = start.list;
   note.rerun = start.rerun;
   note.due_us = start.due_us;
   note.next_us = start.next_us;

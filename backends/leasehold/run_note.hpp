@@ -44,6 +44,8 @@ enum class run_ending : std::uint8_t {
   /// The next due time was set: for a new unit, for a changed schedule, or
   /// after the store's clock went back.
   scheduled,
+  /// The unit was taken off its list.
+  removed,
 };
 
 inline bool is_mark(run_ending x) noexcept {
@@ -175,6 +177,14 @@ struct run_note {
   std::optional<unit_standing> standing = {};
   /// Its state belongs to it and its retries, and a success clears that.
   bool is_afresh = false;
+  // Set by the library. Messages to other processes leave these out.
+  /// See fleet::member::list.
+  std::uint32_t list = 0;
+  /// It is the mark of a removal.
+  bool is_removed = false;
+  /// The lease is a place of a semaphore, or a lock.
+  bool is_place = false;
+  bool is_lock = false;
 
   friend bool operator==(const run_note&, const run_note&) = default;
 };

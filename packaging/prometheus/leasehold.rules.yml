@@ -81,13 +81,27 @@ groups:
       - alert: LeaseholdNoSuccessInTime
         expr: >-
           max by (job, pool)
-            (sum without (condition) (leasehold_fleet_units{condition=~"late|failing|failed",pool!=""})
+            (sum without (condition) (leasehold_fleet_units{condition=~"late|failing|failed|uncovered",pool!=""})
               or leasehold_fleet_units{condition="late",pool=""}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} units{{ with $labels.pool }} of pool {{ . }}{{ end }} have not succeeded in time"
           description: "They are overdue, or keep failing. leasehold check names them."
+      - alert: LeaseholdMemberProblem
+        expr: max by (job, pool) (leasehold_fleet_problems) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "something keeps a member{{ with $labels.pool }} of pool {{ . }}{{ end }} from its work"
+          description: "leasehold members says what it is, and what to do."
+      - alert: LeaseholdFleetUnread
+        expr: leasehold_store_up == 1 unless leasehold_fleet_complete == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot count the units in its store"
+          description: "Late work would raise no alert. Its status page says why."
       - alert: LeaseholdUnevenShares
         expr: >-
           leasehold_leases_held > 1.25 * leasehold_share + 1

@@ -249,6 +249,36 @@ tests:
               summary: 1 units have not succeeded in time
               description: They are overdue, or keep failing. leasehold check names them.
 
+  - name: problems of members, and a store that is not read
+    interval: 1m
+    input_series:
+      - series: leasehold_fleet_problems{job="l", instance="a", pool="p"}
+        values: 1x10 0x60
+      - series: leasehold_fleet_problems{job="l", instance="a"}
+        values: 0x70
+      - series: leasehold_store_up{job="l", instance="a"}
+        values: 1x70
+      - series: leasehold_fleet_complete{job="l", instance="a"}
+        values: 1x70
+      - series: leasehold_store_up{job="l", instance="b"}
+        values: 1x70
+    alert_rule_test:
+      - alertname: LeaseholdMemberProblem
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: l, pool: p}
+            exp_annotations:
+              summary: something keeps a member of pool p from its work
+              description: leasehold members says what it is, and what to do.
+      - {alertname: LeaseholdMemberProblem, eval_time: 20m, exp_alerts: []}
+      - alertname: LeaseholdFleetUnread
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: l, instance: b}
+            exp_annotations:
+              summary: b cannot count the units in its store
+              description: Late work would raise no alert. Its status page says why.
+
   - name: uneven shares
     interval: 1m
     input_series:

@@ -74,7 +74,7 @@ struct pool_fixture : monitor_fixture {
 };
 
 struct election_fixture : monitor_fixture {
-  event_stream_ptr events = watch.add_election(pool_named("e"));
+  event_stream_ptr events = watch.add_election(pool_named("e")).events;
   lease_observer& lease = *events;
   leader_observer& leader = *events;
 

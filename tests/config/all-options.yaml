@@ -59,7 +59,7 @@ pools:
     stop: {finish: 10m}
     run: {command: [echo], output: {file: "/tmp/{work}.log"}}
 
-sweep: {older: 30d, every: 1h, include-expired: false}   # left out: off
+sweep: {older: 30d, every: 1h, include-expired: false, all-under: [upload-], dry-run: false}   # left out: off
 
 network:
   listen: 127.0.0.1:4800         # left out: the store is not served

@@ -44,6 +44,8 @@ constexpr const char* usage
     "                due: 100 nights of failures, edits and wrong clocks\n"
     "                places: 50 contenders for a semaphore of 3\n"
     "                service: pools with changing lists, killed at any step\n"
+    "                check: edited lists and lost machines, as check sees "
+    "them\n"
     "                table: each way of holding a lease, with each ordinary\n"
     "                       event at each of its moments\n"
     "                ordinary: several ways and ordinary events at once\n"
@@ -289,7 +291,8 @@ int main(int argc, char** argv) {
                    || value == "rolling" || value == "nights"
                    || value == "crowd" || value == "entities" || value == "due"
                    || value == "places" || value == "service"
-                   || value == "table" || value == "ordinary")) {
+                   || value == "check" || value == "table"
+                   || value == "ordinary")) {
       how.scene = value;
     } else if (name == "--only" && !value.empty()) {
       how.only = value;

@@ -118,6 +118,8 @@ run_report simulate(const run_options& how) {
     return simulate_places(how);
   if (how.scene == "service")
     return simulate_service(how);
+  if (how.scene == "check")
+    return simulate_check(how);
   if (how.scene == "table")
     return simulate_table(how);
   if (how.scene == "ordinary")

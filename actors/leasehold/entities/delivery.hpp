@@ -3,6 +3,7 @@
 // The limits and errors that a REGION and a HOST have in common.
 #pragma once
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/entities.hpp"
 #include "leasehold/fleet/shards.hpp"
 
@@ -61,7 +62,7 @@ inline std::string work_id_of(const entity_options& options,
 
 /// "customer:17" for the work ID of an entity; any other stays as it is.
 inline std::string_view entity_name(std::string_view work_id) {
-  if (work_id.starts_with(entity_prefix))
+  if (fleet::is_entity_record(work_id))
     work_id.remove_prefix(entity_prefix.size());
   return work_id;
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/entities.hpp"
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/entities/delivery.hpp"
 #include "leasehold/entities/host.hpp"
 #include "leasehold/entities/region.hpp"
@@ -28,7 +29,7 @@ std::string type_problem(const std::string& type) {
     return std::string{problem};
   if (type.size() > max_type_bytes)
     return "is longer than " + std::to_string(max_type_bytes) + " bytes";
-  if (type.find_first_of(":#") != type.npos || type.starts_with(entity_prefix))
+  if (type.find_first_of(":#") != type.npos || fleet::is_entity_record(type))
     return "contains \":\" or \"#\", or begins with " + printable(entity_prefix)
            + ", which mark its records; choose another name";
   return {};

@@ -52,7 +52,7 @@ void routes::search(bool is_new) {
   is_listing_ = true;
   auto query = fleet::holder_query(shards_ == 0 ? name_ : "");
   if (shards_ != 0)
-    query.prefix = name_ + '#';
+    query.prefix = fleet::shard_prefix(name_);
   io_.list(std::move(query), [this](backend::listing& got) {
     is_listing_ = false;
     listed_at_ = io_.now();

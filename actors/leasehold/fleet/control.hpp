@@ -66,4 +66,9 @@ blocking::result<reset_report> reset(backend::store& store,
                                      const reset_request& request,
                                      const waiter& wait = wait_unless());
 
+/// Returns the units in byte order of their work IDs.
+blocking::result<std::vector<removed_unit>>
+declare_removed(backend::store& store, const removal_request& request,
+                const waiter& wait = wait_unless());
+
 } // namespace leasehold::fleet

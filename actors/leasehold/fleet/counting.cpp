@@ -16,6 +16,7 @@ constexpr duration least_healthy_run = std::chrono::minutes{10};
 /// without a note was given up on purpose.
 bool counts_as_failure(const run_record& run) {
   return is_failure(run.ending) && run.ending != run_ending::lost
+         && !run.note.is_lock
          && (run.ending != run_ending::failed || run.note != run_note{});
 }
 

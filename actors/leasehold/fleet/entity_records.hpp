@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The records that a type keeps beside those of its entities: alarms, their
-// markers, rosters and complaints. All begin with "leasehold.entity/TYPE#".
+// markers, rosters and complaints. The catalogue has their names.
 #pragma once
 
-#include "leasehold/backend/store.hpp"
+#include "leasehold/backend/catalogue.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -17,13 +17,7 @@ namespace leasehold::fleet {
 /// How long the type and the ID of an entity with an alarm may be together.
 inline constexpr std::size_t max_alarm_name_bytes = 450;
 
-/// The end of the year 9999.
-inline constexpr std::int64_t latest_alarm_us = 253'402'300'799'000'000;
-
-/// "leasehold.entity/order#alarm:17".
-std::string alarm_work_id(std::string_view type, std::string_view id);
-
-/// The state of that record. It decides when the entity is woken.
+/// The state of an alarm's record. It decides when the entity is woken.
 struct alarm_record {
   /// In ascending order. There are several while a move is not confirmed.
   std::vector<std::int64_t> times{};
@@ -48,37 +42,9 @@ std::string encode(const alarm_record& x);
 
 alarm_record decode_alarm(const std::optional<std::string>& state);
 
-/// The markers of a type form two lists in the order of time. Alarms that keep
-/// failing move to the second, where they delay no others.
-enum class marker_list : std::uint8_t { wake, retry };
-
-/// "leasehold.entity/order#wake/".
-std::string marker_prefix(std::string_view type, marker_list list);
-
-/// What the work ID of a marker says: look at this entity's alarm at this time.
-struct marker_name {
-  marker_list list = marker_list::wake;
-  std::int64_t at_us = 0;
-  std::string_view id{};
-
-  /// Mostly the fencing token of the alarm's record, and otherwise random.
-  std::uint64_t unique = 0;
-};
-
-/// The prefix, and then "TIME.UNIQUE:ID".
-std::string marker_work_id(std::string_view type, const marker_name& x);
-
-/// Its time is 0 if `work_id` is no marker.
-marker_name marker_in(std::string_view work_id) noexcept;
-
-/// "leasehold.entity/order#active/". The state of such a record is a page of a
-/// roster: IDs, each followed by a zero byte.
-std::string roster_prefix(std::string_view type);
-
+/// The state of a roster's record is one page: IDs, each followed by a zero
+/// byte.
 std::vector<std::string> decode_roster(std::string_view state);
-
-/// "leasehold.entity/order#trouble/", which the index of a shard follows.
-std::string complaint_prefix(std::string_view type);
 
 /// Why requests to one grant of a shard or a singleton have failed.
 struct shard_complaint {

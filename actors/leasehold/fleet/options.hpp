@@ -8,10 +8,12 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace leasehold::fleet {
 
@@ -119,6 +121,10 @@ struct options {
   /// Replaces `rerun`: a unit runs only after a trigger, with one attempt
   /// unless the failure_policy allows more.
   bool only_triggered = false;
+  /// Called after each poll, for what keeps this process from its work, such as
+  /// a failing query for its units. The member publishes that beside its own
+  /// problems, and `leasehold check` warns of it. Must not block. May be null.
+  std::function<std::vector<member_problem>()> current_problems{};
 };
 
 } // namespace leasehold::fleet

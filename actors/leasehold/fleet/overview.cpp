@@ -3,14 +3,17 @@
 
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/removal.hpp"
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/fleet/shards.hpp"
 #include "leasehold/fleet/standing.hpp"
+#include "leasehold/fleet/wishes.hpp"
 #include "leasehold/support/enum_names.hpp"
 
 #include <algorithm>
 #include <functional>
 #include <set>
+#include <tuple>
 
 namespace leasehold::fleet {
 
@@ -137,6 +140,26 @@ std::int64_t waiting_since(const unit_report& x, const run_note& expected,
            : 0;
 }
 
+/// Whether its last run has lost its lease. The end of a lock is no concern.
+bool has_lapsed(const unit_report& x, std::int64_t now_us) {
+  auto run = std::ranges::find_if(
+    x.runs, [](const run_record& each) { return !each.note.is_lock; });
+  if (run != x.runs.begin())
+    return run != x.runs.end() && run->ending == run_ending::crashed;
+  return x.record && !is_held(*x.record, now_us)
+         && x.record->exit == exit_mode::none;
+}
+
+member_problem overlap_problem(const std::string& work_id, const member& x,
+                               const member& y) {
+  return {"the pools " + printable(x.pool) + " on " + printable(x.holder_id)
+            + " and " + printable(y.pool) + " on " + printable(y.holder_id)
+            + " both list " + printable(work_id)
+            + ", so each takes the other's runs for its own; give them "
+              "different work IDs, as with work.prefix",
+          y.pool, work_id};
+}
+
 std::optional<run_progress> progress_of(const unit_report& x,
                                         const backend::row& record) {
   if (!x.runs.empty() && x.runs[0].note.progress)
@@ -174,14 +197,21 @@ std::int64_t unit_report::success_us() const {
   return pos == runs.end() ? 0 : pos->ended_us;
 }
 
-unit_judge::unit_judge(const view& all) : all_(all) {
+unit_judge::unit_judge(const view& all)
+  : all_(all), semaphores_(semaphores_of(all)) {
+  std::set<std::pair<std::string_view, std::string_view>> overlapping;
   std::set<std::pair<std::string_view, std::uint64_t>> complete;
   for (auto& x : all.members) {
     if (x.roster.empty())
       continue;
     auto names = decode_roster(x.roster, most_named_units - named_.size());
-    for (auto& work_id : names.work_ids)
-      named_.emplace(std::move(work_id), &x);
+    for (auto& work_id : names.work_ids) {
+      auto& [id, first] = *named_.emplace(std::move(work_id), &x).first;
+      if (first->pool != x.pool && !first->pool.empty() && !x.pool.empty()
+          && !first->stopping && !x.stopping
+          && overlapping.emplace(first->pool, x.pool).second)
+        overlaps_.push_back(overlap_problem(id, *first, x));
+    }
     if (names.is_complete)
       complete.emplace(x.pool, x.digest);
   }
@@ -198,17 +228,62 @@ bool unit_judge::may_be_run(const std::string& work_id) const {
          });
 }
 
-std::optional<run_note> unit_judge::expectation(const unit_report& x) const {
-  auto run = std::ranges::find_if(x.runs, expects_runs, &run_record::note);
-  auto result = run == x.runs.end() ? run_note{.pool = x.pool} : run->note;
+bool unit_judge::is_work(const backend::row& record, bool hides_places) const {
+  auto kind = kind_of(record, semaphores_);
+  if (kind == record_kind::place && !hides_places
+      && !is_place_of(semaphores_, record.work_id))
+    return true;
+  return (kind != record_kind::place && !is_hidden(record))
+         || named_.contains(record.work_id);
+}
+
+std::vector<member_problem> unit_judge::problems() const {
+  // The holders of each problem. All pools of a process publish the same ones.
+  std::map<std::tuple<std::string, std::string, std::string>,
+           std::set<std::string_view>>
+    found;
+  for (auto& who : all_.members)
+    for (auto& x : who.problems)
+      found[{x.pool, x.text, x.work_id}].insert(who.holder_id);
+  auto result = overlaps_;
+  for (auto& [what, holders] : found) {
+    auto& [pool, text, work_id] = what;
+    auto title = printable(*holders.begin());
+    if (holders.size() > 1)
+      title += " and " + std::to_string(holders.size() - 1) + " more";
+    if (!pool.empty())
+      title.insert(0, "pool " + printable(pool) + " on ");
+    result.push_back({title.append(": ").append(text), pool, work_id});
+  }
+  return result;
+}
+
+std::optional<run_note>
+unit_judge::expectation(unit_report& x, const list_standing& listed) const {
+  auto named = named_.find(x.work_id);
+  auto end = x.runs.end();
+  if (listed.is_removed && named == named_.end()) {
+    x.is_removed = !listed.has_later_run;
+    if (x.is_removed)
+      return std::nullopt;
+    // Only what has run outside of its pool counts.
+    end = std::ranges::find(x.runs, run_ending::removed, &run_record::ending);
+    x.standing.owed_us = 0;
+    x.pool.clear();
+  }
+  auto run = std::find_if(x.runs.begin(), end,
+                          [](auto& each) { return expects_runs(each.note); });
+  auto result = run == end ? run_note{.pool = x.pool} : run->note;
   const member* live = nullptr;
-  if (auto named = named_.find(x.work_id); named != named_.end()) {
+  if (named != named_.end()) {
     live = named->second;
   } else if (auto pool = pools_.find(result.pool);
              pool != pools_.end() && !result.pool.empty()) {
-    if (pool->second.second)
+    // Earlier versions record no removals, so a roster is all there is.
+    if (pool->second.second && listed.list == 0)
       return std::nullopt;
-    live = pool->second.first;
+    x.is_unlisted = pool->second.second;
+    live = x.is_unlisted ? nullptr : pool->second.first;
   }
   if (live != nullptr && live->only_triggered)
     return run_note{.pool = live->pool};
@@ -232,8 +307,9 @@ std::optional<run_note> unit_judge::expectation(const unit_report& x) const {
   return result;
 }
 
-void unit_judge::decide(unit_report& x, std::int64_t now_us) const {
-  auto wanted = expectation(x);
+void unit_judge::decide(unit_report& x, const list_standing& listed,
+                        std::int64_t now_us) const {
+  auto wanted = expectation(x, listed);
   auto expected = wanted.value_or(run_note{});
   x.pool = expected.pool;
   auto held = x.record && is_held(*x.record, now_us);
@@ -242,19 +318,20 @@ void unit_judge::decide(unit_report& x, std::int64_t now_us) const {
     x.condition = unit_condition::retired;
     return;
   }
-  if (!held
-      && (!wanted || (last != nullptr && last->note.reason == place_remark)))
+  auto named = named_.find(x.work_id);
+  auto is_place
+    = last != nullptr && is_note_of_place(last->note) && named == named_.end();
+  if (x.is_removed || (!held && (!wanted || is_place)))
     return;
   auto is_paused = pause_of(all_, x.work_id) != nullptr;
   auto failing
     = is_failing(x.runs, now_us) || (!held && x.standing.failures > 1);
-  auto named = named_.find(x.work_id);
   auto awaits_trigger = named != named_.end() && named->second->only_triggered;
   auto due = awaits_trigger ? due_time{} : due_time_of(x, expected);
   x.due_us = due.at_us;
   auto pool = pools_.find(x.pool);
   x.awaits_place = !held && !awaits_trigger && due.at_us <= now_us
-                   && pool != pools_.end()
+                   && pool != pools_.end() && !x.is_unlisted
                    && !pool->second.first->semaphore.empty()
                    && (!x.pool.empty() || named_.contains(x.work_id));
   auto is_moving = last != nullptr
@@ -277,7 +354,7 @@ void unit_judge::decide(unit_report& x, std::int64_t now_us) const {
               && !is_paused;
   if (x.is_late && x.due_us == 0)
     x.due_us = waits_us;
-  auto is_lapsed = x.record && !held && x.record->exit == exit_mode::none;
+  auto is_lapsed = !held && has_lapsed(x, now_us);
   // Earlier versions keep the lease of such a unit.
   if (held ? last != nullptr
                && (last->ending == run_ending::quarantined
@@ -318,6 +395,10 @@ unit_report unit_judge::judge(backend::row record, std::int64_t now_us) const {
     result.has_skipped
       = result.has_skipped || run.ending == run_ending::skipped;
   }
+  result.is_lock = !result.runs.empty() && !named_.contains(result.work_id)
+                   && std::ranges::all_of(
+                     result.runs, [](auto& run) { return run.note.is_lock; });
+  auto listed = list_standing_of(lines_of(record, now_us));
   result.progress = progress_of(result, record);
   if (auto report = decode_shard(record, now_us)) {
     auto seconds = std::chrono::duration<double>{report->period}.count();
@@ -330,13 +411,13 @@ unit_report unit_judge::judge(backend::row record, std::int64_t now_us) const {
   if (!result.runs.empty()
       || (result.standing.owed_us == 0 && result.pool.empty()))
     result.record = std::move(record);
-  decide(result, now_us);
+  decide(result, listed, now_us);
   return result;
 }
 
 unit_report unit_judge::judge_absent(const std::string& work_id) const {
   unit_report result{work_id};
-  decide(result, all_.now_us);
+  decide(result, {}, all_.now_us);
   return result;
 }
 
@@ -353,6 +434,7 @@ overview to_overview(backend::listing records, view all,
                      std::string_view prefix, bool is_complete) {
   overview result{std::move(all), {}, is_complete};
   result.fleet.now_us = records.now_us;
+  drop_spent_drains(result.fleet);
   unit_judge judge{result.fleet};
   auto& named = judge.named();
   auto next = named.lower_bound(std::string{prefix});
@@ -365,12 +447,32 @@ overview to_overview(backend::listing records, view all,
   };
   for (auto& x : records.rows) {
     add_absent(&x.work_id);
-    if (!x.work_id.starts_with(reserved_prefix) && !is_waiter(x.work_id)
-        && !is_place_of_pool(result.fleet, x.work_id))
+    if (judge.is_work(x))
       result.units.push_back(judge.judge(std::move(x), records.now_us));
   }
   if (is_complete)
     add_absent(nullptr);
+  result.problems = judge.problems();
+  return result;
+}
+
+condition_counts count_by_pool(const overview& all) {
+  condition_counts result{{"", {}}};
+  std::set<std::string_view> running;
+  for (auto& x : all.fleet.members)
+    running.insert(result.try_emplace(x.pool).first->first);
+  auto add
+    = [&](const std::string& pool, std::size_t condition, std::size_t count) {
+        auto is_named = running.contains(pool)
+                        || is_trouble(static_cast<unit_condition>(condition));
+        if (count != 0)
+          result[is_named ? pool : ""].at(condition) += count;
+      };
+  for (auto& x : all.units)
+    add(x.pool, static_cast<std::size_t>(x.condition), 1);
+  for (auto& [pool, counts] : all.omitted)
+    for (std::size_t i = 0; i < counts.size(); ++i)
+      add(pool, i, counts.at(i));
   return result;
 }
 

@@ -7,6 +7,7 @@
 #include "leasehold/fleet/view.hpp"
 #include "leasehold/run_history.hpp"
 
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -94,6 +95,12 @@ struct unit_report {
   bool has_skipped = false;
   /// It is due, and the semaphore of its pool decides when it runs.
   bool awaits_place = false;
+  /// It was taken off its list, and is idle.
+  bool is_removed = false;
+  /// Its pool is running without it, and no removal is recorded.
+  bool is_unlisted = false;
+  /// Only locks have used its record. Nobody expects them back.
+  bool is_lock = false;
 
   /// The newest run that went wrong; null if none is known.
   const run_record* last_failure() const;
@@ -101,6 +108,8 @@ struct unit_report {
   /// When the last success ended; 0 if none is known.
   std::int64_t success_us() const;
 };
+
+struct list_standing;
 
 /// Derives the condition of each unit from its record, the members and the
 /// wishes.
@@ -124,17 +133,29 @@ public:
   /// Whether a member has named the unit, or has units that it did not name.
   bool may_be_run(const std::string& work_id) const;
 
+  /// Whether a row is judged as work, and not as a record of leasehold's own.
+  /// `hides_places` also leaves out the places that no running pool uses.
+  bool is_work(const backend::row& record, bool hides_places = false) const;
+
+  /// What the members have published, and the units that two pools list. Each
+  /// text names its members, and is there once.
+  std::vector<member_problem> problems() const;
+
 private:
   /// When its unit is expected, from a live pool or else from its last runs.
-  /// Nothing if its pool now runs without it.
-  std::optional<run_note> expectation(const unit_report& x) const;
+  /// Nothing if it is off its list.
+  std::optional<run_note> expectation(unit_report& x,
+                                      const list_standing& listed) const;
 
-  void decide(unit_report& x, std::int64_t now_us) const;
+  void decide(unit_report& x, const list_standing& listed,
+              std::int64_t now_us) const;
 
   const view& all_;
   std::map<std::string, const member*> named_;
   /// The live pools, with whether `named_` has all their units.
   std::map<std::string, std::pair<const member*, bool>> pools_;
+  std::map<std::string, std::uint32_t, std::less<>> semaphores_;
+  std::vector<member_problem> overlaps_;
 };
 
 /// An alarm is overdue when its entity has not handled it for this long.
@@ -160,6 +181,9 @@ struct type_health {
   static constexpr std::uint32_t most_counted = 1000;
 };
 
+using condition_counts
+  = std::map<std::string, std::array<std::size_t, unit_condition_count>>;
+
 /// A whole fleet at one moment.
 struct overview {
   view fleet{};
@@ -172,7 +196,18 @@ struct overview {
 
   /// `to_overview` leaves it empty.
   std::vector<type_health> types{};
+
+  /// See unit_judge::problems.
+  std::vector<member_problem> problems{};
+
+  /// How many units in each condition `units` leaves out, by pool.
+  /// `to_overview` leaves it empty.
+  condition_counts omitted{};
 };
+
+/// Counts `units` and `omitted`. So that the number of keys stays bounded, a
+/// pool without members counts under "", except for its units in trouble.
+condition_counts count_by_pool(const overview& all);
 
 /// Selects the first page of records for `to_overview`: one statement.
 backend::list_query overview_query(std::string prefix = {});

@@ -5,25 +5,21 @@
 // tokens put them in order.
 #pragma once
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/fleet/view.hpp"
 
 namespace leasehold::fleet {
 
-/// In the note of each place, as `reason`.
-inline constexpr std::string_view place_remark = "it is a place of a semaphore";
-
 /// Why there can be no such semaphore; empty if there can.
 std::string semaphore_problem(const std::string& name, std::uint32_t places);
 
-std::string waiter_id(const std::string& name, std::uint64_t random);
-
-bool is_waiter(std::string_view work_id);
+/// The semaphores of the members. Earlier versions do not say how many places
+/// theirs have, and count as `assumed`.
+semaphore_sizes semaphores_of(const view& all,
+                              std::uint32_t assumed = UINT32_MAX);
 
 /// Whether a lease is a place that a member takes for its units.
 bool is_place_of_pool(const view& all, std::string_view work_id);
-
-/// The same for a row with its history, also if no such member is running.
-bool is_place(const view& all, const backend::row& record);
 
 /// What one contender makes of the records of a semaphore.
 struct place_choice {

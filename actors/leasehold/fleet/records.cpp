@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/records.hpp"
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/fleet/entity_records.hpp"
 #include "leasehold/fleet/lines.hpp"
 #include "leasehold/fleet/options.hpp"
-#include "leasehold/support/digest.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <algorithm>
@@ -39,7 +39,17 @@ void each_key(member& x, F&& f) {
   f("only-triggered", x.only_triggered);
   f("own-failures", x.own_failures);
   f("succeeding", x.is_succeeding);
+  f("places", x.places);
+  f("list", x.list);
+  f("removals", x.removals);
   f("roster", x.roster);
+}
+
+/// These follow the line `problem`.
+template <class F>
+void each_key(member_problem& x, F&& f) {
+  f("problem-pool", x.pool);
+  f("problem-work", x.work_id);
 }
 
 template <class F>
@@ -63,21 +73,22 @@ void each_key(transfer& x, F&& f) {
 } // namespace
 
 std::string_view work_id_problem(std::string_view id) noexcept {
-  if (id.starts_with(reserved_prefix))
+  if (is_fleet_record(id))
     return "begins with \"leasehold:\", which is reserved; choose another name";
   return identifier_problem(id);
 }
 
 std::string record_id(const wish& x) {
-  // The subject itself might not fit into a work ID.
-  return std::string{wish_prefix} + to_string(x.kind) + '/'
-         + internal::hex_digits(internal::digest_of(x.subject))
-         + (x.is_exact ? "=" : "");
+  return wish_work_id(to_string(x.kind), x.subject, x.is_exact);
 }
 
 std::string encode(member x) {
   line_writer out;
   each_key(x, out);
+  for (auto& problem : x.problems) {
+    out("problem", problem.text);
+    each_key(problem, out);
+  }
   return out.text;
 }
 
@@ -92,11 +103,16 @@ std::string encode(wish x) {
 }
 
 std::optional<member> decode_member(const backend::row& record) {
-  if (!record.state || !record.work_id.starts_with(member_prefix))
+  if (!record.state || !is_member_record(record.work_id))
     return std::nullopt;
   member x;
-  for (line_reader in{*record.state}; in.next();)
+  for (line_reader in{*record.state}; in.next();) {
     each_key(x, in);
+    if (in.key == "problem")
+      in(in.key, x.problems.emplace_back().text);
+    else if (!x.problems.empty())
+      each_key(x.problems.back(), in);
+  }
   // A record that is reused shows the state of its predecessor at first.
   if (x.number != record.number)
     return std::nullopt;
@@ -112,7 +128,7 @@ std::optional<member> decode_member(const backend::row& record) {
 }
 
 std::optional<wish> decode_wish(const backend::row& record) {
-  if (!record.state || !record.work_id.starts_with(wish_prefix))
+  if (!record.state || !is_wish_record(record.work_id))
     return std::nullopt;
   wish x;
   transfer* current = nullptr;
@@ -145,7 +161,7 @@ std::string group_lines(const member& x, const std::string& group,
 }
 
 std::string cut_group_lines(backend::row& record) {
-  if (!record.state || !record.work_id.starts_with(member_prefix))
+  if (!record.state || !is_member_record(record.work_id))
     return {};
   auto start = record.state->rfind(group_mark);
   if (start == std::string::npos)
@@ -168,15 +184,15 @@ std::vector<token> leftovers(const backend::listing& records) {
   for (auto& x : records.rows) {
     auto is_misdated = x.updated_us > records.now_us + clock_tolerance.count();
     if (is_held(x, records.now_us)
-        && !(is_misdated && x.work_id.starts_with(member_prefix)))
+        && !(is_misdated && is_member_record(x.work_id)))
       continue;
     // A pool probes the history with a record that is born lapsed.
     if (x.exit == exit_mode::none && x.expires_us < x.acquired_us
         && !is_misdated && records.now_us < x.updated_us + writer_ttl.count())
       continue;
     auto found = decode_wish(x);
-    if (x.work_id.starts_with(member_prefix)
-        || (x.work_id.starts_with(wish_prefix) && !x.state_bytes)
+    if (is_member_record(x.work_id)
+        || (is_wish_record(x.work_id) && !x.state_bytes)
         || (found && !is_in_force(*found, records.now_us)))
       result.push_back(token_of_row(x));
   }

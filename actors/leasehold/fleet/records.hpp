@@ -3,6 +3,7 @@
 // Members and wishes as records of the store; lines.hpp has their format.
 #pragma once
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/fleet/view.hpp"
 #include "leasehold/identifier.hpp"
 

@@ -215,6 +215,29 @@ struct reset_report {
   std::vector<reset_unit> units{};
 };
 
+/// Records that units were taken off their list, where no member has done so.
+/// Viewers then expect no more runs of them, until a member lists them again.
+struct removal_request {
+  /// These units, and all that have this prefix and this pool, unless both are
+  /// empty. The latter leaves out what a member lists.
+  std::vector<std::string> work_ids{};
+  std::string prefix{};
+  std::string pool{};
+  /// Who asks, and why. At most 512 bytes each.
+  std::string by{};
+  std::string reason{};
+};
+
+/// `code` is lease_held while it runs, and invalid_argument if it has no record
+/// or a member lists it.
+struct removed_unit {
+  std::string work_id{};
+  ec code = ec::none;
+  std::string detail{};
+  /// False also if it was removed or retired before.
+  bool is_changed = false;
+};
+
 /// Asks for the members and wishes.
 struct get_view {};
 

@@ -103,6 +103,17 @@ roster decode_roster(std::string_view text, std::size_t most) {
   return result;
 }
 
+bool is_in_roster(std::string_view text, std::string_view work_id) {
+  numbered_name wanted{work_id};
+  while (!text.empty()) {
+    auto [first, count] = take_entry(text);
+    if (auto ahead = wanted.number - first.number;
+        ahead < count && first.order(ahead) == wanted.order())
+      return true;
+  }
+  return false;
+}
+
 bool is_whole_roster(std::string_view text) {
   while (!text.empty())
     if (take_entry(text).second == 0)

@@ -27,6 +27,8 @@ std::string encode_roster(const std::vector<std::string_view>& work_ids);
 /// At most `most` names.
 roster decode_roster(std::string_view text, std::size_t most);
 
+bool is_in_roster(std::string_view text, std::string_view work_id);
+
 /// Whether it has all names of its pool.
 bool is_whole_roster(std::string_view text);
 

@@ -5,13 +5,9 @@
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/support/digest.hpp"
 
-#include <charconv>
-
 namespace leasehold::fleet {
 
 namespace {
-
-constexpr std::string_view shard_mark = "leasehold shard\n";
 
 template <class F>
 void each_key(shard_report& x, F&& f) {
@@ -24,35 +20,6 @@ void each_key(shard_report& x, F&& f) {
 }
 
 } // namespace
-
-std::string entity_work_id(std::string_view type, std::string_view id) {
-  return std::string{entity_prefix}.append(type).append(":").append(id);
-}
-
-std::string_view entity_id_in(std::string_view work_id) noexcept {
-  auto colon = work_id.find(':');
-  if (!work_id.starts_with(entity_prefix) || colon == work_id.npos)
-    return {};
-  return work_id.substr(colon + 1);
-}
-
-std::string shard_work_id(std::string_view type, std::uint32_t index) {
-  return std::string{type} + '#' + std::to_string(index);
-}
-
-std::optional<std::uint32_t> shard_index_in(std::string_view work_id,
-                                            std::string_view type) noexcept {
-  if (!work_id.starts_with(type) || work_id.substr(type.size(), 1) != "#")
-    return std::nullopt;
-  auto digits = work_id.substr(type.size() + 1);
-  auto* end = digits.data() + digits.size();
-  std::uint32_t index = 0;
-  auto got = std::from_chars(digits.data(), end, index);
-  if (got.ec != std::errc{} || got.ptr != end
-      || (digits.size() > 1 && digits.front() == '0'))
-    return std::nullopt;
-  return index;
-}
 
 std::uint32_t shard_of(std::string_view id, std::uint32_t shards) noexcept {
   return static_cast<std::uint32_t>(internal::digest_of(id) % shards);

@@ -3,7 +3,7 @@
 // The records of entities, and of the shards that place them.
 #pragma once
 
-#include "leasehold/backend/store.hpp"
+#include "leasehold/backend/catalogue.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -11,19 +11,6 @@
 #include <string_view>
 
 namespace leasehold::fleet {
-
-/// "leasehold.entity/customer:17".
-std::string entity_work_id(std::string_view type, std::string_view id);
-
-/// The ID in such a work ID; empty for other work.
-std::string_view entity_id_in(std::string_view work_id) noexcept;
-
-/// "customer#3".
-std::string shard_work_id(std::string_view type, std::uint32_t index);
-
-/// The index in the work ID of a shard of `type`.
-std::optional<std::uint32_t> shard_index_in(std::string_view work_id,
-                                            std::string_view type) noexcept;
 
 /// The index of an entity's shard. All versions agree on it.
 std::uint32_t shard_of(std::string_view id, std::uint32_t shards) noexcept;

@@ -102,7 +102,8 @@ unit_past past_of(const backend::row& record, std::int64_t now_us) {
       past.standing = *run.note.standing;
       take_back_losses(past, losses, is_mark(run.ending));
     }
-    if (run.ending == run_ending::scheduled)
+    if (run.ending == run_ending::scheduled
+        || run.ending == run_ending::removed)
       past.pool = run.note.pool;
     if (!is_mark(run.ending)) {
       add_run(past, run, record);

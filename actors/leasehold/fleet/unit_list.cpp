@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/unit_list.hpp"
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/identifier.hpp"
 
 #include <algorithm>
@@ -11,19 +12,13 @@
 
 namespace leasehold::fleet {
 
-std::string cursor_after_entities() {
-  // The last character of Unicode.
-  return std::string{entity_prefix} + "\xF4\x8F\xBF\xBF";
-}
-
 backend::listing list_without_entities(
   backend::list_query query,
   const std::function<backend::listing(const backend::list_query&)>& list) {
   if (!query.work_id.empty() || query.prefix.starts_with(entity_prefix))
     return list(query);
-  auto is_entity = [](const backend::row& x) {
-    return x.work_id.starts_with(entity_prefix);
-  };
+  auto is_entity
+    = [](const backend::row& x) { return is_entity_record(x.work_id); };
   std::vector<backend::row> before;
   for (;;) {
     auto page = list(query);

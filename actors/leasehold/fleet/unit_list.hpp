@@ -3,15 +3,12 @@
 // Lists that pass over the records of entities, of which there can be millions.
 #pragma once
 
-#include "leasehold/backend/store.hpp"
+#include "leasehold/backend/catalogue.hpp"
 
 #include <functional>
 #include <string>
 
 namespace leasehold::fleet {
-
-/// A cursor that follows the records of entities, and precedes all later ones.
-std::string cursor_after_entities();
 
 /// Answers `query` as if the store had no entities, unless its prefix or work
 /// ID asks for them. Calls `list` once more if a page ends among them, so it

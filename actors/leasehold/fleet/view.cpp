@@ -56,7 +56,7 @@ view to_view(const backend::listing& records) {
   backend::listing as_written;
   as_written.now_us = records.now_us;
   for (auto& x : records.rows)
-    if (x.work_id.starts_with(reserved_prefix))
+    if (is_fleet_record(x.work_id))
       cut_group_lines(as_written.rows.emplace_back(x));
   return to_view_by_group(as_written);
 }

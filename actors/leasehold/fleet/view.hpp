@@ -15,6 +15,19 @@
 
 namespace leasehold::fleet {
 
+/// Something that keeps a member from its work, or from some of it.
+struct member_problem {
+  /// What is wrong, and the next step. It must contain no secrets.
+  std::string text{};
+
+  /// What it concerns. Without a pool, it concerns the whole process.
+  std::string pool{};
+  std::string work_id{};
+
+  friend bool operator==(const member_problem&, const member_problem&)
+    = default;
+};
+
 /// One running pool of one process. Its counts are up to one poll old.
 struct member {
   /// The work ID and the fencing token of its record.
@@ -72,6 +85,17 @@ struct member {
   std::uint32_t own_failures = 0;
   /// No run has failed on it, or only within an hour of a success.
   bool is_succeeding = false;
+
+  // A FLEET tells another process none of the rest.
+
+  /// The size of its semaphore; 0 for earlier versions.
+  std::uint32_t places = 0;
+  /// Equal for members that started with the same units. Each run notes it. 0
+  /// for earlier versions, which record no removals.
+  std::uint32_t list = 0;
+  /// How many removals it has recorded.
+  std::uint32_t removals = 0;
+  std::vector<member_problem> problems{};
 
   friend bool operator==(const member&, const member&) = default;
 };

@@ -15,6 +15,19 @@ bool has_drained_pool(const view& all, std::string_view holder_id) {
   });
 }
 
+/// Whether it is a drain whose member has restarted since, which ends it.
+bool is_spent(const view& all, const wish& x) {
+  if (x.kind != wish_kind::drain || x.stop)
+    return false;
+  auto has_restarted = false;
+  for (auto& who : all.members) {
+    if (who.holder_id == x.subject && who.started_us <= x.since_us)
+      return false;
+    has_restarted = has_restarted || who.holder_id == x.subject;
+  }
+  return has_restarted;
+}
+
 } // namespace
 
 bool are_peers(const member& x, const member& y) {
@@ -26,6 +39,10 @@ bool is_drained(const view& all, const member& who) {
            return x.kind == wish_kind::drain && x.subject == who.holder_id
                   && who.started_us <= x.since_us;
          });
+}
+
+void drop_spent_drains(view& all) {
+  std::erase_if(all.wishes, [&all](auto& x) { return is_spent(all, x); });
 }
 
 const wish* obstacle(const view& all, std::string_view work_id,

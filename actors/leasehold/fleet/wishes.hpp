@@ -15,6 +15,9 @@ bool are_peers(const member& x, const member& y);
 
 bool is_drained(const view& all, const member& who);
 
+/// For viewers: a drain ends when its member restarts, though its record stays.
+void drop_spent_drains(view& all);
+
 /// The wish that keeps a holder from starting a unit, or null.
 const wish* obstacle(const view& all, std::string_view work_id,
                      std::string_view holder_id);

@@ -58,7 +58,7 @@ void session::each_unit(const std::string& prefix,
     auto page = list_without_entities(
       query, [this](const backend::list_query& x) { return list(x); });
     for (auto& x : page.rows)
-      if (!x.work_id.starts_with(reserved_prefix) && !is_waiter(x.work_id))
+      if (!is_hidden(x))
         visit(x);
     if (page.rows.size() < page_rows)
       return;

@@ -13,7 +13,6 @@ namespace {
 using namespace std::chrono_literals;
 
 // A waiter that has died holds up one place for this long.
-constexpr duration waiter_ttl = 5s;
 // The waiters that are next poll this often, where no notices come.
 constexpr duration next_waiter_poll = 100ms;
 
@@ -81,7 +80,7 @@ private:
   using port = fleet::actor_port<contender_actor>;
 
   std::string prefix() const {
-    return call_.work_id + '#';
+    return fleet::semaphore_prefix(call_.work_id);
   }
 
   void step() {
@@ -152,12 +151,12 @@ private:
 
   /// A checkpoint also revives a record that has lapsed.
   void keep_turn() {
-    renew_at_ = io_->now() + waiter_ttl / 3;
+    renew_at_ = io_->now() + fleet::waiter_ttl / 3;
     auto op = turn_.empty()
                 ? backend::operation::acquire(
-                  fleet::waiter_id(call_.work_id, random_->next()), holder_id_,
-                  waiter_ttl)
-                : backend::operation::checkpoint(turn_, waiter_ttl, {});
+                  fleet::waiter_work_id(call_.work_id, random_->next()),
+                  holder_id_, fleet::waiter_ttl)
+                : backend::operation::checkpoint(turn_, fleet::waiter_ttl, {});
     io_->execute({op}, [this, id = op.work_id](auto& outcomes) {
       const backend::outcome& got = outcomes.front();
       if (!is_released(got.code))
@@ -183,9 +182,9 @@ private:
       .request(lease_, caf::infinite)
       .then(
         [this](grant& won) {
-          post_anon(lease_,
-                    note_request(won.tok,
-                                 {.reason = std::string{fleet::place_remark}}));
+          run_note note;
+          fleet::note_place(note);
+          post_anon(lease_, note_request(won.tok, std::move(note)));
           answer(std::move(won));
         },
         [this](caf::error& err) {

@@ -18,6 +18,13 @@ namespace {
 using std::chrono::duration_cast;
 using namespace std::chrono_literals;
 
+// A lock that is held for so long says in its note that it is one, so that its
+// record raises no alarm after a crash. Shorter ones save that write.
+constexpr duration note_delay = 250ms;
+
+/// Among the deadlines of releases, which count from 1.
+constexpr std::uint64_t note_alarm = 0;
+
 caf::error invalid(std::string detail) {
   return fail(ec::config_invalid, std::move(detail));
 }
@@ -182,6 +189,8 @@ private:
       return;
     }
     phase_ = phase::held;
+    deadlines_.set(note_alarm, clock().now() + note_delay);
+    deadlines_.arm(this, lock_impl{this});
     locking_.deliver(lock_grant{won.hold, view_});
   }
 
@@ -236,6 +245,7 @@ private:
   /// Deletes the record of `owned_`, or leaves it as it was found.
   void release() {
     phase_ = phase::releasing;
+    deadlines_.clear(note_alarm);
     auto id = ++release_;
     deadlines_.set(id, clock().now() + settings_.release_timeout);
     deadlines_.arm(this, lock_impl{this});
@@ -287,7 +297,9 @@ private:
 
   void on_wake() {
     while (auto id = deadlines_.pop_due(clock().now()))
-      if (phase_ == phase::releasing && *id == release_)
+      if (phase_ == phase::held && *id == note_alarm)
+        post_anon(lease_, note_request(owned_, {.is_lock = true}));
+      else if (phase_ == phase::releasing && *id == release_)
         on_released(repeats_->last_error()
                       ? repeats_->last_error()
                       : fail(ec::deadline_exceeded,

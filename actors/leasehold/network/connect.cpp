@@ -6,6 +6,7 @@
 #include "leasehold/backend_actor.hpp"
 #include "leasehold/network/remote_store.hpp"
 #include "leasehold/network/rules.hpp"
+#include "leasehold/network/store_report.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/url/drivers.hpp"
 #include "leasehold/url/url_reader.hpp"
@@ -76,13 +77,18 @@ internal::source_parts read_node_url(const std::string& text,
     in.refuse(error.what());
   }
   auto open = [nodes] { return network::open_remote_store(nodes); };
-  // The table is the node's business. A client can only see whether it works.
+  // The table is the node's business. A process only needs to see that it
+  // works.
   auto probe = [open] {
     auto got = open()->list(network::probe_query());
     return backend::failure{got.code, got.also, got.detail};
   };
   auto shown = in.display("leasehold://" + in.hosts);
-  return {internal::replace_all(shown, "%2F", "/"), "", open, probe, probe};
+  internal::source_parts result{internal::replace_all(shown, "%2F", "/"), "",
+                                open, probe, probe};
+  result.check_briefly = probe;
+  network::ask_node_about_store(result);
+  return result;
 }
 
 } // namespace

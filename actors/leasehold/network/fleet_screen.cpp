@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/network/fleet_screen.hpp"
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/support/digest.hpp"
@@ -38,7 +39,7 @@ fleet_screen::fleet_screen(const access_rules& rules) : rules_(rules) {
 
 std::string fleet_screen::admit(backend::operation& op) const {
   if (op.kind != backend::op_kind::checkpoint || !op.state
-      || !op.work_id.starts_with(member_prefix))
+      || !fleet::is_member_record(op.work_id))
     return {};
   if (op.state->size() > max_member_bytes)
     return "a member's record of " + std::to_string(op.state->size())
@@ -68,7 +69,7 @@ void fleet_screen::conceal(backend::outcome& got) {
 }
 
 void fleet_screen::conceal(std::string& work_id) {
-  work_id = work_id.starts_with(member_prefix) ? member_prefix : wish_prefix;
+  work_id = fleet::is_member_record(work_id) ? member_prefix : wish_prefix;
 }
 
 std::optional<backend::list_query>
@@ -94,7 +95,7 @@ fleet_screen::show(backend::listing source, const backend::list_query& wanted) {
   std::vector<backend::row> result;
   for (auto& x : source.rows) {
     if (!selects(wanted, x.work_id)
-        || !(x.work_id.starts_with(member_prefix) || screen_wish(x)))
+        || !(fleet::is_member_record(x.work_id) || screen_wish(x)))
       continue;
     // Records are reused, also by other groups.
     x.previous_holder_id.clear();
@@ -133,7 +134,7 @@ void fleet_screen::screen_members(backend::listing& source) {
   }
   holders_.clear();
   for (auto& record : source.rows) {
-    if (!record.work_id.starts_with(member_prefix))
+    if (!fleet::is_member_record(record.work_id))
       continue;
     auto pos = family_of.find(record.work_id);
     if (pos != family_of.end() && families_.contains(pos->second))

@@ -19,6 +19,12 @@
 #include <string_view>
 #include <vector>
 
+namespace leasehold::backend {
+
+class store_source;
+
+} // namespace leasehold::backend
+
 namespace leasehold {
 
 /// What the clients of a node may do. With both fields empty: everything.
@@ -109,6 +115,10 @@ struct node_options {
 
   /// May be null.
   std::shared_ptr<node_observer> observer = {};
+
+  /// The source of its store. With it, clients also learn of a seal, a quota
+  /// and the state of the schema. May be null.
+  std::shared_ptr<const backend::store_source> source = {};
 };
 
 struct connect_options {

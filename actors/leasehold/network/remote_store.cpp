@@ -148,6 +148,8 @@ private:
       if (page.code != ec::none)
         return page;
       result.now_us = page.now_us;
+      if (!page.detail.empty())
+        result.detail = std::move(page.detail);
       std::move(page.rows.begin(), page.rows.end(),
                 std::back_inserter(result.rows));
       left -= size;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/network/request_filter.hpp"
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/compat/callbacks.hpp"
 #include "leasehold/network/change_messages.hpp"
 #include "leasehold/session/store_call.hpp"
@@ -82,8 +83,7 @@ struct request_filter::partial_list {
     // entities of others.
     for (auto& x : page)
       if (!rules.hides_work()
-          || (!x.work_id.starts_with(reserved_prefix)
-              && rules.may_see(x.work_id)))
+          || (!fleet::is_fleet_record(x.work_id) && rules.may_see(x.work_id)))
         rows.push_back(std::move(x));
     if (rows.size() < request.query.limit)
       return;
@@ -109,7 +109,7 @@ request_filter::request_filter(caf::actor_system& sys,
                                std::function<void(const freed&)> announce)
   : rules_(options.rights), max_state_bytes_(options.max_state_bytes),
     on_store_(options.on_store), announce_(std::move(announce)), store_(store),
-    thread_(thread),
+    thread_(thread), reporter_(options.source, thread),
     sink_(internal::make_sink<freed>(sys, [this, thread](const freed& notice) {
       thread->post([this, notice] { on_freed(notice); });
     })) {
@@ -206,7 +206,7 @@ void request_filter::execute(store_request request, const on_reply& reply) {
   for (auto& op : request.ops) {
     auto verdict = backend::check(op, max_state_bytes_);
     auto why = rules_.refusal_of(op);
-    auto is_screened = screen_ && op.work_id.starts_with(reserved_prefix);
+    auto is_screened = screen_ && fleet::is_fleet_record(op.work_id);
     if (why.empty() && screen_)
       why = screen_->admit(op);
     if (verdict.ok() && !why.empty())
@@ -247,6 +247,8 @@ void request_filter::execute(store_request request, const on_reply& reply) {
 
 void request_filter::list(list_request request, const on_reply& reply) {
   auto& query = request.query;
+  if (reporter_.answers(query))
+    return reporter_.ask(query, reply);
   if (auto wanted = to_change_query(query))
     return list_changes(*wanted, request.not_after, reply);
   auto prefixes = rules_.visible_parts(query.prefix);
@@ -328,10 +330,10 @@ void request_filter::note_health(std::span<Answer> answers) {
 void request_filter::on_freed(freed notice) {
   store_announces_ = true;
   auto hidden = std::erase_if(notice.work_ids, [this](auto& x) {
-    return !x.starts_with(reserved_prefix) && !rules_.may_see(x);
+    return !fleet::is_fleet_record(x) && !rules_.may_see(x);
   });
   for (auto& x : notice.work_ids)
-    if (screen_ && x.starts_with(reserved_prefix))
+    if (screen_ && fleet::is_fleet_record(x))
       fleet_screen::conceal(x);
   if (hidden == 0 || !notice.work_ids.empty())
     announce_(notice);

@@ -6,6 +6,7 @@
 #include "leasehold/messages.hpp"
 #include "leasehold/network/fleet_screen.hpp"
 #include "leasehold/network/rules.hpp"
+#include "leasehold/network/store_report.hpp"
 #include "leasehold/support/event_loop.hpp"
 
 #include <cstdint>
@@ -75,6 +76,7 @@ private:
   std::function<void(const freed&)> announce_;
   backend_actor store_;
   std::shared_ptr<internal::mailbox> thread_;
+  store_reporter reporter_;
   freed_sink sink_;
   std::size_t unanswered_ = 0;
   bool is_watching_ = false;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/network/rules.hpp"
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/fleet/unit_list.hpp"
 #include "leasehold/support/text.hpp"
 
@@ -80,12 +81,12 @@ bool access_rules::owns_holder(std::string_view holder_id) const {
 }
 
 std::string access_rules::refusal_of(const backend::operation& op) const {
-  if (is_restricted() && op.work_id.starts_with(reserved_prefix)
-      && !op.work_id.starts_with(member_prefix))
+  if (is_restricted() && fleet::is_fleet_record(op.work_id)
+      && !fleet::is_member_record(op.work_id))
     return "this node's clients cannot pause or hand over work, or trigger it; "
            "use the "
            "database, or a node without prefixes";
-  if (!may_see(op.work_id) && !op.work_id.starts_with(member_prefix)) {
+  if (!may_see(op.work_id) && !fleet::is_member_record(op.work_id)) {
     std::string known;
     for (auto& prefix : rights_.work_prefixes)
       known.append(known.empty() ? "" : " or ").append(printable(prefix));
@@ -101,12 +102,12 @@ std::string access_rules::refusal_of(const backend::operation& op) const {
 
 bool access_rules::may_see(std::string_view work_id) const {
   // A work prefix such as "l" must not reveal the entities of others.
-  return is_under(work_id.starts_with(entity_prefix) ? entities_ : work_,
+  return is_under(fleet::is_entity_record(work_id) ? entities_ : work_,
                   work_id);
 }
 
 std::string access_rules::cursor_after(const std::string& work_id) const {
-  if (!work_id.starts_with(entity_prefix) || may_see(work_id))
+  if (!fleet::is_entity_record(work_id) || may_see(work_id))
     return work_id;
   auto next = std::ranges::upper_bound(entities_, work_id);
   if (next == entities_.end())

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/pool/agent.hpp"
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/fleet/roster.hpp"
+#include "leasehold/pool/own_problems.hpp"
 #include "leasehold/protocol/call_repeats.hpp"
 
 #include <algorithm>
@@ -72,13 +74,17 @@ agent::agent(port& io, dispatcher& permits, settings how)
     planner_(io, permits,
              {how_.wanted, view_poller_, how_.holder_id, how_.ttl,
               how_.observer, how_.random, how_.rerun, how_.backoff,
-              how_.failures, how_.max_held != 0, track_, how_.skips_retired}) {
+              how_.failures, how_.max_held != 0, track_, how_.skips_retired,
+              [this] { return removals_.list(); }}),
+    removals_(io, permits, planner_,
+              {self_, how_.ttl, how_.wanted.poll, how_.random}) {
   self_.pool = how_.wanted.name;
   self_.holder_id = how_.holder_id;
   self_.contact = how_.contact;
   self_.version = LEASEHOLD_VERSION;
   self_.weight = std::max(how_.wanted.weight, 1u);
   self_.semaphore = how_.wanted.semaphore;
+  self_.places = how_.wanted.places;
   self_.late_after = how_.wanted.late_after;
   self_.only_triggered = how_.wanted.only_triggered;
 }
@@ -122,14 +128,16 @@ bool agent::finish(bool is_hurried, bool has_unreleased) {
       = is_store_away ? io_.now() : membership_.silent_since() + leave_limit;
     planner_.is_stopping = true;
     membership_.leave();
+    removals_.finish();
   }
   running_ = false;
   view_poller_.stop();
   auto mark_limit = std::min(how_.ttl / 2, internal::longest_release_wait);
-  auto until = planner_.is_busy() && !is_hurried
+  auto is_marking = planner_.is_busy() || removals_.is_busy();
+  auto until = is_marking && !is_hurried
                  ? std::max(leave_until_, stopped_at_ + mark_limit)
                  : leave_until_;
-  if (!(membership_.is_busy() || planner_.is_busy()) || io_.now() >= until)
+  if (!(membership_.is_busy() || is_marking) || io_.now() >= until)
     return true;
   io_.wake_at(until);
   return false;
@@ -146,6 +154,7 @@ void agent::tick() {
       follow_handovers();
     io_.wake_at(std::min(gather_until_, handovers_at_));
     planner_.tick();
+    removals_.tick();
     view_poller_.tick();
     if (polled_us_ && !gathering_)
       scan_.tick();
@@ -154,6 +163,7 @@ void agent::tick() {
 
 std::vector<orders::any> agent::take_orders() {
   auto found = planner_.take_findings();
+  has_missed_history_ |= found.misses_history;
   if (found.misses_history)
     warn("each process keeps its own count of failures and due times",
          ec::store_failed,
@@ -178,7 +188,7 @@ void agent::on_freed(const std::vector<std::string>& work_ids) {
   if (work_ids.empty())
     scan_.hurry();
   for (auto& id : work_ids) {
-    if (id.starts_with(reserved_prefix))
+    if (is_fleet_record(id))
       view_changed = true;
     else if (auto* x = permits_.find(id))
       may_be_free(*x);
@@ -190,6 +200,10 @@ void agent::on_freed(const std::vector<std::string>& work_ids) {
 // -- its slots ----------------------------------------------------------------
 
 void agent::admit(unit& x) {
+  if (is_own_first_place(self_, *x.id)) {
+    permits_.step(x, unit_events::bar{});
+    return;
+  }
   auto& all = view_poller_.seen();
   auto is_barred = obstacle(all, *x.id, how_.holder_id) != nullptr;
   if (is_barred)
@@ -247,7 +261,9 @@ void agent::on_grant(const internal::slot_asks& what) {
   granted.number = what.number;
   granted.failed_at = long_ago;
   granted.granted_at = io_.now();
-  if (what.due_ignored == ec::schema_outdated)
+  granted.is_refused = false;
+  ignores_rerun_ = what.due_ignored == ec::schema_outdated;
+  if (ignores_rerun_)
     warn("rerun applies to each process, not to each unit", what.due_ignored,
          std::string{explain(what.due_ignored)});
   // The caller of a handover withdraws it as soon as it sees the grant.
@@ -272,6 +288,7 @@ void agent::answer_grant(orders::answer what) {
             : view_poller_.verdict(*x.id, how_.holder_id);
   if (why.code == ec::none)
     planner_.on_start(x);
+  what.start.note.list = removals_.list();
   orders_.emplace_back(std::move(what));
 }
 
@@ -280,6 +297,8 @@ bool agent::on_sleep(const internal::slot_sleeps& what) {
   auto is_held = what.cause == ec::lease_held;
   auto seen
     = std::exchange(x.seen, is_held ? sighting::elsewhere : sighting::none);
+  if (!is_outage(what.cause))
+    x.is_refused = is_refusal(what.cause);
   if (what.cause == ec::work_failed)
     x.failed_at = io_.now();
   auto is_planned = how_.failures && planner_.on_sleep(x, what);
@@ -341,6 +360,7 @@ void agent::on_read(const view_poller::news& what) {
     replan();
     give_surplus();
     describe_work();
+    removals_.on_poll(what.got);
     membership_.update(self_, what.got, what.tidies);
   } else if (polled_us_ && what.former != nullptr) {
     replan();
@@ -482,8 +502,30 @@ void agent::replan() {
       how_.wanted.observer->on_elsewhere(*x.id);
 }
 
+void agent::describe_problems() {
+  auto& all = self_.problems;
+  all.clear();
+  add_unit_problems(all, view_poller_.seen(), self_, permits_);
+  if (ignores_rerun_)
+    all.push_back({"the table is too old for rerun, which therefore applies to "
+                   "each process; run leasehold schema apply",
+                   self_.pool});
+  else if (has_missed_history_ && planner_.lacks_history())
+    all.push_back({"the store keeps no history, so each process counts "
+                   "failures and due times by itself; apply its schema, and "
+                   "leave history= at 2 or more",
+                   self_.pool});
+  if (how_.wanted.current_problems)
+    for (auto& x : how_.wanted.current_problems())
+      all.push_back(std::move(x));
+  limit_problems(all);
+}
+
 void agent::describe_work() {
   auto& all = view_poller_.seen();
+  self_.list = removals_.list();
+  self_.removals = removals_.count();
+  describe_problems();
   if (auto& times = how_.wanted.schedule; !times) {
     self_.rerun = self_.only_triggered ? 0s : how_.rerun;
   } else if (all.now_us >= self_.next_us || all.now_us < self_.due_us) {
@@ -585,6 +627,9 @@ void agent::follow_handovers() {
 }
 
 void agent::follow_trigger(const std::string& work_id) {
+  // An operator may have declared it removed.
+  if (!is_whole_roster(self_.roster))
+    removals_.recheck(work_id);
   if (auto* x = permits_.find(work_id)) {
     planner_.call(*x);
     if (x->state.is_waiting())

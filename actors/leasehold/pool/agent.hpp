@@ -4,7 +4,7 @@
 #include "leasehold/fleet/view_poller.hpp"
 #include "leasehold/pool/free_unit_scan.hpp"
 #include "leasehold/pool/membership.hpp"
-#include "leasehold/pool/planner.hpp"
+#include "leasehold/pool/removals.hpp"
 #include "leasehold/pool/shares.hpp"
 
 #include <optional>
@@ -66,6 +66,16 @@ public:
 
   void on_freed(const std::vector<std::string>& work_ids);
 
+  /// A running pool has got a unit.
+  void on_added(const std::string& work_id) {
+    removals_.recheck(work_id);
+  }
+
+  /// A unit that is not retired has left the pool.
+  void on_removed(const std::string& work_id) {
+    removals_.on_removed(work_id);
+  }
+
   // -- its slots --------------------------------------------------------------
 
   /// Queues a unit for a permit, unless something bars it.
@@ -118,6 +128,9 @@ private:
   /// Adds the due times and the roster to the member record, for viewers.
   void describe_work();
 
+  /// Adds what keeps it from its work to that record.
+  void describe_problems();
+
   void set_limit(std::optional<std::uint32_t> limit);
 
   void give_surplus();
@@ -144,8 +157,9 @@ private:
   free_unit_scan scan_;
   track_record track_;
   planner planner_;
-  std::vector<orders::any> orders_;
   member self_;
+  removals removals_;
+  std::vector<orders::any> orders_;
   share_plan plan_;
   /// The digest of the units in `self_.roster`.
   std::optional<std::uint64_t> roster_of_;
@@ -163,6 +177,9 @@ private:
   bool refused_ = false;
   bool has_conflict_ = false;
   bool store_notifies_ = false;
+  /// The store has lacked something that the pool needs.
+  bool has_missed_history_ = false;
+  bool ignores_rerun_ = false;
   std::set<std::string> warned_;
 };
 

@@ -40,6 +40,8 @@ struct unit {
   /// An operator has sent its run here.
   bool pinned = false;
   bool has_slot = false;
+  /// The store has answered its last attempt with an error that will last.
+  bool is_refused = false;
   std::uint64_t turn = 0;
   /// Of its ID; 0 once it is retired or removed.
   std::uint64_t digest = 0;

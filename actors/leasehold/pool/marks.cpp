@@ -5,7 +5,6 @@
 #include "leasehold/pool/planner.hpp"
 #include "leasehold/protocol/call_repeats.hpp"
 #include "leasehold/protocol/run_end.hpp"
-#include "leasehold/support/text.hpp"
 
 namespace leasehold::fleet {
 
@@ -22,8 +21,7 @@ constexpr int most_probes = 5;
 void planner::probe_history() {
   using backend::operation;
   ++writing_;
-  auto id
-    = std::string{member_prefix} + internal::hex_digits(how_.random->next());
+  auto id = member_work_id(how_.random->next());
   auto on_written = [this, id](std::vector<backend::outcome>& outcomes) {
     auto code = outcomes[outcomes.front().ok() ? 1 : 0].code;
     auto tok = internal::token_access::make(id, how_.holder_id,
@@ -72,7 +70,7 @@ void planner::insist(std::vector<backend::operation> ops, moment until,
         || std::ranges::none_of(outcomes, is_outage, code))
       return then(outcomes);
     for (auto& op : ops)
-      op.repeat = op.kind == backend::op_kind::release;
+      op.repeat |= op.kind == backend::op_kind::release;
     repeats_.emplace_back(
       [this, ops, until, then] { insist(ops, until, then); });
     io_.wake_at(repeat_at_ = std::min(repeat_at_, io_.now() + mark_retry));
@@ -135,6 +133,7 @@ void planner::write_mark(const token& tok, const prior& found) {
       next_run plan;
       if (auto* x = permits_.find(tok.work_id()); x && record != nullptr)
         plan = plan_run(rules(), facts_of(*x, record, &grant));
+      plan.note.list = how_.list();
       auto is_needed = plan.act == next_run::action::mark;
       insist(
         {is_needed ? mark(tok, exit, plan.note) : internal::undo(tok, exit)},

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/pool/membership.hpp"
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/support/text.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -34,9 +34,8 @@ void membership::update(const member& self, const look& got, bool tidies) {
     if (io_.now() < join_at_)
       return;
     auto stale = got.stale;
-    std::erase_if(stale, [](const token& x) {
-      return !x.work_id().starts_with(member_prefix);
-    });
+    std::erase_if(
+      stale, [](const token& x) { return !is_member_record(x.work_id()); });
     join(stale.empty() ? "" : stale[random_->next() % stale.size()].work_id());
     return;
   }
@@ -64,9 +63,7 @@ void membership::count_request() {
 
 void membership::join(const std::string& leftover) {
   auto is_new = leftover.empty();
-  auto id = is_new ? std::string{member_prefix}
-                       + internal::hex_digits(random_->next())
-                   : leftover;
+  auto id = is_new ? member_work_id(random_->next()) : leftover;
   count_request();
   io_.execute({operation::acquire(id, self_.holder_id, ttl_)},
               [this, id, is_new](auto& outcomes) {

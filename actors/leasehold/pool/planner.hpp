@@ -38,6 +38,8 @@ public:
     bool has_queue;
     track_record& track;
     bool skips_retired = false;
+    /// See member::list.
+    std::function<std::uint32_t()> list;
   };
 
   /// What it has found out since the agent last asked.
@@ -91,6 +93,16 @@ public:
 
   /// See run_rules.
   duration head_start{0};
+
+  /// A mark holds its unit without a LEASE, so this repeats its calls in an
+  /// outage `until` then. For not_planned, only once an outcome is unknown.
+  void insist(std::vector<backend::operation> ops, moment until,
+              const port::on_outcomes& then);
+
+  /// As of its last read.
+  bool lacks_history() const {
+    return lacks_history_ || drops_history_;
+  }
 
   /// On each tick, also after the pool has stopped: see `insist`.
   void repeat_calls();
@@ -168,11 +180,6 @@ private:
 
   /// Has the record read again: at once, or with the next poll.
   void end_mark(const std::string& id, bool at_once);
-
-  /// A mark holds its unit without a LEASE, so this repeats its calls in an
-  /// outage `until` then. For not_planned, only once an outcome is unknown.
-  void insist(std::vector<backend::operation> ops, moment until,
-              const port::on_outcomes& then);
 
   port& io_;
   dispatcher& permits_;

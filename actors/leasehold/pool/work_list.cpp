@@ -126,6 +126,8 @@ void pool::put(const std::string& work_id) {
   }
   if (running_ && !stopping_)
     enlist(index);
+  if (running_ && agent_)
+    agent_->on_added(work_id);
 }
 
 void pool::withdraw(const std::vector<std::uint32_t>& indexes, stop_mode how,
@@ -149,9 +151,12 @@ void pool::withdraw(const std::vector<std::uint32_t>& indexes, stop_mode how,
 }
 
 void pool::erase(std::uint32_t index) {
-  auto work_id = *std::exchange(permits_.units[index], {}).id;
+  auto former = std::exchange(permits_.units[index], {});
+  auto work_id = *former.id;
   slots_[index] = {};
   permits_.index_of.erase(work_id);
+  if (agent_ && former.state.phase != unit_phase::retired)
+    agent_->on_removed(work_id);
   vacant_.push_back(index);
 }
 

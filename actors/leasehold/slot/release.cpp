@@ -65,8 +65,8 @@ run_note slot::note() const {
 }
 
 run_note slot::with_call(run_note result) const {
-  if (single_->call.places != 0 && result.reason.empty())
-    result.reason = fleet::place_remark;
+  if (single_->call.places != 0)
+    fleet::note_place(result);
   result.period = single_->call.at_most_every;
   result.standing = run_->start.standing;
   result.is_afresh = run_->start.is_afresh;

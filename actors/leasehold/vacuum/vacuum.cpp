@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/vacuum.hpp"
 
+#include "leasehold/backend/failed_with.hpp"
 #include "leasehold/backend/store_requests.hpp"
+#include "leasehold/fleet/record_sweep.hpp"
 
 #include <functional>
 #include <utility>
@@ -17,6 +19,11 @@ caf::error check(const vacuum_options& options) {
       "a retention of " + format_duration(options.retention)
         + " would delete records that may still be needed; it must be positive",
       ec::config_invalid);
+  for (auto& prefix : options.all_under)
+    if (auto why = fleet::sweep_prefix_problem(prefix); !why.empty())
+      return fail(ec::invalid_argument,
+                  "the prefix " + printable(prefix) + " " + std::string{why},
+                  ec::config_invalid);
   return {};
 }
 
@@ -66,7 +73,8 @@ protected:
         // The next pause starts now: a slow sweep does not shift the schedule,
         // and one that gets no answer does not end it.
         schedule_sweep();
-        sweep([](const backend::sweep_result&) {});
+        if (walks_ == 0)
+          sweep([](const backend::sweep_result&) {});
       },
     };
   }
@@ -92,19 +100,68 @@ private:
                                   got.deleted, info);
       then(got);
     };
-    sweep_request request;
-    request.query = {options_.retention, options_.include_expired};
-    request.not_after = limit_for(this, options_.store, options_.timeout);
-    post(this, request)
-      .request(options_.store, options_.timeout + answer_slack)
-      .then(settle, [settle](const caf::error& err) {
-        backend::sweep_result none;
-        none.code = code_of(err);
-        none.detail = render(err);
-        settle(none);
-      });
+    backend::sweep_query query{options_.retention, options_.include_expired};
+    auto go_on = [this, query, settle](const backend::sweep_result& first) {
+      if (first.code != ec::none)
+        return settle(first);
+      ++walks_;
+      fleet::sweep_records(calls(),
+                           {.query = query,
+                            .all_under = options_.all_under,
+                            .replaces_store_sweep = options_.dry_run,
+                            .dry_run = options_.dry_run},
+                           [this, settle, first](backend::sweep_result got) {
+                             --walks_;
+                             got.deleted += first.deleted;
+                             settle(got);
+                           });
+    };
+    if (options_.dry_run)
+      return go_on({});
+    ask<backend::sweep_result>(sweep_request{query}, go_on, [](auto& err) {
+      return failed_with<backend::sweep_result>(code_of(err), render(err));
+    });
   }
 
+  fleet::sweep_calls calls() {
+    auto list = [this](backend::list_query query,
+                       fleet::port::on_listing then) {
+      ask<backend::listing>(
+        list_request{std::move(query)}, then, [](auto& err) {
+          return failed_with<backend::listing>(ec::unavailable, render(err));
+        });
+    };
+    auto execute = [this](std::vector<backend::operation> ops,
+                          fleet::port::on_outcomes then) {
+      auto unanswered = [count = ops.size()](auto& err) {
+        store_reply none;
+        none.outcomes.assign(count, failed_with<backend::outcome>(
+                                      ec::unknown_outcome, render(err)));
+        return none;
+      };
+      ask<store_reply>(
+        store_request{std::move(ops)},
+        [then](store_reply& got) { then(got.outcomes); }, unanswered);
+    };
+    return {list, execute};
+  }
+
+  /// `then` gets the answer of the store, or what `otherwise` makes of an
+  /// error.
+  template <class Answer, class Request, class F, class G>
+  void ask(Request request, F then, G otherwise) {
+    request.not_after = limit_for(this, options_.store, options_.timeout);
+    post(this, std::move(request))
+      .request(options_.store, options_.timeout + answer_slack)
+      .then([then](Answer& got) { then(got); },
+            [then, otherwise](const caf::error& err) {
+              auto none = otherwise(err);
+              then(none);
+            });
+  }
+
+  /// How many sweeps are going through the records.
+  int walks_ = 0;
   vacuum_options options_;
 };
 

@@ -2,9 +2,9 @@
 //
 // `check`: a plugin for Nagios and the monitoring systems that run those.
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
-#include "leasehold/fleet/places.hpp"
 #include "leasehold/session/source_parts.hpp"
 #include "leasehold/store/entities.hpp"
 #include "leasehold/store/fleet.hpp"
@@ -81,14 +81,15 @@ public:
       text += "; " + pos->second;
     }
     add(code, x.work_id, text);
-    if (auto type = type_of_unit(x.work_id); known_types_.contains(type)) {
+    if (auto type = std::string{fleet::type_in(x.work_id)};
+        known_types_.contains(type)) {
       types_.insert(type);
       if (x.condition == fleet::unit_condition::paused)
         paused_types_.insert(type);
     }
     if (pools_.insert(x.pool).second)
       warn(failing_members(all)[x.pool]);
-    if (x.success_us() != 0)
+    if (x.success_us() != 0 && !x.is_removed)
       oldest_ = std::max(oldest_.value_or(duration{0}),
                          duration{all.now_us - x.success_us()});
   }
@@ -97,6 +98,20 @@ public:
   void warn(const std::string& text) {
     if (!text.empty())
       warnings_ += "; " + text;
+  }
+
+  /// Warns of the problems of members that concern the units so far, or those
+  /// that `is_wanted` selects.
+  void take_problems(const fleet::unit_judge& judge,
+                     const std::function<bool(const std::string&)>& is_wanted) {
+    std::size_t count = 0;
+    for (auto& x : judge.problems())
+      if ((x.pool.empty() || pools_.contains(x.pool) || is_wanted(x.work_id))
+          && ++count <= most_named)
+        warn(x.text);
+    if (count > most_named)
+      warn(fmt::format("leasehold members names {} more problems",
+                       count - most_named));
   }
 
   /// Call it before the first unit is taken.
@@ -142,7 +157,8 @@ public:
 
   std::string text() const {
     if (types_text_.empty())
-      return units_text() + warnings_;
+      return total() == 0 && !warnings_.empty() ? warnings_.substr(2)
+                                                : units_text() + warnings_;
     return types_text_ + (worst_unit() == plugin_ok ? "" : "; " + units_text())
            + warnings_;
   }
@@ -188,7 +204,7 @@ private:
     auto text = condition_text(x, all);
     if (x.condition == fleet::unit_condition::paused)
       return "is " + text;
-    if (x.condition == fleet::unit_condition::failed)
+    if (x.condition == fleet::unit_condition::failed || x.is_removed)
       return text;
     return "is " + to_string(x.condition) + (text.empty() ? "" : ": " + text);
   }
@@ -202,6 +218,8 @@ private:
   }
 
   verdict by_age(const fleet::unit_report& x, const fleet::view& all) const {
+    if (x.is_removed)
+      return by_condition(x, all);
     auto is_older = [&](duration limit) {
       return limit.count() != 0 && x.condition != fleet::unit_condition::retired
              && (x.success_us() == 0 || x.is_misdated
@@ -295,6 +313,9 @@ void check_named(const backend::store_source& source,
                  "has never run, or its record was deleted");
   }
   result.take_entity_types(source, *session, all.now_us);
+  result.take_problems(judge, [&options](auto& work_id) {
+    return std::ranges::count(options.work_ids, work_id) > 0;
+  });
 }
 
 void check_all(const backend::store_source& source, const std::string& prefix,
@@ -306,22 +327,37 @@ void check_all(const backend::store_source& source, const std::string& prefix,
   auto absent = judge.named();
   auto query = fleet::overview_query(prefix);
   query.with_state = query.only_small_states = false;
+  auto has_work = false;
   auto take = [&](backend::listing& page) {
     all.now_us = page.now_us;
-    hide_reserved(page.rows, {});
     for (auto& x : page.rows) {
-      if (absent.erase(x.work_id) > 0 || !fleet::is_place(all, x))
-        result.take(judge.judge(std::move(x), page.now_us), all);
+      if (!judge.is_work(x, true))
+        continue;
+      absent.erase(x.work_id);
+      has_work = true;
+      if (auto unit = judge.judge(std::move(x), page.now_us); !unit.is_lock)
+        result.take(unit, all);
     }
     return true;
   };
   require_ok(source,
              list_pages(*session, query, take, {.fits_histories = true}));
-  for (auto& [work_id, member] : absent)
-    if (work_id.starts_with(prefix))
-      result.take(judge.judge_absent(work_id), all);
+  for (auto& [work_id, member] : absent) {
+    if (!work_id.starts_with(prefix))
+      continue;
+    // The pages have passed over such names.
+    auto own = fleet::is_entity_record(work_id) ? list_one(*session, work_id)
+                                                : backend::listing{};
+    require_ok(source, own);
+    result.take(own.rows.empty() ? judge.judge_absent(work_id)
+                                 : judge.judge(own.rows.front(), own.now_us),
+                all);
+  }
   result.take_entity_types(source, *session, all.now_us);
-  if (result.total() == 0)
+  result.take_problems(judge, [&](auto& work_id) {
+    return work_id.starts_with(prefix) || result.total() == 0;
+  });
+  if (!has_work && result.total() == 0 && result.code() == plugin_ok)
     fail(exit_code::no,
          fmt::format(
            "store {} has no work{}", source.display(),
@@ -401,11 +437,12 @@ void add_check(CLI::App& app, globals& flags, chosen& run) {
 Prints one line and exits as Nagios plugins do: 0 OK, 1 WARNING, 2 CRITICAL,
 3 UNKNOWN (also for a usage error or a store that does not answer).
 
-With --within or --warn, the end of the last success decides; retired work is
-always OK. Without, a unit is CRITICAL if it is quarantined, failing, uncovered
-or late, and a WARNING if it is paused. Either way it is CRITICAL from its last
-attempt until a success, and a WARNING if members disagree about its schedule
-or one of them fails what others complete.
+With --within or --warn, the end of the last success decides; retired and
+removed work is always OK. Without, a unit is CRITICAL if it is quarantined,
+failing, uncovered or late, and a WARNING if it is paused. Either way it is
+CRITICAL from its last attempt until a success. It is a WARNING if members
+disagree about its schedule, one of them fails what others complete, or one
+reports a problem such as a failing work.command.
 
 With any of its shards, a type of entities is checked too. It is CRITICAL if
 alarms are overdue, or if callers report that a holder fails their requests.

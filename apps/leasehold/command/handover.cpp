@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/fleet/shards.hpp"
 #include "leasehold/identifier.hpp"
@@ -129,9 +130,9 @@ void refuse_entity(const backend::store_source& source, backend::store& from,
   auto got = list_work_or_entity(from, {.work_id = name});
   require_ok(source, got);
   const auto& work_id = got.rows.empty() ? name : got.rows.front().work_id;
-  if (!work_id.starts_with(entity_prefix))
+  if (!fleet::is_entity_record(work_id))
     return;
-  auto type = type_of_unit(work_id);
+  auto type = std::string{fleet::type_in(work_id)};
   auto shard = type + "#INDEX";
   if (auto all = fleet::read_view(from); all.ok())
     for (auto& x : all->members)

@@ -14,7 +14,6 @@
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <functional>
@@ -89,6 +88,10 @@ public:
     // Paused work need not have a record.
     for (auto& wish : view_.wishes)
       tell(wish_text(wish));
+  }
+
+  bool prints_table() const {
+    return !prints_names_ && !prints_document_;
   }
 
   void break_off() const {
@@ -210,8 +213,7 @@ int list(const globals& flags, const list_options& options) {
   require_ok(source, got);
   warn_about(flags, source, got);
   // It costs a connection, so scripts do without.
-  if (auto why
-      = !flags.quiet && isatty(STDERR_FILENO) != 0 ? seal_warning(source) : "";
+  if (auto why = !flags.quiet && out.prints_table() ? seal_warning(source) : "";
       !why.empty())
     complain(source, why);
   sort(units, options.sort);

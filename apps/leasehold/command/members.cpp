@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
+#include "leasehold/fleet/wishes.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
@@ -18,8 +19,8 @@ namespace leasehold::app {
 
 namespace {
 
-/// A drain whose holder has stopped or restarted since.
-bool is_spent(const fleet::view& all, const fleet::wish& wish) {
+/// A drain whose holder has stopped since.
+bool has_no_member(const fleet::view& all, const fleet::wish& wish) {
   return wish.kind == fleet::wish_kind::drain
          && std::ranges::none_of(all.members, [&](const fleet::member& x) {
               return x.drained && x.holder_id == wish.subject;
@@ -47,6 +48,7 @@ void print_members(const globals& flags, const fleet::view& all) {
                      x.stopping            ? cell{"stopping", tone::attention}
                      : x.drained           ? cell{"drained", tone::attention}
                      : x.own_failures != 0 ? cell{"failing", tone::bad}
+                     : !x.problems.empty() ? cell{"troubled", tone::attention}
                                            : cell{"active"},
                      {std::to_string(x.held)},
                      {std::to_string(x.units)},
@@ -61,9 +63,11 @@ void print_members(const globals& flags, const fleet::view& all) {
     complain(text);
   for (auto& [pool, text] : failing_members(all))
     complain(text);
+  for (auto& x : fleet::unit_judge{all}.problems())
+    complain(on_one_line(x.text));
   if (!flags.quiet)
     for (auto& wish : all.wishes)
-      if (!is_spent(all, wish))
+      if (!has_no_member(all, wish))
         tell(wish_text(wish));
 }
 
@@ -71,6 +75,7 @@ int list_members(const globals& flags) {
   auto source = choose_store(flags);
   require_leases(source, "members");
   auto all = require_value(source, fleet::read_view(*source.open()));
+  fleet::drop_spent_drains(all);
   std::ranges::stable_sort(all.members, {}, [](const fleet::member& x) {
     return std::tie(x.pool, x.holder_id);
   });

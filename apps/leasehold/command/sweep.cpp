@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/backend/rules.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/fleet/record_sweep.hpp"
+#include "leasehold/store/fleet.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
@@ -20,28 +21,20 @@ struct sweep_options {
   std::string older;
   bool include_expired = false;
   bool dry_run = false;
+  std::string prefix;
+  bool takes_all = false;
 };
 
 int show_swept(const globals& flags, const backend::store_source& source,
-               const backend::sweep_query& sweep) {
-  backend::list_query query{.limit = backend::history_page_rows,
-                            .with_details = true};
-  std::vector<backend::row> rows;
-  auto take = [&](backend::listing& page) {
-    hide_reserved(page.rows, {});
-    backend::record rec;
-    for (auto& x : page.rows) {
-      rec.exit = x.exit;
-      rec.expires_us = x.expires_us;
-      rec.updated_us = x.updated_us;
-      if (is_swept(x.work_id, rec, sweep, page.now_us))
-        rows.push_back(std::move(x));
-    }
-    return true;
+               fleet::sweep_plan plan) {
+  backend::listing got;
+  plan.on_found = [&got](backend::row&& x, std::int64_t now_us) {
+    x.state.reset();
+    x.history.reset();
+    got.rows.push_back(std::move(x));
+    got.now_us = now_us;
   };
-  auto got = list_pages(*source.open(), query, take, {.with_entities = true});
-  require_ok(source, got);
-  got.rows = std::move(rows);
+  require_ok(source, fleet::sweep_records(*source.open(), std::move(plan)));
   if (flags.output == "name") {
     for (auto& x : got.rows)
       print(as_name(x.work_id) + '\n');
@@ -57,15 +50,13 @@ int show_swept(const globals& flags, const backend::store_source& source,
 }
 
 /// Repeats a sweep that times out, for as long as it makes progress.
-backend::sweep_result sweep_all(const globals& flags,
-                                const backend::store_source& source,
+backend::sweep_result sweep_all(const globals& flags, backend::store& from,
                                 const backend::sweep_query& query) {
   constexpr int max_stalls = 3;
-  auto session = source.open();
   auto shows_progress = !flags.quiet && isatty(STDERR_FILENO) != 0;
   std::uint64_t deleted = 0;
   for (auto stalls = 0;;) {
-    auto got = session->sweep(query);
+    auto got = from.sweep(query);
     deleted += got.deleted;
     stalls = got.deleted > 0 ? 0 : stalls + 1;
     auto done = !is_outage(got.code) || deleted == 0 || stalls == max_stalls;
@@ -87,16 +78,44 @@ int sweep(const globals& flags, const sweep_options& options) {
          fmt::format("--older {}: expected {}, above 0",
                      options.older.empty() ? "\"\"" : options.older,
                      duration_hint));
+  auto& prefix = options.prefix;
+  require_text("--prefix", prefix);
+  fleet::sweep_plan plan{.query = {*retention, options.include_expired},
+                         .prefix = prefix,
+                         .replaces_store_sweep
+                         = options.dry_run || !prefix.empty(),
+                         .dry_run = options.dry_run};
+  if (options.takes_all) {
+    if (auto why = fleet::sweep_prefix_problem(prefix); !why.empty())
+      fail(exit_code::usage,
+           fmt::format("--all with --prefix {} {}", printable(prefix), why));
+    plan.all_under = {prefix};
+  }
   auto source = choose_store(flags);
-  const backend::sweep_query query{*retention, options.include_expired};
+  if (!prefix.empty())
+    require_leases(source, "sweep --prefix");
   if (options.dry_run)
-    return show_swept(flags, source, query);
-  auto what = fmt::format(
-    "sweeping {} will delete leases that have been retired{} for more than {}",
-    source.display(), options.include_expired ? " or lapsed" : "",
-    options.older);
-  confirm(flags, what);
-  auto got = sweep_all(flags, source, query);
+    return show_swept(flags, source, std::move(plan));
+  auto under = prefix.empty() ? "" : " under " + printable(prefix);
+  confirm(flags,
+          options.takes_all
+            ? fmt::format("sweeping {} will delete leases{} that have not "
+                          "changed for more than {}, with their checkpoints",
+                          source.display(), under, options.older)
+            : fmt::format("sweeping {} will delete leases{} that have been "
+                          "retired{} for more than {}",
+                          source.display(), under,
+                          options.include_expired ? " or lapsed" : "",
+                          options.older));
+  auto session = source.open();
+  backend::sweep_result got;
+  if (!plan.replaces_store_sweep)
+    got = sweep_all(flags, *session, plan.query);
+  if (auto before = got.deleted;
+      got.code == ec::none && has_fencing_tokens(source)) {
+    got = fleet::sweep_records(*session, std::move(plan));
+    got.deleted += before;
+  }
   if (got.code != ec::none) {
     if (got.deleted > 0)
       complain(
@@ -114,13 +133,17 @@ int sweep(const globals& flags, const sweep_options& options) {
 } // namespace
 
 void add_sweep(CLI::App& app, globals& flags, chosen& run) {
-  auto* cmd = app.add_subcommand("sweep", "Delete old records of retired work");
+  auto* cmd = app.add_subcommand("sweep", "Delete old records");
   cmd->footer(
     "Examples:\n"
     "  leasehold sweep --older 30d --dry-run\n"
-    "  leasehold sweep --older 30d --yes\n\n"
+    "  leasehold sweep --older 30d --yes\n"
+    "  leasehold sweep --older 30d --prefix upload- --all --dry-run\n\n"
+    "Deletes retired work, and leasehold's own records that are empty. --all\n"
+    "takes any work under a prefix, except units of pools that are not "
+    "removed.\n"
     "Held leases are never deleted, and entities only if they have retired.\n"
-    "Once swept, a retired work ID looks new to its next holder.");
+    "Once swept, a work ID looks new to its next holder.");
   auto& options = set_action(*cmd, flags, run, sweep);
   cmd
     ->add_option("--older", options.older,
@@ -128,6 +151,12 @@ void add_sweep(CLI::App& app, globals& flags, chosen& run) {
     ->required();
   cmd->add_flag("--include-expired", options.include_expired,
                 "Also delete lapsed leases and their checkpoints");
+  auto* prefix = cmd->add_option("--prefix", options.prefix,
+                                 "Only work IDs with this prefix");
+  cmd
+    ->add_flag("--all", options.takes_all,
+               "Delete them and their checkpoints whatever their exit")
+    ->needs(prefix);
   cmd->add_flag("--dry-run", options.dry_run,
                 "Show what would be deleted and change nothing");
 }

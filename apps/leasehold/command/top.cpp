@@ -33,7 +33,7 @@ int show_top(const globals& flags, const top_options& options) {
     fail(exit_code::usage, "top is for people; for -o " + flags.output
                              + " use leasehold list, history or members");
   auto source = choose_store(flags);
-  overview_reader reader{source, options.prefix};
+  overview_reader reader{source, options.prefix, true};
   auto first = reader.get({}, max_duration);
   require_ok(source, first.failure);
   top::screen view{source.display()};

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/process/interrupt.hpp"
@@ -89,7 +90,7 @@ private:
   void print_event(std::string_view event, const seen_row& what) {
     auto& x = what.row;
     if ((first_ && quiet_)
-        || (hides_reserved_ && x.work_id.starts_with(reserved_prefix)))
+        || (hides_reserved_ && fleet::is_fleet_record(x.work_id)))
       return;
     if (flags_.output == "name") {
       print(as_name(x.work_id) + '\n');

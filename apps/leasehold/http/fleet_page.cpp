@@ -99,12 +99,16 @@ private:
   html missing_members() const {
     html rows;
     auto has_pools = std::ranges::any_of(all_.units, [](auto& x) {
-      return !x.pool.empty() && x.condition != unit_condition::retired;
+      return !x.pool.empty() && x.condition != unit_condition::retired
+             && !x.is_removed;
     });
     if (all_.fleet.members.empty() && has_pools)
       rows += item(badge("no members", tone::bad), "No pool is running.");
     for (auto& [pool, text] : failing_members(all_.fleet))
       rows += item(badge("member", tone::bad), text);
+    for (std::size_t i = 0; i < std::min(all_.problems.size(), members_shown);
+         ++i)
+      rows += item(badge("member", tone::bad), all_.problems[i].text);
     for (auto& x : all_.types)
       if (auto text = health_text(x, all_.fleet.now_us); !text.empty())
         rows += item(badge("entities", tone::bad), text);
@@ -331,6 +335,7 @@ std::string make_fleet_page(const process_status& server,
                             const page_query& query) {
   auto trouble = std::ranges::count_if(
     seen.all->units, [](auto& x) { return is_trouble(x.condition); });
+  trouble += std::ssize(seen.all->problems);
   auto plain = query;
   plain.id.clear();
   return make_document(

@@ -95,7 +95,7 @@ void event_log::read(const event_view& x) {
                          {"detail", explain_loss(x, ttl_)}});
     case kind::slot_acquired:
       // A takeover resumes the work of a holder that never released it.
-      return log_.write(log_level::info,
+      return log_.write(failures_.level_of(x.work_id),
                         x.found.exit == exit_mode::expired ? "takeover"
                                                            : "acquired",
                         {pool_,
@@ -112,7 +112,7 @@ void event_log::read(const event_view& x) {
       return write_backoff(x);
     case kind::slot_released:
       return log_.write(
-        log_level::info, "released",
+        level_of_end(x), "released",
         {pool_, work_field(x), token_field(x), {"exit", to_string(x.exit)}});
     case kind::slot_retired:
       return log_.write(log_level::info, "retired", {pool_, work_field(x)});
@@ -136,7 +136,7 @@ void event_log::read(const event_view& x) {
         log_level::error, "stuck",
         {pool_, work_field(x), token_field(x), {"for", approximate(x.span)}});
     case kind::elected:
-      return log_.write(log_level::info, "elected",
+      return log_.write(failures_.level_of(x.work_id), "elected",
                         {work_field(x, "election"),
                          token_field(x),
                          {"prior", to_string(x.found.exit)},
@@ -148,7 +148,7 @@ void event_log::read(const event_view& x) {
         log_level::info, "stopped",
         {work_field(x, "election"), token_field(x), code_field(x, "reason")});
     case kind::relinquished:
-      return log_.write(log_level::info, "relinquished",
+      return log_.write(level_of_end(x), "relinquished",
                         {work_field(x, "election"),
                          token_field(x),
                          {"exit", to_string(x.exit)}});
@@ -198,6 +198,12 @@ void event_log::write_refusal(const event_view& x) {
     log_.write(log_level::debug, "held", {pool_, work_field(x)});
 }
 
+log_level event_log::level_of_end(const event_view& x) {
+  if (x.exit != exit_mode::abandoned)
+    failures_.on_success(x.work_id);
+  return failures_.level_of(x.work_id);
+}
+
 void event_log::write_backoff(const event_view& x) {
   auto cause = x.result.code;
   auto is_lost = take_lost_run(x.tok);
@@ -207,7 +213,9 @@ void event_log::write_backoff(const event_view& x) {
   auto is_known
     = (x.tok.empty() && (is_outage(cause) || cause == ec::store_failed))
       || (is_lost && outages_.down());
-  log_.write(is_known ? log_level::debug : log_level::warning, "backoff",
+  log_.write(is_known ? log_level::debug
+                      : failures_.on_failure(x.work_id, x.result.detail),
+             "backoff",
              {pool_,
               work_field(x),
               token_field(x),

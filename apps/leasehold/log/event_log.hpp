@@ -4,6 +4,7 @@
 #include "leasehold/event_stream.hpp"
 #include "leasehold/log/log.hpp"
 #include "leasehold/log/outage_log.hpp"
+#include "leasehold/log/repeat_filter.hpp"
 
 #include <atomic>
 #include <cstdint>
@@ -21,11 +22,17 @@ public:
   /// @param pool The `pool` field of lines about leases and slots.
   event_log(logger& log, const outage_log& outages, std::string pool,
             duration ttl)
-    : log_(log), outages_(outages), pool_{"pool", std::move(pool)}, ttl_(ttl) {
+    : log_(log), outages_(outages), pool_{"pool", std::move(pool)}, ttl_(ttl),
+      failures_(log, pool_, "backoff") {
     // nop
   }
 
   void read(const event_view& x);
+
+  /// For the policy of an election, which logs its backoffs itself.
+  repeat_filter& failures() {
+    return failures_;
+  }
 
   /// Marks a run whose work ended because its lease was lost. If its slot then
   /// reports only a backoff, the log still gets a `stopped` line.
@@ -33,6 +40,9 @@ public:
 
 private:
   void write_refusal(const event_view& x);
+
+  /// The end of a run that has not failed ends a series of failures.
+  log_level level_of_end(const event_view& x);
 
   void write_backoff(const event_view& x);
 
@@ -45,6 +55,7 @@ private:
   const outage_log& outages_;
   const log_field pool_;
   const duration ttl_;
+  repeat_filter failures_;
   std::atomic<bool> logged_not_due_{false};
   std::atomic<std::uint32_t> members_{1};
   std::mutex mtx_;

@@ -194,23 +194,22 @@ void add_entity_types(families& to, const fleet::overview& all) {
 }
 
 void add_fleet(families& to, const fleet::overview& all) {
-  using counts = std::array<std::size_t, fleet::unit_condition_count>;
-  std::map<std::string_view, counts> pools{{"", {}}};
-  for (auto& x : all.fleet.members)
-    pools[x.pool];
-  for (auto& x : all.units)
-    ++pools[x.pool].at(static_cast<std::size_t>(x.condition));
   auto& units = family(to, "leasehold_fleet_units",
                        "Units of work in the store, by condition.");
-  for (auto& [pool, found] : pools)
+  for (auto& [pool, found] : count_by_pool(all))
     for (std::size_t i = 0; i < found.size(); ++i)
       add(units, static_cast<double>(found.at(i)),
           {{"condition", to_string(static_cast<fleet::unit_condition>(i))},
-           {"pool", std::string{pool}}});
-  add_single(
-    to, "leasehold_fleet_complete",
-    "0 if the store has more records than leasehold_fleet_units counts.",
-    all.is_complete ? 1 : 0);
+           {"pool", pool}});
+  add_single(to, "leasehold_fleet_complete",
+             "1 if leasehold_fleet_units counts all records of the store.", 1);
+  std::map<std::string_view, double> by_pool{{"", 0}};
+  for (auto& x : all.problems)
+    ++by_pool[x.pool];
+  auto& problems = family(to, "leasehold_fleet_problems",
+                          "Problems that keep members from their work.");
+  for (auto [pool, count] : by_pool)
+    add(problems, count, {{"pool", std::string{pool}}});
   add_shards(to, all);
   add_entity_types(to, all);
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/metrics/monitor.hpp"
 
+#include "leasehold/fleet/wishes.hpp"
 #include "leasehold/log/event_log.hpp"
 
 #include <fmt/format.h>
@@ -53,16 +54,17 @@ pool_watch monitor::add_pool(const config::pool& pool) {
           std::bind_front(&pool_metrics::note_exit, counters), board};
 }
 
-event_stream_ptr monitor::add_election(const config::pool& election) {
+election_watch monitor::add_election(const config::pool& election) {
   remove_election(election.name);
   auto board = std::make_shared<election_board>(election.name);
   auto lines = std::make_shared<event_log>(log_, outages_, elections_label,
                                            election.ttl);
   std::lock_guard guard{mtx_};
   elections_.push_back(board);
-  return stream_events_to(
-    {held_.reader(elections_label, election.ttl, election.margin),
-     reader_of(board), reader_of(&outages_), reader_of(lines)});
+  return {stream_events_to(
+            {held_.reader(elections_label, election.ttl, election.margin),
+             reader_of(board), reader_of(&outages_), reader_of(lines)}),
+          {lines, &lines->failures()}};
 }
 
 event_stream_ptr monitor::add_vacuum() {
@@ -110,6 +112,7 @@ void monitor::note_certificates(std::vector<certificate_status> all) {
 }
 
 void monitor::note_view(fleet::view x) {
+  fleet::drop_spent_drains(x);
   std::lock_guard guard{mtx_};
   own_.view = std::move(x);
 }

@@ -23,6 +23,7 @@ namespace leasehold::app {
 
 class logger;
 class outage_log;
+class repeat_filter;
 
 /// The inputs of a monitor for one pool.
 struct pool_watch {
@@ -33,6 +34,13 @@ struct pool_watch {
   /// See run_child.
   std::function<void(const process::child_exit&)> on_exit;
   std::shared_ptr<pool_board> board;
+};
+
+/// The inputs of a monitor for one election.
+struct election_watch {
+  /// The observer of its LEADER and its LEASE.
+  event_stream_ptr events;
+  std::shared_ptr<repeat_filter> failures;
 };
 
 /// The status of the whole process, for metrics, health checks, pages and the
@@ -47,8 +55,7 @@ public:
   /// For a new pool, or one of the same name with other options.
   pool_watch add_pool(const config::pool& pool);
 
-  /// Returns the observer for the LEADER and the LEASE of an election.
-  event_stream_ptr add_election(const config::pool& election);
+  election_watch add_election(const config::pool& election);
 
   /// Returns the observer for a VACUUM.
   event_stream_ptr add_vacuum();

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/overview/reader.hpp"
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/backend/run_lines.hpp"
-#include "leasehold/fleet/unit_list.hpp"
+#include "leasehold/overview/later_units.hpp"
 #include "leasehold/store/entities.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/support/threads.hpp"
+#include "leasehold/transfer/moving_store.hpp"
 
 #include <fmt/format.h>
 
@@ -28,13 +30,19 @@ constexpr auto most_overview_rows
 constexpr std::size_t most_overview_runs = 50'000;
 constexpr std::size_t most_runs_of_unit = 100;
 
-/// Keeps the newest runs of each row, and its last failure. Returns whether any
-/// had more.
-bool shorten_histories(std::vector<backend::row>& rows) {
-  auto result = false;
-  auto count = std::clamp<std::size_t>(
+// Each look at the seal costs a connection.
+constexpr std::chrono::seconds seal_interval{10};
+
+std::size_t runs_for_each(const std::vector<backend::row>& rows) {
+  return std::clamp<std::size_t>(
     most_overview_runs / std::max<std::size_t>(rows.size(), 1),
     backend::default_history_runs + 1, most_runs_of_unit);
+}
+
+/// Keeps the newest runs of each row, and its last failure. Returns whether any
+/// had more.
+bool shorten_histories(std::vector<backend::row>& rows, std::size_t count) {
+  auto result = false;
   for (auto& x : rows) {
     if (!x.history)
       continue;
@@ -53,8 +61,11 @@ bool shorten_histories(std::vector<backend::row>& rows) {
 /// Returns how many of those were dropped.
 std::size_t limit_absent_units(fleet::overview& all) {
   std::size_t absent = 0;
-  auto dropped = std::erase_if(all.units, [&absent](auto& x) {
-    return !x.record && ++absent > most_overview_rows;
+  auto dropped = std::erase_if(all.units, [&](auto& x) {
+    if (x.record || ++absent <= most_overview_rows)
+      return false;
+    ++all.omitted[x.pool].at(static_cast<std::size_t>(x.condition));
+    return true;
   });
   if (dropped > 0) {
     all.units.shrink_to_fit();
@@ -73,39 +84,32 @@ struct overview_reading {
 /// Whether `records` lacks the states of some members or wishes.
 bool lacks_states(const backend::listing& records) {
   return std::ranges::any_of(records.rows, [](const backend::row& x) {
-    return x.work_id.starts_with(reserved_prefix) && x.state_bytes && !x.state;
+    return fleet::is_fleet_record(x.work_id) && x.state_bytes && !x.state;
   });
 }
 
-/// Adds the records of the pools' units that follow `rows`, so that other
-/// records cannot crowd them out. Returns the last page, without its rows.
-backend::listing add_named_units(backend::store& from, const fleet::view& view,
-                                 const std::string& prefix,
-                                 std::vector<backend::row>& rows,
-                                 int& statements) {
-  fleet::unit_judge judge{view};
-  auto& named = judge.named();
-  auto query = fleet::overview_query(prefix);
-  auto next = named.upper_bound(rows.back().work_id);
-  backend::listing page;
-  for (int i = 0; i < most_overview_pages && next != named.end()
-                  && next->first.starts_with(prefix);
-       ++i) {
-    // Shortly before it.
-    query.after = next->first;
-    --query.after.back();
-    query.after += '\x7F';
-    ++statements;
-    page = fleet::list_without_entities(from, query);
-    next = page.rows.size() < query.limit
-             ? named.end()
-             : named.upper_bound(page.rows.back().work_id);
-    for (auto& x : std::exchange(page.rows, {}))
-      if (named.contains(x.work_id) && x.work_id > rows.back().work_id)
-        rows.push_back(std::move(x));
-    shorten_histories(rows);
-  }
-  return page;
+/// Adds what follows the first records to `all`, so that no trouble is hidden
+/// among the many.
+backend::listing read_later_units(backend::store& from, fleet::overview& all,
+                                  backend::list_query query,
+                                  overview_reading& result) {
+  later_units later{all, query.prefix, query.after, most_overview_rows};
+  std::size_t rows = 0;
+  auto take = [&](backend::listing& page) {
+    rows += page.rows.size();
+    shorten_histories(page.rows, backend::default_history_runs + 1);
+    later.add_page(page);
+    return true;
+  };
+  auto got = list_pages(from, std::move(query), take, {.fits_histories = true});
+  result.statements += static_cast<int>(rows / backend::history_page_rows) + 1;
+  auto omitted = later.finish();
+  all.is_complete = omitted == 0;
+  if (auto& caveat = result.found.caveat; omitted != 0 && caveat.empty())
+    caveat = fmt::format("After the first {} records, only units in trouble or "
+                         "in use are shown; {} others are left out.",
+                         most_overview_rows, omitted);
+  return got;
 }
 
 overview_reading read_overview(const backend::store_source& source,
@@ -117,7 +121,7 @@ overview_reading read_overview(const backend::store_source& source,
     page.rows.resize(
       std::min(page.rows.size(), most_overview_rows - rows.size()));
     std::ranges::move(page.rows, std::back_inserter(rows));
-    if (shorten_histories(rows))
+    if (shorten_histories(rows, runs_for_each(rows)))
       result.has_long_histories = true;
     return rows.size() < most_overview_rows;
   };
@@ -137,12 +141,6 @@ overview_reading read_overview(const backend::store_source& source,
     if (records.code != ec::none)
       got = std::move(records);
   }
-  auto first_rows = got.rows.size();
-  if (got.code == ec::none && !is_complete)
-    if (auto more
-        = add_named_units(from, view, prefix, got.rows, result.statements);
-        more.code != ec::none)
-      got = std::move(more);
   if (got.code != ec::none) {
     result.found.failure = {got.code, got.also, got.detail};
     return result;
@@ -150,23 +148,28 @@ overview_reading read_overview(const backend::store_source& source,
   auto& caveat = result.found.caveat;
   if (got.is_replica)
     caveat = "The store is a replica, and may be out of date.";
-  else if (!is_complete)
-    caveat = fmt::format(
-      "Only the first {} records are shown, and {} later units of pools.",
-      first_rows, got.rows.size() - first_rows);
   else if (has_fencing_tokens(source) && !got.rows.empty()
            && !got.rows.front().history)
     caveat = "No history is kept: run leasehold schema apply, and upgrade any "
              "nodes.";
+  auto rest = fleet::overview_query(prefix);
+  if (!is_complete)
+    rest.after = got.rows.back().work_id;
   auto all
     = fleet::to_overview(std::move(got), std::move(view), prefix, is_complete);
+  if (!is_complete)
+    if (auto why = read_later_units(from, all, std::move(rest), result);
+        why.code != ec::none) {
+      result.found.failure = {why.code, why.also, why.detail};
+      return result;
+    }
   if (auto dropped = limit_absent_units(all); dropped > 0 && caveat.empty())
     caveat = fmt::format("{} more units that have never run are not shown.",
                          dropped);
   std::set<std::string> types;
   for (auto& x : all.units)
     if (x.shard)
-      types.insert(type_of_unit(x.work_id));
+      types.emplace(fleet::type_in(x.work_id));
   auto health = read_type_health(from, types);
   if (auto& why = health.failure; why.code != ec::none) {
     result.found.failure = {why.code, why.also, why.detail};
@@ -185,6 +188,7 @@ struct overview_reader::shared {
 
   const backend::store_source source;
   const std::string prefix;
+  const bool shows_seal;
   std::mutex mtx{};
   std::condition_variable changed{};
   fleet_snapshot latest{};
@@ -197,6 +201,8 @@ struct overview_reader::shared {
   void run() {
     auto session = source.open();
     paging how{.fits_histories = true};
+    std::string seal;
+    clock::time_point seal_due;
     std::unique_lock guard{mtx};
     for (;;) {
       changed.wait(guard, [this] { return is_reading || is_over; });
@@ -205,6 +211,12 @@ struct overview_reader::shared {
       guard.unlock();
       auto start = clock::now();
       auto got = read_overview(source, *session, prefix, how);
+      if (shows_seal && got.found.failure.ok() && start >= seal_due) {
+        seal = seal_warning(source);
+        seal_due = start + seal_interval;
+      }
+      if (!seal.empty())
+        got.found.caveat = "This store is out of use: " + seal;
       how.fits_histories = got.has_long_histories || !got.found.failure.ok();
       guard.lock();
       allowed = start + statement_interval * std::max(got.statements, 1);
@@ -219,8 +231,8 @@ struct overview_reader::shared {
 };
 
 overview_reader::overview_reader(backend::store_source source,
-                                 std::string prefix)
-  : shared_(new shared{std::move(source), std::move(prefix)}) {
+                                 std::string prefix, bool shows_seal)
+  : shared_(new shared{std::move(source), std::move(prefix), shows_seal}) {
   // nop
 }
 

@@ -36,7 +36,7 @@ public:
 
   /// Only units whose ID starts with `prefix`.
   explicit overview_reader(backend::store_source source,
-                           std::string prefix = {});
+                           std::string prefix = {}, bool shows_seal = false);
 
   overview_reader(const overview_reader&) = delete;
   overview_reader& operator=(const overview_reader&) = delete;

@@ -77,6 +77,8 @@ std::string load_text(const holder_load& x, std::int64_t now_us) {
     result
       += fmt::format("{}, weight {}",
                      each->pool.empty() ? "a pool" : each->pool, each->weight);
+    if (!each->problems.empty())
+      result += ", troubled";
     if (each->own_failures != 0)
       result += ", failing";
     else if (each->max_held != 0 && !each->stopping)

@@ -4,6 +4,7 @@
 #include "leasehold/backend/open.hpp"
 #include "leasehold/log/outage_log.hpp"
 #include "leasehold/metrics/monitor.hpp"
+#include "leasehold/pool/problem_board.hpp"
 #include "leasehold/process/supervisor.hpp"
 
 #include <atomic>
@@ -26,8 +27,9 @@ struct pool_context {
   /// All pools and elections have ended. Called in any thread, maybe
   /// repeatedly.
   std::function<void()> ended;
-  /// A new work list waits for `take_lists`. Called in any thread.
-  std::function<void()> listed;
+  /// There is something for `take_news`. Called in any thread.
+  std::function<void()> has_news;
+  problem_board& problems;
 };
 
 } // namespace leasehold::app

@@ -123,6 +123,8 @@ fleet::options fleet_watch::options_for(const config::pool& x,
   result.late_after = x.late_after;
   result.only_triggered = x.only_triggered;
   result.places = x.places;
+  result.current_problems
+    = [&board = context_.problems] { return board.all(); };
   result.semaphore = x.semaphore;
   if (x.share != config::share_mode::greedy)
     result.share = x.share == config::share_mode::move

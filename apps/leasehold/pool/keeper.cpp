@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/pool/keeper.hpp"
 
-#include "leasehold/log/log.hpp"
+#include "leasehold/log/repeat_filter.hpp"
 
 #include <utility>
 
@@ -82,6 +82,8 @@ protected:
     running_ = false;
     has_failed_ = !success;
     own_.count->end(success);
+    if (own_.on_run)
+      own_.on_run(false);
     quit_if_idle();
   }
 
@@ -97,6 +99,8 @@ protected:
 private:
   void run() {
     running_ = true;
+    if (own_.on_run)
+      own_.on_run(true);
     if (std::exchange(has_failed_, false))
       own_.count->clear_failure();
     send_run();
@@ -130,7 +134,10 @@ private:
       .request(kept_, caf::infinite)
       .then(
         [this](const pool_result& result) {
-          own_.log->write(log_level::info, "pool_ended",
+          // A stand-in is no pool to its users.
+          own_.log->write(own_.name.empty() ? log_level::debug
+                                            : log_level::info,
+                          "pool_ended",
                           {{"pool", own_.name},
                            {"retired", std::to_string(result.retired)},
                            {"dead", std::to_string(result.dead)}});
@@ -195,7 +202,8 @@ private:
 
 } // namespace
 
-run_policy election_policy(duration rerun, duration backoff, logger& log) {
+run_policy election_policy(duration rerun, duration backoff, logger& log,
+                           std::shared_ptr<repeat_filter> failures) {
   run_policy policy;
   policy.waits_for_release = true;
   policy.repeat = [=, &log](const std::string& name, const run_report& got,
@@ -215,7 +223,7 @@ run_policy election_policy(duration rerun, duration backoff, logger& log) {
                  {"detail", got.detail}});
       return term_gap;
     }
-    log.write(log_level::warning, "backoff",
+    log.write(failures->on_failure(name, got.detail), "backoff",
               {{"election", name},
                {"reason", render(got.code, got.also, got.detail)},
                {"again_in", approximate(term_gap + backoff)}});

@@ -8,11 +8,13 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 
 namespace leasehold::app {
 
 class logger;
+class repeat_filter;
 
 /// Counts pools and elections that run, and calls back after the last.
 /// Thread-safe.
@@ -61,6 +63,8 @@ struct keeper_options {
   logger* log = nullptr;
   /// @pre The spawner has called `begin` for it.
   activity* count = nullptr;
+  /// Told when a run begins and ends. May be null.
+  std::function<void(bool is_running)> on_run = {};
 };
 
 /// Runs a pool, and again if it gets work after it had ended. Takes
@@ -73,7 +77,8 @@ caf::actor spawn_pool_keeper(caf::actor_system& sys, const pool_actor& pool,
 
 /// Makes a LEADER stand again after each term, until its work retires or fails
 /// for good. `log` outlives it.
-run_policy election_policy(duration rerun, duration backoff, logger& log);
+run_policy election_policy(duration rerun, duration backoff, logger& log,
+                           std::shared_ptr<repeat_filter> failures);
 
 /// Runs a LEADER with that policy. Takes stop_pool, and an exit message as
 /// above; also replace_work_ids, after a call of `activity::begin`: restarts an

@@ -36,8 +36,9 @@ void listed_work::follow(caf::actor_system& sys, const config::pool& x) {
       std::lock_guard guard{mtx_};
       fresh_[pool] = std::move(work_ids);
     }
-    context_.listed();
+    context_.has_news();
   };
+  options.problems = &context_.problems;
   members_.push_back({x, spawn_work_lister(sys, std::move(options)), false});
   await(members_.back());
 }

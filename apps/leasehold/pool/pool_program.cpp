@@ -127,7 +127,7 @@ public:
       pools_(settings,
              {source, children_, options_.max_state_bytes, outages_, monitor_,
               log, is_stopping_, in_loop<&pool_program::on_ended>(),
-              in_loop<&pool_program::on_listed>()}) {
+              in_loop<&pool_program::on_news>(), problems_}) {
     // nop
   }
 
@@ -141,9 +141,9 @@ public:
     }
     try {
       if (!settings_.network.listen.empty())
-        node_
-          = start_serving(pools_.system(), pools_.store(), settings_.network,
-                          log_, outages_, monitor_.add_node());
+        node_ = start_serving(pools_.system(), pools_.store(), source_,
+                              settings_.network, log_, outages_,
+                              monitor_.add_node());
     } catch (const std::runtime_error& x) {
       log_.write(log_level::error, "node_failed", {{"detail", x.what()}});
       return exit_code_of(x);
@@ -185,9 +185,9 @@ private:
     loop_.stop();
   }
 
-  void on_listed() {
+  void on_news() {
     if (!ended_)
-      pools_.take_lists();
+      pools_.take_news();
   }
 
   void on_signal(int number) {
@@ -240,6 +240,11 @@ private:
                   {"units_removed", std::to_string(done.removed)},
                   {"units_tried_again", std::to_string(done.revived)}});
     }
+    problems_.set(problem_source::file,
+                  {fresh.ok()
+                     ? ""
+                     : "it has rejected its changed configuration, and "
+                       "uses the old one; run leasehold config check"});
     certificates_.remind();
     monitor_.reloaded(fresh.ok());
   }
@@ -261,6 +266,7 @@ private:
   process::supervisor_options options_;
   outage_log outages_{log_};
   monitor monitor_;
+  problem_board problems_{in_loop<&pool_program::on_news>()};
   // Declared after all members that its last callbacks use.
   process::supervisor children_{folder_, options_};
   running_pools pools_;

@@ -13,11 +13,12 @@ namespace {
 // Per reload.
 constexpr std::size_t max_problem_lines = 20;
 
-void warn_if_changed(logger& log, const config::option& decl,
-                     const std::string& name, const std::string& running,
-                     const std::string& fresh) {
+void warn_if_changed(logger& log, pending_options& pending,
+                     const config::option& decl, const std::string& name,
+                     const std::string& running, const std::string& fresh) {
   if (!decl.restart || running == fresh)
     return;
+  pending.insert(decl.path);
   auto secret = decl.kind == config::option_kind::secret
                 || decl.path == "store.password-command";
   log.write(log_level::warning, "restart_needed",
@@ -46,26 +47,29 @@ void log_problems(const config::load_result& got, const std::string& name,
 }
 
 void warn_of_restart(const config::file& running, const config::file& fresh,
-                     logger& log) {
+                     logger& log, pending_options& pending) {
   for (auto& decl : config::all_options())
     if (decl.path.find("[]") == std::string_view::npos)
-      warn_if_changed(log, decl, {}, config::value_of(running, decl.path),
+      warn_if_changed(log, pending, decl, {},
+                      config::value_of(running, decl.path),
                       config::value_of(fresh, decl.path));
   // An unchanged url_file may contain a new URL.
   if (!fresh.store.url_file.empty() && !running.store.url_file.empty()
       && !is_same_but_for_login(internal::parts_of(running.store.url),
                                 internal::parts_of(fresh.store.url)))
-    warn_if_changed(log, *config::find_option("store.url"), {},
+    warn_if_changed(log, pending, *config::find_option("store.url"), {},
                     running.store.url, fresh.store.url);
 }
 
 void reload_settings(live_settings& live, const config::pool& fresh,
-                     std::string_view group, logger& log) {
+                     std::string_view group, logger& log,
+                     pending_options& pending) {
   auto next = *live.get();
   for (auto& decl : config::all_options())
     if (decl.path.starts_with(group)) {
       auto key = config::key_of(decl.path);
-      warn_if_changed(log, decl, fresh.name, config::value_of(next, key),
+      warn_if_changed(log, pending, decl, fresh.name,
+                      config::value_of(next, key),
                       config::value_of(fresh, key));
     }
   next.work = fresh.work;

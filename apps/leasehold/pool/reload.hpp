@@ -7,10 +7,14 @@
 #include "leasehold/log/log.hpp"
 #include "leasehold/pool/live_settings.hpp"
 
+#include <set>
 #include <string>
 #include <string_view>
 
 namespace leasehold::app {
+
+/// The paths of the changed options that need a restart.
+using pending_options = std::set<std::string_view>;
 
 /// Logs the errors and warnings of the file `name`.
 void log_problems(const config::load_result& got, const std::string& name,
@@ -18,11 +22,12 @@ void log_problems(const config::load_result& got, const std::string& name,
 
 /// Warns about changed process-wide options, which need a restart.
 void warn_of_restart(const config::file& running, const config::file& fresh,
-                     logger& log);
+                     logger& log, pending_options& pending);
 
 /// Applies the reloadable options of a pool or election to its future runs, and
 /// warns about other changes. `group` is "pools[]." or "elections[].".
 void reload_settings(live_settings& live, const config::pool& fresh,
-                     std::string_view group, logger& log);
+                     std::string_view group, logger& log,
+                     pending_options& pending);
 
 } // namespace leasehold::app

@@ -12,10 +12,13 @@
 #include "leasehold/vacuum.hpp"
 #include "leasehold/worker/child_worker.hpp"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <stdexcept>
+#include <unordered_map>
 #include <unordered_set>
 #include <utility>
 
@@ -63,6 +66,13 @@ T checked(caf::expected<T> got, const std::string& name) {
   return std::move(*got);
 }
 
+/// Whether a command lists the units of this pool.
+bool is_listed_in(const config::file& settings, const std::string& pool) {
+  return std::ranges::any_of(settings.pools, [&pool](auto& x) {
+    return x.name == pool && !x.source.command.empty();
+  });
+}
+
 config::pool with_work(config::pool x, std::vector<std::string> work_ids) {
   x.work = std::move(work_ids);
   return x;
@@ -93,6 +103,7 @@ running_pools::running_pools(const config::file& settings, pool_context context)
 
 running_pools::~running_pools() {
   lists_.keep([](auto&) { return false; });
+  stand_in_.stop();
   if (vacuum_)
     caf::anon_send_exit(vacuum_, caf::exit_reason::user_shutdown);
   vacuum_ = nullptr;
@@ -123,6 +134,7 @@ void running_pools::start() {
 }
 
 void running_pools::stop(bool now) {
+  stand_in_.stop();
   lists_.keep([](auto&) { return false; });
   for (auto& each : pools_)
     if (auto limit = each.settings->get()->stop.finish;
@@ -140,12 +152,9 @@ changes running_pools::apply(const config::file& fresh) {
   changes done;
   // A unit that moves to another pool looks held to it until it is released.
   activity_.begin();
-  warn_of_restart(settings_, fresh, context_.log);
-  lists_.keep([&](auto& name) {
-    return std::any_of(fresh.pools.begin(), fresh.pools.end(), [&](auto& x) {
-      return x.name == name && !x.source.command.empty();
-    });
-  });
+  pending_options pending;
+  warn_of_restart(settings_, fresh, context_.log, pending);
+  lists_.keep([&](auto& name) { return is_listed_in(fresh, name); });
   for (auto& pool : fresh.pools) {
     auto is_listed = !pool.source.command.empty();
     if (!is_listed)
@@ -156,7 +165,7 @@ changes running_pools::apply(const config::file& fresh) {
       auto old = known->settings->get();
       auto& work_ids = is_listed ? old->work : pool.work;
       reload_settings(*known->settings, with_work(pool, work_ids), "pools[].",
-                      context_.log);
+                      context_.log, pending);
       change_work(*known, old->work, work_ids,
                   units_in(pool.name, shown_phase::dead), done);
     } else if (!is_listed) {
@@ -168,7 +177,8 @@ changes running_pools::apply(const config::file& fresh) {
   }
   for (auto& election : fresh.elections) {
     if (auto* known = find(elections_, election.name)) {
-      reload_settings(*known->settings, election, "elections[].", context_.log);
+      reload_settings(*known->settings, election, "elections[].", context_.log,
+                      pending);
       activity_.begin();
       post_anon(known->keeper, replace_work_ids{});
     } else {
@@ -176,19 +186,40 @@ changes running_pools::apply(const config::file& fresh) {
       add_election(election);
     }
   }
+  context_.problems.set(
+    problem_source::restart,
+    {pending.empty() ? ""
+                     : fmt::format("a change of {} is not in force; restart it",
+                                   fmt::join(pending, ", "))});
+  empty_dropped_pools(fresh);
   remove_others(pools_, fresh.pools, done,
                 [this](auto& name) { context_.watch.remove_pool(name); });
   remove_others(elections_, fresh.elections, done,
                 [this](auto& name) { context_.watch.remove_election(name); });
+  std::erase_if(foreign_, [&](auto& each) {
+    if (is_listed_in(fresh, each.first))
+      return false;
+    context_.problems.set(problem_source::overlap, {.pool = each.first});
+    return true;
+  });
+  context_.has_news();
   activity_.end(true);
   return done;
 }
 
-void running_pools::take_lists() {
+void running_pools::take_news() {
+  auto goes_on = activity_.any() || !settings_.network.listen.empty();
   // The first units may come when everything else has ended.
   activity_.begin();
   for (auto& [settings, work_ids] : lists_.take())
     take_list(settings, std::move(work_ids));
+  if (goes_on && !context_.problems.all().empty() && !context_.is_stopping
+      && has_fencing_tokens(context_.source)
+      && std::ranges::none_of(pools_,
+                              [](auto& x) { return x.is_running->load(); }))
+    stand_in_.start(*sys_, store_, settings_.store.timeout);
+  else
+    stand_in_.stop();
   activity_.end(true);
 }
 
@@ -204,7 +235,23 @@ void running_pools::begin_sweeps(const config::sweep_options& x) {
   options.retention = x.older;
   options.include_expired = x.include_expired;
   options.every = x.every;
-  options.observer = context_.watch.add_vacuum();
+  options.all_under = x.all_under;
+  options.dry_run = x.dry_run;
+  options.observer = stream_events_to(
+    {[this, lines = context_.watch.add_vacuum(),
+      is_dry = x.dry_run](const event_view& event) {
+      auto code = event.result.code;
+      if (!is_outage(code))
+        context_.problems.set(
+          problem_source::sweep,
+          {code == ec::none ? ""
+                            : "its sweeps fail; see sweep_failed in the log"});
+      if (is_dry && code == ec::none)
+        context_.log.write(log_level::info, "would_sweep",
+                           {{"records", std::to_string(event.deleted)}});
+      else
+        lines->on_event(event);
+    }});
   vacuum_ = checked(spawn_vacuum(*sys_, options), "sweep");
   // Do not wait a whole interval for the first sweep.
   post_anon(vacuum_, sweep_now{});
@@ -263,23 +310,28 @@ void running_pools::add_pool(const config::pool& x) {
   slots.max_held = x.max_held;
   slots.fleet = fleet_.options_for(x, watched);
   auto pool = checked(spawn_pool(*sys_, slots), x.name);
+  auto is_running = std::make_shared<std::atomic<bool>>(true);
+  auto on_run = [this, is_running](bool runs) {
+    if (is_running->exchange(runs) != runs)
+      context_.has_news();
+  };
   activity_.begin();
   pools_.push_back(
     {x.name, std::move(live),
-     spawn_pool_keeper(*sys_, pool,
-                       {x.name, slots.lease, &context_.log, &activity_}),
-     has_run});
+     spawn_pool_keeper(
+       *sys_, pool, {x.name, slots.lease, &context_.log, &activity_, on_run}),
+     has_run, is_running});
 }
 
 void running_pools::add_election(const config::pool& x) {
   if (!fleet_reader_)
     fleet_reader_ = fleet_.spawn_reader(*sys_, store_);
-  auto events = context_.watch.add_election(x);
+  auto [events, failures] = context_.watch.add_election(x);
   auto live = std::make_shared<live_settings>(x);
   leader_options options;
   options.lease = add_lease(x, events);
   options.work = election_workers(context_, live);
-  options.policy = election_policy(x.rerun, x.backoff, context_.log);
+  options.policy = election_policy(x.rerun, x.backoff, context_.log, failures);
   options.cleanup = x.cleanup;
   options.grace = timing_of(x).grace;
   options.observer = events;
@@ -356,12 +408,12 @@ void running_pools::take_list(const config::pool& settings,
 // Pools share the holder ID, so each would take the other's lease for its own.
 void running_pools::drop_foreign(const std::string& pool,
                                  std::vector<std::string>& work_ids) {
-  std::unordered_set<std::string> others;
+  std::unordered_map<std::string, std::string_view> others;
   for (auto* group : {&pools_, &elections_})
     for (auto& each : *group)
       if (group != &pools_ || each.name != pool)
         for (auto& work_id : each.settings->get()->work)
-          others.insert(work_id);
+          others.emplace(work_id, each.name);
   std::vector<std::string> dropped;
   std::erase_if(work_ids, [&](auto& work_id) {
     if (!others.contains(work_id))
@@ -369,6 +421,17 @@ void running_pools::drop_foreign(const std::string& pool,
     dropped.push_back(work_id);
     return true;
   });
+  fleet::member_problem problem{.pool = pool};
+  if (!dropped.empty()) {
+    problem.work_id = dropped.front();
+    problem.text = fmt::format(
+      "{}{} is left out, because {} has the same work ID; set work.prefix",
+      printable(dropped.front()),
+      dropped.size() == 1 ? ""
+                          : fmt::format(" (and {} more)", dropped.size() - 1),
+      printable(others.at(dropped.front())));
+  }
+  context_.problems.set(problem_source::overlap, std::move(problem));
   // Once, not with every list.
   if (std::exchange(foreign_[pool], dropped) != dropped)
     for (auto& work_id : dropped)
@@ -376,6 +439,19 @@ void running_pools::drop_foreign(const std::string& pool,
                          {{"pool", pool},
                           {"work", work_id},
                           {"detail", "another pool already has this work ID"}});
+}
+
+void running_pools::empty_dropped_pools(const config::file& fresh) {
+  for (auto& each : pools_) {
+    if (std::ranges::count(fresh.pools, each.name, &config::pool::name) > 0)
+      continue;
+    // What moves to another pool is not removed.
+    auto gone = each.settings->get()->work;
+    for (auto& other : fresh.pools)
+      gone = missing_in(gone, other.work);
+    if (!gone.empty())
+      post_anon(each.keeper, remove_work{std::move(gone)});
+  }
 }
 
 template <class F>

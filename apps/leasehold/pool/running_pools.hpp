@@ -10,6 +10,7 @@
 #include "leasehold/pool/keeper.hpp"
 #include "leasehold/pool/listed_work.hpp"
 #include "leasehold/pool/live_settings.hpp"
+#include "leasehold/pool/stand_in.hpp"
 #include "leasehold/worker/child_worker.hpp"
 
 #include <cstddef>
@@ -51,8 +52,9 @@ public:
   /// Applies a reloaded configuration.
   changes apply(const config::file& fresh);
 
-  /// Applies the work lists that commands have produced since the last call.
-  void take_lists();
+  /// Applies the work lists that commands have produced since the last call,
+  /// and starts or stops the stand-in.
+  void take_news();
 
   bool running() const {
     return activity_.any();
@@ -80,6 +82,8 @@ private:
     caf::actor keeper;
     /// Whether the pool has run any unit. Null for an election.
     std::shared_ptr<std::atomic<bool>> has_run{};
+    /// Whether the pool is a member. Null for an election.
+    std::shared_ptr<std::atomic<bool>> is_running{};
   };
 
   using members = std::vector<member>;
@@ -109,9 +113,12 @@ private:
   void take_list(const config::pool& settings,
                  std::vector<std::string> work_ids);
 
-  /// Removes and logs the units that belong to another pool or election.
+  /// Removes and reports the units that belong to another pool or election.
   void drop_foreign(const std::string& pool,
                     std::vector<std::string>& work_ids);
+
+  /// Has the pools that `fresh` lacks record the removal of their units.
+  void empty_dropped_pools(const config::file& fresh);
 
   template <class F>
   void remove_others(members& all, const std::vector<config::pool>& wanted,
@@ -121,6 +128,7 @@ private:
   pool_context context_;
   activity activity_;
   listed_work lists_;
+  stand_in stand_in_{context_, activity_};
   /// Units that a command lists but another pool has, by pool.
   std::map<std::string, std::vector<std::string>> foreign_;
   fleet_watch fleet_{context_, settings_.store};

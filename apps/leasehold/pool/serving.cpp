@@ -7,6 +7,7 @@
 namespace leasehold::app {
 
 std::unique_ptr<node> start_serving(caf::actor_system& sys, backend_actor store,
+                                    const backend::store_source& source,
                                     const config::network_options& settings,
                                     logger& log, outage_log& outages,
                                     std::shared_ptr<node_observer> counts) {
@@ -25,6 +26,7 @@ std::unique_ptr<node> start_serving(caf::actor_system& sys, backend_actor store,
                   .result = {.code = code, .detail = detail}});
   };
   options.observer = std::move(counts);
+  options.source = std::make_shared<backend::store_source>(source);
   options.on_break
     = [&log](const std::string& peer, const token& tok, const run_note& note) {
         log.write(log_level::warning, "lease_broken",

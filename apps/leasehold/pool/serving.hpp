@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/backend/open.hpp"
 #include "leasehold/config/options.hpp"
 #include "leasehold/log/outage_log.hpp"
 #include "leasehold/network/node.hpp"
@@ -12,6 +13,7 @@ namespace leasehold::app {
 /// Serves `store` as the `network` section says.
 /// @throws std::runtime_error if it cannot.
 std::unique_ptr<node> start_serving(caf::actor_system& sys, backend_actor store,
+                                    const backend::store_source& source,
                                     const config::network_options& settings,
                                     logger& log, outage_log& outages,
                                     std::shared_ptr<node_observer> counts);

@@ -2,7 +2,8 @@
 #include "leasehold/pool/work_lister.hpp"
 
 #include "leasehold/config/load_part.hpp"
-#include "leasehold/log/log.hpp"
+#include "leasehold/log/repeat_filter.hpp"
+#include "leasehold/pool/problem_board.hpp"
 #include "leasehold/worker/child_environment.hpp"
 #include "leasehold/worker/child_worker.hpp"
 
@@ -29,6 +30,7 @@ class work_lister : public caf::event_based_actor {
 public:
   work_lister(caf::actor_config& cfg, listing_options options)
     : caf::event_based_actor(cfg), options_(std::move(options)),
+      failures_(*options_.log, {"pool", options_.pool}, "work_list_failed"),
       has_work_(options_.has_work) {
     // nop
   }
@@ -44,6 +46,7 @@ protected:
       this,
       [this](caf::exit_msg&) {
         leaving_ = true;
+        options_.problems->set(problem_source::list, {.pool = options_.pool});
         if (running_)
           options_.children->kill(child_);
         else
@@ -105,9 +108,11 @@ private:
     else
       got.problem = result_of(how, {}).detail;
     auto pause = options_.source.every;
-    auto is_good = got.problem.empty();
-    if (!is_good) {
-      options_.log->write(log_level::warning, "work_list_failed",
+    add_prefix(got);
+    publish(got);
+    if (!got.problem.empty()) {
+      options_.log->write(failures_.on_failure({}, got.problem),
+                          "work_list_failed",
                           {{"pool", options_.pool}, {"detail", got.problem}});
       pause = pause > 0s ? std::min(pause, pause_after_failure)
                          : pause_after_failure;
@@ -116,7 +121,7 @@ private:
     } else {
       has_work_ = !got.units.empty();
       if (has_work_)
-        warn_of_header(got.units.front());
+        warn_of_header(got.units.front().substr(options_.source.prefix.size()));
       options_.on_list(std::move(got.units));
     }
     if (again_) {
@@ -127,6 +132,31 @@ private:
       return;
     next_ = clock().now() + pause;
     post(this, internal::flush{}).delay(pause).send(caf::actor{this});
+  }
+
+  void add_prefix(config::unit_list& got) const {
+    for (auto& id : got.units) {
+      id.insert(0, options_.source.prefix);
+      if (auto why = config::work_id_problem(id); !why.empty())
+        got.problem
+          = fmt::format("with work.prefix, work {} {}", printable(id), why);
+    }
+  }
+
+  /// The output of the command stays out of the store.
+  void publish(const config::unit_list& got) {
+    if (got.problem.empty())
+      failures_.on_success({});
+    options_.problems->set(
+      problem_source::list,
+      {!got.problem.empty()
+         ? "work.command fails, so the list of units is out of date; see "
+           "work_list_failed in the log"
+       : got.is_blank
+         ? "work.command prints nothing; if there is no work, let it print "
+           "\"# none\""
+         : "",
+       options_.pool});
   }
 
   /// Empty output may be a failure, as of a pipeline that still exits with 0.
@@ -167,6 +197,7 @@ private:
   }
 
   listing_options options_;
+  repeat_filter failures_;
   /// According to the last valid list.
   bool has_work_ = false;
   /// The start of the current series of empty outputs.

@@ -12,8 +12,9 @@
 namespace leasehold::app {
 
 class logger;
+class problem_board;
 
-/// The supervisor and the logger outlive the work lister.
+/// The supervisor, the logger and the board outlive the work lister.
 struct listing_options {
   std::string pool;
   config::work_source source;
@@ -23,6 +24,7 @@ struct listing_options {
   config::command run;
   process::supervisor* children = nullptr;
   logger* log = nullptr;
+  problem_board* problems = nullptr;
   /// Called in the actor's thread with each valid list.
   std::function<void(std::vector<std::string> work_ids)> on_list;
 };

@@ -95,6 +95,10 @@ process::child_spec spec_of(const config::pool& settings,
   spec.directory = run.directory;
   for (auto& [name, value] : run.environment)
     spec.environment.emplace_back(name, expand(value));
+  if (auto& prefix = settings.source.prefix; !prefix.empty())
+    spec.environment.emplace_back(
+      "LEASEHOLD_WORK_NAME",
+      work_id.substr(work_id.starts_with(prefix) ? prefix.size() : 0));
   withhold_variables(spec, run);
   spec.output = to_process(run.output);
   spec.output_file = config::output_file_of(run, work_id);

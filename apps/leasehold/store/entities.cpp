@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/store/entities.hpp"
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/shards.hpp"
 
@@ -27,18 +28,20 @@ public:
     backend::list_query query{.prefix = std::string{entity_prefix}, .limit = 1};
     for (auto got = list(query); !got.rows.empty(); got = list(query)) {
       auto& id = got.rows.front().work_id;
-      auto end = std::min(id.find_first_of(":#"), id.size() - 1);
-      if (id[end] == '#')
-        all.insert(id.substr(0, end).substr(entity_prefix.size()));
-      query.after = std::max(id, id.substr(0, end + 1) + "\xF4\x8F\xBF\xBF");
+      if (fleet::kind_of(id) != fleet::record_kind::entity)
+        all.emplace(fleet::type_in(id));
+      query.after = fleet::cursor_after_kind(id);
     }
     return all;
   }
 
   void read_alarms(fleet::type_health& x) {
-    x.overdue = count(x, fleet::marker_list::wake);
-    x.failing = count(x, fleet::marker_list::retry);
-    x.overdue += x.failing;
+    // An alarm has several markers while it moves.
+    auto overdue = find_overdue(x, fleet::marker_list::wake);
+    auto failing = find_overdue(x, fleet::marker_list::retry);
+    x.failing = static_cast<std::uint32_t>(failing.size());
+    overdue.merge(failing);
+    x.overdue = static_cast<std::uint32_t>(overdue.size());
     if (x.failing == 0)
       return;
     // The marker only has the time of the next attempt.
@@ -60,8 +63,8 @@ public:
       return;
     // A complaint ends with the grant that it is about.
     std::map<std::string, std::int64_t> grants;
-    for (auto& held :
-         {list({.prefix = x.type + '#'}), list({.work_id = x.type})})
+    for (auto& held : {list({.prefix = fleet::shard_prefix(x.type)}),
+                       list({.work_id = x.type})})
       for (auto& row : held.rows)
         if (fleet::is_held(row, held.now_us))
           grants[row.work_id] = row.number;
@@ -84,19 +87,21 @@ private:
     return got;
   }
 
-  /// Counts the overdue markers of a list, and makes the first the example.
-  std::uint32_t count(fleet::type_health& x, fleet::marker_list kind) {
-    std::uint32_t found = 0;
+  /// The entities with overdue markers in a list. The first is the example.
+  std::set<std::string> find_overdue(fleet::type_health& x,
+                                     fleet::marker_list kind) {
+    std::set<std::string> found;
     for (auto limit : {1u, fleet::type_health::most_counted}) {
       auto got
         = list({.prefix = fleet::marker_prefix(x.type, kind), .limit = limit});
-      found = 0;
+      found.clear();
       for (auto& row : got.rows) {
         auto name = fleet::marker_in(row.work_id);
         if (kind == fleet::marker_list::wake
             && name.at_us > got.now_us - fleet::alarm_lateness.count())
           return found;
-        if (name.at_us != 0 && found++ == 0) {
+        if (name.at_us != 0 && found.emplace(name.id).second
+            && found.size() == 1) {
           x.example_id = name.id;
           x.example_due_us = std::min(name.at_us, got.now_us);
         }
@@ -131,18 +136,11 @@ health_reading read_type_health(backend::store& from,
   return std::move(in.result);
 }
 
-std::string type_of_unit(const std::string& work_id) {
-  if (work_id.starts_with(entity_prefix))
-    return work_id.substr(0, work_id.find(':')).substr(entity_prefix.size());
-  auto type = work_id.substr(0, work_id.find('#'));
-  return fleet::shard_index_in(work_id, type) ? type : work_id;
-}
-
 backend::listing list_alarm(backend::store& from, const std::string& work_id) {
-  if (!work_id.starts_with(entity_prefix) || work_id.find(':') == work_id.npos)
+  if (!fleet::is_entity_record(work_id) || work_id.find(':') == work_id.npos)
     return {};
-  auto own
-    = fleet::alarm_work_id(type_of_unit(work_id), fleet::entity_id_in(work_id));
+  auto own = fleet::alarm_work_id(fleet::type_in(work_id),
+                                  fleet::entity_id_in(work_id));
   if (own.size() > max_identifier_bytes)
     return {};
   return from.list({.work_id = own, .with_state = true});

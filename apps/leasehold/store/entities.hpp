@@ -27,9 +27,6 @@ std::set<std::string> find_types(backend::store& from,
 health_reading read_type_health(backend::store& from,
                                 const std::set<std::string>& types);
 
-/// The type of a shard or an entity; any other work ID stays as it is.
-std::string type_of_unit(const std::string& work_id);
-
 /// The record of an entity's alarm, with its state. No rows for other work.
 backend::listing list_alarm(backend::store& from, const std::string& work_id);
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/store/fleet.hpp"
 
+#include "leasehold/fleet/wishes.hpp"
 #include "leasehold/identifier.hpp"
 
 #include <fmt/format.h>
@@ -53,8 +54,11 @@ fleet::view try_view(const backend::store_source& source,
   if (!has_fencing_tokens(source))
     return {};
   auto got = fleet::read_view(from);
-  if (got.ok())
-    return std::move(got).value();
+  if (got.ok()) {
+    auto all = std::move(got).value();
+    fleet::drop_spent_drains(all);
+    return all;
+  }
   complain(source, "pauses and handovers are not shown: " + got.why().detail);
   return {};
 }

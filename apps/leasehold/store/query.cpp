@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/store/query.hpp"
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/control.hpp"
-#include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet/unit_list.hpp"
 #include "leasehold/identifier.hpp"
@@ -80,10 +80,7 @@ backend::listing list_pages(backend::store& from, backend::list_query query,
 
 void hide_reserved(std::vector<backend::row>& rows, std::string_view prefix) {
   if (!prefix.starts_with(reserved_prefix))
-    std::erase_if(rows, [](const backend::row& x) {
-      return x.work_id.starts_with(reserved_prefix)
-             || fleet::is_waiter(x.work_id);
-    });
+    std::erase_if(rows, fleet::is_hidden);
 }
 
 backend::listing list_one(backend::store& from, const std::string& work_id,

@@ -77,6 +77,8 @@ std::string remedy_of(const fleet::unit_report& x, const fleet::view& all) {
                            x.record->number),
                x.work_id)
              : unit_command("history", x.work_id);
+  if (x.is_unlisted)
+    return unit_command("remove", x.work_id);
   if (x.is_misdated && x.standing.owed_us != 0)
     return unit_command("reset", x.work_id);
   if (std::ranges::count(all.members, x.pool, &fleet::member::pool) > 0)
@@ -185,6 +187,11 @@ ordered_json to_json(const std::vector<fleet::member>& all) {
     item["failing"] = x.own_failures != 0;
     item["schedule"] = text_or_null(x.schedule);
     item["started_at"] = rfc3339(x.started_us);
+    auto& problems = item["problems"] = ordered_json::array();
+    for (auto& each : x.problems)
+      problems.push_back({{"text", each.text},
+                          {"pool", text_or_null(each.pool)},
+                          {"work_id", text_or_null(each.work_id)}});
   }
   return result;
 }
@@ -209,6 +216,7 @@ void write_fields(document_writer& out, const fleet::unit_report& x,
   out.text("condition", to_string(x.condition));
   out.time_or_null("due_at", x.due_us);
   out.flag("late", x.is_late);
+  out.flag("removed", x.is_removed);
   out.number("failures", x.standing.failures);
   out.time_or_null("retry_at", x.retry_us);
   write_progress(out, x.progress);

@@ -97,6 +97,7 @@ std::string ending_reason(const run_record& x) {
       return or_else(note.detail, "its holder was too late to renew it");
     case run_ending::broken:
     case run_ending::reset:
+    case run_ending::removed:
       return note.by.empty()
                ? note.reason
                : "by " + note.by + (note.reason.empty() ? "" : ": ")
@@ -108,6 +109,39 @@ std::string ending_reason(const run_record& x) {
       return or_else(note.reason, "its holder was asked to stop");
     default:
       return note.detail;
+  }
+}
+
+std::string text_by_condition(const fleet::unit_report& x,
+                              const fleet::view& all) {
+  auto now_us = all.now_us;
+  switch (x.condition) {
+    case unit_condition::quarantined:
+      for (auto& run : x.runs)
+        if (run.ending == run_ending::quarantined
+            || run.ending == run_ending::gave_up)
+          return why_text(run);
+      [[fallthrough]];
+    case unit_condition::failed:
+    case unit_condition::failing:
+      return failing_text(x, now_us);
+    case unit_condition::uncovered:
+      return uncovered_text(x, now_us);
+    case unit_condition::late:
+      return late_text(x, now_us);
+    case unit_condition::idle:
+      if (x.awaits_place)
+        return "waits for a place in its semaphore";
+      if (x.due_us > now_us)
+        return "due in " + time_span(now_us, x.due_us)
+               + (x.runs.empty() || x.runs.front().note.skipped == 0
+                    ? ""
+                    : "; its last run " + why_text(x.runs.front()));
+      return x.runs.empty() ? "has not run yet" : "";
+    case unit_condition::retired:
+      return {};
+    default:
+      return wish_note(all, x.work_id);
   }
 }
 
@@ -240,35 +274,13 @@ std::string brief_text(const fleet::unit_report& x, const fleet::view& all) {
 
 std::string condition_text(const fleet::unit_report& x,
                            const fleet::view& all) {
-  auto now_us = all.now_us;
-  switch (x.condition) {
-    case unit_condition::quarantined:
-      for (auto& run : x.runs)
-        if (run.ending == run_ending::quarantined
-            || run.ending == run_ending::gave_up)
-          return why_text(run);
-      [[fallthrough]];
-    case unit_condition::failed:
-    case unit_condition::failing:
-      return failing_text(x, now_us);
-    case unit_condition::uncovered:
-      return uncovered_text(x, now_us);
-    case unit_condition::late:
-      return late_text(x, now_us);
-    case unit_condition::idle:
-      if (x.awaits_place)
-        return "waits for a place in its semaphore";
-      if (x.due_us > now_us)
-        return "due in " + time_span(now_us, x.due_us)
-               + (x.runs.empty() || x.runs.front().note.skipped == 0
-                    ? ""
-                    : "; its last run " + why_text(x.runs.front()));
-      return x.runs.empty() ? "has not run yet" : "";
-    case unit_condition::retired:
-      return {};
-    default:
-      return wish_note(all, x.work_id);
-  }
+  if (x.is_removed)
+    return "was taken off its list";
+  auto text = text_by_condition(x, all);
+  if (x.is_unlisted && is_trouble(x.condition))
+    text += "; no running member of pool " + printable(x.pool)
+            + " lists it, so start one, or run: " + remedy_of(x, all);
+  return text;
 }
 
 std::string runs_table(const std::vector<unit_run>& all, std::int64_t now_us,

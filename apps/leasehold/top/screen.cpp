@@ -215,7 +215,9 @@ screen::lines screen::heading(const canvas& on) const {
              tone::bad, on);
   if (!seen_.caveat.empty())
     add_line(result, seen_.caveat, tone::attention, on);
-  // One line, so that the units keep their room.
+  // One line each, so that the units keep their room.
+  if (auto& problems = seen_.all->problems; !problems.empty())
+    add_line(result, on_one_line(problems.front().text), tone::bad, on);
   auto& types = seen_.all->types;
   if (auto pos = std::ranges::find_if(
         types, [](auto& x) { return x.overdue + x.troubled > 0; });

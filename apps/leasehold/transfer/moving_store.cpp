@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/transfer/moving_store.hpp"
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/session/source_parts.hpp"
 #include "leasehold/text/output.hpp"
 
@@ -40,8 +41,7 @@ std::string explain_seal(std::string_view seal) {
 }
 
 std::string seal_warning(const backend::store_source& source) try {
-  auto& open = source.parts().open_transfer;
-  auto seal = open ? open()->seal() : "";
+  auto seal = source.parts().seal();
   return seal.empty() ? "" : explain_seal(seal);
 
 } catch (const internal::session_error&) {
@@ -75,8 +75,8 @@ std::string find_held_leases(const backend::store_source& source) {
       }
       found.push_back(
         fmt::format("{} holds {} for {}", printable(x.holder_id),
-                    x.work_id.starts_with(member_prefix) ? "a place in a pool"
-                                                         : printable(x.work_id),
+                    fleet::is_member_record(x.work_id) ? "a place in a pool"
+                                                       : printable(x.work_id),
                     approximate(duration{x.expires_us - page.now_us})));
     }
     return true;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/rules.hpp"
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/backend/due.hpp"
 #include "leasehold/backend/run_lines.hpp"
 
@@ -255,7 +256,7 @@ outcome apply_operation(record& rec, std::int64_t& last_number,
 bool is_swept(std::string_view work_id, const record& rec,
               const sweep_query& query, std::int64_t now) {
   auto outlives_holder
-    = work_id.starts_with(wish_prefix) || work_id.starts_with(entity_prefix);
+    = fleet::is_wish_record(work_id) || fleet::is_entity_record(work_id);
   return is_swept(rec, query, now) && (rec.released() || !outlives_holder);
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/store.hpp"
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/run_note.hpp"
 #include "leasehold/support/enum_names.hpp"
 #include "leasehold/support/text.hpp"
@@ -155,10 +156,10 @@ outcome check(const operation& op, std::size_t max_state_bytes) {
                      + " is too long, or not printable ASCII; make it with "
                        "encode_note");
   // The limit is for the checkpoints of work. A handover names all its units.
-  if (op.work_id.starts_with(reserved_prefix))
+  if (fleet::is_fleet_record(op.work_id))
     max_state_bytes = std::max<std::size_t>(
       max_state_bytes,
-      op.work_id.starts_with(member_prefix) ? 64 << 10 : 4 << 20);
+      fleet::is_member_record(op.work_id) ? 64 << 10 : 4 << 20);
   if (op.state && op.state->size() > max_state_bytes)
     return refused(ec::state_too_large,
                    "state of " + std::to_string(op.state->size())

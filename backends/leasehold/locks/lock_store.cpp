@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/locks/lock_store.hpp"
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/backend/chunks.hpp"
 #include "leasehold/backend/due.hpp"
 #include "leasehold/support/text.hpp"
@@ -64,7 +65,7 @@ std::string lacking_for(const operation& op) {
     return "state";
   if (op.kind != op_kind::acquire)
     return {};
-  if (op.work_id.starts_with(reserved_prefix))
+  if (fleet::is_fleet_record(op.work_id))
     return "state, which the fleet's record " + printable(op.work_id)
            + " needs";
   if (has_due_rule(op))

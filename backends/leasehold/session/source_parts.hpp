@@ -37,6 +37,15 @@ struct source_parts {
   /// Blocks, but not once the given descriptor is readable. Null without a
   /// quota.
   std::function<store_space(int)> read_space = {};
+  /// For a node, which has no `open_transfer`.
+  std::function<std::string()> read_seal = {};
+
+  /// Blocks. Empty for a store without a seal. @throws session_error
+  std::string seal() const {
+    return read_seal       ? read_seal()
+           : open_transfer ? open_transfer()->seal()
+                           : "";
+  }
 };
 
 } // namespace leasehold::internal

@@ -23,4 +23,12 @@ inline std::string default_holder() {
          + hex_digits(system_random()->next()).substr(0, 4);
 }
 
+/// The host in such a holder ID; any other stays as it is.
+inline std::string_view machine_of(std::string_view holder_id) {
+  auto parts = split(holder_id, ':');
+  auto is_default = parts.size() == 3 && parts[2].size() == 4
+                    && parse_number<std::uint32_t>(parts[1]);
+  return is_default ? holder_id.substr(0, holder_id.find(':')) : holder_id;
+}
+
 } // namespace leasehold::internal

@@ -153,6 +153,12 @@ std::string value_of(const pool& x, std::string_view key) {
                    && x.source.command.empty();
   if (key == "work.list" && !is_listed)
     return {};
+  if (key == "work.list") {
+    auto names = x.work;
+    for (auto& name : names)
+      name.erase(0, x.source.prefix.size());
+    return to_yaml(names);
+  }
   std::string result;
   internal::for_each_pool_field(x, format_into(result, key));
   return result;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/config/options.hpp"
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/support/text.hpp"
 
@@ -199,6 +200,11 @@ constexpr std::array options{
   option{"pools[].work.every", duration, "", "1s 36500d",
     "Delay between runs of work.command. By default it runs again only on HUP.",
     "1m", reloadable},
+  option{"pools[].work.prefix", text, "", "",
+    "Text that is put before each listed name to make its work ID. It keeps "
+    "pools apart that list the same names. The command finds the name without "
+    "it in LEASEHOLD_WORK_NAME.",
+    "invoices/", reloadable},
   option{"pools[].max-held", count, "0", "0 1000000",
     "How many units this process works on at once; 0 means no limit.",
     "4"},
@@ -291,6 +297,14 @@ constexpr std::array options{
     "Whether to also delete expired leases that nobody took over, along with "
     "their checkpoints.",
     "true"},
+  option{"sweep.all-under", words, "", "",
+    "Prefixes of work IDs under which old records are deleted with their "
+    "checkpoints, whatever their exit. A unit of a pool stays until its "
+    "removal is recorded. Off by default.",
+    "[upload-, lock-]"},
+  option{"sweep.dry-run", choice, "false", "true false",
+    "Whether to delete nothing, and only log how many records would go.",
+    "true"},
   option{"network.listen", text, "", "",
     "The ADDRESS:PORT on which to serve the store to processes with a "
     "leasehold:// URL; port 0 picks a free port. Any address other than "
@@ -377,7 +391,7 @@ std::span<const std::string_view> keys_of_other_versions() {
 }
 
 std::string_view work_id_problem(std::string_view id) {
-  if (id.starts_with(reserved_prefix))
+  if (fleet::is_fleet_record(id))
     return "starts with \"leasehold:\", which is reserved; choose another name";
   return identifier_problem(id);
 }

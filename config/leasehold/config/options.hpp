@@ -69,6 +69,8 @@ struct work_source {
   std::vector<std::string> command;
   /// Pause before the command is run again; 0: only when it is asked for.
   duration every{0};
+  /// Stands before each unit in its work ID.
+  std::string prefix = {};
 
   bool operator==(const work_source&) const = default;
 };
@@ -167,6 +169,9 @@ struct sweep_options {
   duration every = std::chrono::hours{1};
   /// Also what lapsed and nobody took.
   bool include_expired = false;
+  /// Under these prefixes, also what has ended in any other way.
+  std::vector<std::string> all_under = {};
+  bool dry_run = false;
 };
 
 struct http_options {

@@ -146,7 +146,7 @@ class LargeStore(worlds.ProgramTest):
         pool.await_event("acquired", count=2)
         wanted = 'leasehold_fleet_units{condition="running",pool="p"} 2\n'
         worlds.wait_for(lambda: wanted in fetch(url + "/metrics"), 20, wanted)
-        self.assertIn("leasehold_fleet_complete 0", fetch(url + "/metrics"))
+        self.assertIn("leasehold_fleet_complete 1", fetch(url + "/metrics"))
         self.assertIn("Last runs", fetch(url + "/unit?id=shard-25000x"))
 
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/config/internal/check.hpp"
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/config/internal/fields.hpp"
 #include "leasehold/identifier.hpp"
 
@@ -55,6 +56,16 @@ pool check_section(scope options, std::string_view kind,
   return x;
 }
 
+void check_sweep(const scope& root, const sweep_options& x) {
+  constexpr std::string_view key = "sweep.all-under";
+  if (!x.all_under.empty() && root.is_missing("sweep.older"))
+    root.error(key, key,
+               " requires sweep.older; set that to an age such as 30d");
+  for (auto& prefix : x.all_under)
+    if (auto why = fleet::sweep_prefix_problem(prefix); !why.empty())
+      root.error(key, "the prefix ", printable(prefix), " in ", key, " ", why);
+}
+
 } // namespace
 
 std::string check_context::resolve(const std::string& path) const {
@@ -106,6 +117,7 @@ file check(check_context context) {
       root.has("node.holder") && !reason.empty())
     root.error("node.holder", "node.holder ", reason);
   check_store(root, result.store);
+  check_sweep(root, result.sweep);
   check_http(root, result.http);
   check_network(root, result.network);
   if (doc.pools.empty() && doc.elections.empty()

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Shares, schedule, failures, semaphore and contact.
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/config/internal/check.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/schedule.hpp"
+
+#include <algorithm>
 
 namespace leasehold::config::internal {
 
@@ -114,6 +117,15 @@ void check_semaphore(const scope& options, const pool& x) {
   if (x.places != 0 && !why.empty())
     options.error("semaphore.places", "the name ", printable(name),
                   " of a semaphore ", why);
+  if (x.places == 0)
+    return;
+  fleet::semaphore_sizes own{{name, x.places}};
+  auto unit = std::ranges::find_if(
+    x.work, [&own](auto& id) { return fleet::is_place_of(own, id); });
+  if (unit != x.work.end())
+    options.warning("semaphore.places", "work ", printable(*unit),
+                    " is also a place of the semaphore ", printable(name),
+                    ", and may never run; set semaphore.name to another name");
 }
 
 } // namespace

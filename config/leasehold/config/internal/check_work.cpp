@@ -47,6 +47,8 @@ std::string line_prefix(const pool& x, std::size_t line) {
 /// Adds a work ID that is valid and unique in the configuration.
 void add_unit(const scope& options, pool& x, std::string id, position where,
               std::size_t line = 0) {
+  if (!id.empty())
+    id.insert(0, x.source.prefix);
   auto reject = [&](const auto&... parts) {
     options.context.report.error(where, line_prefix(x, line), "work ",
                                  printable(id), " ", parts...);
@@ -131,6 +133,10 @@ void check_work(const scope& options, pool& x) {
   if (options.has("work.every") && options.is_missing("work.command"))
     options.error("work.every", "work.every requires work.command, which ",
                   options.title, " does not have");
+  if (auto why = work_id_problem(x.source.prefix);
+      !x.source.prefix.empty() && !why.empty())
+    options.error("work.prefix", "work.prefix ",
+                  printable(std::exchange(x.source.prefix, {})), " ", why);
   std::vector<std::string_view> sources;
   auto is_missing = true;
   for (auto* key : {"work.list", "work.range", "work.file", "work.command"}) {

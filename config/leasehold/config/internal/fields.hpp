@@ -34,6 +34,8 @@ void for_each_file_field(File& x, Visitor visit) {
   visit("sweep.older", x.sweep.older);
   visit("sweep.every", x.sweep.every);
   visit("sweep.include-expired", x.sweep.include_expired);
+  visit("sweep.all-under", x.sweep.all_under);
+  visit("sweep.dry-run", x.sweep.dry_run);
   visit("network.listen", x.network.listen);
   visit("network.tls.ca", x.network.ca);
   visit("network.tls.certificate", x.network.certificate);
@@ -59,6 +61,7 @@ void for_each_pool_field(Pool& x, Visitor visit) {
   visit("work.file", x.source.file);
   visit("work.command", x.source.command);
   visit("work.every", x.source.every);
+  visit("work.prefix", x.source.prefix);
   visit("max-held", x.max_held);
   visit("share", x.share);
   visit("weight", x.weight);

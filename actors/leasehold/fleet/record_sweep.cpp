@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/fleet/record_sweep.hpp"
+
+#include "leasehold/backend/rules.hpp"
+#include "leasehold/fleet/entity_records.hpp"
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/removal.hpp"
+#include "leasehold/fleet/roster.hpp"
+#include "leasehold/fleet/row_finder.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+namespace leasehold::fleet {
+
+namespace {
+
+class record_sweep : public std::enable_shared_from_this<record_sweep> {
+public:
+  record_sweep(sweep_calls calls, sweep_plan plan,
+               std::function<void(backend::sweep_result)> then)
+    : calls_(std::move(calls)), plan_(std::move(plan)), then_(std::move(then)) {
+    // nop
+  }
+
+  /// Histories are read only for pages that need them.
+  void read_page() {
+    list(page_query(false), [this](backend::listing& page) {
+      if (std::ranges::none_of(
+            page.rows, [&](auto& x) { return needs_history(x, page.now_us); }))
+        return take(page);
+      list(view_query(), [this](backend::listing& records) {
+        members_ = to_view(records).members;
+        list(page_query(true), [this](auto& whole) { take(whole); });
+      });
+    });
+  }
+
+private:
+  backend::list_query page_query(bool is_whole) const {
+    return {.prefix = plan_.prefix,
+            .after = cursor_,
+            .limit = page_rows,
+            .with_state = is_whole,
+            .with_details = true,
+            .with_history = is_whole,
+            .only_small_states = is_whole};
+  }
+
+  template <class Answer>
+  void end_with(const Answer& why) {
+    then_({why.code, why.also, deleted_, why.detail});
+  }
+
+  void list(backend::list_query query, port::on_listing then) {
+    calls_.list(std::move(query),
+                [self = shared_from_this(), then = std::move(then)](auto& got) {
+                  got.code == ec::none ? then(got) : self->end_with(got);
+                });
+  }
+
+  void execute(std::vector<backend::operation> ops, port::on_outcomes then) {
+    if (std::vector<backend::outcome> none; ops.empty())
+      return then(none);
+    calls_.execute(std::move(ops),
+                   [self = shared_from_this(),
+                    then = std::move(then)](auto& got) { then(got); });
+  }
+
+  // -- which records go -------------------------------------------------------
+
+  bool is_old(const backend::row& x, std::int64_t now_us) const {
+    return !is_held(x, now_us)
+           && duration{now_us - x.updated_us} > plan_.query.retention;
+  }
+
+  bool is_under_prefix(const backend::row& x) const {
+    return kind_of(x.work_id) == record_kind::work
+           && std::ranges::any_of(plan_.all_under, [&x](auto& prefix) {
+                return x.work_id.starts_with(prefix);
+              });
+  }
+
+  bool needs_history(const backend::row& x, std::int64_t now_us) const {
+    return is_old(x, now_us)
+           && (is_under_prefix(x)
+               || (!x.state_bytes && place_in(x.work_id).number != 0));
+  }
+
+  bool is_taken_by_store(const backend::row& x, std::int64_t now_us) const {
+    backend::record rec;
+    rec.exit = x.exit;
+    rec.expires_us = x.expires_us;
+    rec.updated_us = x.updated_us;
+    return !is_fleet_record(x.work_id)
+           && is_swept(x.work_id, rec, plan_.query, now_us);
+  }
+
+  /// One of our own records, without a checkpoint, a run or an alarm.
+  static bool is_empty(const backend::row& x, std::int64_t now_us) {
+    auto kind = kind_of(x);
+    if (kind == record_kind::place && !x.state_bytes)
+      return std::ranges::all_of(lines_of(x, now_us), [](auto& line) {
+        return line.ending == run_ending::crashed
+               || line.ending == run_ending::lost;
+      });
+    return kind == record_kind::waiter
+           || (kind == record_kind::alarm && !x.state_bytes);
+  }
+
+  bool is_named(const backend::row& x) const {
+    return std::ranges::any_of(members_, [&x](auto& who) {
+      return is_in_roster(who.roster, x.work_id);
+    });
+  }
+
+  /// Whether no pool has a claim on the record.
+  bool is_unclaimed(const backend::row& x, std::int64_t now_us) const {
+    auto lines = lines_of(x, now_us);
+    // Without a history, a grant that was not used hides who wrote the state.
+    if (kind_of(x) == record_kind::shard || (lines.empty() && x.state_bytes))
+      return false;
+    auto standing = list_standing_of(lines);
+    return (!standing.is_of_pool || standing.is_removed) && !is_named(x);
+  }
+
+  bool goes(const backend::row& x, std::int64_t now_us) const {
+    if (!is_old(x, now_us))
+      return false;
+    if (plan_.replaces_store_sweep && is_taken_by_store(x, now_us))
+      return true;
+    if (is_empty(x, now_us))
+      return !is_named(x);
+    return is_under_prefix(x) && is_unclaimed(x, now_us);
+  }
+
+  // -- how they go ------------------------------------------------------------
+
+  void take(backend::listing& page) {
+    is_last_page_ = page.rows.size() < page_rows;
+    if (!is_last_page_)
+      move_cursor(page.rows.back().work_id);
+    std::vector<backend::operation> deletions;
+    std::vector<backend::row> lapsed;
+    for (auto& x : page.rows) {
+      if (is_under_prefix(x) && is_old(x, page.now_us) && !x.history)
+        return then_({ec::store_failed, ec::schema_outdated, deleted_,
+                      "the store shows no history, which alone tells the units "
+                      "of pools from other work; apply its schema, and upgrade "
+                      "any nodes"});
+      if (!goes(x, page.now_us))
+        continue;
+      if (plan_.dry_run) {
+        ++deleted_;
+        if (plan_.on_found)
+          plan_.on_found(std::move(x), page.now_us);
+      } else if (x.exit != exit_mode::none || is_waiter(x)) {
+        // Any change of a released record needs a new token.
+        deletions.push_back(backend::operation::forget(token_of_row(x)));
+      } else {
+        lapsed.push_back(std::move(x));
+      }
+    }
+    erase(std::move(deletions),
+          [this, lapsed = std::move(lapsed)] { erase_lapsed(lapsed); });
+  }
+
+  void move_cursor(const std::string& last) {
+    auto kind = kind_of(last);
+    auto skips
+      = !plan_.replaces_store_sweep
+        && (kind == record_kind::entity || kind == record_kind::marker);
+    cursor_ = skips ? cursor_after_kind(last) : last;
+  }
+
+  void erase(std::vector<backend::operation> ops, std::function<void()> then) {
+    auto sent = ops;
+    execute(std::move(sent), [this, ops = std::move(ops),
+                              then = std::move(then)](auto& outcomes) {
+      const backend::outcome* failure = nullptr;
+      for (std::size_t i = 0; i < ops.size(); ++i)
+        if (auto& got = outcomes[i]; got.ok())
+          deleted_ += ops[i].kind == backend::op_kind::forget ? 1u : 0u;
+        else if (got.code != ec::fenced && got.code != ec::lease_expired)
+          failure = &got;
+      failure == nullptr ? then() : end_with(*failure);
+    });
+  }
+
+  /// A checkpoint revives a lapsed lease under its old token. Only a grant
+  /// shows that none has.
+  void erase_lapsed(const std::vector<backend::row>& rows) {
+    std::vector<backend::operation> grants;
+    grants.reserve(rows.size());
+    for (const auto& x : rows)
+      grants.push_back(acquire_listed(x, x.holder_id, writer_ttl));
+    execute(std::move(grants), [this, rows](auto& outcomes) {
+      std::vector<backend::operation> ends;
+      backend::outcome failure;
+      for (std::size_t i = 0; i < rows.size(); ++i) {
+        auto x = rows[i];
+        const backend::outcome& got = outcomes[i];
+        x.number = got.number;
+        if (got.ok() && is_unchanged(x, got))
+          ends.push_back(backend::operation::forget(token_of_row(x)));
+        else if (got.ok())
+          ends.push_back(end_grant(x, x.holder_id, got, std::nullopt));
+        // A user who may only delete can still sweep what the store does.
+        else if (is_outage(got.code)
+                 || (got.code == ec::store_failed && is_under_prefix(x)))
+          failure = got;
+      }
+      erase(std::move(ends), [this, failure] {
+        if (failure.ok() && !is_last_page_)
+          read_page();
+        else
+          end_with(failure);
+      });
+    });
+  }
+
+  sweep_calls calls_;
+  sweep_plan plan_;
+  std::function<void(backend::sweep_result)> then_;
+  std::vector<member> members_;
+  std::string cursor_;
+  std::uint64_t deleted_ = 0;
+  bool is_last_page_ = false;
+};
+
+} // namespace
+
+void sweep_records(sweep_calls calls, sweep_plan plan,
+                   std::function<void(backend::sweep_result)> then) {
+  std::make_shared<record_sweep>(std::move(calls), std::move(plan),
+                                 std::move(then))
+    ->read_page();
+}
+
+backend::sweep_result sweep_records(backend::store& in, sweep_plan plan) {
+  std::function<void()> next;
+  auto list = [&](const backend::list_query& query, port::on_listing then) {
+    next
+      = [got = in.list(query), then = std::move(then)]() mutable { then(got); };
+  };
+  auto execute
+    = [&](const std::vector<backend::operation>& ops, port::on_outcomes then) {
+        next = [got = in.execute(ops), then = std::move(then)]() mutable {
+          then(got);
+        };
+      };
+  backend::sweep_result result;
+  sweep_records({list, execute}, std::move(plan),
+                [&result](auto got) { result = std::move(got); });
+  while (next)
+    std::exchange(next, nullptr)();
+  return result;
+}
+
+} // namespace leasehold::fleet

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The part of a sweep that must know what a record is (ADR 91). It lists the
+// records, and the store deletes each only if it is still as it was listed.
+#pragma once
+
+#include "leasehold/backend/catalogue.hpp"
+#include "leasehold/fleet/port.hpp"
+
+#include <functional>
+#include <string>
+#include <vector>
+
+namespace leasehold::fleet {
+
+struct sweep_plan {
+  backend::sweep_query query;
+  /// It looks only at records with this prefix.
+  std::string prefix = {};
+  /// Under these prefixes, old work goes whatever its exit.
+  std::vector<std::string> all_under = {};
+  /// It also takes what `store::sweep` would.
+  bool replaces_store_sweep = false;
+  bool dry_run = false;
+  /// In a dry run, hears of each record that would be deleted. May be null.
+  std::function<void(backend::row&&, std::int64_t now_us)> on_found = {};
+};
+
+/// As in a `port`: each callback is called once, and not before the return.
+struct sweep_calls {
+  std::function<void(backend::list_query, port::on_listing)> list;
+  std::function<void(std::vector<backend::operation>, port::on_outcomes)>
+    execute;
+};
+
+void sweep_records(sweep_calls calls, sweep_plan plan,
+                   std::function<void(backend::sweep_result)> then);
+
+/// The same, blocking.
+backend::sweep_result sweep_records(backend::store& in, sweep_plan plan);
+
+} // namespace leasehold::fleet

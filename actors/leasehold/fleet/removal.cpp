@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/fleet/removal.hpp"
+
+#include "leasehold/fleet/standing.hpp"
+#include "leasehold/protocol/run_end.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace leasehold::fleet {
+
+namespace {
+
+/// The ttl of a grant that is left to lapse.
+constexpr duration lapsing_ttl = std::chrono::seconds{1};
+
+bool is_note_of_pool(const run_note& x) {
+  return !x.pool.empty() || x.list != 0 || x.rerun.count() != 0
+         || x.attempt != 0 || x.next_us != 0;
+}
+
+bool ends_in_lapse(const backend::row& record) {
+  return record.details.reason == release_reason::unused
+           ? record.previous_exit == exit_mode::expired
+           : record.exit == exit_mode::none;
+}
+
+} // namespace
+
+list_standing list_standing_of(std::span<const run_record> lines) {
+  list_standing result;
+  auto has_run = false;
+  for (const auto& x : lines) {
+    if (x.note.is_removed || is_note_of_pool(x.note)) {
+      result = {is_note_of_pool(x.note),
+                x.note.is_removed,
+                x.note.is_removed && has_run,
+                x.note.pool,
+                x.holder_id,
+                x.note.list};
+      break;
+    }
+    has_run = has_run || !(is_mark(x.ending) || x.note.is_lock);
+  }
+  return result;
+}
+
+bool lacks_list_mark(const backend::row& record, std::int64_t now_us,
+                     bool is_removed) {
+  auto lines = lines_of(record, now_us);
+  if (!record.history || lines.empty() || record.exit == exit_mode::retired)
+    return false;
+  auto x = list_standing_of(lines);
+  return is_removed ? !x.is_removed || x.has_later_run : x.is_removed;
+}
+
+backend::operation acquire_listed(const backend::row& record,
+                                  const std::string& holder_id, duration ttl) {
+  auto op = backend::operation::acquire(
+    record.work_id, holder_id, ends_in_lapse(record) ? lapsing_ttl : ttl);
+  // It needs no state, and leaves a retired record alone.
+  op.repeat = true;
+  op.exit = exit_mode::retired;
+  return op;
+}
+
+bool is_unchanged(const backend::row& record, const backend::outcome& grant) {
+  // A store of the user's own need not say since when the lease was free.
+  return grant.free_since_us != 0
+           ? grant.free_since_us == record.expires_us
+           : grant.previous.exit != exit_mode::none
+               && (grant.previous.exit == exit_mode::expired)
+                    == ends_in_lapse(record);
+}
+
+backend::operation end_grant(const backend::row& record,
+                             const std::string& holder_id,
+                             const backend::outcome& grant,
+                             std::optional<run_note> mark) {
+  auto tok
+    = internal::token_access::make(record.work_id, holder_id, grant.number, 0);
+  auto found = grant.previous.exit;
+  if (!mark)
+    return internal::undo(tok, found);
+  // Earlier versions pass over such a line, since it has no detail.
+  mark->ending = run_ending::scheduled;
+  if (auto past = past_of(record, grant.now_us);
+      past.standing != unit_standing{})
+    mark->standing = std::move(past.standing);
+  // No release can declare that a lease has lapsed.
+  return found == exit_mode::expired
+           ? backend::operation::annotate(tok, encode_note(*mark))
+           : fleet::mark(tok, found, *mark);
+}
+
+} // namespace leasehold::fleet

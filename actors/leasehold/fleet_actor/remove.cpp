@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An operator's call to record that units were taken off their list.
+#include "leasehold/fleet/overview.hpp"
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/removal.hpp"
+#include "leasehold/fleet/standing.hpp"
+#include "leasehold/fleet_actor/session.hpp"
+
+namespace leasehold::fleet {
+
+namespace {
+
+class removal_call {
+public:
+  removal_call(session steps, const removal_request& request)
+    : steps_(std::move(steps)), request_(request),
+      by_(request.by.empty() ? "operator" : request.by) {
+    // nop
+  }
+
+  std::vector<removed_unit> run() {
+    check_request();
+    auto all = to_view(steps_.list(view_query()));
+    unit_judge judge{all};
+    std::set named(request_.work_ids.begin(), request_.work_ids.end());
+    auto ids = named;
+    if (!request_.prefix.empty() || !request_.pool.empty())
+      steps_.each_unit(request_.prefix,
+                       [&](auto& x) { ids.insert(x.work_id); });
+    std::vector<removed_unit> result;
+    steps_.each_past({ids.begin(), ids.end()}, [&](auto& id, auto* record) {
+      auto lister = judge.named().find(id);
+      auto is_listed = lister != judge.named().end();
+      if (!named.contains(id) && (is_listed || !is_selected(record)))
+        return;
+      if (is_listed)
+        result.push_back({id, ec::invalid_argument,
+                          printable(id) + " is still listed by "
+                            + printable(lister->second->holder_id) + " in pool "
+                            + printable(lister->second->pool)
+                            + "; take it off that list"});
+      else
+        result.push_back(remove(id, record, judge));
+    });
+    if (result.empty())
+      reject("no unit that is off all lists has that prefix or pool; see "
+             "leasehold list");
+    tell_members();
+    return result;
+  }
+
+private:
+  void check_request() const {
+    if (request_.work_ids.empty() && request_.prefix.empty()
+        && request_.pool.empty())
+      reject("the request selects nothing; name units, a prefix or a pool");
+    for (const auto& id : request_.work_ids)
+      check_work_id(id);
+    check_text("prefix", request_.prefix);
+    check_text("pool", request_.pool);
+    check_text("name", request_.by);
+    check_text("reason", request_.reason);
+  }
+
+  bool is_selected(const backend::row* record) const {
+    if (record == nullptr || kind_of(*record) == record_kind::place)
+      return false;
+    return request_.pool.empty()
+           || list_standing_of(lines_of(*record, steps_.now_us())).pool
+                == request_.pool;
+  }
+
+  removed_unit remove(const std::string& id, const backend::row* record,
+                      const unit_judge& judge) {
+    if (record == nullptr)
+      return {id, ec::invalid_argument,
+              "there is no record of " + printable(id) + "; check its name"};
+    if (!record->history)
+      reject("this store keeps no history, and so no removals; apply its "
+             "schema, or forget "
+             + printable(id) + " instead");
+    auto now_us = steps_.now_us();
+    if (!lacks_list_mark(*record, now_us, true))
+      return {id};
+    auto got = steps_.apply(acquire_listed(*record, by_, writer_ttl));
+    if (got.also == ec::retire)
+      return {id};
+    removed_unit busy{id, ec::lease_held,
+                      printable(id)
+                        + " is in use; take it off its list, or "
+                          "try again when its run has ended"};
+    if (got.code == ec::lease_held)
+      return busy;
+    std::optional<run_note> mark;
+    if (is_unchanged(*record, steps_.or_throw(got)))
+      mark = {.by = by_,
+              .reason = request_.reason,
+              .pool = list_standing_of(lines_of(*record, now_us)).pool,
+              .is_removed = true};
+    steps_.or_throw(steps_.apply(end_grant(*record, by_, got, mark)));
+    if (mark && judge.may_be_run(id) && past_of(*record, now_us).last)
+      hint_.units[id] = {};
+    return mark ? removed_unit{.work_id = id, .is_changed = true} : busy;
+  }
+
+  /// A member whose roster leaves a unit out takes its mark back, once it has
+  /// read the record. A trigger that every run has answered makes it do that.
+  void tell_members() {
+    hint_.by = by_;
+    hint_.reason = "it was declared removed";
+    hint_.subject = trigger_subject(hint_);
+    if (!hint_.units.empty())
+      (void)attempt([this] {
+        steps_.write(hint_, writer_ttl, {});
+        return true;
+      });
+  }
+
+  session steps_;
+  const removal_request& request_;
+  std::string by_;
+  wish hint_{wish_kind::trigger};
+};
+
+} // namespace
+
+blocking::result<std::vector<removed_unit>>
+declare_removed(backend::store& store, const removal_request& request,
+                const waiter& wait) {
+  return attempt([&] { return removal_call{{store, wait}, request}.run(); });
+}
+
+} // namespace leasehold::fleet

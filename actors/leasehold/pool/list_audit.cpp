@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/pool/list_audit.hpp"
+
+#include "leasehold/backend/catalogue.hpp"
+#include "leasehold/fleet/removal.hpp"
+#include "leasehold/support/default_holder.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace leasehold::fleet {
+
+namespace {
+
+// Histories may be long.
+constexpr std::uint32_t audit_page_rows = 256;
+
+} // namespace
+
+list_audit::list_audit(member self) : self_(std::move(self)) {
+  // nop
+}
+
+backend::list_query list_audit::query() const {
+  return {.after = cursor_,
+          .limit = audit_page_rows,
+          .with_details = true,
+          .with_history = true};
+}
+
+std::vector<std::string>
+list_audit::take(const backend::listing& page,
+                 const std::function<bool(const std::string&)>& is_listed) {
+  std::vector<std::string> marked;
+  for (const auto& x : page.rows) {
+    if (is_listed(x.work_id)) {
+      take_own(x, page.now_us);
+      if (lacks_list_mark(x, page.now_us, false))
+        marked.push_back(x.work_id);
+    } else if (x.exit != exit_mode::retired) {
+      auto found = list_standing_of(lines_of(x, page.now_us));
+      if (found.pool == self_.pool && found.list != 0 && !found.is_removed)
+        strays_.push_back({x.work_id, found.list,
+                           internal::machine_of(found.holder_id)
+                             == internal::machine_of(self_.holder_id)});
+    }
+  }
+  is_done_ = page.rows.size() < audit_page_rows;
+  if (!is_done_)
+    cursor_ = page.rows.back().work_id;
+  if (is_entity_record(cursor_))
+    cursor_ = std::max(cursor_, cursor_after_entities());
+  return marked;
+}
+
+void list_audit::take_own(const backend::row& record, std::int64_t now_us) {
+  auto is_newest = true;
+  for (auto& x : lines_of(record, now_us)) {
+    if (x.note.list == 0 || x.note.pool != self_.pool
+        || x.began_us >= self_.started_us)
+      continue;
+    predecessors_.insert(x.note.list);
+    is_restart_ |= std::exchange(is_newest, false) && x.note.list == self_.list;
+  }
+}
+
+std::vector<list_audit::stray> list_audit::take_strays() {
+  // The others belong to members with lists of their own, which may be gone.
+  std::erase_if(strays_, [this](const stray& x) {
+    return !x.is_from_here && (is_restart_ || !predecessors_.contains(x.list));
+  });
+  return std::exchange(strays_, {});
+}
+
+} // namespace leasehold::fleet

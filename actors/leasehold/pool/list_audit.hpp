@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/fleet/view.hpp"
+
+#include <functional>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace leasehold::fleet {
+
+/// Finds the units that were taken off a pool's list with a restart. No running
+/// member has seen that, so a new one reads it from the histories of all work.
+class list_audit {
+public:
+  struct stray {
+    std::string work_id;
+    /// The list that had it last.
+    std::uint32_t list = 0;
+    /// That was on this machine.
+    bool is_from_here = false;
+  };
+
+  /// `self` has a pool, a holder, a list and a start.
+  explicit list_audit(member self);
+
+  bool done() const {
+    return is_done_;
+  }
+
+  backend::list_query query() const;
+
+  /// Returns those of its own units on the page whose removal is recorded.
+  std::vector<std::string>
+  take(const backend::listing& page,
+       const std::function<bool(const std::string&)>& is_listed);
+
+  /// The lists that had some of its units before it started.
+  const std::set<std::uint32_t>& predecessors() const {
+    return predecessors_;
+  }
+
+  /// The units that its list has left out. @pre done()
+  std::vector<stray> take_strays();
+
+private:
+  void take_own(const backend::row& record, std::int64_t now_us);
+
+  member self_;
+  std::string cursor_;
+  std::set<std::uint32_t> predecessors_;
+  std::vector<stray> strays_;
+  /// Its own list was the last to have some unit, so that list is not new.
+  bool is_restart_ = false;
+  bool is_done_ = false;
+};
+
+} // namespace leasehold::fleet

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/fleet/overview.hpp"
+
+#include <cstddef>
+#include <string>
+
+namespace leasehold::app {
+
+/// Judges the records after those that an overview has room for. It keeps the
+/// units in trouble and those of pools, and counts the others.
+class later_units {
+public:
+  /// `to` has the units up to `after`. Keeps at most `most` of either sort.
+  later_units(fleet::overview& to, std::string prefix, const std::string& after,
+              std::size_t most);
+
+  void add_page(backend::listing& page);
+
+  /// After the last page. Returns how many units it has left out.
+  std::size_t finish();
+
+private:
+  /// Adds the units without a record, before that work ID or else all.
+  void add_absent(const std::string* before);
+
+  void add(fleet::unit_report x);
+
+  fleet::overview& to_;
+  std::string prefix_;
+  fleet::unit_judge judge_;
+  std::map<std::string, const fleet::member*>::const_iterator named_;
+  std::size_t room_for_trouble_;
+  std::size_t room_for_others_;
+  std::size_t omitted_ = 0;
+};
+
+} // namespace leasehold::app

@@ -1,0 +1,273 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/backend/catalogue.hpp"
+
+#include "leasehold/run_history.hpp"
+#include "leasehold/support/digest.hpp"
+#include "leasehold/support/text.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <utility>
+
+namespace leasehold::fleet {
+
+namespace {
+
+constexpr std::string_view waiter_mark = "#wait-";
+
+// What follows the type in the name of an entity record.
+constexpr std::string_view entity_mark = ":";
+constexpr std::string_view alarm_mark = "#alarm:";
+constexpr std::string_view wake_mark = "#wake/";
+constexpr std::string_view retry_mark = "#retry/";
+constexpr std::string_view roster_mark = "#active/";
+constexpr std::string_view complaint_mark = "#trouble/";
+
+using kind_mark = std::pair<std::string_view, record_kind>;
+
+constexpr std::array<kind_mark, 6> kind_marks{
+  {{entity_mark, record_kind::entity},
+   {alarm_mark, record_kind::alarm},
+   {wake_mark, record_kind::marker},
+   {retry_mark, record_kind::marker},
+   {roster_mark, record_kind::roster},
+   {complaint_mark, record_kind::complaint}}};
+
+constexpr std::string_view last_character = "\xF4\x8F\xBF\xBF";
+
+constexpr std::size_t marker_time_digits = 18;
+
+// So that the work ID of a marker has room for max_alarm_name_bytes.
+constexpr std::uint64_t marker_unique_limit = 1'000'000'000'000'000'000;
+
+std::string type_record(std::string_view type, std::string_view mark) {
+  return std::string{entity_prefix}.append(type).append(mark);
+}
+
+std::size_t end_of_type(std::string_view work_id) noexcept {
+  return std::min(work_id.find_first_of(":#"), work_id.size());
+}
+
+kind_mark mark_in(std::string_view work_id) noexcept {
+  work_id.remove_prefix(end_of_type(work_id));
+  for (const auto& x : kind_marks)
+    if (work_id.starts_with(x.first))
+      return x;
+  return {{}, record_kind::unknown};
+}
+
+/// Only as `std::to_string` writes it.
+std::optional<std::uint32_t> plain_number(std::string_view digits) noexcept {
+  if (digits.size() > 1 && digits.front() == '0')
+    return std::nullopt;
+  std::uint32_t number = 0;
+  const auto* end = digits.data() + digits.size();
+  auto got = std::from_chars(digits.data(), end, number);
+  return got.ec == std::errc{} && got.ptr == end ? std::optional{number}
+                                                 : std::nullopt;
+}
+
+bool has_past_of_place(const backend::row& record) {
+  auto lines = lines_of(record, record.updated_us);
+  // A pool gives its places back as unused, which leaves no line.
+  if (lines.empty())
+    return record.history && !record.state_bytes;
+  return std::ranges::any_of(lines, is_note_of_place, &run_record::note)
+         && std::ranges::all_of(lines,
+                                [](auto& x) { return x.note.pool.empty(); });
+}
+
+} // namespace
+
+record_kind kind_of(std::string_view work_id) noexcept {
+  if (is_entity_record(work_id))
+    return mark_in(work_id).second;
+  return is_member_record(work_id)  ? record_kind::member
+         : is_wish_record(work_id)  ? record_kind::wish
+         : is_fleet_record(work_id) ? record_kind::unknown
+                                    : record_kind::work;
+}
+
+record_kind kind_of(const backend::row& record, const semaphore_sizes& in_use) {
+  const auto& id = record.work_id;
+  if (auto kind = kind_of(id); kind != record_kind::work)
+    return kind;
+  if (is_waiter(record))
+    return record_kind::waiter;
+  if (record.state && record.state->starts_with(shard_mark))
+    return record_kind::shard;
+  return place_in(id).number != 0
+             && (is_place_of(in_use, id) || has_past_of_place(record))
+           ? record_kind::place
+           : record_kind::work;
+}
+
+std::string_view sweep_prefix_problem(std::string_view prefix) noexcept {
+  if (prefix.empty())
+    return "would select all work; name the beginning of some work IDs";
+  if (kind_of(prefix) != record_kind::work)
+    return "selects only leasehold's own records; name the beginning of some "
+           "work IDs";
+  return identifier_problem(prefix);
+}
+
+// -- members and wishes -------------------------------------------------------
+
+std::string member_work_id(std::uint64_t random) {
+  return std::string{member_prefix} + internal::hex_digits(random);
+}
+
+std::string wish_work_id(std::string_view kind, std::string_view subject,
+                         bool is_exact) {
+  // The subject itself might not fit into a work ID.
+  return std::string{wish_prefix}.append(kind) + '/'
+         + internal::hex_digits(internal::digest_of(subject))
+         + (is_exact ? "=" : "");
+}
+
+// -- semaphores ---------------------------------------------------------------
+
+std::string semaphore_prefix(std::string_view name) {
+  return std::string{name} + '#';
+}
+
+std::string place_work_id(std::string_view name, std::uint32_t number) {
+  return semaphore_prefix(name) + std::to_string(number);
+}
+
+place_name place_in(std::string_view work_id) noexcept {
+  auto end = work_id.rfind('#');
+  if (end == 0 || end == std::string_view::npos)
+    return {};
+  return {work_id.substr(0, end),
+          plain_number(work_id.substr(end + 1)).value_or(0)};
+}
+
+bool is_place_of(const semaphore_sizes& all, std::string_view work_id) {
+  auto name = place_in(work_id);
+  auto pos = all.find(name.semaphore);
+  return name.number != 0 && pos != all.end() && name.number <= pos->second;
+}
+
+void note_place(run_note& note) {
+  note.is_place = true;
+  if (note.reason.empty())
+    note.reason = place_remark;
+}
+
+bool is_note_of_place(const run_note& note) noexcept {
+  return note.is_place || note.reason == place_remark;
+}
+
+std::string waiter_work_id(std::string_view name, std::uint64_t random) {
+  return std::string{name}.append(waiter_mark) + internal::hex_digits(random);
+}
+
+bool is_waiter(const backend::row& record) {
+  std::string_view id = record.work_id;
+  if (id.size() <= waiter_suffix_bytes)
+    return false;
+  id.remove_prefix(id.size() - waiter_suffix_bytes);
+  // A waiter is acquired once, stores nothing, and is never released.
+  return id.starts_with(waiter_mark)
+         && id.find_first_not_of("0123456789abcdef", waiter_mark.size())
+              == std::string_view::npos
+         && record.exit == exit_mode::none
+         && record.previous_exit == exit_mode::none && !record.state_bytes
+         && duration{record.expires_us - record.updated_us} < 2 * waiter_ttl;
+}
+
+// -- entities -----------------------------------------------------------------
+
+std::string entity_work_id(std::string_view type, std::string_view id) {
+  return type_record(type, entity_mark).append(id);
+}
+
+std::string_view entity_id_in(std::string_view work_id) noexcept {
+  auto colon = work_id.find(':');
+  if (!is_entity_record(work_id) || colon == std::string_view::npos)
+    return {};
+  return work_id.substr(colon + 1);
+}
+
+std::string_view type_in(std::string_view work_id) noexcept {
+  if (is_entity_record(work_id))
+    return work_id.substr(0, end_of_type(work_id)).substr(entity_prefix.size());
+  auto type = work_id.substr(0, work_id.find('#'));
+  return shard_index_in(work_id, type) ? type : work_id;
+}
+
+std::string cursor_after_kind(std::string_view work_id) {
+  auto mark = mark_in(work_id).first;
+  std::string own{work_id};
+  return mark.empty()
+           ? own
+           : std::max(
+             own, type_record(type_in(work_id), mark).append(last_character));
+}
+
+std::string cursor_after_entities() {
+  return std::string{entity_prefix}.append(last_character);
+}
+
+std::string shard_prefix(std::string_view type) {
+  return std::string{type} + '#';
+}
+
+std::string shard_work_id(std::string_view type, std::uint32_t index) {
+  return shard_prefix(type) + std::to_string(index);
+}
+
+std::optional<std::uint32_t> shard_index_in(std::string_view work_id,
+                                            std::string_view type) noexcept {
+  if (!work_id.starts_with(type) || work_id.substr(type.size(), 1) != "#")
+    return std::nullopt;
+  return plain_number(work_id.substr(type.size() + 1));
+}
+
+std::string alarm_work_id(std::string_view type, std::string_view id) {
+  return type_record(type, alarm_mark).append(id);
+}
+
+std::string marker_prefix(std::string_view type, marker_list list) {
+  return type_record(type, list == marker_list::wake ? wake_mark : retry_mark);
+}
+
+std::string marker_work_id(std::string_view type, const marker_name& x) {
+  auto time = std::to_string(std::min(x.at_us, latest_alarm_us));
+  return marker_prefix(type, x.list)
+    .append(marker_time_digits - time.size(), '0')
+    .append(time)
+    .append(".")
+    .append(std::to_string(x.unique % marker_unique_limit))
+    .append(":")
+    .append(x.id);
+}
+
+marker_name marker_in(std::string_view work_id) noexcept {
+  auto colon = work_id.find(':');
+  if (colon == std::string_view::npos
+      || kind_of(work_id) != record_kind::marker)
+    return {};
+  auto rest = work_id.substr(end_of_type(work_id));
+  marker_name x{.id = work_id.substr(colon + 1)};
+  if (rest.starts_with(retry_mark))
+    x.list = marker_list::retry;
+  auto unique = rest.substr(rest.find('.') + 1);
+  std::from_chars(unique.data(), unique.data() + unique.size(), x.unique);
+  rest = rest.substr(rest.find('/') + 1, marker_time_digits);
+  auto got = std::from_chars(rest.data(), rest.data() + rest.size(), x.at_us);
+  auto digits = static_cast<std::size_t>(got.ptr - rest.data());
+  return digits == marker_time_digits && x.at_us > 0 ? x : marker_name{};
+}
+
+std::string roster_prefix(std::string_view type) {
+  return type_record(type, roster_mark);
+}
+
+std::string complaint_prefix(std::string_view type) {
+  return type_record(type, complaint_mark);
+}
+
+} // namespace leasehold::fleet
