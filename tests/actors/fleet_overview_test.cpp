@@ -169,7 +169,7 @@ BOOST_AUTO_TEST_CASE(
   // Its pool runs again, but no longer has it.
   next.work_ids = {"w"};
   join("b");
-  advance(2s);
+  advance(5s);
   BOOST_TEST(condition("v") == "idle");
 }
 

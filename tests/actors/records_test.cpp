@@ -3,6 +3,7 @@
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/lock_actor.hpp"
 #include "leasehold/vacuum.hpp"
+#include "leasehold/worker.hpp"
 
 #include "support/fleet_world.hpp"
 
@@ -22,11 +23,12 @@ struct fixture : test::fleet_world {
   fixture() {
     next.fleet.name = "jobs";
     next.timing.rerun = 24h;
-    next.work = worker_from([this](auto* self, const assignment& job) {
-      done.insert(job.tok.work_id());
-      finish(self, job, succeeded("kept"));
-      return caf::behavior{};
-    });
+    next.work
+      = worker_from([this](caf::event_based_actor* me, const assignment& job) {
+          done.insert(job.tok.work_id());
+          finish(me, job, succeeded("kept"));
+          return caf::behavior{};
+        });
   }
 
   /// Leaves a record, which lapses unless it has an exit.
@@ -40,14 +42,18 @@ struct fixture : test::fleet_world {
     return tok;
   }
 
+  vacuum_options sweep_of(names all_under) {
+    vacuum_options options;
+    options.store = store;
+    options.retention = 30 * 24h;
+    options.all_under = std::move(all_under);
+    return options;
+  }
+
   std::uint64_t sweep(names all_under, bool dry_run = false) {
-    auto vacuum = track(*spawn_vacuum(sys, {.store = store,
-                                            .retention = 30 * 24h,
-                                            .all_under = std::move(all_under),
-                                            .dry_run = dry_run}));
-    auto got = ask<swept>(vacuum, sweep_now{});
-    BOOST_TEST_REQUIRE(static_cast<bool>(got));
-    return got->deleted;
+    auto options = sweep_of(std::move(all_under));
+    options.dry_run = dry_run;
+    return ask<swept>(track(*spawn_vacuum(sys, options)), sweep_now{}).deleted;
   }
 
   names work_ids() {
@@ -191,10 +197,7 @@ BOOST_AUTO_TEST_CASE(a_prefix_takes_any_exit_but_no_unit_of_a_pool) {
     work_ids()
     == (names{"l-held", "l-lost", "l-young", "leasehold.entity/t:1", "other"}));
   for (const auto* prefix : {"", "leasehold:", "leasehold.entity/t"})
-    BOOST_TEST(
-      matches(check(vacuum_options{
-                .store = store, .retention = 1h, .all_under = {prefix}}),
-              ec::config_invalid));
+    BOOST_TEST(matches(check(sweep_of({prefix})), ec::config_invalid));
 }
 
 // contract 439
@@ -222,7 +225,7 @@ BOOST_AUTO_TEST_CASE(it_spares_what_changes_after_it_was_listed) {
 BOOST_AUTO_TEST_CASE(a_lock_that_was_killed_raises_no_alarm) {
   auto lease = node("locker");
   auto lock = track(*spawn_lock(sys, lease, "once", {}));
-  BOOST_TEST(static_cast<bool>(ask<lock_grant>(lock, lock_request{})));
+  auto held = ask<lock_grant>(lock, lock_request{});
   advance(1s);
   refuse(ec::unavailable, ec::none, [](auto&) { return true; });
   put("crashed", exit_mode::none);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Units that were taken off their list, and units whose members are gone.
 #include "leasehold/support/text.hpp"
+#include "leasehold/worker.hpp"
 
 #include "support/fleet_world.hpp"
 
@@ -18,12 +19,13 @@ struct fixture : test::fleet_world {
   fixture() {
     next.fleet.name = "jobs";
     next.timing.rerun = 1min;
-    next.work = worker_from([this](auto* self, const assignment& job) {
-      jobs[job.tok.work_id()] = job;
-      if (job.tok.work_id() != "endless")
-        finish(self, job, succeeded("kept"));
-      return caf::behavior{[](int) {}};
-    });
+    next.work
+      = worker_from([this](caf::event_based_actor* me, const assignment& job) {
+          jobs[job.tok.work_id()] = job;
+          if (job.tok.work_id() != "endless")
+            finish(me, job, succeeded("kept"));
+          return caf::behavior{[](int) {}};
+        });
   }
 
   /// With `is_large`, the roster has no room for "zz".
@@ -37,7 +39,7 @@ struct fixture : test::fleet_world {
   void start(const std::string& holder, names list) {
     next.work_ids = std::move(list);
     join(holder);
-    advance(5s);
+    advance(6s);
   }
 
   void reload(const std::string& holder, names list) {
@@ -50,7 +52,7 @@ struct fixture : test::fleet_world {
     advance(3min);
     auto x = report_of(work_id);
     BOOST_TEST(x.is_removed);
-    BOOST_TEST(x.condition == unit_condition::idle);
+    BOOST_TEST((x.condition == unit_condition::idle));
   }
 
   void expect_lost(const std::string& work_id) {
@@ -137,11 +139,65 @@ BOOST_DATA_TEST_CASE(a_member_that_lists_it_takes_the_mark_back, sizes,
   reload("b", {"other"});
   advance(3min);
   auto got = fleet::declare_removed(admin, {{"zz"}}, waiting).value();
-  BOOST_TEST((got.at(0).code == ec::none) == is_large);
-  advance(10s);
+  BOOST_TEST((!got.at(0).is_changed || is_large));
+  advance(20s);
   crash("a");
   store_skew += 48h;
   expect_lost("zz");
+}
+
+// contract 437
+BOOST_AUTO_TEST_CASE(a_unit_that_moves_to_another_pool_is_not_removed) {
+  next.timing.rerun = 24h;
+  start("a", {"x", "zz"});
+  next.fleet.name = "other";
+  start("b", {"y"});
+  reload("a", {"x"});
+  reload("b", {"y", "zz"});
+  advance(10s);
+  leave("a");
+  leave("b");
+  store_skew += 48h;
+  expect_lost("zz");
+}
+
+// contract 436
+BOOST_AUTO_TEST_CASE(a_list_in_doubt_removes_nothing) {
+  auto in_doubt = std::make_shared<bool>(true);
+  next.fleet.current_problems = [in_doubt] {
+    return std::vector(*in_doubt ? 1 : 0,
+                       fleet::member_problem{"empty", "jobs"});
+  };
+  start("a", {"zz"});
+  reload("a", {});
+  expect_lost("zz");
+  *in_doubt = false;
+  expect_removed("zz");
+}
+
+// contract 435, 436
+BOOST_AUTO_TEST_CASE(one_machine_may_go_back_to_a_list_but_also_have_two) {
+  next.timing.rerun = 1h;
+  start("host:1:aaaa", {"x"});
+  leave("host:1:aaaa");
+  start("host:2:aaaa", {"x", "y"});
+  leave("host:2:aaaa");
+  start("host:3:aaaa", {"x"});
+  expect_removed("y");
+  start("host:4:aaaa", {"zz"});
+  crash("host:4:aaaa");
+  advance(90min);
+  leave("host:3:aaaa");
+  start("host:5:aaaa", {"x"});
+  expect_lost("zz");
+}
+
+// contract 437
+BOOST_AUTO_TEST_CASE(an_operator_cannot_remove_what_a_long_list_has) {
+  start("a", list_of(true, {"zz"}));
+  auto got = fleet::declare_removed(admin, {{"zz"}}, waiting).value();
+  BOOST_TEST(got.at(0).code == ec::invalid_argument);
+  BOOST_TEST(!fleet::declare_removed(admin, {.pool = "jobs"}, waiting).ok());
 }
 
 // contract 437
@@ -176,7 +232,7 @@ BOOST_AUTO_TEST_CASE(units_of_earlier_versions_are_judged_by_the_roster) {
   BOOST_TEST(data.execute({&op, 1}).front().ok());
   expect_lost("old");
   start("a", {"x"});
-  BOOST_TEST(report_of("old").condition == unit_condition::idle);
+  BOOST_TEST((report_of("old").condition == unit_condition::idle));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

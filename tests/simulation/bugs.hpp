@@ -98,7 +98,11 @@
   X(look_undoes_retirement,                                                    \
     "a member acquires a unit to see if it is retired")                        \
   X(normal_exit_is_a_success, "the normal end of a link finishes all work")    \
-  X(success_drops_messages, "children end at once after a success")
+  X(success_drops_messages, "children end at once after a success")            \
+  X(lost_looks_removed, "a unit that no member lists raises no alarm")         \
+  X(removal_is_not_recorded, "a unit that has left its list becomes late")     \
+  X(restart_removes_nothing, "only a reload records a removal")                \
+  X(overlap_is_silent, "two pools share a unit, and nobody says so")
 
 namespace leasehold::proof {
 
@@ -127,8 +131,11 @@ inline constexpr bug first_places_bug = bug::queue_is_jumped;
 /// This and the next ones show in the scene "ordinary".
 inline constexpr bug first_ordinary_bug = bug::release_gives_up;
 
-/// This and all later ones show in the scene "service".
+/// This and the next ones show in the scene "service".
 inline constexpr bug first_service_bug = bug::look_undoes_retirement;
+
+/// This and all later ones show in the scene "check".
+inline constexpr bug first_check_bug = bug::lost_looks_removed;
 
 /// The one that is planted in this run.
 inline bug planted = bug::none;

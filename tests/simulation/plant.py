@@ -251,6 +251,22 @@ BUGS = {
         "actors/leasehold/worker/family.cpp",
         "if (is_success &&",
         "if (!BUG && is_success &&"),
+    "lost_looks_removed": (
+        "actors/leasehold/fleet/overview.cpp",
+        "listed.list == 0)",
+        "(BUG || listed.list == 0))"),
+    "removal_is_not_recorded": (
+        "actors/leasehold/pool/work_list.cpp",
+        "if (agent_ && former.state.phase",
+        "if (!BUG && agent_ && former.state.phase"),
+    "restart_removes_nothing": (
+        "actors/leasehold/pool/removals.cpp",
+        "if (list() == 0 ||",
+        "if (BUG || list() == 0 ||"),
+    "overlap_is_silent": (
+        "actors/leasehold/fleet/overview.cpp",
+        "if (first->pool != x.pool &&",
+        "if (!BUG && first->pool != x.pool &&"),
 }
 
 

@@ -121,9 +121,10 @@ struct options {
   /// Replaces `rerun`: a unit runs only after a trigger, with one attempt
   /// unless the failure_policy allows more.
   bool only_triggered = false;
-  /// Called after each poll, for what keeps this process from its work, such as
-  /// a failing query for its units. The member publishes that beside its own
-  /// problems, and `leasehold check` warns of it. Must not block. May be null.
+  /// Called after each poll, for what keeps this process from its work. The
+  /// member publishes that, and `leasehold check` warns of it. A problem that
+  /// names this pool and no unit puts its list in doubt, so no removals are
+  /// recorded meanwhile. Must not block. May be null.
   std::function<std::vector<member_problem>()> current_problems{};
 };
 

@@ -210,7 +210,7 @@ unit_judge::unit_judge(const view& all)
       if (first->pool != x.pool && !first->pool.empty() && !x.pool.empty()
           && !first->stopping && !x.stopping
           && overlapping.emplace(first->pool, x.pool).second)
-        overlaps_.push_back(overlap_problem(id, *first, x));
+        overlaps_.emplace_back(overlap_problem(id, *first, x), first->pool);
     }
     if (names.is_complete)
       complete.emplace(x.pool, x.digest);
@@ -237,15 +237,25 @@ bool unit_judge::is_work(const backend::row& record, bool hides_places) const {
          || named_.contains(record.work_id);
 }
 
-std::vector<member_problem> unit_judge::problems() const {
+std::vector<member_problem> unit_judge::problems(
+  const std::function<bool(const std::string& pool)>& is_wanted) const {
+  auto concerns = [&is_wanted](const std::string& pool) {
+    return !is_wanted || (!pool.empty() && is_wanted(pool));
+  };
   // The holders of each problem. All pools of a process publish the same ones.
   std::map<std::tuple<std::string, std::string, std::string>,
            std::set<std::string_view>>
     found;
   for (auto& who : all_.members)
     for (auto& x : who.problems)
-      found[{x.pool, x.text, x.work_id}].insert(who.holder_id);
-  auto result = overlaps_;
+      // A unit may be missing in one pool because another has it.
+      if (concerns(x.pool)
+          || ((x.pool.empty() || !x.work_id.empty()) && concerns(who.pool)))
+        found[{x.pool, x.text, x.work_id}].insert(who.holder_id);
+  std::vector<member_problem> result;
+  for (auto& [x, other_pool] : overlaps_)
+    if (concerns(x.pool) || concerns(other_pool))
+      result.push_back(x);
   for (auto& [what, holders] : found) {
     auto& [pool, text, work_id] = what;
     auto title = printable(*holders.begin());
@@ -262,7 +272,8 @@ std::optional<run_note>
 unit_judge::expectation(unit_report& x, const list_standing& listed) const {
   auto named = named_.find(x.work_id);
   auto end = x.runs.end();
-  if (listed.is_removed && named == named_.end()) {
+  if (listed.is_removed && named == named_.end()
+      && !has_earlier_lister(all_.members, listed.pool)) {
     x.is_removed = !listed.has_later_run;
     if (x.is_removed)
       return std::nullopt;

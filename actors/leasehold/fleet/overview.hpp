@@ -11,6 +11,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -138,8 +139,11 @@ public:
   bool is_work(const backend::row& record, bool hides_places = false) const;
 
   /// What the members have published, and the units that two pools list. Each
-  /// text names its members, and is there once.
-  std::vector<member_problem> problems() const;
+  /// text names its members, and is there once. `is_wanted` may select them by
+  /// the pools that they concern.
+  std::vector<member_problem>
+  problems(const std::function<bool(const std::string& pool)>& is_wanted
+           = {}) const;
 
 private:
   /// When its unit is expected, from a live pool or else from its last runs.
@@ -155,7 +159,8 @@ private:
   /// The live pools, with whether `named_` has all their units.
   std::map<std::string, std::pair<const member*, bool>> pools_;
   std::map<std::string, std::uint32_t, std::less<>> semaphores_;
-  std::vector<member_problem> overlaps_;
+  /// Each with the second of its pools.
+  std::vector<std::pair<member_problem, std::string>> overlaps_;
 };
 
 /// An alarm is overdue when its entity has not handled it for this long.

@@ -105,7 +105,7 @@ private:
         return line.ending == run_ending::crashed
                || line.ending == run_ending::lost;
       });
-    return kind == record_kind::waiter
+    return kind == record_kind::place_waiter
            || (kind == record_kind::alarm && !x.state_bytes);
   }
 
@@ -122,7 +122,9 @@ private:
     if (kind_of(x) == record_kind::shard || (lines.empty() && x.state_bytes))
       return false;
     auto standing = list_standing_of(lines);
-    return (!standing.is_of_pool || standing.is_removed) && !is_named(x);
+    auto is_off_list
+      = standing.is_removed && !has_earlier_lister(members_, standing.pool);
+    return (!standing.is_of_pool || is_off_list) && !is_named(x);
   }
 
   bool goes(const backend::row& x, std::int64_t now_us) const {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/removal.hpp"
 
+#include "leasehold/fleet/roster.hpp"
 #include "leasehold/fleet/standing.hpp"
 #include "leasehold/protocol/run_end.hpp"
 
@@ -45,6 +46,17 @@ list_standing list_standing_of(std::span<const run_record> lines) {
   return result;
 }
 
+bool has_earlier_lister(std::span<const member> members,
+                        std::string_view pool) {
+  return std::ranges::any_of(members, [&](const member& x) {
+    return x.pool == pool && x.list == 0 && x.units != 0
+           && std::ranges::none_of(members, [&x](const member& y) {
+                return y.pool == x.pool && y.digest == x.digest
+                       && !y.roster.empty() && is_whole_roster(y.roster);
+              });
+  });
+}
+
 bool lacks_list_mark(const backend::row& record, std::int64_t now_us,
                      bool is_removed) {
   auto lines = lines_of(record, now_us);
@@ -82,7 +94,7 @@ backend::operation end_grant(const backend::row& record,
   auto found = grant.previous.exit;
   if (!mark)
     return internal::undo(tok, found);
-  // Earlier versions pass over such a line, since it has no detail.
+  // Earlier versions pass over such a line, unless it has a detail.
   mark->ending = run_ending::scheduled;
   if (auto past = past_of(record, grant.now_us);
       past.standing != unit_standing{})

@@ -3,6 +3,7 @@
 // That a unit was taken off its list is a mark in its history (ADR 90).
 #pragma once
 
+#include "leasehold/fleet/view.hpp"
 #include "leasehold/run_history.hpp"
 
 #include <optional>
@@ -26,6 +27,10 @@ struct list_standing {
 
 /// `lines` are as `lines_of` returns them.
 list_standing list_standing_of(std::span<const run_record> lines);
+
+/// Whether a member of an earlier version may list units of this pool that no
+/// roster names. It would not take their marks back.
+bool has_earlier_lister(std::span<const member> members, std::string_view pool);
 
 /// Whether the record lacks a mark that would say `is_removed`, and can get it.
 bool lacks_list_mark(const backend::row& record, std::int64_t now_us,

@@ -29,23 +29,26 @@ public:
       steps_.each_unit(request_.prefix,
                        [&](auto& x) { ids.insert(x.work_id); });
     std::vector<removed_unit> result;
+    std::size_t listed = 0;
     steps_.each_past({ids.begin(), ids.end()}, [&](auto& id, auto* record) {
-      auto lister = judge.named().find(id);
-      auto is_listed = lister != judge.named().end();
-      if (!named.contains(id) && (is_listed || !is_selected(record)))
+      if (!named.contains(id) && !is_selected(record))
         return;
-      if (is_listed)
+      const auto* lister = lister_of(id, record, all, judge);
+      if (lister == nullptr)
+        result.push_back(remove(id, record, judge));
+      else if (named.contains(id))
         result.push_back({id, ec::invalid_argument,
                           printable(id) + " is still listed by "
-                            + printable(lister->second->holder_id) + " in pool "
-                            + printable(lister->second->pool)
+                            + printable(lister->holder_id) + " in pool "
+                            + printable(lister->pool)
                             + "; take it off that list"});
       else
-        result.push_back(remove(id, record, judge));
+        ++listed;
     });
     if (result.empty())
-      reject("no unit that is off all lists has that prefix or pool; see "
-             "leasehold list");
+      reject(listed != 0 ? "running members list all of these units; take them "
+                           "off those lists"
+                         : "no unit has that prefix or pool; check its name");
     tell_members();
     return result;
   }
@@ -61,6 +64,24 @@ private:
     check_text("pool", request_.pool);
     check_text("name", request_.by);
     check_text("reason", request_.reason);
+  }
+
+  const member* lister_of(const std::string& id, const backend::row* record,
+                          const view& all, const unit_judge& judge) const {
+    if (auto pos = judge.named().find(id); pos != judge.named().end())
+      return pos->second;
+    if (record == nullptr || !judge.may_be_run(id))
+      return nullptr;
+    // Beyond the rosters: the list that had it last would have recorded its
+    // removal. That may have failed for a unit in trouble.
+    auto found = list_standing_of(lines_of(*record, steps_.now_us()));
+    auto pos = std::ranges::find_if(all.members, [&found](const member& x) {
+      return x.pool == found.pool && x.list == found.list;
+    });
+    if (pos == all.members.end() || found.is_removed || !found.is_of_pool)
+      return nullptr;
+    auto unit = judge.judge(*record, steps_.now_us());
+    return is_trouble(unit.condition) || unit.is_unlisted ? nullptr : &*pos;
   }
 
   bool is_selected(const backend::row* record) const {
@@ -108,7 +129,7 @@ private:
   /// read the record. A trigger that every run has answered makes it do that.
   void tell_members() {
     hint_.by = by_;
-    hint_.reason = "it was declared removed";
+    hint_.reason = "no run starts; members look at a declared removal";
     hint_.subject = trigger_subject(hint_);
     if (!hint_.units.empty())
       (void)attempt([this] {

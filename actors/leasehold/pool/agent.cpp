@@ -298,7 +298,7 @@ bool agent::on_sleep(const internal::slot_sleeps& what) {
   auto seen
     = std::exchange(x.seen, is_held ? sighting::elsewhere : sighting::none);
   if (!is_outage(what.cause))
-    x.is_refused = is_refusal(what.cause);
+    x.is_refused = what.cause == ec::store_failed;
   if (what.cause == ec::work_failed)
     x.failed_at = io_.now();
   auto is_planned = how_.failures && planner_.on_sleep(x, what);
@@ -515,9 +515,13 @@ void agent::describe_problems() {
                    "failures and due times by itself; apply its schema, and "
                    "leave history= at 2 or more",
                    self_.pool});
+  removals_.is_list_in_doubt = false;
   if (how_.wanted.current_problems)
-    for (auto& x : how_.wanted.current_problems())
+    for (auto& x : how_.wanted.current_problems()) {
+      removals_.is_list_in_doubt
+        |= !x.pool.empty() && x.pool == self_.pool && x.work_id.empty();
       all.push_back(std::move(x));
+    }
   limit_problems(all);
 }
 

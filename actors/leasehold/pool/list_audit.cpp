@@ -38,11 +38,15 @@ list_audit::take(const backend::listing& page,
       if (lacks_list_mark(x, page.now_us, false))
         marked.push_back(x.work_id);
     } else if (x.exit != exit_mode::retired) {
-      auto found = list_standing_of(lines_of(x, page.now_us));
-      if (found.pool == self_.pool && found.list != 0 && !found.is_removed)
-        strays_.push_back({x.work_id, found.list,
-                           internal::machine_of(found.holder_id)
-                             == internal::machine_of(self_.holder_id)});
+      auto lines = lines_of(x, page.now_us);
+      auto found = list_standing_of(lines);
+      if (found.pool != self_.pool || found.list == 0 || found.is_removed)
+        continue;
+      auto first = std::find_if(lines.rbegin(), lines.rend(), [&](auto& line) {
+        return line.note.list == found.list;
+      });
+      strays_.push_back(
+        {x.work_id, found.list, found.holder_id, first->began_us});
     }
   }
   is_done_ = page.rows.size() < audit_page_rows;
@@ -60,15 +64,24 @@ void list_audit::take_own(const backend::row& record, std::int64_t now_us) {
         || x.began_us >= self_.started_us)
       continue;
     predecessors_.insert(x.note.list);
-    is_restart_ |= std::exchange(is_newest, false) && x.note.list == self_.list;
+    if (std::exchange(is_newest, false) && x.note.list == self_.list)
+      known_us_ = std::max(known_us_, x.began_us);
   }
 }
 
+/// If not, it belongs to members with a list of their own, which may be gone.
+bool list_audit::is_replaced(const stray& x) const {
+  if (x.holder_id == self_.holder_id || x.list == self_.list)
+    return true;
+  // This also covers a machine that goes back to an earlier list.
+  if (internal::machine_of(x.holder_id)
+      == internal::machine_of(self_.holder_id))
+    return x.since_us > known_us_;
+  return known_us_ == 0 && predecessors_.contains(x.list);
+}
+
 std::vector<list_audit::stray> list_audit::take_strays() {
-  // The others belong to members with lists of their own, which may be gone.
-  std::erase_if(strays_, [this](const stray& x) {
-    return !x.is_from_here && (is_restart_ || !predecessors_.contains(x.list));
-  });
+  std::erase_if(strays_, [this](const stray& x) { return !is_replaced(x); });
   return std::exchange(strays_, {});
 }
 

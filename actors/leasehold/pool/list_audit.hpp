@@ -18,8 +18,9 @@ public:
     std::string work_id;
     /// The list that had it last.
     std::uint32_t list = 0;
-    /// That was on this machine.
-    bool is_from_here = false;
+    /// Who ran it last, and when that list first had it.
+    std::string holder_id;
+    std::int64_t since_us = 0;
   };
 
   /// `self` has a pool, a holder, a list and a start.
@@ -47,12 +48,15 @@ public:
 private:
   void take_own(const backend::row& record, std::int64_t now_us);
 
+  bool is_replaced(const stray& x) const;
+
   member self_;
   std::string cursor_;
   std::set<std::uint32_t> predecessors_;
   std::vector<stray> strays_;
-  /// Its own list was the last to have some unit, so that list is not new.
-  bool is_restart_ = false;
+  /// When its own list last had a unit that no other has had since. 0 if there
+  /// is none, and so its list is new.
+  std::int64_t known_us_ = 0;
   bool is_done_ = false;
 };
 

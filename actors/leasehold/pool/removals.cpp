@@ -20,6 +20,9 @@ namespace {
 constexpr duration longest_reload = 1min;
 constexpr duration longest_deploy = 1h;
 
+// After so many polls, the rosters show who has got a unit at the same moment.
+constexpr int roster_polls = 2;
+
 constexpr duration audit_page_pause = 20ms;
 constexpr duration recheck_pause_per_unit = 10ms;
 constexpr std::size_t most_digests = 64;
@@ -59,7 +62,7 @@ void removals::recheck(const std::string& work_id) {
 void removals::on_removed(const std::string& work_id) {
   later_.erase(work_id);
   dropped_[work_id] = {io_.now()};
-  if (has_finished_) {
+  if (has_finished_ && !is_list_in_doubt) {
     queue_.insert(work_id);
     go_on();
   }
@@ -78,8 +81,8 @@ void removals::on_poll(const look& got) {
   if (audit_)
     gone_.insert(gone_.end(), news.gone.begin(), news.gone.end());
   queue_unclaimed(news.has_changed);
-  // The others cannot know all that this list has.
-  needs_recheck_ |= news.has_removals && !is_whole_roster(self.roster);
+  // The others may not have known all that this list has.
+  needs_recheck_ |= news.has_removals && !self.roster.empty();
   if (needs_recheck_ && io_.now() >= recheck_at_) {
     needs_recheck_ = false;
     recheck_at_
@@ -98,9 +101,9 @@ void removals::finish() {
   gone_.clear();
   queue_.clear();
   // Those that lag may be ending at this moment too.
-  std::erase_if(dropped_, [](auto& entry) {
+  std::erase_if(dropped_, [this](auto& entry) {
     auto& x = entry.second;
-    return x.claimed == claim::foreign
+    return is_list_in_doubt || x.claimed == claim::foreign
            || (x.list != 0 && x.claimed != claim::none);
   });
   for (auto& x : dropped_)
@@ -162,7 +165,8 @@ void removals::queue_unclaimed(bool have_lists_changed) {
     // A member that does list the unit takes the mark back.
     auto has_waited
       = x.list == 0 && x.claimed == claim::possible && age > longest_reload;
-    if ((x.claimed == claim::none || has_waited) && now >= x.read_at)
+    if ((x.claimed == claim::none || has_waited) && now >= x.read_at
+        && age >= roster_polls * how_.poll && !is_list_in_doubt)
       queue_.insert(work_id);
     ++pos;
   }
@@ -323,6 +327,8 @@ void removals::write(const rows& found,
     if (grants[i].ok() && is_unchanged(found[i], grants[i])) {
       mark = {
         .pool = how_.self.pool, .list = list(), .is_removed = !is_listed(id)};
+      if (!mark->is_removed)
+        mark->detail = "it is on a list again";
       count_ += mark->is_removed ? 1u : 0u;
       dropped_.erase(id);
     } else {

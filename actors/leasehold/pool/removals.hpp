@@ -37,6 +37,9 @@ public:
     return count_;
   }
 
+  /// Meanwhile it records no removals.
+  bool is_list_in_doubt = false;
+
   /// The pool has got a unit, or something may have marked one that it has.
   void recheck(const std::string& work_id);
 

@@ -485,6 +485,10 @@ void slot::perform(unit_effect effect, const run_report& cause,
       // It has given this due time up.
       if (pause == 0s)
         return sleep(pause, ec::not_due);
+      // Its acquire has failed.
+      if (cause.tok.empty()
+          && (cause.code == ec::store_failed || is_outage(cause.code)))
+        return sleep(pause, cause.code);
       return sleep(pause, is_counted
                               || (cause.recorded == exit_mode::abandoned
                                   && !is_loss(cause.code))

@@ -80,6 +80,17 @@ public:
       code = std::max(code, plugin_warning);
       text += "; " + pos->second;
     }
+    removed_ += x.is_removed ? 1 : 0;
+    auto has_no_members
+      = !x.pool.empty()
+        && std::ranges::count(all.members, x.pool, &fleet::member::pool) == 0;
+    if (code == plugin_critical && has_no_members
+        && !pools_gone_.contains(x.pool)) {
+      pools_gone_.insert(x.pool);
+      text += "; its pool is not running, so start it, or run: leasehold "
+              "remove --pool "
+              + shell_word(as_name(x.pool));
+    }
     add(code, x.work_id, text);
     if (auto type = std::string{fleet::type_in(x.work_id)};
         known_types_.contains(type)) {
@@ -100,18 +111,12 @@ public:
       warnings_ += "; " + text;
   }
 
-  /// Warns of the problems of members that concern the units so far, or those
-  /// that `is_wanted` selects.
-  void take_problems(const fleet::unit_judge& judge,
-                     const std::function<bool(const std::string&)>& is_wanted) {
-    std::size_t count = 0;
-    for (auto& x : judge.problems())
-      if ((x.pool.empty() || pools_.contains(x.pool) || is_wanted(x.work_id))
-          && ++count <= most_named)
-        warn(x.text);
-    if (count > most_named)
-      warn(fmt::format("leasehold members names {} more problems",
-                       count - most_named));
+  /// Warns of the problems of all members, or of those that concern the pools
+  /// of the units so far.
+  void take_problems(const fleet::unit_judge& judge, bool wants_all) {
+    auto is_wanted = [this](auto& pool) { return pools_.contains(pool); };
+    for (auto& x : wants_all ? judge.problems() : judge.problems(is_wanted))
+      problems_.push_back(std::move(x.text));
   }
 
   /// Call it before the first unit is taken.
@@ -151,16 +156,24 @@ public:
   }
 
   plugin_code code() const {
-    return std::max({worst_unit(), worst_type_,
-                     warnings_.empty() ? plugin_ok : plugin_warning});
+    auto warns = !warnings_.empty() || !problems_.empty();
+    return std::max(
+      {worst_unit(), worst_type_, warns ? plugin_warning : plugin_ok});
   }
 
+  /// Units that are in order are named only if all else is.
   std::string text() const {
-    if (types_text_.empty())
-      return total() == 0 && !warnings_.empty() ? warnings_.substr(2)
-                                                : units_text() + warnings_;
-    return types_text_ + (worst_unit() == plugin_ok ? "" : "; " + units_text())
-           + warnings_;
+    std::vector<std::string> parts;
+    if (!types_text_.empty())
+      parts.push_back(types_text_);
+    if (worst_unit() != plugin_ok || (parts.empty() && problems_.empty()))
+      parts.push_back(units_text());
+    for (std::size_t i = 0; i < std::min(problems_.size(), most_named); ++i)
+      parts.push_back(problems_[i]);
+    if (problems_.size() > most_named)
+      parts.push_back(fmt::format("leasehold members names {} more problems",
+                                  problems_.size() - most_named));
+    return fmt::format("{}{}", fmt::join(parts, "; "), warnings_);
   }
 
   plugin_code worst_unit() const {
@@ -174,7 +187,9 @@ public:
     if (total() == 1)
       return texts_.at(worst).front();
     if (worst == plugin_ok)
-      return fmt::format("all {} units are in order", total());
+      return fmt::format(
+        "all {} units are in order{}", total(),
+        removed_ == 0 ? "" : fmt::format(", {} of them removed", removed_));
     return fmt::format("{} of {} units: {}{}", counts_.at(worst), total(),
                        fmt::join(texts_.at(worst), " / "),
                        counts_.at(worst) > most_named ? " / ..." : "");
@@ -188,6 +203,8 @@ public:
     auto result
       = fmt::format("units={} warning={} critical={}", total(),
                     counts_[plugin_warning], counts_[plugin_critical]);
+    if (!problems_.empty())
+      result += fmt::format(" problems={}", problems_.size());
     if (!oldest_)
       return result;
     return fmt::format("age={:.0f}s;{};{};0 {}", to_seconds(*oldest_),
@@ -243,7 +260,10 @@ private:
   std::optional<std::map<std::string, std::string>> conflicts_;
   /// The pools of the units, and the text about their members and the store.
   std::set<std::string> pools_;
+  std::set<std::string> pools_gone_;
   std::string warnings_;
+  std::vector<std::string> problems_;
+  std::size_t removed_ = 0;
   /// Types of entities: in the store, among the units, and with a paused shard.
   std::set<std::string> known_types_;
   std::set<std::string> types_;
@@ -313,9 +333,7 @@ void check_named(const backend::store_source& source,
                  "has never run, or its record was deleted");
   }
   result.take_entity_types(source, *session, all.now_us);
-  result.take_problems(judge, [&options](auto& work_id) {
-    return std::ranges::count(options.work_ids, work_id) > 0;
-  });
+  result.take_problems(judge, false);
 }
 
 void check_all(const backend::store_source& source, const std::string& prefix,
@@ -354,9 +372,7 @@ void check_all(const backend::store_source& source, const std::string& prefix,
                 all);
   }
   result.take_entity_types(source, *session, all.now_us);
-  result.take_problems(judge, [&](auto& work_id) {
-    return work_id.starts_with(prefix) || result.total() == 0;
-  });
+  result.take_problems(judge, prefix.empty() || result.total() == 0);
   if (!has_work && result.total() == 0 && result.code() == plugin_ok)
     fail(exit_code::no,
          fmt::format(

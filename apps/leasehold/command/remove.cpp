@@ -29,6 +29,8 @@ int remove_units(const globals& flags, const fleet::removal_request& options) {
   auto done = nlohmann::ordered_json::array();
   auto refused = done;
   int result = exit_code::ok;
+  int changed = 0;
+  auto tells = !wants_document(flags) && !flags.quiet;
   for (auto& x :
        require_value(source, fleet::declare_removed(*source.open(), request))) {
     if (x.code != ec::none) {
@@ -40,11 +42,15 @@ int remove_units(const globals& flags, const fleet::removal_request& options) {
       continue;
     }
     done.push_back({{"work_id", x.work_id}, {"changed", x.is_changed}});
-    if (!wants_document(flags) && !flags.quiet)
+    changed += x.is_changed ? 1 : 0;
+    if (tells && (x.is_changed || !request.work_ids.empty()))
       tell(printable(x.work_id)
            + (x.is_changed ? " is recorded as removed"
-                           : " was removed or retired before, or never ran"));
+                           : " is not expected to run anyway"));
   }
+  if (tells && request.work_ids.empty())
+    tell(fmt::format("{} recorded as removed; units that a member lists stay",
+                     changed));
   if (wants_document(flags))
     print_document(flags, {{"units", done}, {"refused", refused}});
   return result;

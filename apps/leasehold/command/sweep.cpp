@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/backend/run_lines.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/record_sweep.hpp"
@@ -8,6 +9,7 @@
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/records.hpp"
+#include "leasehold/transfer/moving_store.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -30,7 +32,8 @@ int show_swept(const globals& flags, const backend::store_source& source,
   backend::listing got;
   plan.on_found = [&got](backend::row&& x, std::int64_t now_us) {
     x.state.reset();
-    x.history.reset();
+    if (x.history)
+      x.history = std::string{internal::first_lines(*x.history, 2)};
     got.rows.push_back(std::move(x));
     got.now_us = now_us;
   };
@@ -96,6 +99,8 @@ int sweep(const globals& flags, const sweep_options& options) {
     require_leases(source, "sweep --prefix");
   if (options.dry_run)
     return show_swept(flags, source, std::move(plan));
+  if (auto why = options.takes_all ? seal_warning(source) : ""; !why.empty())
+    return report(source, ec::store_failed, ec::none, why);
   auto under = prefix.empty() ? "" : " under " + printable(prefix);
   confirm(flags,
           options.takes_all

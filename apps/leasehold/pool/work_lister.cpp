@@ -149,9 +149,9 @@ private:
       failures_.on_success({});
     options_.problems->set(
       problem_source::list,
-      {!got.problem.empty()
-         ? "work.command fails, so the list of units is out of date; see "
-           "work_list_failed in the log"
+      {!got.problem.empty() ? "work.command fails, so the list of units is "
+                              "missing or out of date; see "
+                              "work_list_failed in the log"
        : got.is_blank
          ? "work.command prints nothing; if there is no work, let it print "
            "\"# none\""

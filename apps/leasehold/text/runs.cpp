@@ -95,9 +95,12 @@ std::string ending_reason(const run_record& x) {
              + local_time(x.seen_us, "%H:%M:%S");
     case run_ending::lost:
       return or_else(note.detail, "its holder was too late to renew it");
+    case run_ending::removed:
+      if (note.by.empty())
+        return "it was no longer on the list of its pool";
+      [[fallthrough]];
     case run_ending::broken:
     case run_ending::reset:
-    case run_ending::removed:
       return note.by.empty()
                ? note.reason
                : "by " + note.by + (note.reason.empty() ? "" : ": ")

@@ -217,7 +217,12 @@ screen::lines screen::heading(const canvas& on) const {
     add_line(result, seen_.caveat, tone::attention, on);
   // One line each, so that the units keep their room.
   if (auto& problems = seen_.all->problems; !problems.empty())
-    add_line(result, on_one_line(problems.front().text), tone::bad, on);
+    add_line(result,
+             (problems.size() == 1
+                ? ""
+                : fmt::format("1 of {} problems: ", problems.size()))
+               + on_one_line(problems.front().text),
+             tone::bad, on);
   auto& types = seen_.all->types;
   if (auto pos = std::ranges::find_if(
         types, [](auto& x) { return x.overdue + x.troubled > 0; });

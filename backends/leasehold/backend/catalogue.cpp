@@ -94,7 +94,7 @@ record_kind kind_of(const backend::row& record, const semaphore_sizes& in_use) {
   if (auto kind = kind_of(id); kind != record_kind::work)
     return kind;
   if (is_waiter(record))
-    return record_kind::waiter;
+    return record_kind::place_waiter;
   if (record.state && record.state->starts_with(shard_mark))
     return record_kind::shard;
   return place_in(id).number != 0

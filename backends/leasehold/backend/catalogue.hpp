@@ -21,7 +21,7 @@ enum class record_kind : std::uint8_t {
   work,
   // These three have names that work can have too.
   place,
-  waiter,
+  place_waiter,
   shard,
   // Under `reserved_prefix`.
   member,

@@ -64,6 +64,9 @@ void check_sweep(const scope& root, const sweep_options& x) {
   for (auto& prefix : x.all_under)
     if (auto why = fleet::sweep_prefix_problem(prefix); !why.empty())
       root.error(key, "the prefix ", printable(prefix), " in ", key, " ", why);
+    else if (prefix.ends_with('*'))
+      root.warning(key, "the * in ", printable(prefix), " of ", key,
+                   " is no wildcard; remove it");
 }
 
 } // namespace
