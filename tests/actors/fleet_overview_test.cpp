@@ -168,7 +168,7 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST(condition("v") == "uncovered");
   // Its pool runs again, but no longer has it.
   next.work_ids = {"w"};
-  join("b");
+  join("a");
   advance(5s);
   BOOST_TEST(condition("v") == "idle");
 }

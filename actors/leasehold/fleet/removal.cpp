@@ -3,7 +3,6 @@
 
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/fleet/standing.hpp"
-#include "leasehold/protocol/run_end.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -92,8 +91,13 @@ backend::operation end_grant(const backend::row& record,
   auto tok
     = internal::token_access::make(record.work_id, holder_id, grant.number, 0);
   auto found = grant.previous.exit;
-  if (!mark)
-    return internal::undo(tok, found);
+  if (found == exit_mode::none)
+    return backend::operation::forget(tok);
+  if (!mark) {
+    auto op = fleet::mark(tok, found, {});
+    op.reason = release_reason::unused;
+    return op;
+  }
   // Earlier versions pass over such a line, unless it has a detail.
   mark->ending = run_ending::scheduled;
   if (auto past = past_of(record, grant.now_us);

@@ -228,8 +228,6 @@ private:
     options.work = [this, plan](caf::actor_system& sys, assignment job) {
       if (settings_.places != 0)
         job.info.place = job.tok;
-      else if (settings_.is_lock && plan.has_tokens)
-        post_anon(job.lease, note_request(job.tok, {.is_lock = true}));
       return spawn_child_worker(sys, std::move(job), plan, children_);
     };
     options.grace

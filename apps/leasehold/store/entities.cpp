@@ -28,7 +28,9 @@ public:
     backend::list_query query{.prefix = std::string{entity_prefix}, .limit = 1};
     for (auto got = list(query); !got.rows.empty(); got = list(query)) {
       auto& id = got.rows.front().work_id;
-      if (fleet::kind_of(id) != fleet::record_kind::entity)
+      if (auto kind = fleet::kind_of(id);
+          kind != fleet::record_kind::entity
+          && kind != fleet::record_kind::unknown)
         all.emplace(fleet::type_in(id));
       query.after = fleet::cursor_after_kind(id);
     }

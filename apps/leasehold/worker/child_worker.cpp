@@ -35,6 +35,9 @@ constexpr auto renewal_poll = 100ms;
 // Progress is for people, and costs a statement.
 constexpr auto progress_interval = 1s;
 
+// A lock that is shorter saves the write of its note.
+constexpr std::chrono::milliseconds lock_note_delay{100};
+
 process::child_reply refusal_of(const caf::error& err) {
   process::child_reply refusal;
   refusal.code = code_of(err);
@@ -200,6 +203,11 @@ private:
       spec.error_tail = errors_ = std::make_shared<process::output_tail>();
     stop_before_ = spec.stop_before;
     child_ = children_.start(std::move(spec), std::move(events));
+    // So that its record raises no alarm after a kill.
+    note_.is_lock = is_progress_due_
+      = plan_.is_lock && plan_.has_tokens && job_.info.place.empty();
+    if (note_.is_lock)
+      remind(progress_due{}, lock_note_delay);
     if (plan_.on_start)
       plan_.on_start(child_);
   }
@@ -393,6 +401,7 @@ private:
       note_.output = errors_->text();
     note_.late_after = plan_.late_after;
     result_.note = note_;
+    result_.note.is_lock = false;
     auto is_held = job_.window->held();
     if (plan_.on_lost && !is_held)
       plan_.on_lost(job_);

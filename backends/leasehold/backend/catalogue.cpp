@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/catalogue.hpp"
 
-#include "leasehold/run_history.hpp"
+#include "leasehold/backend/run_lines.hpp"
 #include "leasehold/support/digest.hpp"
 #include "leasehold/support/text.hpp"
 
@@ -69,13 +69,23 @@ std::optional<std::uint32_t> plain_number(std::string_view digits) noexcept {
 }
 
 bool has_past_of_place(const backend::row& record) {
-  auto lines = lines_of(record, record.updated_us);
+  if (!record.history)
+    return false;
+  auto has_runs = false;
+  auto is_noted = false;
+  for (std::string_view rest = *record.history; !rest.empty();) {
+    auto text = rest.substr(0, rest.find('\n', 1));
+    rest.remove_prefix(text.size());
+    if (auto line = internal::parse_line(text)) {
+      auto note = decode_note(line->note);
+      if (!note.pool.empty())
+        return false;
+      has_runs = true;
+      is_noted = is_noted || is_note_of_place(note);
+    }
+  }
   // A pool gives its places back as unused, which leaves no line.
-  if (lines.empty())
-    return record.history && !record.state_bytes;
-  return std::ranges::any_of(lines, is_note_of_place, &run_record::note)
-         && std::ranges::all_of(lines,
-                                [](auto& x) { return x.note.pool.empty(); });
+  return has_runs ? is_noted : !record.state_bytes;
 }
 
 } // namespace

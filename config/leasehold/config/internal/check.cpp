@@ -59,8 +59,9 @@ pool check_section(scope options, std::string_view kind,
 void check_sweep(const scope& root, const sweep_options& x) {
   constexpr std::string_view key = "sweep.all-under";
   if (!x.all_under.empty() && root.is_missing("sweep.older"))
-    root.error(key, key,
-               " requires sweep.older; set that to an age such as 30d");
+    root.error(
+      key, key,
+      " needs sweep.older, which is missing; set it to an age such as 30d");
   for (auto& prefix : x.all_under)
     if (auto why = fleet::sweep_prefix_problem(prefix); !why.empty())
       root.error(key, "the prefix ", printable(prefix), " in ", key, " ", why);
