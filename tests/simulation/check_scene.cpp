@@ -5,6 +5,7 @@
 // have really done.
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/overview.hpp"
+#include "leasehold/fleet/roster.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/worker.hpp"
@@ -290,13 +291,26 @@ private:
       for (auto& id : machines_.at(i).file) {
         auto ran = ran_at_.find({pool_of(i), id});
         if (ran == ran_at_.end() || now - ran->second <= allowance
-            || is_shared_in_silence(id, now))
+            || is_shared_in_silence(id, now)
+            || (machines_.at(i).is_gone && has_moved(id)))
           continue;
         if (!all)
           all = overview();
         if (alarm(*all, id).empty() && !std::exchange(has_complained_, true))
-          world_->complain("check", id, "it is overdue, and check says OK");
+          world_->complain("check", id,
+                           "pool " + pool_of(i)
+                             + " has not run it since second "
+                             + std::to_string(ran->second / second)
+                             + ", and check says OK at second "
+                             + std::to_string(now / second));
       }
+  }
+
+  /// To the store, a unit whose machine is gone has moved if the other pool has
+  /// run it since. That pool may then remove it.
+  bool has_moved(const std::string& id) {
+    auto q = ran_at_.find({"q", id});
+    return q != ran_at_.end() && q->second > ran_at_.at({"p", id});
   }
 
   /// While one of two pools is away, nothing shows that it has the unit too.
@@ -307,11 +321,11 @@ private:
     if (p == ran_at_.end() || q == ran_at_.end()
         || now - std::max(p->second, q->second) > allowance)
       return false;
-    auto all = overview();
-    auto listers = std::ranges::count_if(all.fleet.members, [&](auto& who) {
-      return !who.stopping && who.roster.find(id) != std::string::npos;
-    });
-    return listers < 2;
+    std::set<std::string> pools;
+    for (auto all = overview(); auto& who : all.fleet.members)
+      if (!who.stopping && fleet::is_in_roster(who.roster, id))
+        pools.insert(who.pool);
+    return pools.size() < 2;
   }
 
   dice luck_;

@@ -207,9 +207,10 @@ unit_judge::unit_judge(const view& all)
     auto names = decode_roster(x.roster, most_named_units - named_.size());
     for (auto& work_id : names.work_ids) {
       auto& [id, first] = *named_.emplace(std::move(work_id), &x).first;
+      if (first->stopping)
+        first = &x;
       if (first->pool != x.pool && !first->pool.empty() && !x.pool.empty()
-          && !first->stopping && !x.stopping
-          && overlapping.emplace(first->pool, x.pool).second)
+          && !x.stopping && overlapping.emplace(first->pool, x.pool).second)
         overlaps_.emplace_back(overlap_problem(id, *first, x), first->pool);
     }
     if (names.is_complete)
