@@ -296,7 +296,8 @@ private:
           continue;
         if (!all)
           all = overview();
-        if (alarm(*all, id).empty() && !std::exchange(has_complained_, true))
+        if (alarm(*all, id).empty() && !is_starting(*all, id)
+            && !std::exchange(has_complained_, true))
           world_->complain("check", id,
                            "pool " + pool_of(i)
                              + " has not run it since second "
@@ -304,6 +305,14 @@ private:
                              + ", and check says OK at second "
                              + std::to_string(now / second));
       }
+  }
+
+  /// Its grant is on its way to the worker.
+  static bool is_starting(const fleet::overview& all, const std::string& id) {
+    auto x = std::ranges::find(all.units, id, &fleet::unit_report::work_id);
+    return x != all.units.end() && x->record
+           && x->condition == fleet::unit_condition::running
+           && duration{all.fleet.now_us - x->record->acquired_us} < 1s;
   }
 
   /// To the store, a unit whose machine is gone has moved if the other pool has

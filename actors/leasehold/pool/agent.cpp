@@ -359,8 +359,8 @@ void agent::on_read(const view_poller::news& what) {
     gather();
     replan();
     give_surplus();
-    describe_work();
     removals_.on_poll(what.got);
+    describe_work();
     membership_.update(self_, what.got, what.tidies);
   } else if (polled_us_ && what.former != nullptr) {
     replan();

@@ -178,12 +178,17 @@ void removals::plan_audit(const view& all) {
   const auto& self = how_.self;
   if (list() == 0 || std::exchange(has_planned_audit_, true))
     return;
-  // One member does it for all that have its list.
-  if (self.pool.empty() || std::ranges::any_of(all.members, [&](auto& x) {
-        return x.pool == self.pool && x.digest == self.digest && x.list == list_
-               && x.started_us < self.started_us && !x.stopping
-               && x.holder_id != self.holder_id;
-      }))
+  auto is_needed = !self.pool.empty();
+  for (const auto& x : all.members) {
+    if (x.pool != self.pool || x.digest != self.digest || x.list == 0
+        || x.started_us >= self.started_us)
+      continue;
+    // It goes on with their list, which reloads may have changed. One member
+    // audits that for all.
+    list_ = x.list;
+    is_needed = is_needed && (x.stopping || x.holder_id == self.holder_id);
+  }
+  if (!is_needed)
     return;
   audit_.emplace(member{.pool = self.pool,
                         .holder_id = self.holder_id,
