@@ -39,6 +39,7 @@ void listed_work::follow(caf::actor_system& sys, const config::pool& x) {
     context_.has_news();
   };
   options.problems = &context_.problems;
+  options.is_stopping = &context_.is_stopping;
   members_.push_back({x, spawn_work_lister(sys, std::move(options)), false});
   await(members_.back());
 }

@@ -46,7 +46,9 @@ protected:
       this,
       [this](caf::exit_msg&) {
         leaving_ = true;
-        options_.problems->set(problem_source::list, {.pool = options_.pool});
+        // A pool that stops must still know that its list is in doubt.
+        if (!*options_.is_stopping)
+          options_.problems->set(problem_source::list, {.pool = options_.pool});
         if (running_)
           options_.children->kill(child_);
         else

@@ -5,6 +5,7 @@
 #include "leasehold/config/options.hpp"
 #include "leasehold/process/supervisor.hpp"
 
+#include <atomic>
 #include <functional>
 #include <string>
 #include <vector>
@@ -14,7 +15,7 @@ namespace leasehold::app {
 class logger;
 class problem_board;
 
-/// The supervisor, the logger and the board outlive the work lister.
+/// All that it points to outlives the work lister.
 struct listing_options {
   std::string pool;
   config::work_source source;
@@ -25,6 +26,7 @@ struct listing_options {
   process::supervisor* children = nullptr;
   logger* log = nullptr;
   problem_board* problems = nullptr;
+  const std::atomic<bool>* is_stopping = nullptr;
   /// Called in the actor's thread with each valid list.
   std::function<void(std::vector<std::string> work_ids)> on_list;
 };

@@ -111,6 +111,18 @@ class Problems(CheckTest):
         self.assertEqual(pool.stop(), 0)
         self.assertEqual(self.command("members", "-o", "name").out, "")
 
+    # contract 436
+    def test_empty_output_removes_nothing(self):
+        tenants = self.world.write("tenants", "acme\n")
+        pool = self.world.pool(self.file(
+            self.job("a", command=["cat", tenants], every="1s")))
+        pool.await_event("released")
+        self.world.write("tenants", "")
+        self.await_check(1, "work.command prints nothing")
+        pool.await_event("work_listed", limit=30, units_removed="1")
+        self.assertEqual(pool.stop(), 0)
+        self.command("check", "acme", "--within", "1", expect=2)
+
     def test_the_log_sums_up_a_unit_that_keeps_failing(self):
         pool = self.world.pool(self.world.config(
             command=["test", "-e", self.world.path("mended")], backoff="10ms"))
