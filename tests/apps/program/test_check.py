@@ -139,6 +139,8 @@ class Removals(CheckTest):
 
     # contract 435, 439
     def test_what_left_its_list_is_no_alarm_and_can_be_swept(self):
+        # MySQL's ordinary user may not create the table.
+        self.world.url = self.world.url.replace("pool:pool", "lease:lease")
         pool = self.world.pool(self.file(
             self.job("a", list=["x-1", "x-2", "x-3"]),
             self.job("b", list=["x-b"])))
