@@ -137,10 +137,13 @@ public:
         lines += word("code", to_string(x.code));
       if (x.now_us > 0)
         lines += number("now", x.now_us) + number("expires", x.expires_us);
-      if (x.ok() && ops[i].kind == backend::op_kind::acquire)
+      if (x.ok() && ops[i].kind == backend::op_kind::acquire) {
         lines += number("token", x.number)
-                 + word("state", x.previous.state.value_or(""))
                  + word("exit", to_string(x.previous.exit));
+        // A store may leave the state to a read that follows the grant.
+        if (!x.lacks_state())
+          lines += word("state", x.previous.state.value_or(""));
+      }
       lines += "}\n";
     }
     file_.add(lines);
