@@ -396,6 +396,32 @@ BOOST_AUTO_TEST_CASE(a_stop_ends_the_wait_for_the_store) {
   BOOST_TEST(reports.size() == 1u);
 }
 
+BOOST_AUTO_TEST_CASE(a_stop_during_an_attempt_that_fails_is_a_stop) {
+  policy.waits_out_outages = true;
+  script->refuse = ec::unavailable;
+  script->during = [this] { post_anon(runner, stop_runs{}); };
+  BOOST_TEST(code_of(start(true)->failed) == ec::cancelled);
+  BOOST_TEST(script->count(backend::op_kind::acquire) == 1u);
+}
+
+BOOST_AUTO_TEST_CASE(a_cancelled_wait_fails_only_for_a_grant_in_doubt) {
+  auto cancel_during_attempt = [this] {
+    acquire_request request;
+    request.work_id = "w";
+    request.wait = true;
+    request.ticket = 7;
+    request.repeats = internal::acquire_repeats::always;
+    script->during = [this] { post_anon(a, cancel_acquire{7, true}); };
+    auto out = call<grant>(a, request);
+    advance(1min);
+    return code_of(out->failed);
+  };
+  script->refuse = ec::unavailable;
+  BOOST_TEST(cancel_during_attempt() == ec::cancelled);
+  script->refuse = ec::unknown_outcome;
+  BOOST_TEST(cancel_during_attempt() == ec::unknown_outcome);
+}
+
 BOOST_AUTO_TEST_CASE(a_pause_can_fail_a_waiting_call_and_leave_no_trace) {
   policy.reads_wishes_first = true;
   policy.waits_for_resume = false;

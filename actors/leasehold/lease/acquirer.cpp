@@ -279,6 +279,9 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
     x.outage.on_answer();
   else if (waits_out(id, got, sent))
     return;
+  // Only a grant in doubt is worth an error to a call that outlasts outages.
+  auto would_go_on = is_outage(got.code) && !x.outage.is_in_doubt()
+                     && x.request.repeats > acquire_repeats::in_doubt;
   if (got.ok()) {
     if (auto queue = queues_.find(work_id);
         queue != queues_.end() && !local_handoff)
@@ -295,7 +298,7 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
              "the grant of " + printable(work_id)
                + " arrived after its window had closed; use a longer ttl"));
     }
-  } else if (got.code == ec::lease_held && x.cancelled) {
+  } else if (x.cancelled && (got.code == ec::lease_held || would_go_on)) {
     refuse(id, cancelled_error(work_id));
   } else if (got.code == ec::lease_held && x.freed_meanwhile) {
     x.freed_meanwhile = false;

@@ -310,6 +310,10 @@ private:
       attempt(x, time_left(x));
     else if (is_outage(code) && outlasts_outage(x) && waits_after(x, got))
       enter(x, call_stage::retrying, clock().now() + poll_interval);
+    else if (is_outage(code) && policy_.waits_out_outages && x.request.wait
+             && x.is_stopped)
+      // The stop has ended the wait; the outage would not have.
+      end_run(x, stopped_before_start());
     else
       end_run(x, std::move(got));
   }
