@@ -111,7 +111,8 @@ struct slot_sleeps {
   duration pause{0};
 
   /// not_due: the due time is done or missed. lease_held: another holder has
-  /// it. work_failed: the work failed here.
+  /// it. work_failed: the work failed here. store_failed or an outage: the
+  /// acquire has failed.
   ec cause = ec::none;
   run_tally tally = run_tally::none;
 };
