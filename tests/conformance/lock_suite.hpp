@@ -12,6 +12,22 @@ BOOST_AUTO_TEST_CASE(claims_what_nobody_has_for_the_whole_expiration) {
   BOOST_TEST(row_of("l")->expires_us >= granted.now_us + 10'000'000);
 }
 
+BOOST_AUTO_TEST_CASE(a_list_that_takes_its_time_shortens_no_expiration) {
+  constexpr std::size_t count = 1000;
+  std::vector<operation> ops;
+  ops.reserve(count);
+  for (std::size_t i = 0; i < count; ++i)
+    ops.push_back(operation::acquire(std::to_string(count + i), "ann", 100s));
+  auto granted = st->execute(ops);
+  auto rows = st->list({}).rows;
+  BOOST_TEST_REQUIRE(rows.size() == count);
+  std::size_t shortened = 0;
+  for (std::size_t i = 0; i < count; ++i)
+    if (rows[i].expires_us < granted[i].now_us + 100'000'000)
+      ++shortened;
+  BOOST_TEST(shortened == 0u);
+}
+
 // contract 294
 BOOST_AUTO_TEST_CASE(answers_no_as_long_as_somebody_has_it) {
   auto tok = take("l", "ann", 10s);

@@ -46,6 +46,8 @@ return out
 
 // KEYS: one lock, or the prefix for a part of all keys. ARGV from 2: the
 // prefix, the cursor. The second element of the reply is the next cursor.
+// The clock of some servers runs on during a script. So each lock comes with
+// the time after its PTTL, and its expiry is never listed too early.
 constexpr std::string_view look_lua = R"(
 local refused = refusal(KEYS[1])
 if refused then return refused end
@@ -58,7 +60,9 @@ for _, key in ipairs(keys) do
   if string.sub(key, 1, #ARGV[2]) == ARGV[2] then
     local owner = redis.pcall('GET', key)
     if type(owner) == 'string' then
-      out[#out + 1] = {owner, redis.call('PTTL', key), key}
+      local left = redis.call('PTTL', key)
+      local after = redis.call('TIME')
+      out[#out + 1] = {owner, left, key, text(after[1] * 1000000 + after[2])}
     end
   end
 end
@@ -132,7 +136,7 @@ protected:
         std::string found{view[i][2].text().substr(prefix_.size())};
         if (seen.insert(found).second)
           result.records.push_back(
-            to_record(view[i], std::move(found), result.now_us));
+            to_record(view[i], std::move(found), view[i][3].integer()));
       }
       cursor = view[1].text();
     } while (cursor != "0");
