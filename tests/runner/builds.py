@@ -9,7 +9,7 @@ from typing import NamedTuple
 from xml.etree import ElementTree
 
 from commands import ROOT, Failure, call, is_background, say, start
-from verdict import AGAIN, FAILED, PASSED, judge
+from verdict import AGAIN, FAILED, PASSED, excerpt, judge
 
 RESULT = re.compile(r"Test +#\d+: (\S+) [. *]*(.*?) *([\d.]+) sec$")
 START = re.compile(r" +Start +\d+: ")
@@ -107,6 +107,7 @@ class Build:
             status = statuses.get(name, "")
             verdicts[name] = judge(status, output)
             if verdicts[name] != PASSED:
+                self.totals.excerpts[self.prefix + name] = excerpt(output)
                 say(f"---- {log}" + f"\n{output}" * (status in QUIET))
         return verdicts
 

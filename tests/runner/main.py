@@ -258,7 +258,7 @@ def main(mode="", *arguments):
         signal.signal(number, signal.SIG_DFL)
     attempt(MODES[mode.lstrip("-")], *arguments)
     note("Done")
-    say(totals.text())
+    say("\n".join([*totals.reasons(), totals.text()]))
     has_worked = totals.names(PASSED) or "-N" in arguments
     return 0 if has_worked and not totals.names(FAILED) else 1
 

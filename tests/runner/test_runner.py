@@ -42,6 +42,7 @@ class Verdicts(InFolder):
             for name, x in firsts.items()))
         build = Build(self.folder, Totals(is_strict))
         build.run(build.tests(), len(firsts))
+        self.reasons = build.totals.reasons()
         return build.totals.text().splitlines()
 
     def assert_all_fail_at_once(self, **firsts):
@@ -82,6 +83,13 @@ class Verdicts(InFolder):
                 bad="echo the reason; exit 1",
                 waits="until grep -q 'the reason' shown; do sleep 0.1; done")
         self.assertEqual(got[-1], "1 passed, 1 failed, 0 skipped")
+
+    def test_the_end_of_a_run_repeats_why_each_test_failed(self):
+        self.totals(
+            told=f"seq 9; echo '{FINDINGS['boost']}'; seq 9; exit 1",
+            silent="seq 9; exit 1", skipped="echo no tool; exit 77")
+        self.assertEqual(self.reasons, [
+            "told: " + FINDINGS["boost"], *(f"silent: {x}" for x in "6789")])
 
     def test_there_is_no_third_try(self):
         got = self.totals(

@@ -48,11 +48,19 @@ def judge(status, output):
     return FAILED
 
 
+def excerpt(output):
+    """The first lines that tell of a failure, or else the last ones."""
+    lines = [x.strip()[:400] for x in output.splitlines() if x.strip()]
+    telling = [x for x in lines if CRASH.search(x) or FAILURE.search(x)]
+    return telling[:4] or lines[-4:]
+
+
 class Totals:
     def __init__(self, is_strict=False):
         self.is_strict = is_strict
         self.verdicts = {}
         self.tried_twice = []
+        self.excerpts = {}
 
     def add(self, name, verdict):
         if verdict == SKIPPED and self.is_strict:
@@ -65,6 +73,11 @@ class Totals:
 
     def names(self, verdict):
         return [name for name, x in self.verdicts.items() if x == verdict]
+
+    def reasons(self):
+        """For those who see only the end of a long run."""
+        return [f"{name}: {line}" for name in self.names(FAILED)
+                for line in self.excerpts.get(name, ())]
 
     def text(self):
         lists = {"Skipped": self.names(SKIPPED),
