@@ -2,6 +2,7 @@
 #include "leasehold/entities/roster.hpp"
 
 #include "leasehold/fleet/entity_records.hpp"
+#include "leasehold/support/request_id.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -100,7 +101,7 @@ void entity_roster::tick() {
 void entity_roster::acquire(page& x) {
   auto& how = store_.how;
   if (x.request == 0)
-    x.request = static_cast<std::int64_t>(how.random->next() >> 1 | 1);
+    x.request = new_request_id(*how.random);
   auto name = fleet::roster_prefix(how.type) + std::to_string(x.request);
   store_.submit(
     backend::operation::acquire(name, how.holder_id, how.ttl, x.request),

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/entities/store_calls.hpp"
 
+#include "leasehold/support/request_id.hpp"
+
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -44,7 +46,7 @@ void store_calls::submit(backend::operation op, on_outcome then) {
 void store_calls::acquire(
   const std::string& work_id, duration ttl,
   std::function<void(const token&, backend::outcome&)> then) {
-  auto request = static_cast<std::int64_t>(how.random->next() >> 1);
+  auto request = new_request_id(*how.random);
   submit(backend::operation::acquire(work_id, how.holder_id, ttl, request),
          [this, work_id, fn = std::move(then)](backend::outcome& got) {
            fn(got.ok()

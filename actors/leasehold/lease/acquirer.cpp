@@ -3,6 +3,7 @@
 
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/protocol/run_end.hpp"
+#include "leasehold/support/request_id.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -132,8 +133,7 @@ void acquirer::attempt(std::uint64_t id) {
   if (auto node = unanswered_.extract(x.request.work_id))
     attempted = node.mapped();
   else
-    attempted.request
-      = static_cast<std::int64_t>(options_.random->next() >> 1) | 1;
+    attempted.request = new_request_id(*options_.random);
   attempted.ttl = x.terms->ttl;
   x.due_ignored = ec::none;
   if (x.request.due_is_optional) {

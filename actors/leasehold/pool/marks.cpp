@@ -5,6 +5,7 @@
 #include "leasehold/pool/planner.hpp"
 #include "leasehold/protocol/call_repeats.hpp"
 #include "leasehold/protocol/run_end.hpp"
+#include "leasehold/support/request_id.hpp"
 
 namespace leasehold::fleet {
 
@@ -92,7 +93,7 @@ void planner::acquire_for_marks() {
        unmarked_.pop_back()) {
     auto& op = ops.emplace_back(
       backend::operation::acquire(unmarked_.back(), how_.holder_id, how_.ttl));
-    op.request = static_cast<std::int64_t>(how_.random->next() >> 1) | 1;
+    op.request = internal::new_request_id(*how_.random);
     // A retired unit gets no marks.
     op.exit = exit_mode::retired;
     if (auto pos = entries_.find(op.work_id);

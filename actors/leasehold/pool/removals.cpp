@@ -6,6 +6,7 @@
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/fleet/row_finder.hpp"
 #include "leasehold/support/digest.hpp"
+#include "leasehold/support/request_id.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -315,8 +316,7 @@ void removals::acquire(rows found) {
   std::vector<backend::operation> ops;
   for (auto& x : found) {
     ops.push_back(acquire_listed(x, how_.self.holder_id, how_.ttl));
-    ops.back().request
-      = static_cast<std::int64_t>(how_.random->next() >> 1) | 1;
+    ops.back().request = internal::new_request_id(*how_.random);
   }
   planner_.insist(
     std::move(ops), not_planned,

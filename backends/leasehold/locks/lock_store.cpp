@@ -4,6 +4,7 @@
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/backend/chunks.hpp"
 #include "leasehold/backend/due.hpp"
+#include "leasehold/support/request_id.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <algorithm>
@@ -161,9 +162,7 @@ void lock_store::run_all(lock_verb verb, std::span<const operation> ops,
     auto number = op.number;
     // A repeat has the same request, and so the same owner.
     if (op.kind == op_kind::acquire)
-      number = op.request != 0
-                 ? op.request
-                 : static_cast<std::int64_t>(random_->next() >> 1) | 1;
+      number = op.request != 0 ? op.request : new_request_id(*random_);
     results[i].number = number;
     calls.push_back({op.work_id, to_owner(op.holder_id, number)});
   }
