@@ -5,6 +5,7 @@
 
 #include "leasehold/compat/inbox.hpp"
 #include "leasehold/network/connection.hpp"
+#include "leasehold/network/handshake_queue.hpp"
 #include "leasehold/network/node_report.hpp"
 #include "leasehold/network/request_filter.hpp"
 #include "leasehold/support/passing_error.hpp"
@@ -32,12 +33,6 @@ constexpr std::chrono::milliseconds max_drain_time{300};
 
 /// A connection is pending until one of its requests was let in.
 constexpr std::size_t max_pending = 512;
-
-/// Handshakes go on for this long before others get a turn.
-constexpr std::chrono::milliseconds greeting_turn{1};
-
-/// While established connections have work, they get this many times as long.
-constexpr int established_share = 4;
 
 /// Subscribed actors of one connection.
 constexpr std::size_t max_sinks = 256;
@@ -67,7 +62,7 @@ struct peer {
   /// It has made a call with a token.
   bool is_holder = false;
   /// Its handshake waits for its turn.
-  bool awaits_greeting = false;
+  bool awaits_handshake = false;
   bool is_closed = false;
   std::set<caf::actor_id> sinks;
 };
@@ -143,7 +138,7 @@ private:
       }
       keep_budget();
       loop_.run_round();
-      greet_some();
+      continue_handshakes();
     }
   }
 
@@ -165,7 +160,7 @@ private:
       action(x);
       x.link.flush();
       x.watch.change(EPOLLRDHUP
-                     | (x.awaits_greeting            ? 0
+                     | (x.awaits_handshake           ? 0
                         : x.link.unsent_bytes() != 0 ? EPOLLIN | EPOLLOUT
                                                      : +EPOLLIN));
     } catch (const connection_closed&) {
@@ -193,7 +188,7 @@ private:
   void reap() {
     for (auto id : std::exchange(closed_, {})) {
       buffered_ -= peers_.at(id).buffered;
-      greetings_.erase({!silent_.contains(id), id});
+      handshakes_.remove(id);
       for (auto* group : {&silent_, &pending_, &subscribers_})
         group->erase(id);
       peers_.erase(id);
@@ -274,35 +269,23 @@ private:
     // After a stall, most of those who are waiting have given up.
     if (!has_begun && tls_ && (events & EPOLLRDHUP) != 0)
       return close(id, {});
-    greetings_.emplace(has_begun, id);
-    with_peer(id, [](peer& waiting) { waiting.awaits_greeting = true; });
+    handshakes_.add(id, has_begun);
+    with_peer(id, [](peer& waiting) { waiting.awaits_handshake = true; });
   }
 
-  /// Handshakes are costly, and get the time that established connections
-  /// leave. Those that have begun come first, and then the newest, whose
-  /// clients are the most likely to be still waiting at their end.
-  void greet_some() {
-    auto has_served = std::exchange(has_served_, false);
-    if (greetings_.empty())
-      return;
-    auto began = limit_clock::now();
-    if (!has_served || began >= next_greeting_) {
-      do {
-        auto id = greetings_.extract(*greetings_.rbegin()).value().second;
-        peers_.at(id).awaits_greeting = false;
-        read_from(id);
-      } while (!greetings_.empty()
-               && limit_clock::now() < began + greeting_turn);
-      auto now = limit_clock::now();
-      next_greeting_ = now + established_share * (now - began);
-    }
+  void continue_handshakes() {
+    handshakes_.take_turn([this](peer_id id) {
+      peers_.at(id).awaits_handshake = false;
+      read_from(id);
+    });
     // The next round must not wait.
-    if (!greetings_.empty())
+    if (!handshakes_.empty())
       loop_.inbox()->post([] {});
   }
 
   void read_from(peer_id id) {
-    has_served_ = has_served_ || !pending_.contains(id);
+    if (!pending_.contains(id))
+      handshakes_.note_other_work();
     with_peer(id, [&](peer& x) {
       if (x.link.receive())
         silent_.erase(id);
@@ -386,7 +369,7 @@ private:
                   answer = request.id.response_id(), from = x.address,
                   asked = node_report::of(batch)](const caf::message& what) {
       in_flight_ -= weight;
-      has_served_ = true;
+      handshakes_.note_other_work();
       report_.note_answer(from, asked, what);
       with_peer(id, [&](peer& requester) {
         --requester.outstanding;
@@ -436,7 +419,7 @@ private:
     for (auto& entry : peers_) {
       // This process may have been suspended, and the heartbeats be unread.
       if (now - entry.second.link.last_heard() > options_.max_silence
-          && !entry.second.awaits_greeting)
+          && !entry.second.awaits_handshake)
         read_from(entry.first);
       with_peer(entry.first, [&](peer& x) {
         if (!x.link.session().is_ready()
@@ -478,11 +461,7 @@ private:
   std::size_t max_pending_
     = std::clamp<std::size_t>(half_of_open_files() / 2, 1, max_pending);
   std::size_t established_ = 0;
-  /// The handshakes that wait for their turn, and whether they have begun.
-  std::set<std::pair<bool, peer_id>> greetings_;
-  deadline next_greeting_;
-  /// In this round, an established connection has had work.
-  bool has_served_ = false;
+  handshake_queue handshakes_;
   std::set<peer_id> subscribers_;
   std::vector<peer_id> closed_;
   std::size_t buffered_ = 0;
