@@ -24,20 +24,27 @@ public:
     // nop
   }
 
-  /// Histories are read only for pages that need them.
+  /// Histories are read only for a page that needs them, and for the next one.
   void read_page() {
+    if (expects_histories_)
+      return read_whole_page();
     list(page_query(false), [this](backend::listing& page) {
-      if (std::ranges::none_of(
-            page.rows, [&](auto& x) { return needs_history(x, page.now_us); }))
-        return take(page);
-      list(view_query(), [this](backend::listing& records) {
-        members_ = to_view(records).members;
-        list(page_query(true), [this](auto& whole) { take(whole); });
-      });
+      needs_histories(page) ? read_whole_page() : take(page);
     });
   }
 
 private:
+  /// A member may have joined since the last page.
+  void read_whole_page() {
+    list(view_query(), [this](backend::listing& records) {
+      members_ = to_view(records).members;
+      list(page_query(true), [this](backend::listing& page) {
+        expects_histories_ = needs_histories(page);
+        take(page);
+      });
+    });
+  }
+
   backend::list_query page_query(bool is_whole) const {
     return {.prefix = plan_.prefix,
             .after = cursor_,
@@ -82,10 +89,12 @@ private:
               });
   }
 
-  bool needs_history(const backend::row& x, std::int64_t now_us) const {
-    return is_old(x, now_us)
-           && (is_under_prefix(x)
-               || (!x.state_bytes && place_in(x.work_id).number != 0));
+  bool needs_histories(const backend::listing& page) const {
+    return std::ranges::any_of(page.rows, [&](const backend::row& x) {
+      return is_old(x, page.now_us)
+             && (is_under_prefix(x)
+                 || (!x.state_bytes && place_in(x.work_id).number != 0));
+    });
   }
 
   bool is_taken_by_store(const backend::row& x, std::int64_t now_us) const {
@@ -177,13 +186,16 @@ private:
   }
 
   void erase(std::vector<backend::operation> ops, std::function<void()> then) {
-    auto sent = ops;
-    execute(std::move(sent), [this, ops = std::move(ops),
-                              then = std::move(then)](auto& outcomes) {
+    std::vector<bool> deletes;
+    deletes.reserve(ops.size());
+    for (const auto& op : ops)
+      deletes.push_back(op.kind == backend::op_kind::forget);
+    execute(std::move(ops), [this, deletes = std::move(deletes),
+                             then = std::move(then)](auto& outcomes) {
       const backend::outcome* failure = nullptr;
-      for (std::size_t i = 0; i < ops.size(); ++i)
+      for (std::size_t i = 0; i < deletes.size(); ++i)
         if (auto& got = outcomes[i]; got.ok())
-          deleted_ += ops[i].kind == backend::op_kind::forget ? 1u : 0u;
+          deleted_ += deletes[i] ? 1u : 0u;
         else if (got.code != ec::fenced && got.code != ec::lease_expired)
           failure = &got;
       failure == nullptr ? then() : end_with(*failure);
@@ -228,6 +240,7 @@ private:
   std::vector<member> members_;
   std::string cursor_;
   std::uint64_t deleted_ = 0;
+  bool expects_histories_ = false;
   bool is_last_page_ = false;
 };
 

@@ -31,11 +31,14 @@ public:
     std::vector<removed_unit> result;
     std::size_t listed = 0;
     steps_.each_past({ids.begin(), ids.end()}, [&](auto& id, auto* record) {
-      if (!named.contains(id) && !is_selected(record))
+      auto found = record != nullptr
+                     ? list_standing_of(lines_of(*record, steps_.now_us()))
+                     : list_standing{};
+      if (!named.contains(id) && !is_selected(record, found))
         return;
-      const auto* lister = lister_of(id, record, all, judge);
+      const auto* lister = lister_of(id, record, found, all, judge);
       if (lister == nullptr)
-        result.push_back(remove(id, record, judge));
+        result.push_back(remove(id, record, found, judge));
       else if (named.contains(id))
         result.push_back({id, ec::invalid_argument,
                           printable(id) + " is still listed by "
@@ -67,14 +70,14 @@ private:
   }
 
   const member* lister_of(const std::string& id, const backend::row* record,
-                          const view& all, const unit_judge& judge) const {
+                          const list_standing& found, const view& all,
+                          const unit_judge& judge) const {
     if (auto pos = judge.named().find(id); pos != judge.named().end())
       return pos->second;
     if (record == nullptr || !judge.may_be_run(id))
       return nullptr;
     // Beyond the rosters: the list that had it last would have recorded its
     // removal. That may have failed for a unit in trouble.
-    auto found = list_standing_of(lines_of(*record, steps_.now_us()));
     auto pos = std::ranges::find_if(all.members, [&found](const member& x) {
       return x.pool == found.pool && x.list == found.list;
     });
@@ -84,16 +87,15 @@ private:
     return is_trouble(unit.condition) || unit.is_unlisted ? nullptr : &*pos;
   }
 
-  bool is_selected(const backend::row* record) const {
+  bool is_selected(const backend::row* record,
+                   const list_standing& found) const {
     if (record == nullptr || kind_of(*record) == record_kind::place)
       return false;
-    return request_.pool.empty()
-           || list_standing_of(lines_of(*record, steps_.now_us())).pool
-                == request_.pool;
+    return request_.pool.empty() || found.pool == request_.pool;
   }
 
   removed_unit remove(const std::string& id, const backend::row* record,
-                      const unit_judge& judge) {
+                      const list_standing& found, const unit_judge& judge) {
     if (record == nullptr)
       return {id, ec::invalid_argument,
               "there is no record of " + printable(id) + "; check its name"};
@@ -117,7 +119,7 @@ private:
     if (is_unchanged(*record, steps_.or_throw(got)))
       mark = {.by = by_,
               .reason = request_.reason,
-              .pool = list_standing_of(lines_of(*record, now_us)).pool,
+              .pool = found.pool,
               .is_removed = true};
     steps_.or_throw(steps_.apply(end_grant(*record, by_, got, mark)));
     if (mark && judge.may_be_run(id) && past_of(*record, now_us).last)
