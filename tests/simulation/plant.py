@@ -252,7 +252,7 @@ BUGS = {
         "if (is_success &&",
         "if (!BUG && is_success &&"),
     "lost_looks_removed": (
-        "actors/leasehold/fleet/overview.cpp",
+        "actors/leasehold/fleet/unit_judge.cpp",
         "listed.list == 0)",
         "(BUG || listed.list == 0))"),
     "removal_is_not_recorded": (
@@ -264,7 +264,7 @@ BUGS = {
         "if (list() == 0 ||",
         "if (BUG || list() == 0 ||"),
     "overlap_is_silent": (
-        "actors/leasehold/fleet/overview.cpp",
+        "actors/leasehold/fleet/unit_judge.cpp",
         "if (first->pool != x.pool &&",
         "if (!BUG && first->pool != x.pool &&"),
 }

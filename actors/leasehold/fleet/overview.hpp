@@ -147,9 +147,10 @@ public:
 
 private:
   /// When its unit is expected, from a live pool or else from its last runs.
-  /// Nothing if it is off its list.
+  /// Nothing if it is off its list. `lister` has named the unit, or is null.
   std::optional<run_note> expectation(unit_report& x,
-                                      const list_standing& listed) const;
+                                      const list_standing& listed,
+                                      const member* lister) const;
 
   void decide(unit_report& x, const list_standing& listed,
               std::int64_t now_us) const;

@@ -5,6 +5,7 @@
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/fleet/absent_units.hpp"
 #include "leasehold/session/source_parts.hpp"
 #include "leasehold/store/entities.hpp"
 #include "leasehold/store/fleet.hpp"
@@ -342,7 +343,9 @@ void check_all(const backend::store_source& source, const std::string& prefix,
   auto all = require_value(source, fleet::read_view(*session));
   fleet::unit_judge judge{all};
   result.find_entity_types(source, *session);
-  auto absent = judge.named();
+  fleet::absent_units absent{judge, prefix};
+  std::vector<std::string> missing;
+  auto miss = [&missing](auto& work_id) { missing.push_back(work_id); };
   auto query = fleet::overview_query(prefix);
   query.with_state = query.only_small_states = false;
   auto has_work = false;
@@ -351,7 +354,7 @@ void check_all(const backend::store_source& source, const std::string& prefix,
     for (auto& x : page.rows) {
       if (!judge.is_work(x, true))
         continue;
-      absent.erase(x.work_id);
+      absent.before(x.work_id, miss);
       has_work = true;
       if (auto unit = judge.judge(std::move(x), page.now_us); !unit.is_lock)
         result.take(unit, all);
@@ -360,9 +363,8 @@ void check_all(const backend::store_source& source, const std::string& prefix,
   };
   require_ok(source,
              list_pages(*session, query, take, {.fits_histories = true}));
-  for (auto& [work_id, member] : absent) {
-    if (!work_id.starts_with(prefix))
-      continue;
+  absent.rest(miss);
+  for (auto& work_id : missing) {
     // The pages have passed over such names.
     auto own = fleet::is_entity_record(work_id) ? list_one(*session, work_id)
                                                 : backend::listing{};

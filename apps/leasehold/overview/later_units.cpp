@@ -7,32 +7,24 @@ namespace leasehold::app {
 
 later_units::later_units(fleet::overview& to, std::string prefix,
                          const std::string& after, std::size_t most)
-  : to_(to), prefix_(std::move(prefix)), judge_(to.fleet),
-    named_(judge_.named().upper_bound(after)), room_for_trouble_(most),
-    room_for_others_(most) {
+  : to_(to), judge_(to.fleet), absent_(judge_, std::move(prefix), after),
+    room_for_trouble_(most), room_for_others_(most) {
   // nop
 }
 
 void later_units::add_page(backend::listing& page) {
   to_.fleet.now_us = page.now_us;
   for (auto& x : page.rows) {
-    add_absent(&x.work_id);
+    absent_.before(x.work_id,
+                   [this](auto& id) { add(judge_.judge_absent(id)); });
     if (judge_.is_work(x))
       add(judge_.judge(std::move(x), page.now_us));
   }
 }
 
 std::size_t later_units::finish() {
-  add_absent(nullptr);
+  absent_.rest([this](auto& id) { add(judge_.judge_absent(id)); });
   return omitted_;
-}
-
-void later_units::add_absent(const std::string* before) {
-  for (; named_ != judge_.named().end() && named_->first.starts_with(prefix_)
-         && (before == nullptr || named_->first <= *before);
-       ++named_)
-    if (before == nullptr || named_->first != *before)
-      add(judge_.judge_absent(named_->first));
 }
 
 void later_units::add(fleet::unit_report x) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/fleet/absent_units.hpp"
 #include "leasehold/fleet/overview.hpp"
 
 #include <cstddef>
@@ -22,15 +23,11 @@ public:
   std::size_t finish();
 
 private:
-  /// Adds the units without a record, before that work ID or else all.
-  void add_absent(const std::string* before);
-
   void add(fleet::unit_report x);
 
   fleet::overview& to_;
-  std::string prefix_;
   fleet::unit_judge judge_;
-  std::map<std::string, const fleet::member*>::const_iterator named_;
+  fleet::absent_units absent_;
   std::size_t room_for_trouble_;
   std::size_t room_for_others_;
   std::size_t omitted_ = 0;

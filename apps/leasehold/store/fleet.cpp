@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/store/fleet.hpp"
 
+#include "leasehold/fleet/absent_units.hpp"
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/identifier.hpp"
 
 #include <fmt/format.h>
 
-#include <map>
 #include <optional>
 
 namespace leasehold::app {
@@ -69,33 +69,29 @@ for_each_unit(const backend::store_source& source, const std::string& prefix,
               const std::function<void(fleet::unit_report&&)>& take) {
   auto session = source.open();
   std::optional<fleet::unit_judge> judge;
-  std::map<std::string, const fleet::member*>::const_iterator named;
-  auto take_named = [&](const std::string* up_to) {
-    for (; judge && named != judge->named().end()
-           && named->first.starts_with(prefix)
-           && (up_to == nullptr || named->first <= *up_to);
-         ++named)
-      if (up_to == nullptr || named->first != *up_to)
-        take(judge->judge_absent(named->first));
+  std::optional<fleet::absent_units> absent;
+  auto take_absent = [&](const std::string& work_id) {
+    if (judge)
+      take(judge->judge_absent(work_id));
   };
   auto take_page = [&](backend::listing& page) {
     if (!judge) {
       judge.emplace(all = try_view(source, *session));
-      named = judge->named().lower_bound(prefix);
+      absent.emplace(*judge, prefix);
     }
     all.now_us = page.now_us;
     if (!with_reserved)
       hide_reserved(page.rows, prefix);
     for (auto& x : page.rows) {
-      take_named(&x.work_id);
+      absent->before(x.work_id, take_absent);
       take(judge->judge(std::move(x), page.now_us));
     }
     return true;
   };
   auto got = list_pages(*session, fleet::overview_query(prefix), take_page,
                         {.reads_ahead = true, .fits_histories = true});
-  if (got.code == ec::none)
-    take_named(nullptr);
+  if (got.code == ec::none && absent)
+    absent->rest(take_absent);
   return got;
 }
 

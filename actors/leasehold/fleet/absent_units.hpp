@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/fleet/overview.hpp"
+
+#include <map>
+#include <string>
+#include <utility>
+
+namespace leasehold::fleet {
+
+/// Finds the units that members have named and a list of records lacks. It
+/// keeps step with that list, which is sorted by work ID.
+class absent_units {
+public:
+  /// For a list with this prefix and cursor. `judge` must outlive it.
+  absent_units(const unit_judge& judge, std::string prefix,
+               const std::string& after = {})
+    : prefix_(std::move(prefix)),
+      next_(after.empty() ? judge.named().lower_bound(prefix_)
+                          : judge.named().upper_bound(after)),
+      end_(judge.named().end()) {
+    // nop
+  }
+
+  /// Calls `take` with each work ID that is missing before this record.
+  template <class F>
+  void before(const std::string& listed, const F& take) {
+    for (; has_more() && next_->first <= listed; ++next_)
+      if (next_->first != listed)
+        take(next_->first);
+  }
+
+  /// The same after the last record.
+  template <class F>
+  void rest(const F& take) {
+    for (; has_more(); ++next_)
+      take(next_->first);
+  }
+
+private:
+  using position = std::map<std::string, const member*>::const_iterator;
+
+  bool has_more() const {
+    return next_ != end_ && next_->first.starts_with(prefix_);
+  }
+
+  std::string prefix_;
+  position next_;
+  position end_;
+};
+
+} // namespace leasehold::fleet

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/fleet/lateness.hpp"
+
+#include "leasehold/fleet/standing.hpp"
+
+#include <algorithm>
+#include <functional>
+
+namespace leasehold::fleet {
+
+std::int64_t slack_of(const run_note& expected, std::int64_t interval_us) {
+  return (expected.late_after.count() != 0
+            ? expected.late_after
+            : std::clamp(duration{interval_us / 10}, least_lateness,
+                         most_lateness))
+    .count();
+}
+
+duration slack_while_held(const unit_report& x, const run_note& expected,
+                          const due_time& due) {
+  if (expected.late_after.count() != 0)
+    return duration{due.slack_us};
+  if (expected.next_us != 0)
+    return duration{expected.next_us - expected.due_us} + least_lateness;
+  // Work with a shorter pause may be a service, which need never end.
+  auto interval = std::max(expected.rerun, expected.period);
+  if (interval < std::chrono::minutes{1} || !x.record)
+    return max_duration;
+  auto& last = x.record->details;
+  return std::max(
+    {interval, most_lateness,
+     10
+       * std::clamp(duration{last.success_ended_us - last.success_began_us},
+                    duration{0}, max_duration)});
+}
+
+due_time due_time_of(const unit_report& x, const run_note& expected) {
+  auto success = x.record ? x.record->details : backend::row_details{};
+  auto slack = std::bind_front(slack_of, std::cref(expected));
+  if (auto& known = x.standing; known.owed_us != 0 && known.covered_us == 0
+                                && expected.rerun.count() == 0)
+    return {known.owed_us + known.offset.count(),
+            slack(expected.next_us - expected.due_us)};
+  if (expected.next_us != 0) {
+    auto is_done = success.success_began_us >= expected.due_us;
+    return {is_done ? expected.next_us : expected.due_us,
+            slack(expected.next_us - expected.due_us)};
+  }
+  if (success.success_ended_us == 0) {
+    // It was due when it first began.
+    auto limit = expected.late_after.count() != 0 ? expected.late_after
+                                                  : expected.period;
+    if (limit.count() == 0 || x.runs.empty())
+      return {};
+    return {x.runs.back().began_us, std::max(limit, least_lateness).count()};
+  }
+  if (auto rerun = expected.rerun.count(); rerun != 0)
+    return {success.success_ended_us + rerun, slack(rerun)};
+  if (auto limit = expected.late_after; limit.count() != 0) {
+    auto period
+      = expected.period.count() == 0 ? limit : std::min(expected.period, limit);
+    return {success.success_began_us + period.count(),
+            (limit - period).count()};
+  }
+  // An outside scheduler starts it at a longer interval, which is unknown.
+  if (auto period = expected.period.count(); period != 0)
+    return {success.success_began_us + period,
+            std::max(period, least_lateness.count())};
+  return {};
+}
+
+std::int64_t waiting_since(const unit_report& x, const run_note& expected,
+                           std::int64_t now_us) {
+  if (x.runs.empty() || is_success(x.runs[0].ending))
+    return 0;
+  auto& last = x.runs[0];
+  // After a mark, only the due time counts, if there is one.
+  auto is_wanted = is_mark(last.ending)
+                     ? expected.rerun.count() != 0 && x.due_us == 0
+                     : expected.rerun.count() != 0 || expected.next_us != 0
+                         || x.standing.attempts != 0
+                         || last.ending == run_ending::handed_over;
+  return (is_wanted && x.due_us <= now_us) || x.standing.is_triggered
+           ? last.ended_us
+           : 0;
+}
+
+} // namespace leasehold::fleet

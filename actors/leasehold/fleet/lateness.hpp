@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// When a unit is due, and when it is late. `expected` says how often it runs.
+#pragma once
+
+#include "leasehold/fleet/overview.hpp"
+
+#include <cstdint>
+
+namespace leasehold::fleet {
+
+/// When a unit is due, and how long after that it is late.
+struct due_time {
+  std::int64_t at_us = 0;
+  std::int64_t slack_us = 0;
+};
+
+due_time due_time_of(const unit_report& x, const run_note& expected);
+
+/// How long a pool may leave a unit waiting that runs at this interval.
+std::int64_t slack_of(const run_note& expected, std::int64_t interval_us);
+
+/// How long after its due time a unit is late although it is held.
+duration slack_while_held(const unit_report& x, const run_note& expected,
+                          const due_time& due);
+
+/// Since when an unfinished unit has waited for a holder; 0 if it does not.
+std::int64_t waiting_since(const unit_report& x, const run_note& expected,
+                           std::int64_t now_us);
+
+} // namespace leasehold::fleet

@@ -1,0 +1,328 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The condition of a unit, and the problems that members have published.
+#include "leasehold/fleet/lateness.hpp"
+#include "leasehold/fleet/overview.hpp"
+#include "leasehold/fleet/places.hpp"
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/removal.hpp"
+#include "leasehold/fleet/roster.hpp"
+#include "leasehold/fleet/shards.hpp"
+#include "leasehold/fleet/standing.hpp"
+
+#include <algorithm>
+#include <functional>
+#include <set>
+#include <tuple>
+
+namespace leasehold::fleet {
+
+namespace {
+
+// Limits the names from all rosters, since a few bytes can encode any number of
+// them.
+constexpr std::size_t most_named_units = 200'000;
+
+bool expects_runs(const run_note& x) {
+  return x.rerun.count() != 0 || x.next_us != 0 || x.period.count() != 0
+         || x.late_after.count() != 0 || x.attempt != 0
+         || (x.standing && x.standing->owed_us != 0 && !x.pool.empty());
+}
+
+/// How long an attempt must last to outweigh a failure after `length`.
+duration time_to_recover(duration length, bool is_repeated) {
+  if (length >= long_run)
+    return std::chrono::minutes{10};
+  return std::clamp(2 * length, least_lateness,
+                    is_repeated ? long_run : most_lateness);
+}
+
+/// A failure stands until a success, or until an attempt has clearly outlasted
+/// it. Stopping an attempt early proves nothing.
+bool is_failing(const std::vector<run_record>& runs, std::int64_t now_us) {
+  std::int64_t longest_us = 0;
+  for (auto& x : runs) {
+    auto length_us = (x.ended_us == 0 ? now_us : x.ended_us) - x.began_us;
+    if (is_success(x.ending) || x.is_detached || x.ending == run_ending::reset)
+      return false;
+    if (x.ending == run_ending::failed)
+      return duration{longest_us} < time_to_recover(
+               duration{length_us},
+               &x != &runs.back() && (&x)[1].ending == run_ending::failed);
+    longest_us = std::max(longest_us, length_us);
+  }
+  return false;
+}
+
+/// Whether its last run has lost its lease. The end of a lock is no concern.
+bool has_lapsed(const unit_report& x, std::int64_t now_us) {
+  auto run = std::ranges::find_if(
+    x.runs, [](const run_record& each) { return !each.note.is_lock; });
+  if (run != x.runs.begin())
+    return run != x.runs.end() && run->ending == run_ending::crashed;
+  return x.record && !is_held(*x.record, now_us)
+         && x.record->exit == exit_mode::none;
+}
+
+member_problem overlap_problem(const std::string& work_id, const member& x,
+                               const member& y) {
+  return {"the pools " + printable(x.pool) + " on " + printable(x.holder_id)
+            + " and " + printable(y.pool) + " on " + printable(y.holder_id)
+            + " both list " + printable(work_id)
+            + ", so each takes the other's runs for its own; give them "
+              "different work IDs, as with work.prefix",
+          y.pool, work_id};
+}
+
+std::optional<run_progress> progress_of(const unit_report& x,
+                                        const backend::row& record) {
+  if (!x.runs.empty() && x.runs[0].note.progress)
+    return x.runs[0].note.progress;
+  if (auto found = record.state ? progress_in(*record.state) : std::nullopt)
+    return found;
+  // A run inherits the progress of the unfinished runs before it.
+  for (std::size_t i = 1; i < x.runs.size() && !x.runs[i].is_detached
+                          && !is_success(x.runs[i].ending);
+       ++i)
+    if (x.runs[i].note.progress)
+      return x.runs[i].note.progress;
+  return std::nullopt;
+}
+
+} // namespace
+
+unit_judge::unit_judge(const view& all)
+  : all_(all), semaphores_(semaphores_of(all)) {
+  std::set<std::pair<std::string_view, std::string_view>> overlapping;
+  std::set<std::pair<std::string_view, std::uint64_t>> complete;
+  for (auto& x : all.members) {
+    if (x.roster.empty())
+      continue;
+    auto names = decode_roster(x.roster, most_named_units - named_.size());
+    for (auto& work_id : names.work_ids) {
+      auto& [id, first] = *named_.emplace(std::move(work_id), &x).first;
+      if (first->stopping)
+        first = &x;
+      if (first->pool != x.pool && !first->pool.empty() && !x.pool.empty()
+          && !x.stopping && overlapping.emplace(first->pool, x.pool).second)
+        overlaps_.emplace_back(overlap_problem(id, *first, x), first->pool);
+    }
+    if (names.is_complete)
+      complete.emplace(x.pool, x.digest);
+  }
+  for (auto& x : all.members) {
+    auto& known = pools_.try_emplace(x.pool, &x, true).first->second;
+    known.second
+      = known.second && (x.units == 0 || complete.contains({x.pool, x.digest}));
+  }
+}
+
+bool unit_judge::may_be_run(const std::string& work_id) const {
+  return named_.contains(work_id) || std::ranges::any_of(pools_, [](auto& x) {
+           return !x.second.second;
+         });
+}
+
+bool unit_judge::is_work(const backend::row& record, bool hides_places) const {
+  auto kind = kind_of(record, semaphores_);
+  if (kind == record_kind::place && !hides_places
+      && !is_place_of(semaphores_, record.work_id))
+    return true;
+  return (kind != record_kind::place && !is_hidden(record))
+         || named_.contains(record.work_id);
+}
+
+std::vector<member_problem> unit_judge::problems(
+  const std::function<bool(const std::string& pool)>& is_wanted) const {
+  auto concerns = [&is_wanted](const std::string& pool) {
+    return !is_wanted || (!pool.empty() && is_wanted(pool));
+  };
+  // The holders of each problem. All pools of a process publish the same ones.
+  std::map<std::tuple<std::string, std::string, std::string>,
+           std::set<std::string_view>>
+    found;
+  for (auto& who : all_.members)
+    for (auto& x : who.problems)
+      // A unit may be missing in one pool because another has it.
+      if (concerns(x.pool)
+          || ((x.pool.empty() || !x.work_id.empty()) && concerns(who.pool)))
+        found[{x.pool, x.text, x.work_id}].insert(who.holder_id);
+  std::vector<member_problem> result;
+  for (auto& [x, other_pool] : overlaps_)
+    if (concerns(x.pool) || concerns(other_pool))
+      result.push_back(x);
+  for (auto& [what, holders] : found) {
+    auto& [pool, text, work_id] = what;
+    auto title = printable(*holders.begin());
+    if (holders.size() > 1)
+      title += " and " + std::to_string(holders.size() - 1) + " more";
+    if (!pool.empty())
+      title.insert(0, "pool " + printable(pool) + " on ");
+    result.push_back({title.append(": ").append(text), pool, work_id});
+  }
+  return result;
+}
+
+std::optional<run_note> unit_judge::expectation(unit_report& x,
+                                                const list_standing& listed,
+                                                const member* lister) const {
+  auto end = x.runs.end();
+  if (listed.is_removed && lister == nullptr
+      && !has_earlier_lister(all_.members, listed.pool)) {
+    x.is_removed = !listed.has_later_run;
+    if (x.is_removed)
+      return std::nullopt;
+    // Only what has run outside of its pool counts.
+    end = std::ranges::find(x.runs, run_ending::removed, &run_record::ending);
+    x.standing.owed_us = 0;
+    x.pool.clear();
+  }
+  auto run = std::find_if(x.runs.begin(), end,
+                          [](auto& each) { return expects_runs(each.note); });
+  auto result = run == end ? run_note{.pool = x.pool} : run->note;
+  const auto* live = lister;
+  if (auto pool = pools_.find(result.pool);
+      lister == nullptr && pool != pools_.end() && !result.pool.empty()) {
+    // Earlier versions record no removals, so a roster is all there is.
+    if (pool->second.second && listed.list == 0)
+      return std::nullopt;
+    x.is_unlisted = pool->second.second;
+    live = x.is_unlisted ? nullptr : pool->second.first;
+  }
+  if (live != nullptr && live->only_triggered)
+    return run_note{.pool = live->pool};
+  if (live == nullptr || (live->rerun.count() == 0 && live->next_us == 0))
+    return result;
+  // A due time that is still open may be older than the pool's latest.
+  auto open_us = result.next_us == 0 ? 0 : due_time_of(x, result).at_us;
+  result = {};
+  result.pool = live->pool;
+  result.rerun = live->rerun;
+  result.late_after = live->late_after;
+  result.due_us = live->due_us;
+  result.next_us = live->next_us;
+  if (live->next_us == 0 || due_time_of(x, result).at_us != live->due_us)
+    return result;
+  if (open_us != 0 && open_us <= live->due_us)
+    result.due_us = open_us;
+  else if (live->due_us < live->started_us)
+    result.due_us = live->next_us; // A new unit makes up for nothing.
+  result.next_us = result.due_us + (live->next_us - live->due_us);
+  return result;
+}
+
+void unit_judge::decide(unit_report& x, const list_standing& listed,
+                        std::int64_t now_us) const {
+  auto named = named_.find(x.work_id);
+  const auto* lister = named != named_.end() ? named->second : nullptr;
+  auto wanted = expectation(x, listed, lister);
+  auto expected = wanted.value_or(run_note{});
+  x.pool = expected.pool;
+  auto held = x.record && is_held(*x.record, now_us);
+  auto* last = x.runs.empty() ? nullptr : &x.runs.front();
+  if (x.record && x.record->exit == exit_mode::retired) {
+    x.condition = unit_condition::retired;
+    return;
+  }
+  auto is_place
+    = last != nullptr && is_note_of_place(last->note) && lister == nullptr;
+  if (x.is_removed || (!held && (!wanted || is_place)))
+    return;
+  auto is_paused = pause_of(all_, x.work_id) != nullptr;
+  auto failing
+    = is_failing(x.runs, now_us) || (!held && x.standing.failures > 1);
+  auto awaits_trigger = lister != nullptr && lister->only_triggered;
+  auto due = awaits_trigger ? due_time{} : due_time_of(x, expected);
+  x.due_us = due.at_us;
+  auto pool = pools_.find(x.pool);
+  x.awaits_place = !held && !awaits_trigger && due.at_us <= now_us
+                   && pool != pools_.end() && !x.is_unlisted
+                   && !pool->second.first->semaphore.empty()
+                   && (!x.pool.empty() || lister != nullptr);
+  auto is_moving = last != nullptr
+                   && (last->ending == run_ending::stopped
+                       || last->ending == run_ending::handed_over)
+                   && now_us - last->ended_us <= least_lateness.count();
+  if ((held || is_moving) && !failing)
+    due.slack_us = slack_while_held(x, expected, due).count();
+  auto waits_us = waiting_since(x, expected, now_us);
+  if (last == nullptr && lister != nullptr && due.at_us == 0 && !awaits_trigger)
+    waits_us = x.due_us = lister->started_us;
+  auto has_waited = !held && waits_us != 0
+                    && now_us - waits_us > slack_of(
+                         expected, x.awaits_place ? expected.rerun.count() : 0);
+  x.is_late = ((due.at_us != 0 ? now_us - due.at_us > due.slack_us
+                               : has_waited && x.awaits_place)
+               || (x.has_skipped && !held)
+               || (x.is_misdated && (!x.pool.empty() || due.at_us != 0)))
+              && !is_paused;
+  if (x.is_late && x.due_us == 0)
+    x.due_us = waits_us;
+  auto is_lapsed = !held && has_lapsed(x, now_us);
+  // Earlier versions keep the lease of such a unit.
+  if (held ? last != nullptr
+               && (last->ending == run_ending::quarantined
+                   || (x.standing.is_quarantined && !last->note.standing))
+           : x.standing.is_quarantined)
+    x.condition = unit_condition::quarantined;
+  else if (x.standing.has_given_up
+           && (expected.next_us != 0 || x.standing.owed_us != 0
+               || (x.standing.attempts == 0 && (failing || !held))))
+    x.condition = unit_condition::failed;
+  else if (is_paused && !held)
+    x.condition = unit_condition::paused;
+  else if (failing)
+    x.condition = unit_condition::failing;
+  else if (is_lapsed || (has_waited && !x.awaits_place))
+    x.condition = unit_condition::uncovered;
+  else if (x.is_late)
+    x.condition = unit_condition::late;
+  else
+    x.condition = held ? unit_condition::running : unit_condition::idle;
+}
+
+unit_report unit_judge::judge(backend::row record, std::int64_t now_us) const {
+  unit_report result{record.work_id};
+  result.runs = runs_of(record, now_us);
+  auto past = past_of(record, now_us);
+  result.pool = std::move(past.pool);
+  result.standing = std::move(past.standing);
+  if (auto pause = result.standing.pause.count();
+      pause != 0 && past.failed_us != 0)
+    result.retry_us = past.failed_us + pause;
+  result.is_misdated
+    = std::max(record.updated_us, record.details.success_ended_us)
+      > now_us + least_lateness.count();
+  for (auto& run : result.runs) {
+    if (is_success(run.ending) || run.ending == run_ending::reset)
+      break;
+    result.has_skipped
+      = result.has_skipped || run.ending == run_ending::skipped;
+  }
+  result.is_lock = !result.runs.empty() && !named_.contains(result.work_id)
+                   && std::ranges::all_of(
+                     result.runs, [](auto& run) { return run.note.is_lock; });
+  auto listed = list_standing_of(lines_of(record, now_us));
+  result.progress = progress_of(result, record);
+  if (auto report = decode_shard(record, now_us)) {
+    auto seconds = std::chrono::duration<double>{report->period}.count();
+    result.shard
+      = {report->entities,
+         seconds > 0 ? static_cast<double>(report->recent) / seconds : 0};
+  }
+  record.state.reset();
+  record.history.reset();
+  if (!result.runs.empty()
+      || (result.standing.owed_us == 0 && result.pool.empty()))
+    result.record = std::move(record);
+  decide(result, listed, now_us);
+  return result;
+}
+
+unit_report unit_judge::judge_absent(const std::string& work_id) const {
+  unit_report result{work_id};
+  decide(result, {}, all_.now_us);
+  return result;
+}
+
+} // namespace leasehold::fleet
