@@ -4,6 +4,7 @@
 #include "support/times.hpp"
 
 #include <csignal>
+#include <future>
 
 using namespace leasehold;
 using namespace leasehold::conformance;
@@ -72,6 +73,19 @@ BOOST_AUTO_TEST_CASE(a_call_that_waits_for_a_lock_ends_in_time_and_for_good) {
     (std::chrono::steady_clock::now() - start < 500ms + test::longest_stall));
   world.side->sql->rollback();
   BOOST_TEST(run(*st, operation::acquire("job", "bob", 1h)).ok());
+}
+
+BOOST_AUTO_TEST_CASE(a_session_opens_although_the_file_is_locked_for_a_moment) {
+  if (!test::soci_test_table::is_file())
+    return;
+  world.side->run("pragma locking_mode = exclusive");
+  world.pass(1s);
+  auto opened
+    = std::async(std::launch::async, [this] { world.table.open_side(); });
+  BOOST_TEST((opened.wait_for(300ms) == std::future_status::timeout));
+  world.side->run("pragma locking_mode = normal");
+  world.pass(1s);
+  BOOST_CHECK_NO_THROW(opened.get());
 }
 
 BOOST_AUTO_TEST_CASE(it_and_a_tuned_store_refuse_the_table_of_the_other) {

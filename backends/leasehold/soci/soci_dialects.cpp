@@ -50,8 +50,10 @@ std::vector<soci_dialect>& known_dialects() {
      .lock = "",
      .limit = "limit {rows}",
      .keys = {"db", "dbname", "timeout", "synchronous", "vfs"},
-     .setup = {"pragma busy_timeout = 20", "?pragma journal_mode = wal",
-               "pragma synchronous = full"}},
+     // A session that closes locks the whole file while it writes the log back.
+     // Transactions wait only briefly, because soci_link repeats them.
+     .setup = {"pragma busy_timeout = {lock_ms}", "?pragma journal_mode = wal",
+               "pragma synchronous = full", "pragma busy_timeout = 20"}},
     {.backend = "firebird",
      .now = "select cast(datediff(millisecond, timestamp '1970-01-01 00:00', "
             "cast('now' as timestamp)) as bigint) * 1000 from rdb$database",
