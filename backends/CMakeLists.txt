@@ -31,7 +31,8 @@ leasehold_add_component(schedule
   ABOUT "Cron expressions"
   HEADERS leasehold/schedule.hpp
   OLD_PATHS fleet/schedule=schedule
-  SOURCES leasehold/schedule/schedule.cpp leasehold/schedule/zones.cpp
+  SOURCES leasehold/schedule/due_text.cpp leasehold/schedule/schedule.cpp
+          leasehold/schedule/zones.cpp
   PUBLIC leasehold::backends
   PRIVATE Cctz::cctz)
 

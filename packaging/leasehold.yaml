@@ -114,8 +114,9 @@ pools:
     # The size of this process's share, relative to the others. A process
     # without a weight counts as 1.
     # weight: 2
-    # When each unit runs, as the five fields of a crontab line. Each due time
-    # is one successful run among all processes. Replaces rerun.
+    # When each unit runs, as the five fields of a crontab line, or a list of
+    # such lines. Each due time is one successful run among all processes.
+    # Replaces rerun.
     # schedule:
     #   cron: "0 2 * * *"
     # The time zone of schedule.cron. The default is UTC.

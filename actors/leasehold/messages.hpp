@@ -372,6 +372,10 @@ struct run_work {
   duration at_most_every{0};
   /// As in acquire_request.
   std::uint32_t places = 0;
+  /// The time that this run is for, in microseconds since the Unix epoch; cut
+  /// to a second. Fails with not_due if a run for it has succeeded. With
+  /// `afresh`, only the state of that time is resumed. Needs `obeys_wishes`.
+  std::int64_t due_us = 0;
 };
 
 namespace internal {

@@ -51,6 +51,10 @@ struct run_policy {
   /// Whether a run waits for the real result of its release, as that of a pool
   /// does. `cleanup` then applies only after a stop.
   bool waits_for_release = false;
+
+  /// Told when a run discards an unfinished checkpoint, or resumes one that is
+  /// older than `at_most_every`. By default that goes to standard error.
+  std::function<void(const std::string& text)> on_old_state{};
 };
 
 /// The options of a RUNNER.

@@ -55,8 +55,7 @@ struct work_result {
 /// What a pool tells its work about a run.
 struct run_info {
   /// The due time that it is for, in microseconds since the Unix epoch; 0
-  /// without a schedule, or if it was triggered while nothing was due or given
-  /// up.
+  /// if no time was named for it, and none is owed or was missed.
   std::int64_t due_us = 0;
   /// 1, plus the runs that have failed for this due time.
   std::uint32_t attempt = 1;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/run_history.hpp"
 
+#include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/backend/run_lines.hpp"
 
 #include <algorithm>
@@ -43,6 +44,14 @@ run_record to_record(const run_line& x, bool is_held) {
   result.number = x.number;
   result.note = decode_note(x.note);
   result.ending = ending_of(x, result.note, is_held);
+  if (auto grant = internal::operator_in(x.holder_id)) {
+    result.holder_id = grant->name;
+    // Its command is still at work, or was killed before it changed anything.
+    if (!is_mark(result.ending)) {
+      result.ending = run_ending::scheduled;
+      result.note = {};
+    }
+  }
   result.began_us = x.began_us;
   result.updated_us = x.updated_us;
   result.seen_us = std::max(x.updated_us, x.began_us);

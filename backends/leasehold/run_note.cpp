@@ -12,11 +12,13 @@ namespace leasehold {
 
 namespace {
 
-constexpr internal::enum_names<16> ending_names{
+constexpr internal::enum_names<18> ending_names{
   "run_ending",
   {"running", "succeeded", "retired", "failed", "quarantined", "handed_over",
    "paused", "stopped", "crashed", "lost", "broken", "gave_up", "skipped",
-   "reset", "scheduled", "removed"}};
+   "reset", "scheduled", "removed", "cancelled", "corrected"}};
+
+constexpr std::string_view exact_ending_key = "mark";
 
 /// Text comes last, since it gets only the room that is left.
 template <class Note, class F>
@@ -40,6 +42,7 @@ void each_note_field(Note& x, F&& f) {
   f("removed", x.is_removed);
   f("place", x.is_place);
   f("lock", x.is_lock);
+  f("discarded", x.discarded_us);
   f("standing", x.standing);
   f("pool", x.pool);
   f("by", x.by);
@@ -75,6 +78,8 @@ void each_lettered_field(Standing& x, F&& f) {
   f('q', x.quarantine_limit, 1);
   f('h', x.failed_on, 1);
   f('t', x.failed_after, second_us);
+  f('m', x.missed_us, second_us);
+  f('n', x.is_named, 1);
 }
 
 std::string standing_text(const unit_standing& x) {
@@ -115,8 +120,14 @@ struct note_writer {
   }
 
   void operator()(std::string_view key, run_ending x) {
-    if (x != run_ending::running)
+    // Earlier versions read only the first, which is a mark that they treat
+    // alike.
+    if (x == run_ending::cancelled || x == run_ending::corrected) {
+      add(key, x == run_ending::cancelled ? "reset" : "scheduled");
+      add(exact_ending_key, to_string(x));
+    } else if (x != run_ending::running) {
       add(key, to_string(x));
+    }
   }
 
   void operator()(std::string_view key, std::int64_t x) {
@@ -239,7 +250,8 @@ void read_note_value(std::string_view text, std::optional<unit_standing>& to) {
       x, [&]<class T>(char name, T& field, std::int64_t unit) {
         if (name == letter)
           field = static_cast<T>(
-            std::min<std::int64_t>(number, max_duration.count() / unit) * unit);
+            std::min<std::int64_t>(number, 80 * max_duration.count() / unit)
+            * unit);
       });
   }
 }
@@ -346,6 +358,7 @@ run_note with_start(run_note note, const run_note& start) {
   note.attempt = start.attempt;
   note.skipped = start.skipped;
   note.skipped_us = start.skipped_us;
+  note.discarded_us = start.discarded_us;
   note.standing = start.standing;
   note.is_afresh = start.is_afresh;
   note.late_after = std::max(note.late_after, start.late_after);
@@ -360,6 +373,7 @@ std::string encode_note(const run_note& x) {
 
 run_note decode_note(std::string_view text) {
   run_note result;
+  auto exact = run_ending::running;
   // From the end, so that earlier values replace later ones.
   while (!text.empty()) {
     auto start = text.rfind('&') + 1;
@@ -370,7 +384,11 @@ run_note decode_note(std::string_view text) {
       if (name == key && key.size() < item.size())
         read_note_value(item.substr(key.size() + 1), field);
     });
+    if (key == exact_ending_key && key.size() < item.size())
+      read_note_value(item.substr(key.size() + 1), exact);
   }
+  if (is_mark(result.ending) && is_mark(exact))
+    result.ending = exact;
   return result;
 }
 

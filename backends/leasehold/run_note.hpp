@@ -46,6 +46,10 @@ enum class run_ending : std::uint8_t {
   scheduled,
   /// The unit was taken off its list.
   removed,
+  /// An operator gave a run up, with its retries.
+  cancelled,
+  /// An operator replaced the checkpoint.
+  corrected,
 };
 
 inline bool is_mark(run_ending x) noexcept {
@@ -98,7 +102,7 @@ struct unit_standing {
   duration offset{0};
   /// The earliest due time that is neither done, given up nor skipped.
   std::int64_t owed_us = 0;
-  /// The due time that `attempts` is about.
+  /// The due time that `attempts` and the state are about.
   std::int64_t tried_us = 0;
   /// The start of a success outside the schedule, which settles what was owed.
   std::int64_t covered_us = 0;
@@ -121,6 +125,11 @@ struct unit_standing {
   std::uint32_t failed_on = 0;
   /// The longest time that a run took to fail.
   duration failed_after{0};
+  /// The last due time that was given up, cancelled or skipped, until a run for
+  /// it or for a later one succeeds.
+  std::int64_t missed_us = 0;
+  /// `tried_us` is a time that somebody has named, and has had no success.
+  bool is_named = false;
 
   static constexpr std::size_t max_stretches = 5;
   static constexpr std::size_t max_crashes = 4;
@@ -144,7 +153,7 @@ struct run_note {
   /// Why it ended, for people. Long text is cut.
   std::string detail = {};
 
-  /// Who broke the lease, and why.
+  /// The operator who broke the lease or left the mark, and why.
   std::string by = {};
   std::string reason = {};
 
@@ -153,7 +162,8 @@ struct run_note {
 
   /// When the unit is expected again: `rerun` after a success; at `next_us` if
   /// this run, which was due at `due_us`, succeeded; or from outside, with at
-  /// least `period` between successes.
+  /// least `period` between successes. A run for a time that somebody has named
+  /// has no `next_us`.
   duration rerun{0};
   std::int64_t due_us = 0;
   std::int64_t next_us = 0;
@@ -185,6 +195,9 @@ struct run_note {
   /// The lease is a place of a semaphore, or a lock.
   bool is_place = false;
   bool is_lock = false;
+  /// It began by discarding an unfinished state: the due time of that state, or
+  /// else when its first run began.
+  std::int64_t discarded_us = 0;
 
   friend bool operator==(const run_note&, const run_note&) = default;
 };

@@ -29,6 +29,8 @@ namespace leasehold::fleet {
 /// of the gap. One that comes twice is due the first time, or both times if the
 /// minutes begin with `*`. Hours that begin with `*` are due whenever the clock
 /// shows them.
+///
+/// Several expressions with `;` between them are due whenever one of them is.
 class schedule {
 public:
   /// As `parse`, but throws std::runtime_error.
@@ -43,7 +45,7 @@ public:
   static std::optional<schedule> from_text(std::string_view text);
 
   /// The fields as written and then the zone, with single spaces:
-  /// "0 2 * * * Europe/Berlin".
+  /// "0 2 * * * Europe/Berlin". Several are joined by "; ".
   const std::string& text() const;
 
   /// The first due time after `time_us`.
@@ -57,10 +59,6 @@ public:
 
 private:
   struct rules;
-
-  explicit schedule(std::shared_ptr<const rules> ptr) : rules_(std::move(ptr)) {
-    // nop
-  }
 
   std::shared_ptr<const rules> rules_;
 };

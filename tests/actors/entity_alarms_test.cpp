@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Alarms, and the end of the records of entities.
+#include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/entity_records.hpp"
 #include "leasehold/worker/child.hpp"
 
@@ -242,6 +243,35 @@ BOOST_AUTO_TEST_CASE(an_alarm_that_fails_comes_again_after_a_growing_pause) {
     BOOST_TEST((delays[i] - delays[i - 1] >= 500ms * (1 << i)));
   BOOST_TEST(last.due_us == due.count());
   BOOST_TEST(rows("#") == 0u);
+}
+
+BOOST_AUTO_TEST_CASE(a_trigger_has_failing_alarms_tried_now) {
+  auto resting = [this](duration time) { return advance(time), true; };
+  auto home = serve("a");
+  value(home, "later", 100'000);
+  on_alarm = [](auto*, auto&) { return fail(ec::work_failed, "declined"); };
+  for (const auto* id : {"x", "y"})
+    value(home, id, 1);
+  advance(70s);
+  auto entity = options.type + ':';
+  BOOST_TEST(fleet::trigger(data, {entity + "later"}, resting)
+               .matches(ec::invalid_argument));
+  // Its entity has gone to sleep the first time, and is active the second.
+  for (int round = 0; round < 2; ++round) {
+    auto before = delays.size();
+    auto got = fleet::trigger(
+      data, {.work_id = entity + "x", .wait = true, .timeout = 2s}, resting);
+    BOOST_TEST(got.value().note.detail.ends_with("declined"));
+    BOOST_TEST(delays.size() == before + 1);
+  }
+  on_alarm = [](auto*, auto&) { return caf::unit; };
+  auto got = fleet::trigger(
+    data, {.wait = true, .timeout = 2s, .prefix = entity}, resting);
+  BOOST_TEST_REQUIRE(got.value().units.size() == 2u);
+  for (auto& x : got.value().units)
+    BOOST_TEST(is_success(x.ending));
+  advance(40s);
+  BOOST_TEST(rows("#retry") == 0u);
 }
 
 // contract 403

@@ -50,6 +50,9 @@ auto members(const T& x) {
   } else if constexpr (N == 8) {
     auto& [a, b, c, d, e, f, g, h] = x;
     return std::tie(a, b, c, d, e, f, g, h);
+  } else if constexpr (N == 9) {
+    auto& [a, b, c, d, e, f, g, h, i] = x;
+    return std::tie(a, b, c, d, e, f, g, h, i);
   } else {
     static_assert(N == 14);
     auto& [a, b, c, d, e, f, g, h, i, j, k, l, m, n] = x;
@@ -319,8 +322,8 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
     check_wire<6>(
       work_result{ec::work_failed, "x", "", release_reason::stop, note, exit});
   check_wire<1>(slot_stop{stop_mode::now});
-  check_wire<7>(
-    run_work{"w", true, duration{1}, duration{2}, 3, duration{4}, 5});
+  check_wire<8>(
+    run_work{"w", true, duration{1}, duration{2}, 3, duration{4}, 5, 6});
   check_wire<2>(stop_runs{4, stop_mode::now});
   check_wire<2>(run_result{exit_mode::retired, 5});
   check_wire<5>(elect{"w", true, duration{1}, duration{2}, 3});
@@ -375,8 +378,8 @@ BOOST_AUTO_TEST_CASE(what_is_asked_of_a_fleet_arrives_whole) {
   check_wire<2>(resume_report{{wanted}, {wanted, wanted}});
   check_wire<8>(handover_request{
     {"w"}, "a", "b", "by", "why", duration{1}, duration{2}, duration{3000}});
-  check_wire<7>(
-    trigger_request{"w", "by", "why", true, duration{1}, {"v"}, "p"});
+  check_wire<9>(trigger_request{
+    "w", "by", "why", true, duration{1}, {"v"}, "p", "t", true});
   check_wire<5>(reset_request{"w", "by", "why", {"u", "v"}, "p"});
   check_wire<3>(
     reset_report{true, 1, {{"w", ec::lease_held, "held", true, 2}}});

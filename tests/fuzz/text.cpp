@@ -10,7 +10,9 @@
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/pool/next_run.hpp"
 #include "leasehold/process/checkpoint/checkpoint_protocol.hpp"
+#include "leasehold/process/output/output_tail.hpp"
 #include "leasehold/redis/redis_info.hpp"
+#include "leasehold/schedule/due_text.hpp"
 #include "leasehold/session/password.hpp"
 #include "leasehold/url/url_login.hpp"
 
@@ -165,12 +167,28 @@ void stored_runs(std::string_view text) {
     HOLDS(backend::record_from(to_bytes(*stored)) == stored);
 }
 
+void due_time(std::string_view text) {
+  static const fleet::schedule times{"0 2 * * 1-5", "Europe/Berlin"};
+  if (auto got = internal::parse_due(text); got.index() == 0)
+    HOLDS(std::get<0>(got) > 0);
+  if (auto got = internal::parse_due(text, &times); got.index() == 0)
+    HOLDS(times.latest(std::get<0>(got)) == std::get<0>(got));
+}
+
+void error_output(std::string_view text) {
+  process::output_tail tail;
+  tail.add(text);
+  HOLDS(tail.text().size() <= 512
+        && process::messages_in(tail.text(), 2).size() <= 512);
+}
+
 constexpr target all[] = {
   {"stored_runs", stored_runs}, {"configuration", configuration},
   {"durations", durations},     {"history", history_lines},
   {"redis_text", redis_text},   {"socket", socket_line},
   {"store_url", store_url},     {"work_id", work_id},
   {"secret_file", secret_file}, {"etcd_reply", etcd_reply},
+  {"due_time", due_time},       {"error_output", error_output},
 };
 
 } // namespace

@@ -468,6 +468,37 @@ BOOST_AUTO_TEST_CASE(a_roster_that_is_cut_short_does_not_show_the_group) {
   BOOST_TEST(names(*store, fleet::view_query()) == "leasehold:member/2 ");
 }
 
+BOOST_AUTO_TEST_CASE(a_group_triggers_and_cancels_only_its_own_work) {
+  using fleet::wish_kind;
+  auto server = serve(group);
+  auto store = open(server->address());
+  auto writes = [&](fleet::wish x, const std::string& holder) {
+    x.until_us = 1;
+    auto got = run(*store, operation::acquire(record_id(x), holder, 1h));
+    auto tok
+      = internal::token_access::make(record_id(x), holder, got.number, 0);
+    auto is_written
+      = run(*store, operation::checkpoint(tok, 1h, encode(x))).ok();
+    run(*store, operation::forget(tok));
+    return is_written;
+  };
+  fleet::wish own{.kind = wish_kind::trigger, .subject = "a/1"};
+  own.units["a/1"] = {};
+  BOOST_TEST(writes(own, "a/1"));
+  auto other = own;
+  other.subject = "b/1";
+  BOOST_TEST((!writes(other, "b/1") && !writes(other, "a/1")));
+  other = own;
+  other.units["b/1"] = {};
+  BOOST_TEST(!writes(other, "a/1"));
+  own.kind = wish_kind::handover;
+  BOOST_TEST(!writes(own, "a/1"));
+  own.units["a/1"].to = "ann (operator: none)";
+  BOOST_TEST(writes(own, "a/1"));
+  own.kind = wish_kind::pause;
+  BOOST_TEST(!writes(own, "a/1"));
+}
+
 BOOST_AUTO_TEST_CASE(a_group_learns_only_the_wishes_that_concern_it) {
   using fleet::wish_kind;
   join(root, {.holder_id = "own"}, {"a/1"});

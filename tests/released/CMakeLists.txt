@@ -66,6 +66,14 @@ foreach(commit IN LISTS beside)
   endforeach()
 endforeach()
 
+leasehold_test(released.7ce0ba6.repairs
+  COMMAND "${Python3_EXECUTABLE}" "${here}/../apps/program/run.py"
+          $<TARGET_FILE:leasehold> sqlite BesideEarlierVersion)
+set_tests_properties(released.7ce0ba6.repairs PROPERTIES
+  LABELS "released;consumer;realtime" FIXTURES_REQUIRED program_7ce0ba6
+  TIMEOUT 600 ENVIRONMENT
+  "LEASEHOLD_TEST_BEFORE_REPAIRS=${CMAKE_CURRENT_BINARY_DIR}/7ce0ba6/bin/leasehold")
+
 get_property(headers GLOBAL PROPERTY leasehold_components)
 list(TRANSFORM headers REPLACE ".+" "$<TARGET_PROPERTY:leasehold_\\0,HEADER_SET>")
 leasehold_test(released.enums

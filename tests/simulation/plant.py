@@ -181,8 +181,9 @@ BUGS = {
         "if (!BUG) cursor_.clear();"),
     "backoff_is_local": (
         "actors/leasehold/pool/next_run.cpp",
-        "if (!last || facts_",
-        "if (!last || (BUG && last->holder_id != rules_.holder_id) || facts_"),
+        "if (!last || facts_.past",
+        "if (!last || (BUG && last->holder_id != rules_.holder_id)"
+        " || facts_.past"),
     "crash_is_no_attempt": (
         "actors/leasehold/fleet/counting.cpp",
         "add_to(x.attempts,",

@@ -4,6 +4,7 @@
 #include "leasehold/backend/backend_serializer.hpp"
 #include "leasehold/backend/failed_with.hpp"
 #include "leasehold/backend/flow_limit.hpp"
+#include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/backend/router.hpp"
 #include "leasehold/backend/store_requests.hpp"
 #include "leasehold/compat/placement.hpp"
@@ -119,8 +120,11 @@ backend_serializer::behavior_type backend_serializer::make_behavior() {
     [this](const list_request& request) -> caf::result<backend::listing> {
       if (is_late(limit_here(this, request.not_after)))
         return failed_with<backend::listing>(ec::deadline_exceeded, late_text);
-      return guarded<backend::listing>(
-        [&] { return store_->list(request.query); });
+      return guarded<backend::listing>([&] {
+        auto page = store_->list(request.query);
+        undo_operator_lapses(page);
+        return page;
+      });
     },
     [this](const sweep_request& request) -> caf::result<backend::sweep_result> {
       if (is_late(limit_here(this, request.not_after)))
@@ -281,6 +285,8 @@ backend_serializer::execute(const std::vector<backend::operation>& ops) {
     return {};
   try {
     auto outcomes = store_->execute(ops);
+    for (auto& x : outcomes)
+      undo_operator_lapse(x.previous);
     if (outcomes.size() == ops.size())
       return outcomes;
     return all_failed(ops.size(), ec::unknown_outcome,

@@ -103,7 +103,7 @@ void alarm_keeper::fail(due_marker_ptr marker, const std::string& why) {
 }
 
 void alarm_keeper::count_failure(std::int64_t now_us, const std::string& why) {
-  auto pause = plan_.fail(now_us, store_.how.random->fraction());
+  auto pause = plan_.fail(now_us, store_.how.random->fraction(), why);
   how_.on_failure(
     "its alarm comes again in "
     + format_duration(std::chrono::floor<std::chrono::seconds>(pause)) + ": "
@@ -275,6 +275,10 @@ void alarm_keeper::on_read(const backend::outcome& got) {
   if (verdict_ != queue_head::blocked || x.has_begun)
     return;
   checked_us_ = now_us;
+  if (auto marker = checked_.lock();
+      marker && marker->is_triggered
+      && marker->tok.work_id() == marker_.work_id())
+    plan_.retry_now(now_us);
   if (x.times.empty() || x.times.front() > now_us) {
     verdict_ = queue_head::needless_alarm;
     return;

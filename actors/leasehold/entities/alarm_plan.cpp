@@ -2,6 +2,7 @@
 #include "leasehold/entities/alarm_plan.hpp"
 
 #include "leasehold/retry.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -21,6 +22,8 @@ constexpr std::uint32_t failures_until_retry_list = 4;
 // this number.
 constexpr std::size_t max_alarm_times = 16;
 
+constexpr std::size_t max_alarm_error_bytes = 400;
+
 // So many moves in a row are stored exactly.
 constexpr int exact_moves = 2;
 
@@ -37,6 +40,7 @@ void alarm_plan::load(const fleet::alarm_record& found) {
     add_time(at_us);
   exact_.failures = found.failures;
   exact_.due_us = found.due_us;
+  exact_.error = found.error;
 }
 
 void alarm_plan::add_time(std::int64_t at_us) {
@@ -68,6 +72,7 @@ void alarm_plan::confirm(std::int64_t served_us) {
     return;
   exact_.failures = 0;
   exact_.due_us = 0;
+  exact_.error.clear();
   std::erase_if(exact_.times, [&](auto x) { return asked_ || x <= served_us; });
   if (auto at_us = std::exchange(asked_, std::nullopt).value_or(0))
     add_time(at_us);
@@ -84,8 +89,15 @@ void alarm_plan::doubt() {
   asked_.reset();
 }
 
-duration alarm_plan::fail(std::int64_t now_us, double fraction) {
+void alarm_plan::retry_now(std::int64_t now_us) {
+  if (exact_.failures != 0 && !exact_.times.empty())
+    exact_.times.front() = std::min(exact_.times.front(), now_us);
+}
+
+duration alarm_plan::fail(std::int64_t now_us, double fraction,
+                          std::string_view why) {
   doubt();
+  exact_.error = utf8_prefix(why, max_alarm_error_bytes);
   if (exact_.failures++ == 0)
     exact_.due_us = exact_.times.empty() ? now_us : exact_.times.front();
   auto pause = retry_wait(

@@ -40,7 +40,10 @@ public:
 
   /// The handler of the alarm has failed. Returns the pause before the next
   /// attempt. `fraction` is random.
-  duration fail(std::int64_t now_us, double fraction);
+  duration fail(std::int64_t now_us, double fraction, std::string_view why);
+
+  /// Ends the pause after a failure, if there is one.
+  void retry_now(std::int64_t now_us);
 
   /// From now on the record has the exact time.
   void drop_slack();

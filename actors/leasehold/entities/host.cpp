@@ -2,6 +2,7 @@
 #include "leasehold/entities/host.hpp"
 
 #include "leasehold/backend/actor_port.hpp"
+#include "leasehold/entities/alarm_triggers.hpp"
 #include "leasehold/entities/delivery.hpp"
 #include "leasehold/entities/entity_table.hpp"
 #include "leasehold/lease_actor.hpp"
@@ -101,6 +102,8 @@ struct entity_host::parts {
                           requests, store,   roster,
                           lapsed,   scans,   host.options.random->next() >> 1};
   entity_table entities{runs, complaints};
+  /// Null for a singleton.
+  std::shared_ptr<alarm_triggers> triggers;
 };
 
 entity_host::entity_host(caf::actor_config& cfg, entity_options options,
@@ -165,6 +168,9 @@ entity_host::behavior_type entity_host::make_behavior() {
 }
 
 void entity_host::handle(wake&) {
+  if (auto markers = parts_->triggers ? parts_->triggers->take() : std::nullopt)
+    for (auto& x : parts_->scans)
+      x.trigger(*markers);
   if (parts_->io.on_wake()) {
     parts_->store.tick();
     parts_->shards.tick();
@@ -209,8 +215,9 @@ void entity_host::start_pool() {
   shards.timing.rerun = 1ms;
   shards.observer = options.observer;
   shards.random = options.random;
-  shards.fleet.observer
-    = std::dynamic_pointer_cast<fleet::observer>(options.observer);
+  shards.fleet.observer = parts_->triggers = std::make_shared<alarm_triggers>(
+    std::dynamic_pointer_cast<fleet::observer>(options.observer), options.type,
+    [to = address()] { tell_host(to, wake{}); });
   shards.fleet.name = options.type;
   shards.fleet.share = fleet::share_mode::move;
   shards.fleet.weight = options.weight;

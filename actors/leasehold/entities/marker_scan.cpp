@@ -51,7 +51,21 @@ marker_scan::marker_scan(store_calls& store, settings how)
 
 void marker_scan::rewind() {
   must_rewind_ = true;
+  sort_triggered();
   store_.io.wake_at(gained_at_ = store_.io.now());
+}
+
+void marker_scan::trigger(std::vector<token> markers) {
+  triggered_ = std::move(markers);
+  own_triggered_.clear();
+  sort_triggered();
+  store_.io.wake_at(store_.io.now());
+}
+
+void marker_scan::sort_triggered() {
+  for (auto& x : std::exchange(triggered_, {}))
+    if (auto name = fleet::marker_in(x.work_id()); name.list == how_.list)
+      (how_.is_own(name.id) ? own_triggered_ : triggered_).push_back(x);
 }
 
 void marker_scan::add(const token& marker) {
@@ -149,27 +163,45 @@ std::size_t marker_scan::claim_against(std::int64_t at_us) const {
   return std::max<std::size_t>(in_window_.size(), has_older ? 1 : 0);
 }
 
+bool marker_scan::has_room_for(std::int64_t at_us) {
+  return in_window_.size() + how_.taken_by_others(at_us) < how_.window
+         || set_waiting_aside();
+}
+
 void marker_scan::hand_over() {
-  for (auto now_us = store_.now_us(); !upcoming_.empty();) {
-    auto marker = upcoming_.begin()->second;
-    auto name = fleet::marker_in(marker.work_id());
-    if (name.at_us > now_us)
-      return store_.io.wake_at(moment_of(name.at_us));
-    if (in_window_.size() + how_.taken_by_others(name.at_us) >= how_.window
-        && !set_waiting_aside())
-      return;
-    upcoming_.erase(upcoming_.begin());
-    if (!how_.is_own(name.id))
-      continue;
-    in_window_.insert(marker.work_id());
-    taken_.insert(marker.work_id());
-    how_.on_due(
-      name.id, {new due_marker{marker, false, in_window_.size() > backlog_size},
-                [to = returned_](due_marker* x) {
-                  to->push_back(std::move(*x));
-                  delete x;
-                }});
+  auto now_us = store_.now_us();
+  while (!own_triggered_.empty() && has_room_for(now_us)) {
+    auto marker = std::move(own_triggered_.back());
+    own_triggered_.pop_back();
+    if (!taken_.contains(marker.work_id())
+        && !spent_.contains(marker.work_id()))
+      hand_on(marker, true);
   }
+  while (!upcoming_.empty()) {
+    auto marker = upcoming_.begin()->second;
+    auto at_us = fleet::marker_in(marker.work_id()).at_us;
+    if (at_us > now_us)
+      return store_.io.wake_at(moment_of(at_us));
+    if (!has_room_for(at_us))
+      return;
+    hand_on(marker, false);
+  }
+}
+
+void marker_scan::hand_on(const token& marker, bool is_triggered) {
+  auto id = fleet::marker_in(marker.work_id()).id;
+  upcoming_.erase(marker.work_id());
+  if (!how_.is_own(id))
+    return;
+  in_window_.insert(marker.work_id());
+  taken_.insert(marker.work_id());
+  how_.on_due(id,
+              {new due_marker{marker, false, in_window_.size() > backlog_size,
+                              is_triggered},
+               [to = returned_](due_marker* x) {
+                 to->push_back(std::move(*x));
+                 delete x;
+               }});
 }
 
 bool marker_scan::set_waiting_aside() {

@@ -22,6 +22,8 @@ struct due_marker {
   bool is_spent = false;
   /// Many others were being handled when its turn came.
   bool is_of_backlog = false;
+  /// An operator wants its failing alarm tried before its time.
+  bool is_triggered = false;
 };
 
 using due_marker_ptr = std::shared_ptr<due_marker>;
@@ -59,6 +61,10 @@ public:
   /// This process has stored a marker.
   void add(const token& marker);
 
+  /// Hands these markers over before their time, as far as they are in this
+  /// list and their shards are here or come here. Replaces an earlier call.
+  void trigger(std::vector<token> markers);
+
   /// Deletes a marker that no record names any more. During a backlog that
   /// waits for a while, so that the alarms come sooner.
   void remove(const token& marker);
@@ -83,6 +89,14 @@ public:
 private:
   void hand_over();
 
+  /// Whether a marker that is due at this time may be handed over.
+  bool has_room_for(std::int64_t at_us);
+
+  void hand_on(const token& marker, bool is_triggered);
+
+  /// Moves the markers of this process from `triggered_` to `own_triggered_`.
+  void sort_triggered();
+
   /// Takes the markers whose handlers wait out of a full window. Returns
   /// whether that has made room.
   bool set_waiting_aside();
@@ -105,6 +119,8 @@ private:
   settings how_;
   /// By work ID, which is the order of time.
   std::map<std::string, token> upcoming_;
+  std::vector<token> triggered_;
+  std::vector<token> own_triggered_;
   /// The markers that are handed over, or that pause before they come again.
   std::unordered_set<std::string> taken_;
   /// The markers that are handed over, unless they are set aside.

@@ -56,7 +56,8 @@ blocking::result<handover_report> hand_over(backend::store& store,
 /// Fails with `paused`; with invalid_argument if the unit is unknown or
 /// retired; and with deadline_exceeded and not_delivered if none starts it
 /// in time, after which the request is withdrawn. A run that is handed over is
-/// followed.
+/// followed. With `due`, it fails with not_due if that time has succeeded, and
+/// with lease_held if a run for another outlasts the timeout.
 blocking::result<trigger_report> trigger(backend::store& store,
                                          const trigger_request& request,
                                          const waiter& wait = wait_unless());
@@ -65,6 +66,16 @@ blocking::result<trigger_report> trigger(backend::store& store,
 blocking::result<reset_report> reset(backend::store& store,
                                      const reset_request& request,
                                      const waiter& wait = wait_unless());
+
+/// Fails with lease_held if the run does not stop in time. If the call
+/// fails or its process dies, a run that it has stopped resumes within 10 s.
+blocking::result<cancel_report> cancel_run(backend::store& store,
+                                           const cancel_request& request,
+                                           const waiter& wait = wait_unless());
+
+/// Fails with `fenced` unless the record has that token and is released.
+blocking::result<correction_report>
+correct_checkpoint(backend::store& store, const correction_request& request);
 
 /// Returns the units in byte order of their work IDs.
 blocking::result<std::vector<removed_unit>>

@@ -20,10 +20,13 @@ bool counts_as_failure(const run_record& run) {
          && (run.ending != run_ending::failed || run.note != run_note{});
 }
 
-/// Whether it was triggered between due times. It then has one attempt.
+/// Whether it was triggered beside a schedule. It then has one attempt.
 bool is_extra_run(const run_note& note) {
-  return note.standing && note.standing->is_triggered
-         && note.due_us < note.standing->owed_us;
+  if (!note.standing || note.standing->owed_us == 0)
+    return false;
+  return is_for_named_time(note)
+         || (note.standing->is_triggered
+             && note.due_us < note.standing->owed_us);
 }
 
 duration time_alive(const run_record& run) {
@@ -78,6 +81,26 @@ void add_failure(unit_standing& x, const run_record& run) {
   x.pause = {};
 }
 
+void add_success(unit_standing& x, const run_record& run) {
+  auto& note = run.note;
+  auto was_given_up = x.has_given_up;
+  forgive(x);
+  x.is_named = false;
+  if (x.owed_us == 0)
+    x.tried_us = 0;
+  // A run for a named time does the work of no other.
+  if (is_for_named_time(note) && note.due_us < x.missed_us)
+    x.has_given_up = was_given_up;
+  else
+    x.missed_us = 0;
+  if (note.next_us != 0)
+    settle(x, note.due_us, note.next_us);
+  else if (note.due_us != 0)
+    x.covered_us = note.due_us == x.owed_us ? x.owed_us : x.covered_us;
+  else if (x.owed_us != 0 && run.began_us >= x.owed_us && note.attempt == 0)
+    x.covered_us = run.began_us;
+}
+
 /// Undoes `settle` for the due time of a run.
 void reopen(unit_standing& x, const run_note& note) {
   constexpr duration tick = std::chrono::seconds{1};
@@ -103,11 +126,7 @@ bool count_run(unit_standing& x, const run_record& run) {
   }
   auto is_open = std::exchange(x.is_open, false) || !note.standing;
   if (is_success(run.ending)) {
-    forgive(x);
-    if (note.next_us != 0)
-      settle(x, note.due_us, note.next_us);
-    else if (x.owed_us != 0 && run.began_us >= x.owed_us && note.attempt == 0)
-      x.covered_us = run.began_us;
+    add_success(x, run);
     return false;
   }
   if (run.ending == run_ending::broken || !note.by.empty()) {
@@ -168,7 +187,7 @@ bool judge_failure(unit_standing& x, run_note& failure,
     failure.detail += "; gave up after " + counted(x.attempts, " attempt");
     x.spent_attempts = std::exchange(x.attempts, 0);
     if (failure.next_us != 0)
-      settle(x, failure.due_us, failure.next_us);
+      settle_missed(x, failure.due_us, failure.next_us);
   } else {
     return false;
   }
@@ -222,6 +241,15 @@ void turn_to(unit_standing& x, std::int64_t due_us) {
     clear_attempts(x);
 }
 
+void turn_to_named(unit_standing& x, std::int64_t due_us, bool has_failed) {
+  if (has_failed && x.tried_us > due_us && x.is_named) {
+    x.missed_us = std::max(x.missed_us, x.tried_us);
+    x.has_given_up = true;
+  }
+  turn_to(x, due_us);
+  x.is_named = true;
+}
+
 void settle(unit_standing& x, std::int64_t due_us, std::int64_t next_us) {
   x.owed_us = next_us;
   x.attempts = 0;
@@ -245,6 +273,12 @@ void settle(unit_standing& x, std::int64_t due_us, std::int64_t next_us) {
     all[1].first = all[0].first;
     all.erase(all.begin());
   }
+}
+
+void settle_missed(unit_standing& x, std::int64_t due_us,
+                   std::int64_t next_us) {
+  settle(x, due_us, next_us);
+  x.missed_us = due_us;
 }
 
 duration backoff_after(std::uint32_t failures, duration first,

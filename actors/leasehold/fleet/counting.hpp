@@ -12,6 +12,11 @@ namespace leasehold::fleet {
 /// Work without a schedule that has run for so long was well, however it ends.
 inline constexpr duration long_run = std::chrono::hours{24};
 
+/// Whether it is the note of a run for a time that somebody has named.
+inline bool is_for_named_time(const run_note& x) {
+  return x.due_us != 0 && x.next_us == 0;
+}
+
 /// Applies a run, as far as it has come, to the standing in its note or else to
 /// the last one. Returns whether the run has failed.
 bool count_run(unit_standing& x, const run_record& run);
@@ -23,6 +28,14 @@ bool uncount_crash(unit_standing& x, const run_record& lost);
 /// Whether the report of a loss could still lower the counts.
 inline bool rests_on_crashes(const unit_standing& x) {
   return !x.crashes.empty() || !x.crashed_attempts.empty();
+}
+
+/// Whether a triggered run is to go on, or a failed one to be retried. After
+/// the clock has gone back, the attempts may be those of a time that lies
+/// ahead.
+inline bool awaits_attempt(const unit_standing& x) {
+  return x.is_triggered
+         || (x.attempts != 0 && (x.owed_us == 0 || x.tried_us <= x.owed_us));
 }
 
 /// Applies the policy after `failure`, which `x` includes. Returns whether that
@@ -57,7 +70,14 @@ void forgive(unit_standing& x);
 /// Makes the attempts count for this due time.
 void turn_to(unit_standing& x, std::int64_t due_us);
 
+/// As `turn_to`, for a time that somebody has named. If the last run was for a
+/// later one and `has_failed`, that time stays missed.
+void turn_to_named(unit_standing& x, std::int64_t due_us, bool has_failed);
+
 /// Records that a due time needs no further run.
 void settle(unit_standing& x, std::int64_t due_us, std::int64_t next_us);
+
+/// The same for a due time that has had no success.
+void settle_missed(unit_standing& x, std::int64_t due_us, std::int64_t next_us);
 
 } // namespace leasehold::fleet

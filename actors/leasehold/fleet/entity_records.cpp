@@ -25,6 +25,7 @@ std::string encode(const alarm_record& x) {
   if (x.failures != 0) {
     out("failures", x.failures);
     out("due", x.due_us);
+    out("error", x.error);
   }
   if (x.has_begun)
     out("begun", x.has_begun);
@@ -47,6 +48,7 @@ alarm_record decode_alarm(const std::optional<std::string>& state) {
       x.times.push_back(std::min(at_us, latest_alarm_us));
     in("failures", x.failures);
     in("due", x.due_us);
+    in("error", x.error);
     in("final", x.is_final);
     in("begun", x.has_begun);
     in("marker", marker.work_id);

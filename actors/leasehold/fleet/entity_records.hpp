@@ -35,6 +35,9 @@ struct alarm_record {
   /// The handler was called, and its end is not stored yet.
   bool has_begun = false;
 
+  /// The beginning of the error of the last failure.
+  std::string error{};
+
   friend bool operator==(const alarm_record&, const alarm_record&) = default;
 };
 

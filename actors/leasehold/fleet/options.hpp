@@ -80,6 +80,19 @@ public:
 
 using observer_ptr = std::shared_ptr<observer>;
 
+/// When the units of a pool run. The fields are those of `options`, and the
+/// last two those of slot_timing.
+struct timetable {
+  std::optional<fleet::schedule> schedule{};
+  missed_mode missed = missed_mode::once;
+  duration jitter{0};
+  duration deadline{0};
+  duration late_after{0};
+  bool only_triggered = false;
+  duration rerun = std::chrono::seconds{1};
+  duration backoff = std::chrono::seconds{1};
+};
+
 struct options {
   /// Pools with the same name share their units. Without a name, pools with the
   /// same work IDs do.
@@ -126,6 +139,10 @@ struct options {
   /// names this pool and no unit puts its list in doubt, so no removals are
   /// recorded meanwhile. Must not block. May be null.
   std::function<std::vector<member_problem>()> current_problems{};
+  /// Replaces the options that it returns, for a timetable that changes while
+  /// the pool runs. A change applies within a poll, and stops no run. Called
+  /// from several threads at once, and must not block. May be null.
+  std::function<timetable()> current_timetable{};
 };
 
 } // namespace leasehold::fleet

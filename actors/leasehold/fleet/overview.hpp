@@ -184,6 +184,9 @@ struct type_health {
   std::uint32_t troubled = 0;
   std::string trouble{};
 
+  /// The last error of the alarm of `example_id`, if that is known.
+  std::string example_error{};
+
   static constexpr std::uint32_t most_counted = 1000;
 };
 

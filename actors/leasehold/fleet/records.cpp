@@ -8,12 +8,17 @@
 #include "leasehold/support/text.hpp"
 
 #include <algorithm>
+#include <array>
 
 namespace leasehold::fleet {
 
 namespace {
 
 constexpr std::string_view group_mark = "\ngroup ";
+
+// Earlier versions ignore a wish under this name, so that none of them takes it
+// for a plain trigger.
+constexpr const char* timed_trigger_name = "trigger-due";
 
 template <class F>
 void each_key(member& x, F&& f) {
@@ -42,6 +47,7 @@ void each_key(member& x, F&& f) {
   f("places", x.places);
   f("list", x.list);
   f("removals", x.removals);
+  f("repairs", x.knows_repairs);
   f("roster", x.roster);
 }
 
@@ -63,6 +69,13 @@ void each_key(wish& x, F&& f) {
   f("exact", x.is_exact);
 }
 
+/// These are written only for a named time.
+template <class F>
+void each_key_of_time(transfer& x, F&& f) {
+  f("due", x.due_us);
+  f("discard", x.discards);
+}
+
 template <class F>
 void each_key(transfer& x, F&& f) {
   f("from", x.from);
@@ -79,7 +92,21 @@ std::string_view work_id_problem(std::string_view id) noexcept {
 }
 
 std::string record_id(const wish& x) {
-  return wish_work_id(to_string(x.kind), x.subject, x.is_exact);
+  auto names_time = !x.units.empty() && x.units.begin()->second.due_us != 0;
+  return wish_work_id(names_time ? timed_trigger_name : to_string(x.kind),
+                      x.subject, x.is_exact);
+}
+
+std::string writer_of(const wish& x) {
+  if (x.kind == wish_kind::trigger || x.kind == wish_kind::handover)
+    return x.subject;
+  return x.by.empty() ? "operator" : x.by;
+}
+
+bool is_wish_about(std::string_view work_id, std::string_view subject) {
+  return std::ranges::any_of(
+    std::array{"trigger", timed_trigger_name, "handover"},
+    [&](auto* kind) { return wish_work_id(kind, subject, false) == work_id; });
 }
 
 std::string encode(member x) {
@@ -98,6 +125,8 @@ std::string encode(wish x) {
   for (auto& [work_id, what] : x.units) {
     out("unit", work_id);
     each_key(what, out);
+    if (what.due_us != 0)
+      each_key_of_time(what, out);
   }
   return out.text;
 }
@@ -133,15 +162,18 @@ std::optional<wish> decode_wish(const backend::row& record) {
   wish x;
   transfer* current = nullptr;
   for (line_reader in{*record.state}; in.next();) {
-    if (in.key == "unit")
+    if (in.key == "unit") {
       current = &x.units[in.text()];
-    else if (current != nullptr)
+    } else if (current != nullptr) {
       each_key(*current, in);
-    else
+      each_key_of_time(*current, in);
+      current->due_us = std::min(current->due_us, latest_alarm_us);
+    } else {
       each_key(x, in);
+    }
   }
-  for (auto kind : {wish_kind::pause, wish_kind::handover, wish_kind::drain,
-                    wish_kind::trigger}) {
+  for (auto kind : {wish_kind::trigger, wish_kind::pause, wish_kind::handover,
+                    wish_kind::drain}) {
     x.kind = kind;
     if (record_id(x) == record.work_id)
       return x;

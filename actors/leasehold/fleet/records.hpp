@@ -24,6 +24,13 @@ std::string_view work_id_problem(std::string_view id) noexcept;
 
 std::string record_id(const wish& x);
 
+/// The holder ID under which a wish is written. For a trigger or a handover it
+/// is the subject, by which a node can tell whose work each call is about.
+std::string writer_of(const wish& x);
+
+/// Whether `work_id` is the record of a trigger or a handover of this subject.
+bool is_wish_about(std::string_view work_id, std::string_view subject);
+
 std::string encode(member x);
 
 std::string encode(wish x);

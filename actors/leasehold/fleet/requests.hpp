@@ -138,7 +138,8 @@ struct handover_report {
 };
 
 /// Has a member run a unit now, whatever its schedule, backoff or quarantine.
-/// If the unit is running already, that run answers the request.
+/// If the unit is running already, that run answers the request. "TYPE:ID", or
+/// the prefix "TYPE:", has the failing alarms of those entities tried now.
 struct trigger_request {
   std::string work_id{};
   /// Who asks, and why. At most 512 bytes each.
@@ -153,6 +154,12 @@ struct trigger_request {
   /// empty. The report then has only `units`.
   std::vector<std::string> work_ids{};
   std::string prefix{};
+  /// The past time that the run is for, such as "2027-03-01T02:00:00Z". With a
+  /// schedule it must be a due time, and a date means the due time of that day.
+  /// The schedule stays as it is.
+  std::string due{};
+  /// With `due`: discard the unfinished checkpoint of another time.
+  bool discards = false;
 };
 
 /// One unit of several. A request for it alone would have failed with `code`
@@ -213,6 +220,48 @@ struct reset_report {
   std::uint32_t failures = 0;
   /// In byte order of their work IDs.
   std::vector<reset_unit> units{};
+};
+
+/// Stops the current run of a unit or its retries, and gives their due time up
+/// without a failure. The unit must have a schedule, or wait for triggers.
+struct cancel_request {
+  std::string work_id{};
+  /// Who asks, and why. At most 512 bytes each.
+  std::string by{};
+  std::string reason{};
+  /// How long the holder may take to release its lease.
+  duration timeout = std::chrono::seconds{60};
+};
+
+struct cancel_report {
+  /// False if no run was under way or to be retried, or if it ended by itself.
+  bool is_changed = false;
+  /// The due time that was given up; 0 if the run had none.
+  std::int64_t due_us = 0;
+  /// The holder whose run was stopped; empty if there was none.
+  std::string holder_id{};
+};
+
+/// Replaces the checkpoint of a unit whose lease was released. That counts as
+/// no run, and changes nothing else but the token.
+struct correction_request {
+  std::string work_id{};
+  /// The token that its record must have.
+  std::int64_t number = 0;
+  /// Empty clears the checkpoint.
+  std::string state{};
+  /// Who asks, and why. At most 512 bytes each.
+  std::string by{};
+  std::string reason{};
+};
+
+struct correction_report {
+  /// The new token of its record.
+  std::int64_t number = 0;
+  /// The due time of the unfinished run that the checkpoint is for; else 0.
+  std::int64_t due_us = 0;
+  /// The unit runs afresh and has succeeded, so no run will find it.
+  bool is_spent = false;
 };
 
 /// Records that units were taken off their list, where no member has done so.

@@ -56,6 +56,8 @@ void add_run(unit_past& past, const run_record& run,
     past.spent_us = 0;
   }
   if (is_success(run.ending)) {
+    if (run.note.due_us != 0)
+      past.done_us = run.note.due_us;
     // With `history=off`, later runs leave no lines.
     auto is_last_success
       = record.details.success_began_us < run.ended_us + 1000;
@@ -65,6 +67,12 @@ void add_run(unit_past& past, const run_record& run,
         && past.last->holder_id != run.holder_id)
       past.mended = past.last->number;
   }
+  if (is_success(run.ending) && !run.note.is_lock)
+    past.unfinished_us = 0;
+  else if (!run.note.is_lock
+           && (past.unfinished_us == 0 || run.note.discarded_us != 0
+               || !past.last || past.last->state_bytes == 0))
+    past.unfinished_us = run.began_us;
   past.found.reset();
 }
 
@@ -72,6 +80,9 @@ void note_end_of_round(unit_past& past, const run_record& line) {
   auto& x = past.standing;
   auto rerun = line.note.rerun;
   past.has_spent_state |= line.ending == run_ending::skipped;
+  // An operator has stored this state for the next run, not for the last round.
+  if (line.ending == run_ending::corrected && past.spent_us <= line.seen_us)
+    past.spent_us = 0;
   // After a short `rerun`, the end of a quarantine is still a retry.
   if (past.failed_us != 0 && rerun.count() != 0 && x.has_given_up
       && (x.attempts == 0
@@ -102,14 +113,15 @@ unit_past past_of(const backend::row& record, std::int64_t now_us) {
       past.standing = *run.note.standing;
       take_back_losses(past, losses, is_mark(run.ending));
     }
-    if (run.ending == run_ending::scheduled
+    if ((run.ending == run_ending::scheduled && !run.note.pool.empty())
         || run.ending == run_ending::removed)
       past.pool = run.note.pool;
     if (!is_mark(run.ending)) {
       add_run(past, run, record);
     } else if (past.last) {
       past.found = predecessor(*past.last, record.previous_exit);
-      if (run.ending == run_ending::reset)
+      if (run.ending == run_ending::reset
+          || run.ending == run_ending::cancelled)
         past.failed_us = 0;
     } else if (success_us == 0 && !record.state_bytes) {
       past.found.emplace();
@@ -118,6 +130,8 @@ unit_past past_of(const backend::row& record, std::int64_t now_us) {
     if (!is_mark(run.ending))
       past.last = std::move(run);
   }
+  if (!record.state_bytes)
+    past.unfinished_us = 0;
   // Clocks round in their own ways, and the next round starts on time.
   past.has_spent_state |= past.spent_us != 0 && past.spent_us <= now_us + 1000;
   return past;
@@ -131,7 +145,17 @@ bool turn_to_present(unit_past& past, std::int64_t now_us) {
   if (due_us > now_us || due_us <= x.tried_us)
     return false;
   turn_to(x, due_us);
+  x.is_named = false;
   return true;
+}
+
+std::optional<run_record> success_for(const backend::row& record,
+                                      std::int64_t due_us,
+                                      std::int64_t now_us) {
+  for (auto& run : runs_of(record, now_us))
+    if (is_success(run.ending) && run.note.due_us == due_us)
+      return run;
+  return std::nullopt;
 }
 
 bool awaits_first_run(const backend::row& record, std::int64_t now_us) {

@@ -36,6 +36,23 @@ struct unit_past {
   std::int64_t spent_us = 0;
   /// Between the due time of the last scheduled run and the next.
   std::int64_t interval_us = 0;
+  /// If its state is that of unfinished runs: when the first of them began.
+  std::int64_t unfinished_us = 0;
+
+  /// The due time that has succeeded last, if the history has one.
+  std::int64_t done_us = 0;
+
+  /// The due time that its state is unfinished for; 0 if there is none.
+  std::int64_t due_of_state() const {
+    return unfinished_us != 0 && standing.tried_us != done_us
+             ? standing.tried_us
+             : 0;
+  }
+
+  /// See run_note::discarded_us; 0 if its state is not unfinished.
+  std::int64_t time_of_state() const {
+    return due_of_state() != 0 ? due_of_state() : unfinished_us;
+  }
 };
 
 /// For a row with its details and history.
@@ -44,6 +61,10 @@ unit_past past_of(const backend::row& record, std::int64_t now_us);
 /// For a single run, which knows no schedule: turns to a due time that has come
 /// since the last attempt. Returns whether there is one.
 bool turn_to_present(unit_past& past, std::int64_t now_us);
+
+/// The run in its history that has succeeded for this due time, if one has.
+std::optional<run_record> success_for(const backend::row& record,
+                                      std::int64_t due_us, std::int64_t now_us);
 
 /// Whether the record only says when its unit is to run for the first time.
 bool awaits_first_run(const backend::row& record, std::int64_t now_us);

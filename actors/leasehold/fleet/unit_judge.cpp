@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The condition of a unit, and the problems that members have published.
+#include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/lateness.hpp"
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/fleet/places.hpp"
@@ -43,7 +44,8 @@ bool is_failing(const std::vector<run_record>& runs, std::int64_t now_us) {
   std::int64_t longest_us = 0;
   for (auto& x : runs) {
     auto length_us = (x.ended_us == 0 ? now_us : x.ended_us) - x.began_us;
-    if (is_success(x.ending) || x.is_detached || x.ending == run_ending::reset)
+    if (is_success(x.ending) || x.is_detached || x.ending == run_ending::reset
+        || x.ending == run_ending::cancelled)
       return false;
     if (x.ending == run_ending::failed)
       return duration{longest_us} < time_to_recover(
@@ -81,11 +83,13 @@ std::optional<run_progress> progress_of(const unit_report& x,
   if (auto found = record.state ? progress_in(*record.state) : std::nullopt)
     return found;
   // A run inherits the progress of the unfinished runs before it.
-  for (std::size_t i = 1; i < x.runs.size() && !x.runs[i].is_detached
-                          && !is_success(x.runs[i].ending);
-       ++i)
-    if (x.runs[i].note.progress)
-      return x.runs[i].note.progress;
+  for (auto& run : x.runs) {
+    if (run.is_detached || is_success(run.ending)
+        || run.ending == run_ending::corrected)
+      break;
+    if (run.note.progress || run.note.discarded_us != 0)
+      return run.note.progress;
+  }
   return std::nullopt;
 }
 
@@ -179,10 +183,16 @@ std::optional<run_note> unit_judge::expectation(unit_report& x,
   }
   auto run = std::find_if(x.runs.begin(), end,
                           [](auto& each) { return expects_runs(each.note); });
+  // A run for a named time knows nothing of the schedule.
+  if (x.standing.owed_us != 0)
+    if (auto own = std::find_if(
+          run, end, [](auto& each) { return each.note.next_us != 0; });
+        own != end && is_for_named_time(run->note))
+      run = own;
   auto result = run == end ? run_note{.pool = x.pool} : run->note;
   const auto* live = lister;
-  if (auto pool = pools_.find(result.pool);
-      lister == nullptr && pool != pools_.end() && !result.pool.empty()) {
+  if (auto pool = lister == nullptr ? pools_.find(result.pool) : pools_.end();
+      pool != pools_.end() && !result.pool.empty()) {
     // Earlier versions record no removals, so a roster is all there is.
     if (pool->second.second && listed.list == 0)
       return std::nullopt;
@@ -282,6 +292,7 @@ void unit_judge::decide(unit_report& x, const list_standing& listed,
 }
 
 unit_report unit_judge::judge(backend::row record, std::int64_t now_us) const {
+  internal::undo_operator_lapse(record, now_us);
   unit_report result{record.work_id};
   result.runs = runs_of(record, now_us);
   auto past = past_of(record, now_us);
@@ -294,7 +305,10 @@ unit_report unit_judge::judge(backend::row record, std::int64_t now_us) const {
     = std::max(record.updated_us, record.details.success_ended_us)
       > now_us + least_lateness.count();
   for (auto& run : result.runs) {
-    if (is_success(run.ending) || run.ending == run_ending::reset)
+    auto is_for_earlier_time = is_for_named_time(run.note)
+                               && run.note.due_us < result.standing.missed_us;
+    if ((is_success(run.ending) && !is_for_earlier_time)
+        || run.ending == run_ending::reset)
       break;
     result.has_skipped
       = result.has_skipped || run.ending == run_ending::skipped;

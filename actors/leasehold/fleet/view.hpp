@@ -96,6 +96,9 @@ struct member {
   /// How many removals it has recorded.
   std::uint32_t removals = 0;
   std::vector<member_problem> problems{};
+  /// It obeys triggers for a named time and for alarms, and knows the grant of
+  /// an operator. Earlier versions do not.
+  bool knows_repairs = false;
 
   friend bool operator==(const member&, const member&) = default;
 };
@@ -109,7 +112,8 @@ enum class wish_kind : std::uint8_t {
   /// that nobody else takes.
   drain,
   /// A member runs each of `units` now, unless a run has begun after the grant
-  /// that is named there. A single unit is also the `subject`.
+  /// that is named there. A single unit is also the `subject`. A unit may be
+  /// the marker of an alarm that is to be tried now.
   trigger,
 };
 
@@ -126,6 +130,13 @@ struct transfer {
 
   /// The only holder that may take it for now; empty = any other.
   std::string to{};
+
+  // A FLEET tells another process none of the rest.
+
+  /// trigger: the time that the run is for, if one is named; and whether it
+  /// discards the state of another time even without `afresh`.
+  std::int64_t due_us = 0;
+  bool discards = false;
 
   friend bool operator==(const transfer&, const transfer&) = default;
 };

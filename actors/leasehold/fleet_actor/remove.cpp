@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // An operator's call to record that units were taken off their list.
+#include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/removal.hpp"
@@ -15,7 +16,7 @@ class removal_call {
 public:
   removal_call(session steps, const removal_request& request)
     : steps_(std::move(steps)), request_(request),
-      by_(request.by.empty() ? "operator" : request.by) {
+      by_(name_or_operator(request.by)) {
     // nop
   }
 
@@ -106,7 +107,8 @@ private:
     auto now_us = steps_.now_us();
     if (!lacks_list_mark(*record, now_us, true))
       return {id};
-    auto got = steps_.apply(acquire_listed(*record, by_, writer_ttl));
+    auto holder = internal::operator_holder(by_, record->exit);
+    auto got = steps_.apply(acquire_listed(*record, holder, writer_ttl));
     if (got.also == ec::retire)
       return {id};
     removed_unit busy{id, ec::lease_held,
@@ -121,7 +123,7 @@ private:
               .reason = request_.reason,
               .pool = found.pool,
               .is_removed = true};
-    steps_.or_throw(steps_.apply(end_grant(*record, by_, got, mark)));
+    steps_.or_throw(steps_.apply(end_grant(*record, holder, got, mark)));
     if (mark && judge.may_be_run(id) && past_of(*record, now_us).last)
       hint_.units[id] = {};
     return mark ? removed_unit{.work_id = id, .is_changed = true} : busy;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // An operator's call to clear the failures of units.
+#include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet_actor/session.hpp"
@@ -25,9 +26,11 @@ std::optional<unit_standing> cleared(const backend::row& record,
 }
 
 /// Leaves the mark, unless the unit is running or retired.
-void write_reset(session& steps, run_note note, reset_unit& report) {
+void write_reset(session& steps, run_note note, exit_mode found,
+                 reset_unit& report) {
   auto& id = report.work_id;
-  auto op = backend::operation::acquire(id, note.by, writer_ttl);
+  auto op = backend::operation::acquire(
+    id, internal::operator_holder(note.by, found), writer_ttl);
   op.exit = exit_mode::retired;
   auto got = steps.acquire_within(op, longest_check);
   if (got.also == ec::retire)
@@ -38,8 +41,8 @@ void write_reset(session& steps, run_note note, reset_unit& report) {
                     + "; reset it when that run has ended";
     return;
   }
-  auto tok
-    = internal::token_access::make(id, note.by, steps.or_throw(got).number, 0);
+  auto tok = internal::token_access::make(id, op.holder_id,
+                                          steps.or_throw(got).number, 0);
   for (auto& record : steps.list(past_query(id)).rows)
     note.standing = cleared(record, steps.now_us(), report);
   steps.or_throw(steps.apply(mark(tok, got.previous.exit, note)));
@@ -55,7 +58,7 @@ std::vector<reset_unit> reset_each(session steps,
     reject("no work ID starts with " + printable(request.prefix)
            + "; check the prefix");
   run_note note{.ending = run_ending::reset,
-                .by = request.by.empty() ? "operator" : request.by,
+                .by = name_or_operator(request.by),
                 .reason = request.reason};
   // Members that have given a unit up for themselves do not poll its record. A
   // trigger that every run has answered makes them read it.
@@ -72,7 +75,7 @@ std::vector<reset_unit> reset_each(session steps,
         + printable(id) + " instead");
     auto& report = result.emplace_back(reset_unit{id});
     if (cleared(*record, steps.now_us(), report))
-      write_reset(steps, note, report);
+      write_reset(steps, note, record->exit, report);
     if (report.is_changed
         && past_of(*record, steps.now_us()).standing.has_given_up)
       hint.units[id] = {};

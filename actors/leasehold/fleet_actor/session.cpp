@@ -1,10 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet_actor/session.hpp"
 
+#include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/removal.hpp"
 #include "leasehold/fleet/row_finder.hpp"
+#include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet/unit_list.hpp"
+#include "leasehold/fleet/wishes.hpp"
+#include "leasehold/protocol/run_end.hpp"
 #include "leasehold/support/digest.hpp"
 #include "leasehold/support/text.hpp"
 
@@ -29,7 +34,13 @@ bool session::stands(const wish& x) {
 backend::listing session::list(const backend::list_query& query) {
   auto got = or_throw(store_.list(query));
   now_us_ = got.now_us;
+  internal::undo_operator_lapses(got);
   return got;
+}
+
+std::optional<backend::row> session::read_past(const std::string& work_id) {
+  auto rows = list(past_query(work_id)).rows;
+  return rows.empty() ? std::nullopt : std::optional{std::move(rows.front())};
 }
 
 void session::each_held(const std::string& prefix,
@@ -93,7 +104,38 @@ void session::rest(std::size_t rows) {
 }
 
 backend::outcome session::apply(const backend::operation& op) {
-  return store_.execute({&op, 1}).front();
+  auto got = store_.execute({&op, 1}).front();
+  internal::undo_operator_lapse(got.previous);
+  return got;
+}
+
+std::optional<borrowed_lease> session::borrow(const backend::row& record,
+                                              const std::string& by) {
+  auto op = backend::operation::acquire(
+    record.work_id, internal::operator_holder(by, record.exit), writer_ttl);
+  if (record.exit != exit_mode::retired)
+    op.exit = exit_mode::retired;
+  auto got = apply(op);
+  if (got.code == ec::lease_held || got.also == ec::retire)
+    return std::nullopt;
+  auto tok = internal::token_access::make(op.work_id, op.holder_id,
+                                          or_throw(got).number, 0);
+  if (is_unchanged(record, got))
+    return borrowed_lease{tok, std::move(got.previous)};
+  or_throw(apply(internal::undo(tok, got.previous.exit)));
+  return std::nullopt;
+}
+
+void session::leave_mark(const borrowed_lease& lease, const run_note& note) {
+  or_throw(apply(mark(lease.tok, lease.found.exit, note)));
+}
+
+void session::try_to_withdraw(const wish& x) {
+  (void)attempt([&] {
+    if (x.since_us != 0 && stands(x))
+      withdraw(x);
+    return true;
+  });
 }
 
 backend::outcome session::acquire_within(const backend::operation& op,
@@ -106,8 +148,7 @@ backend::outcome session::acquire_within(const backend::operation& op,
 }
 
 token session::lock(const wish& x) {
-  auto op = backend::operation::acquire(
-    record_id(x), x.by.empty() ? "operator" : x.by, writer_ttl);
+  auto op = backend::operation::acquire(record_id(x), writer_of(x), writer_ttl);
   auto got = or_throw(acquire_within(op, 2 * writer_ttl));
   return internal::token_access::make(op.work_id, op.holder_id, got.number,
                                       got.expires_us);
@@ -149,12 +190,37 @@ void check_work_id(std::string_view id) {
 }
 
 std::string trigger_subject(const wish& x) {
-  if (x.units.size() == 1)
-    return x.units.begin()->first;
+  if (x.units.size() <= 1)
+    return x.units.empty() ? "" : x.units.begin()->first;
   std::uint64_t digest = 0;
   for (auto& each : x.units)
     digest += internal::digest_of(each.first);
-  return "group " + internal::hex_digits(digest);
+  auto rest = " and group " + internal::hex_digits(digest);
+  return std::string{internal::utf8_prefix(x.units.begin()->first,
+                                           max_identifier_bytes - rest.size())}
+         + rest;
+}
+
+const member* member_for(const view& all, const unit_judge& judge,
+                         const std::string& work_id,
+                         const backend::row* record) {
+  if (auto pos = judge.named().find(work_id); pos != judge.named().end())
+    return pos->second;
+  if (record == nullptr)
+    return nullptr;
+  auto listed = list_standing_of(lines_of(*record, all.now_us));
+  auto pos = std::ranges::find(all.members, listed.pool, &member::pool);
+  return listed.is_of_pool && pos != all.members.end() ? &*pos : nullptr;
+}
+
+void require_repairs(const view& all, const member& who,
+                     std::string_view what) {
+  for (auto& x : all.members)
+    if (!x.knows_repairs && are_peers(x, who))
+      reject("member " + printable(x.holder_id) + " of pool "
+             + printable(x.pool) + " is of an earlier version, which does not "
+             + "know " + std::string{what}
+             + "; nothing was changed, so upgrade it and try again");
 }
 
 bool is_member(const view& all, std::string_view holder_id) {

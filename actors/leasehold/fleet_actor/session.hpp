@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/fleet/control.hpp"
+#include "leasehold/fleet/overview.hpp"
 #include "leasehold/fleet/row_finder.hpp"
 
 #include <functional>
@@ -13,6 +14,15 @@ namespace leasehold::fleet {
 
 /// A pool that only checks a unit gives it back within this time.
 inline constexpr duration longest_check = std::chrono::seconds{1};
+
+/// Every member reads a trigger with each poll.
+inline constexpr std::size_t most_triggered = 10'000;
+
+/// A free lease that an operator has taken, to leave a mark.
+struct borrowed_lease {
+  token tok;
+  prior found;
+};
 
 /// The steps that the calls of control.hpp share. All throw blocking::failure.
 class session {
@@ -36,6 +46,9 @@ public:
   /// Visits the records of these units, with their histories.
   void each_past(std::vector<std::string> work_ids,
                  const row_finder::on_row& visit);
+
+  /// The record of one unit, with its history.
+  std::optional<backend::row> read_past(const std::string& work_id);
 
   /// Visits the held leases whose work IDs begin with `prefix`.
   void each_held(const std::string& prefix,
@@ -64,6 +77,18 @@ public:
 
   /// Repeats an acquire while the lease is held, for so long at most.
   backend::outcome acquire_within(const backend::operation& op, duration limit);
+
+  /// Takes the lease of a record that was free. Nothing if another holder has
+  /// had it since it was listed.
+  std::optional<borrowed_lease> borrow(const backend::row& record,
+                                       const std::string& by);
+
+  /// Releases it with the exit that it had, and leaves `note` as a mark.
+  void leave_mark(const borrowed_lease& lease, const run_note& note);
+
+  /// Withdraws a wish that was written, unless it has been replaced. If that
+  /// fails, the wish lapses.
+  void try_to_withdraw(const wish& x);
 
   template <class Answer>
   Answer or_throw(Answer got) const {
@@ -100,6 +125,21 @@ void check_work_id(std::string_view id);
 
 bool is_member(const view& all, std::string_view holder_id);
 
+/// A member that lists the unit, or else one of the pool that had it last; null
+/// if none is running. `record` may be null.
+const member* member_for(const view& all, const unit_judge& judge,
+                         const std::string& work_id,
+                         const backend::row* record);
+
+/// Rejects the request if `who` or one of its peers would not understand
+/// `what`.
+void require_repairs(const view& all, const member& who, std::string_view what);
+
+/// `by` as the history shows it.
+inline std::string name_or_operator(const std::string& by) {
+  return by.empty() ? "operator" : by;
+}
+
 /// Whether a trigger or a reset is for several units.
 template <class Request>
 bool is_for_several(const Request& x) {
@@ -120,7 +160,7 @@ std::set<std::string> checked_names(const Request& x) {
   return names;
 }
 
-/// The `subject` of a trigger for these units.
+/// The `subject` of a trigger for these units. It begins with the first.
 std::string trigger_subject(const wish& x);
 
 /// Returns what `steps` returns or throws.

@@ -6,7 +6,9 @@
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/standing.hpp"
+#include "leasehold/fleet_actor/named_time.hpp"
 #include "leasehold/fleet_actor/session.hpp"
+#include "leasehold/fleet_actor/trigger_alarms.hpp"
 
 namespace leasehold::fleet {
 
@@ -16,8 +18,6 @@ namespace {
 
 // How long a run that was cut short may wait for its successor.
 constexpr duration successor_limit = 10s;
-// Every member reads the wish with each poll.
-constexpr std::size_t most_triggered = 10'000;
 
 class trigger_call {
 public:
@@ -29,15 +29,38 @@ public:
   }
 
   std::vector<triggered_unit> run() {
-    choose_units();
-    if (!call_.units.empty())
-      start_units();
+    auto all = to_view(steps_.list(view_query()));
+    auto named = checked_names(request_);
+    auto alarms = find_alarms(steps_, all, named, request_.prefix);
+    // A named time waits for its turn, and is checked anew after each run.
+    auto end_us = all.now_us + request_.timeout.count();
+    auto is_busy
+      = [](auto& x) { return x.second.report.code == ec::lease_held; };
+    for (;; all = to_view(steps_.list(view_query()))) {
+      choose_units(all, named, alarms.has_value());
+      if (steps_.now_us() >= end_us || std::ranges::none_of(units_, is_busy)) {
+        if (!call_.units.empty())
+          start_units();
+        if (steps_.now_us() >= end_us || units_.empty()
+            || !std::ranges::all_of(units_, is_busy))
+          break;
+      }
+      steps_.rest(1000 + units_.size());
+      units_.clear();
+      call_.units.clear();
+      call_.since_us = 0;
+    }
     while (request_.wait && read_runs() > 0)
       steps_.rest(1000 + units_.size());
     std::vector<triggered_unit> result;
-    result.reserve(units_.size());
+    if (alarms)
+      result = trigger_alarms(steps_, all, request_, *alarms);
     for (auto& [id, x] : units_)
       result.push_back(std::move(x.report));
+    std::ranges::sort(result, {}, &triggered_unit::work_id);
+    if (result.empty())
+      reject("no entity that starts with " + printable(request_.prefix)
+             + " has a failing alarm; there is nothing to try");
     return result;
   }
 
@@ -55,9 +78,8 @@ private:
     }
   };
 
-  void choose_units() {
-    auto named = checked_names(request_);
-    auto all = to_view(steps_.list(view_query()));
+  void choose_units(const view& all, const std::set<std::string>& named,
+                    bool has_entities) {
     unit_judge judge{all};
     auto ids = named;
     if (auto& prefix = request_.prefix; !prefix.empty()) {
@@ -72,7 +94,7 @@ private:
           ids.erase(x.work_id);
       });
     }
-    if (ids.empty())
+    if (ids.empty() && !has_entities)
       reject("no running pool has a unit that starts with "
              + printable(request_.prefix)
              + "; check the prefix, or start its pool");
@@ -86,8 +108,14 @@ private:
       // Any other holder may only use it as a lock.
       auto is_running
         = is_held(record, steps_.now_us()) && is_member(all, record.holder_id);
+      transfer call{.number = record.number - (is_running ? 1 : 0)};
+      if (x.awaits_start() && !request_.due.empty()) {
+        auto why = name_time(request_, all, member_for(all, judge, id, found),
+                             id, record, call);
+        x.report = {id, why.code, std::move(why.detail)};
+      }
       if (x.awaits_start())
-        call_.units[id].number = record.number - (is_running ? 1 : 0);
+        call_.units[id] = call;
     });
   }
 
@@ -122,12 +150,7 @@ private:
       await_starts();
       return true;
     });
-    // If this fails, the wish lapses.
-    (void)attempt([this] {
-      if (steps_.stands(call_))
-        steps_.withdraw(call_);
-      return true;
-    });
+    steps_.try_to_withdraw(call_);
     if (!waited.ok())
       throw blocking::failure{waited.why()};
     for (auto& [id, x] : units_)
@@ -188,13 +211,30 @@ private:
 
   void follow(followed& x, std::vector<run_record> runs) {
     auto& report = x.report;
+    auto& call = call_.units.at(report.work_id);
     std::ranges::reverse(runs);
     for (auto& run : runs) {
-      if (x.has_ended || run.number <= call_.units.at(report.work_id).number
-          || is_mark(run.ending)
-          || (run.ended_us == 0 && !run.note.standing
-              && steps_.now_us() - run.began_us < longest_check.count()))
+      if (x.has_ended || run.number <= call.number)
         continue;
+      if (run.ending == run_ending::cancelled && !x.awaits_start()) {
+        report.ending = report.note.ending = run_ending::stopped;
+        report.note.detail = "it was cancelled by " + printable(run.note.by);
+        x.has_ended = true;
+      }
+      // Each run for a named time notes its start.
+      if (is_mark(run.ending)
+          || (run.ended_us == 0 && !run.note.standing
+              && (call.due_us != 0
+                  || steps_.now_us() - run.began_us < longest_check.count())))
+        continue;
+      if (call.due_us != 0 && run.note.due_us != call.due_us) {
+        if (x.awaits_start())
+          report = {report.work_id, ec::lease_held,
+                    "another run of " + printable(report.work_id)
+                      + " came first; try again when it has ended"};
+        x.has_ended = true;
+        continue;
+      }
       if (x.awaits_start() || run.ended_us == 0)
         seen_us_ = x.seen_us = steps_.now_us();
       report.was_running |= run.number == x.found;
@@ -224,6 +264,8 @@ blocking::result<trigger_report> trigger(backend::store& store,
                                          const waiter& wait) {
   return attempt([&] {
     check_period("timeout", request.timeout);
+    if (request.discards && request.due.empty())
+      reject("only a run for a named time discards a checkpoint; name one");
     if (request.timeout == 0s)
       reject("a timeout of 0 leaves no member time to start; use a longer one");
     auto units = trigger_call{{store, wait}, request}.run();

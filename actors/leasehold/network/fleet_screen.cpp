@@ -2,6 +2,7 @@
 #include "leasehold/network/fleet_screen.hpp"
 
 #include "leasehold/backend/catalogue.hpp"
+#include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/support/digest.hpp"
@@ -17,6 +18,7 @@ namespace {
 
 /// Every pool of every group reads each member's record once a second.
 constexpr std::size_t max_member_bytes = std::size_t{32} * 1024;
+constexpr std::size_t max_wish_bytes = mebibyte;
 
 bool needs_only_wishes(const backend::list_query& x) {
   return (x.work_id.empty() ? x.prefix : x.work_id).starts_with(wish_prefix);
@@ -39,8 +41,10 @@ fleet_screen::fleet_screen(const access_rules& rules) : rules_(rules) {
 
 std::string fleet_screen::admit(backend::operation& op) const {
   if (op.kind != backend::op_kind::checkpoint || !op.state
-      || !fleet::is_member_record(op.work_id))
+      || !fleet::is_fleet_record(op.work_id))
     return {};
+  if (!fleet::is_member_record(op.work_id))
+    return op.state->empty() ? "" : refusal_of_wish(op);
   if (op.state->size() > max_member_bytes)
     return "a member's record of " + std::to_string(op.state->size())
            + " bytes is too large for this node; shorten the pool's name";
@@ -58,6 +62,29 @@ std::string fleet_screen::admit(backend::operation& op) const {
              "the pool, or use another node";
   *op.state += fleet::group_lines(*x, group_,
                                   families_.contains({"", x->pool, x->digest}));
+  return {};
+}
+
+std::string fleet_screen::refusal_of_wish(const backend::operation& op) const {
+  if (op.state->size() > max_wish_bytes)
+    return "a wish of " + std::to_string(op.state->size())
+           + " bytes is too large for this node; name fewer units";
+  backend::row record;
+  record.work_id = op.work_id;
+  record.state = op.state;
+  auto x = fleet::decode_wish(record);
+  if (!x || x->units.empty() || x->until_us == 0)
+    return "the state for " + printable(op.work_id)
+           + " describes no trigger; leave these records to leasehold";
+  for (auto& [work_id, what] : x->units) {
+    if (!rules_.may_see(work_id))
+      return "this node does not serve work " + printable(work_id)
+             + "; name only the work of its group";
+    // A cancel hands the unit over to its operator.
+    if (x->kind != fleet::wish_kind::trigger && !internal::operator_in(what.to))
+      return "this node's clients cannot hand over work; use the database, or "
+             "a node without prefixes";
+  }
   return {};
 }
 

@@ -20,8 +20,8 @@ class fleet_screen {
 public:
   explicit fleet_screen(const access_rules& rules);
 
-  /// Marks the state of a member as the group's. Returns why it must not be
-  /// stored, or nothing.
+  /// Marks the state of a member as the group's. Returns why that or a wish
+  /// must not be stored, or nothing.
   std::string admit(backend::operation& op) const;
 
   /// For the answer about a member's record, which may have been anybody's.
@@ -45,6 +45,8 @@ private:
   using family = std::tuple<std::string, std::string, std::uint64_t>;
 
   bool names_only_own_work(const fleet::member& x) const;
+
+  std::string refusal_of_wish(const backend::operation& op) const;
 
   /// Removes other groups' members, and notes who the group's own are.
   void screen_members(backend::listing& source);

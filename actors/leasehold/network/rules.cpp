@@ -2,6 +2,8 @@
 #include "leasehold/network/rules.hpp"
 
 #include "leasehold/backend/catalogue.hpp"
+#include "leasehold/backend/operator_grant.hpp"
+#include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/unit_list.hpp"
 #include "leasehold/support/text.hpp"
 
@@ -82,10 +84,16 @@ bool access_rules::owns_holder(std::string_view holder_id) const {
 
 std::string access_rules::refusal_of(const backend::operation& op) const {
   if (is_restricted() && fleet::is_fleet_record(op.work_id)
-      && !fleet::is_member_record(op.work_id))
-    return "this node's clients cannot pause or hand over work, or trigger it; "
-           "use the "
+      && !fleet::is_member_record(op.work_id)) {
+    // See fleet::writer_of. The screen checks what the wish says.
+    if (hides_work() && may_see(op.holder_id)
+        && fleet::is_wish_about(op.work_id, op.holder_id))
+      return {};
+    return "this node's clients cannot pause or hand over work, and can "
+           "trigger "
+           "or cancel it only under the node's work prefixes; use the "
            "database, or a node without prefixes";
+  }
   if (!may_see(op.work_id) && !fleet::is_member_record(op.work_id)) {
     std::string known;
     for (auto& prefix : rights_.work_prefixes)
@@ -93,7 +101,9 @@ std::string access_rules::refusal_of(const backend::operation& op) const {
     return "this node does not serve work " + printable(op.work_id)
            + "; use a work ID that starts with " + known;
   }
-  if (!op.holder_id.starts_with(rights_.holder_prefix))
+  auto is_operator = hides_work() && !fleet::is_member_record(op.work_id)
+                     && internal::operator_in(op.holder_id);
+  if (!op.holder_id.starts_with(rights_.holder_prefix) && !is_operator)
     return "this node does not serve holder " + printable(op.holder_id)
            + "; use a holder ID that starts with "
            + printable(rights_.holder_prefix);

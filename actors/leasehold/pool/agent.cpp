@@ -4,6 +4,7 @@
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/pool/own_problems.hpp"
+#include "leasehold/pool/timetable.hpp"
 #include "leasehold/protocol/call_repeats.hpp"
 
 #include <algorithm>
@@ -85,8 +86,7 @@ agent::agent(port& io, dispatcher& permits, settings how)
   self_.weight = std::max(how_.wanted.weight, 1u);
   self_.semaphore = how_.wanted.semaphore;
   self_.places = how_.wanted.places;
-  self_.late_after = how_.wanted.late_after;
-  self_.only_triggered = how_.wanted.only_triggered;
+  self_.knows_repairs = true;
 }
 
 // -- the life of the pool -----------------------------------------------------
@@ -356,6 +356,7 @@ void agent::on_read(const view_poller::news& what) {
       membership_.update(self_, what.got, what.tidies);
     }
   } else if (what.is_poll) {
+    follow_timetable();
     gather();
     replan();
     give_surplus();
@@ -529,6 +530,8 @@ void agent::describe_work() {
   auto& all = view_poller_.seen();
   self_.list = removals_.list();
   self_.removals = removals_.count();
+  self_.late_after = how_.wanted.late_after;
+  self_.only_triggered = how_.wanted.only_triggered;
   describe_problems();
   if (auto& times = how_.wanted.schedule; !times) {
     self_.rerun = self_.only_triggered ? 0s : how_.rerun;
@@ -599,6 +602,25 @@ void agent::give_surplus() {
 
 // -- time ---------------------------------------------------------------------
 
+void agent::follow_timetable() {
+  if (!how_.wanted.current_timetable
+      || !apply_timetable(how_.wanted.current_timetable(), how_.wanted,
+                          how_.rerun, how_.backoff))
+    return;
+  self_.rerun = {};
+  self_.due_us = self_.next_us = self_.schedule_id = 0;
+  self_.schedule.clear();
+  for (auto& x : permits_.units)
+    if (x.id != nullptr && !x.state.has_ended())
+      plan_anew(x);
+}
+
+void agent::plan_anew(unit& x) {
+  planner_.call(x);
+  if (x.state.is_waiting())
+    admit(x);
+}
+
 void agent::follow_handovers() {
   std::vector<std::string> awaited;
   std::int64_t count = 0;
@@ -631,16 +653,15 @@ void agent::follow_handovers() {
 }
 
 void agent::follow_trigger(const std::string& work_id) {
+  if (kind_of(work_id) == record_kind::marker)
+    return;
   // An operator may have declared it removed.
   if (!is_whole_roster(self_.roster))
     removals_.recheck(work_id);
-  if (auto* x = permits_.find(work_id)) {
-    planner_.call(*x);
-    if (x->state.is_waiting())
-      admit(*x);
-  } else {
+  if (auto* x = permits_.find(work_id))
+    plan_anew(*x);
+  else
     orders_.emplace_back(orders::revive{work_id});
-  }
 }
 
 } // namespace leasehold::fleet

@@ -139,6 +139,12 @@ private:
 
   void follow_handovers();
 
+  /// Applies options::current_timetable.
+  void follow_timetable();
+
+  /// Has the record of a unit read again before its next attempt.
+  void plan_anew(unit& x);
+
   void may_be_free(unit& x);
 
   void interrupt(unit& x, veto why);

@@ -37,6 +37,10 @@ public:
     auto& times = rules_.pool.schedule;
     if (!apply_policy() && !(times ? follow(*times) : follow_rerun()))
       start_or_back_off();
+    out_.discards_state
+      = facts_.discards && facts_.past.standing.tried_us != facts_.named_us;
+    out_.note.discarded_us
+      = out_.act == action::run ? facts_.past.time_of_state() : 0;
     if (facts_.has_history || x_.is_triggered)
       out_.note.standing = std::move(x_);
     return std::move(out_);
@@ -121,7 +125,8 @@ private:
 
   /// The fault may be this member's, so it must not be the one to give up.
   bool leaves_attempt_to_others() const {
-    auto is_extra = is_forced() && out_.note.due_us < x_.owed_us;
+    auto is_extra = is_forced() && x_.owed_us != 0
+                    && (x_.is_named || out_.note.due_us < x_.owed_us);
     if (!facts_.has_other_member
         || !(is_extra
              || is_last_attempt(facts_.is_called ? unit_standing{} : x_,
@@ -179,12 +184,40 @@ private:
     }
   }
 
+  // -- a time that an operator has named --------------------------------------
+
+  /// The named time that the next run is for; 0 if there is none. A plain
+  /// trigger repeats one that was given up, unless the unit `is_due`.
+  std::int64_t named_time(bool is_due) const {
+    if (facts_.named_us != 0)
+      return facts_.named_us;
+    auto goes_on
+      = x_.is_triggered || x_.attempts != 0
+        || (facts_.is_called && !is_due && !facts_.past.has_spent_state);
+    return x_.is_named && goes_on ? x_.tried_us : 0;
+  }
+
+  bool aim_at_named_time(std::int64_t time_us) {
+    out_.has_spent_state = x_.tried_us != time_us;
+    turn_to_named(x_, out_.note.due_us = time_us, facts_.past.failed_us != 0);
+    return false;
+  }
+
   // -- time -------------------------------------------------------------------
 
   bool follow_rerun() {
     has_ended_round_ = x_.has_given_up && x_.attempts == 0;
-    x_.schedule = x_.owed_us = x_.tried_us = x_.covered_us = 0;
+    // A run that has begun on a schedule outlasts the removal of that schedule.
+    if (x_.owed_us != 0 && x_.tried_us == x_.owed_us && x_.covered_us == 0) {
+      x_.is_named = true;
+      x_.is_triggered = x_.is_triggered || x_.attempts == 0;
+    }
+    x_.schedule = x_.owed_us = x_.covered_us = 0;
     x_.settled.clear();
+    if (auto time_us = named_time(false))
+      return aim_at_named_time(time_us);
+    x_.tried_us = x_.missed_us = 0;
+    x_.is_named = false;
     if (is_forced())
       return false;
     if (rules_.pool.only_triggered)
@@ -220,6 +253,13 @@ private:
     has_ended_round_ = x_.has_given_up && x_.attempts == 0;
     if (auto at_us = std::exchange(x_.covered_us, 0); at_us >= x_.owed_us)
       settle(x_, std::max(x_.owed_us, times.latest(at_us)), times.next(at_us));
+    note_missed_time();
+    // The time that is due anyway gets an ordinary run.
+    if (auto time_us = named_time(x_.owed_us <= now_us_);
+        time_us != 0 && (time_us != due_us_ || x_.owed_us > due_us_)) {
+      x_.schedule = former;
+      return aim_at_named_time(time_us);
+    }
     auto is_changed = former != 0 ? former != times.id()
                                   : times.latest(x_.owed_us) != x_.owed_us;
     // It came on the schedule while the clock was ahead.
@@ -233,7 +273,46 @@ private:
         open_us < x_.owed_us && open_us - next_us_ <= reopening_reach.count())
       return move_to(open_us, "the store's clock went back");
     x_.owed_us = first_open(times, x_.owed_us);
-    return x_.owed_us > now_us_ ? is_early() : take_due_time(times);
+    if (x_.owed_us > now_us_)
+      return is_early();
+    if (!is_earlier_run_cut_short())
+      return take_due_time(times);
+    out_.note.due_us = x_.tried_us;
+    out_.note.next_us
+      = x_.tried_us == x_.owed_us ? times.next(x_.owed_us) : x_.owed_us;
+    return false;
+  }
+
+  /// Earlier versions do not note which due time they have given up.
+  void note_missed_time() {
+    if (x_.missed_us == 0 && x_.has_given_up && !x_.is_named
+        && x_.tried_us < x_.owed_us
+        && facts_.details.success_began_us < x_.tried_us)
+      x_.missed_us = facts_.past.has_spent_state && due_us_ < x_.owed_us
+                       ? std::max(x_.tried_us, due_us_)
+                       : x_.tried_us;
+  }
+
+  /// Whether a run for an earlier due time would still be going on, had nobody
+  /// moved it. It then finishes first.
+  bool is_earlier_run_cut_short() const {
+    auto& last = facts_.past.last;
+    if (!last || facts_.named_us != 0 || last->note.next_us == 0
+        || last->note.due_us != x_.tried_us || x_.tried_us >= due_us_
+        || !(x_.tried_us == x_.owed_us || x_.is_triggered))
+      return false;
+    auto has_failed
+      = last->ending == run_ending::crashed
+          ? x_.failures > 1
+          : facts_.past.failed_us != 0
+              || (is_failure(last->ending) && last->ending != run_ending::lost);
+    auto would_lose_state = last->note.is_afresh
+                            && facts_.past.unfinished_us != 0
+                            && rules_.pool.missed == missed_mode::once
+                            && rules_.pool.deadline <= 0s;
+    return !has_failed
+           && (last->ended_us == 0 || would_lose_state
+               || is_within(resume_tolerance, last->ended_us));
   }
 
   bool was_known() const {
@@ -267,21 +346,20 @@ private:
     last.due_us = due_us_;
     last.next_us = next_us_;
     clear_attempts(x_);
-    settle(x_, due_us_, next_us_);
+    settle_missed(x_, due_us_, next_us_);
     x_.has_given_up = true;
     x_.pause = {};
     return give_up(last);
   }
 
   bool is_early() {
-    // A trigger repeats the due time that was given up, or one skipped since.
-    if (x_.has_given_up && x_.tried_us < x_.owed_us
-        && facts_.details.success_began_us < x_.tried_us) {
-      if (facts_.past.has_spent_state)
-        turn_to(x_, std::max(x_.tried_us, due_us_));
-      out_.note.due_us = x_.tried_us;
+    // A trigger makes up for the due time that was missed.
+    if (is_forced() && x_.missed_us != 0 && x_.missed_us < x_.owed_us) {
+      out_.has_spent_state = x_.tried_us != x_.missed_us;
+      turn_to(x_, out_.note.due_us = x_.missed_us);
       out_.note.next_us = x_.owed_us;
     }
+    x_.is_named = x_.is_named && !is_forced();
     auto until_us = x_.owed_us == 0 ? next_us_ : std::min(x_.owed_us, next_us_);
     return !is_forced()
            && wait(until_us + x_.offset.count(), x_.owed_us > next_us_);
@@ -290,6 +368,7 @@ private:
   bool aim_at_due_time() {
     out_.has_spent_state |= facts_.has_history && x_.tried_us != due_us_;
     turn_to(x_, due_us_);
+    x_.is_named = false;
     x_.owed_us = out_.note.due_us = due_us_;
     out_.note.next_us = next_us_;
     return false;
@@ -382,6 +461,8 @@ private:
     }
     if (!is_missed && !is_settled)
       return aim_at_due_time();
+    if (!is_settled)
+      x_.missed_us = due_us_;
     x_.owed_us = first_open(times, next_us_);
     return leave_mark(run_ending::skipped, is_settled
                                              ? "the store's clock jumped ahead"

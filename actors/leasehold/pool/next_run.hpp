@@ -58,6 +58,9 @@ struct unit_facts {
   std::int64_t suspect_us = 0;
   /// Without a history: it has failed here, and has attempts left.
   bool owes_retry = false;
+  /// The time that the trigger names, if any. See transfer::discards.
+  std::int64_t named_us = 0;
+  bool discards = false;
 };
 
 struct next_run {
@@ -79,6 +82,7 @@ struct next_run {
   run_note note = {};
   /// run: see slot_start.
   bool has_spent_state = false;
+  bool discards_state = false;
 };
 
 next_run plan_run(const run_rules& rules, const unit_facts& facts);

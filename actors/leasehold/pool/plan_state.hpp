@@ -30,7 +30,7 @@ enum class plan_event : std::uint8_t {
   /// It may try even beyond the pool's share.
   urge,
   // From the agent. These are legal in every stage.
-  /// A trigger names it.
+  /// A trigger names it, or the timetable has changed.
   call,
   /// A wish holds it back.
   bar,

@@ -32,6 +32,25 @@ bool has_unsaved_quarantine(const backend::row& record, std::int64_t now_us) {
              || lines[0].ending == run_ending::gave_up);
 }
 
+/// Adds the triggers that no run up to the token `last` has answered.
+void add_triggers(const view& all, std::int64_t last, unit_facts& facts) {
+  for (auto& each : all.wishes) {
+    auto pos = each.kind == wish_kind::trigger ? each.units.find(facts.work_id)
+                                               : each.units.end();
+    if (pos == each.units.end() || last > pos->second.number)
+      continue;
+    auto& call = pos->second;
+    // Only a history could tell a successor which time the state is for.
+    if (call.due_us != 0 && !facts.has_history)
+      continue;
+    facts.is_called = true;
+    if (call.due_us != 0) {
+      facts.named_us = call.due_us;
+      facts.discards = call.discards;
+    }
+  }
+}
+
 } // namespace
 
 planner::planner(port& io, dispatcher& permits, settings how)
@@ -80,7 +99,7 @@ void planner::check(const unit& x, const internal::slot_asks& grant) {
       {grant.index,
        {plan.act == next_run::action::run ? ec::none : ec::handover},
        {grant.number, std::move(plan.note), facts.past.found,
-        plan.has_spent_state}});
+        plan.has_spent_state, plan.discards_state}});
   });
   read_next();
 }
@@ -220,10 +239,7 @@ unit_facts planner::facts_of(unit& x, const backend::row* record,
   facts.state = known.digest_of == last ? known.digest : 0;
   facts.owes_retry = !facts.has_history && known.rests_until != long_ago;
   facts.refused_us = known.refused_us;
-  for (auto& each : how_.fleet.seen().wishes)
-    if (each.kind == wish_kind::trigger && each.units.contains(*x.id))
-      facts.is_called
-        |= std::max(last, known.started) <= each.units.at(*x.id).number;
+  add_triggers(how_.fleet.seen(), std::max(last, known.started), facts);
   add_pool_facts(x, known, facts);
   return facts;
 }

@@ -30,8 +30,8 @@ public:
     duration ttl;
     pool_observer_ptr observer;
     random_source_ptr random;
-    duration rerun;
-    duration backoff;
+    const duration& rerun;
+    const duration& backoff;
     /// Null if failures are not counted.
     std::function<failure_policy()> failures;
     /// Units may have to wait for their turn.
@@ -77,7 +77,7 @@ public:
   /// A wish holds the unit back. It is put on its schedule all the same.
   void on_barred(const unit& x);
 
-  /// A trigger names the unit.
+  /// A trigger names the unit, or the timetable has changed.
   void call(const unit& x);
 
   void forget(const unit& x);

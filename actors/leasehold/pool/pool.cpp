@@ -39,6 +39,7 @@ pool::pool(caf::actor_config& cfg, pool_options options)
   each.skips_retired = options.skips_retired;
   each.progress_within = options.progress_within;
   each.late_after = options.fleet.late_after;
+  each.current_timetable = options.fleet.current_timetable;
   shared_ = share(std::move(each));
   auto* facts = fleet::facts_of(shared_->lease);
   if (auto& x = options.fleet; x.places != 0 && facts != nullptr)

@@ -5,6 +5,7 @@
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/pool/fixed_pool.hpp"
+#include "leasehold/pool/timetable.hpp"
 #include "leasehold/settings/overrides.hpp"
 
 #include <unordered_set>
@@ -87,9 +88,15 @@ caf::error check(const pool_options& options) {
 }
 
 spawned<pool_actor> spawn_pool(caf::actor_system& sys, pool_options options) {
+  auto& x = options.fleet;
+  auto& timing = options.timing;
+  if (x.current_timetable) {
+    x.current_timetable
+      = [given = x.current_timetable] { return fleet::within_limits(given()); };
+    apply_timetable(x.current_timetable(), x, timing.rerun, timing.backoff);
+  }
   if (auto err = check(options))
     return err;
-  auto& timing = options.timing;
   if (auto err = internal::apply_overrides(sys, {{"idle", &timing.idle},
                                                  {"rerun", &timing.rerun},
                                                  {"backoff", &timing.backoff},
@@ -98,13 +105,14 @@ spawned<pool_actor> spawn_pool(caf::actor_system& sys, pool_options options) {
     return err;
   if (!options.current_failures)
     options.current_failures = [policy = options.failures] { return policy; };
-  auto& x = options.fleet;
-  if (x.only_triggered)
-    options.current_failures = [given = options.current_failures] {
-      auto policy = given();
-      policy.attempts = std::max(policy.attempts, 1u);
-      return policy;
-    };
+  if (x.only_triggered || x.current_timetable)
+    options.current_failures
+      = [given = options.current_failures, times = x.current_timetable] {
+          auto policy = given();
+          if (!times || times().only_triggered)
+            policy.attempts = std::max(policy.attempts, 1u);
+          return policy;
+        };
   x.deadline = std::min(x.deadline, max_duration);
   x.late_after = std::clamp(x.late_after, duration::zero(),
                             x.only_triggered ? duration::zero() : max_duration);

@@ -194,11 +194,13 @@ LEASEHOLD_INSPECT_EXTENDED(work_result, x.reason, (field("exit", x.exit)),
                            field("state", x.state), field("reason", tag),
                            field("note", x.note))
 LEASEHOLD_INSPECT(slot_stop, field("how", x.how))
-LEASEHOLD_INSPECT_EXTENDED(run_work, x.wait, (field("places", x.places)),
-                           field("work_id", x.work_id), field("wait", tag),
-                           field("poll", x.poll), field("timeout", x.timeout),
-                           field("ticket", x.ticket),
-                           field("at_most_every", x.at_most_every))
+LEASEHOLD_INSPECT_EXTENDED_TWICE(run_work, x.wait, (field("places", x.places)),
+                                 (field("due_us", x.due_us)),
+                                 field("work_id", x.work_id),
+                                 field("wait", tag), field("poll", x.poll),
+                                 field("timeout", x.timeout),
+                                 field("ticket", x.ticket),
+                                 field("at_most_every", x.at_most_every))
 LEASEHOLD_INSPECT(stop_runs, field("ticket", x.ticket), field("how", x.how))
 LEASEHOLD_INSPECT(run_result, field("exit", x.exit), field("number", x.number))
 LEASEHOLD_INSPECT(elect, field("name", x.name), field("wait", x.wait),
@@ -330,12 +332,12 @@ inspect_result<Inspector> inspect(Inspector& f, handover_request& x) {
 }
 LEASEHOLD_INSTANTIATE_INSPECT(LEASEHOLD_INSPECT_LINKAGE, handover_request)
 
-LEASEHOLD_INSPECT_EXTENDED(trigger_request, x.wait,
-                           (field("work_ids", x.work_ids),
-                            field("prefix", x.prefix)),
-                           field("work_id", x.work_id), field("by", x.by),
-                           field("reason", x.reason), field("wait", tag),
-                           field("timeout", x.timeout))
+LEASEHOLD_INSPECT_EXTENDED_TWICE(
+  trigger_request, x.wait,
+  (field("work_ids", x.work_ids), field("prefix", x.prefix)),
+  (field("due", x.due), field("discards", x.discards)),
+  field("work_id", x.work_id), field("by", x.by), field("reason", x.reason),
+  field("wait", tag), field("timeout", x.timeout))
 LEASEHOLD_INSPECT(triggered_unit, field("work_id", x.work_id),
                   field("code", x.code), field("detail", x.detail),
                   field("holder_id", x.holder_id), field("number", x.number),

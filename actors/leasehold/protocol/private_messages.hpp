@@ -67,6 +67,8 @@ struct slot_start {
   std::optional<prior> found{};
   /// The state is that of a success, or of another due time.
   bool has_spent_state = false;
+  /// Clear it even without `afresh`.
+  bool discards_state = false;
 };
 
 /// The other answer: release the grant unused.

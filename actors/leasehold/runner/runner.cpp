@@ -7,8 +7,10 @@
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/protocol/alarms.hpp"
+#include "leasehold/protocol/invariant.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/runner/runner.hpp"
+#include "leasehold/runner/start_plan.hpp"
 #include "leasehold/settings/overrides.hpp"
 #include "leasehold/slot/slot.hpp"
 
@@ -100,6 +102,8 @@ private:
   /// Between reads of the wishes, and between attempts during an outage.
   static constexpr duration poll_interval = std::chrono::seconds{1};
 
+  static constexpr std::int64_t second_us = 1'000'000;
+
   /// Short, since the store may be why the lease was lost.
   static constexpr duration loss_note_timeout = std::chrono::milliseconds{500};
 
@@ -136,6 +140,14 @@ private:
   caf::result<run_result> accept(run_work request) {
     if (exit_reason_)
       return ended();
+    if (request.due_us != 0
+        && (!poller_ || request.places != 0 || request.due_us < second_us
+            || request.due_us > fleet::latest_alarm_us))
+      return fail(ec::invalid_argument,
+                  "due_us " + std::to_string(request.due_us)
+                    + " cannot be used; it needs a time after 1970, "
+                      "obeys_wishes, and no places");
+    request.due_us -= request.due_us % second_us;
     is_hurried_ = false;
     do
       ++last_id_;
@@ -364,7 +376,6 @@ private:
     });
   }
 
-  /// A single run ignores the standing of its unit, but hands it on.
   void on_grant(const slot_asks& what) {
     // The report of a SLOT that was stopped may overtake its question.
     auto pos = calls_.find(what.index);
@@ -372,36 +383,31 @@ private:
       return;
     auto& x = pos->second;
     if (what.state == 0 || x.request.places != 0)
-      return admit(x, {what.number});
-    io_->list(
-      fleet::past_query(x.request.work_id),
-      [this, what, asker = x.actor.id()](const backend::listing& got) {
-        auto own = calls_.find(what.index);
-        if (own == calls_.end() || !own->second.actor
-            || own->second.actor.id() != asker)
-          return;
-        slot_start start{what.number};
-        if (is_outage(got.code))
-          return answer_grant(own->second.actor, start, {got.code, got.detail});
-        for (auto& record : got.rows) {
-          auto past = fleet::past_of(record, got.now_us);
-          fleet::note_progress(past.standing, what.state);
-          start.has_spent_state = options_->afresh
-                                  && (fleet::turn_to_present(past, got.now_us)
-                                      || past.has_spent_state);
-          start.note.standing = std::move(past.standing);
-          start.found = std::move(past.found);
-        }
-        admit(own->second, start);
-      });
+      return admit(x, {{what.number}});
+    io_->list(fleet::past_query(x.request.work_id),
+              [this, what, asker = x.actor.id()](const backend::listing& got) {
+                auto own = calls_.find(what.index);
+                if (own == calls_.end() || !own->second.actor
+                    || own->second.actor.id() != asker)
+                  return;
+                auto& whom = own->second;
+                auto plan
+                  = plan_start(whom.request, what, options_->afresh, got);
+                if (plan.refusal.code == ec::none)
+                  admit(whom, plan);
+                else
+                  answer_grant(whom.actor, plan.start, plan.refusal);
+              });
   }
 
-  void admit(call& whom, const slot_start& start) {
-    read_wishes(whom, call_stage::admitting, [this, start](call& x) {
+  void admit(call& whom, const start_plan& plan) {
+    read_wishes(whom, call_stage::admitting, [this, plan](call& x) {
       enter(x, call_stage::attempting);
-      x.number = start.number;
-      answer_grant(x.actor, start,
-                   poller_->verdict(x.request.work_id, holder_id_));
+      x.number = plan.start.number;
+      auto veto = poller_->verdict(x.request.work_id, holder_id_);
+      if (veto.code == ec::none && !plan.warning.empty())
+        (policy_.on_old_state ? policy_.on_old_state : log_line)(plan.warning);
+      answer_grant(x.actor, plan.start, std::move(veto));
     });
   }
 

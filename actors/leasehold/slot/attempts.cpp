@@ -33,10 +33,13 @@ void slot::begin_attempt(slot_start start) {
     start.found->state = std::move(found.state);
     found = std::move(*start.found);
   }
-  auto is_spent = options_->afresh
-                  && (start.has_spent_state
-                      || (found.state && found.exit == exit_mode::finished
-                          && follows_success(found)));
+  auto is_spent = start.discards_state
+                  || (options_->afresh
+                      && (start.has_spent_state
+                          || (found.state && found.exit == exit_mode::finished
+                              && follows_success(found))));
+  if (!is_spent || !found.state)
+    start.note.discarded_us = 0;
   if (!is_spent || !found.state)
     return note_start(std::move(start.note), is_spent);
   // In this order, since the note claims the state for this due time.
@@ -53,7 +56,8 @@ void slot::note_start(run_note start, bool follows_spent_state) {
   auto& found = x.held.found;
   auto& note = x.start = std::move(start);
   note.is_afresh = options_->afresh;
-  note.late_after = options_->late_after;
+  auto pace = options_->pace();
+  note.late_after = pace.late_after;
   if (options_->failures)
     x.policy = options_->failures();
   auto own = std::exchange(failed_, nullptr);
@@ -63,7 +67,7 @@ void slot::note_start(run_note start, bool follows_spent_state) {
   }
   if (!single_) {
     note.pool = options_->pool;
-    note.rerun = options_->has_schedule ? duration{0} : options_->timing.rerun;
+    note.rerun = pace.has_schedule ? duration{0} : pace.rerun;
   }
   auto standing = std::exchange(note.standing, {}).value_or(unit_standing{});
   if (standing != unit_standing{} || x.policy.attempts != 0
@@ -78,7 +82,8 @@ void slot::note_start(run_note start, bool follows_spent_state) {
   auto request = note_request(x.held.tok, note);
   // A start that the store has not heard of would be one attempt too many, and
   // its state would seem to be that of the due time before.
-  if (x.policy.attempts != 0 || (follows_spent_state && !single_))
+  if (x.policy.attempts != 0 || (follows_spent_state && !single_)
+      || fleet::is_for_named_time(note))
     return ask_before_start<prior>(std::move(request), [this] { on_start(); });
   post_anon(options_->lease, std::move(request));
   on_start();
@@ -109,7 +114,7 @@ void slot::end_attempt() {
   if (facts.is_cut_short && state_.stop == stop_mode::now)
     facts.stop = release_reason::stop;
   // On a schedule, only this due time is hopeless.
-  if (facts.work == ec::work_permanent && options_->has_schedule)
+  if (facts.work == ec::work_permanent && options_->pace().has_schedule)
     facts.work = ec::work_failed;
   auto verdict = verdict_on(facts);
   auto& result = *x.result;
@@ -173,15 +178,16 @@ slot::failure_count slot::count_failure(std::uint32_t state) const {
   if (result.code == ec::work_threw && has_singleton_ended()
       && x.control->link->has_served)
     fleet::clear_failures(standing);
-  standing.pause = fleet::backoff_after(standing.failures,
-                                        options_->timing.backoff, x.policy);
+  auto pace = options_->pace();
+  standing.pause
+    = fleet::backoff_after(standing.failures, pace.backoff, x.policy);
   if (note.detail.empty())
     note.detail = result.detail.empty() ? std::string{explain(result.code)}
                                         : result.detail;
   auto policy = x.policy;
   auto is_permanent
     = result.code == ec::work_permanent && x.overdue == ec::none;
-  if (is_permanent && !options_->has_schedule) {
+  if (is_permanent && !pace.has_schedule) {
     // Each member tries once, and its slot ends. The first reports it.
     out.gives_up = !std::exchange(standing.has_given_up, true);
   } else if (is_permanent) {

@@ -68,6 +68,8 @@ run_note slot::with_call(run_note result) const {
   if (single_->call.places != 0)
     fleet::note_place(result);
   result.period = single_->call.at_most_every;
+  result.due_us = run_->start.due_us;
+  result.discarded_us = run_->start.discarded_us;
   result.standing = run_->start.standing;
   result.is_afresh = run_->start.is_afresh;
   return result;

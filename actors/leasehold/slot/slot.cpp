@@ -341,6 +341,7 @@ void slot::on_grace_over() {
 void slot::settle() {
   auto verdict = verdict_on(run_->facts);
   auto result = verdict.result;
+  auto pace = options_->pace();
   if (run_->count && result != ec::fenced) {
     auto& [failure, gives_up] = *run_->count;
     if (gives_up)
@@ -348,9 +349,8 @@ void slot::settle() {
     failed_ = std::make_unique<unit_standing>(*failure.standing);
     if (failed_->is_quarantined)
       failed_->pause = max_duration;
-    else if (gives_up && !options_->has_schedule)
-      failed_->pause
-        = std::max(options_->timing.rerun, options_->timing.backoff);
+    else if (gives_up && !pace.has_schedule)
+      failed_->pause = std::max(pace.rerun, pace.backoff);
   }
   auto ended = std::exchange(run_, nullptr);
   auto& facts = ended->facts;
@@ -385,7 +385,7 @@ void slot::settle() {
         : result != lost && is_loss(lost) ? lost
                                           : ec::none,
         ended->detail, verdict.recorded, is_loss(lost) ? lost : ec::none},
-       due_.at_us != 0 ? std::nullopt : std::optional{options_->timing.rerun});
+       due_.at_us != 0 ? std::nullopt : std::optional{pace.rerun});
 }
 
 // -- effects ------------------------------------------------------------------
@@ -475,9 +475,10 @@ void slot::perform(unit_effect effect, const run_report& cause,
       return rest(due_in);
     case unit_effect::back_off: {
       auto is_counted = failed_ && !cause.tok.empty();
-      auto pause = is_counted ? failed_->pause : timing.backoff;
+      auto pace = options_->pace();
+      auto pause = is_counted ? failed_->pause : pace.backoff;
       // The backoff of a schedule is long by default, and its run is due.
-      if (!is_counted && is_outage(cause.code) && options_->has_schedule)
+      if (!is_counted && is_outage(cause.code) && pace.has_schedule)
         pause = std::min(pause, slot_timing{}.backoff);
       if (!is_counted || (failed_->attempts != 0 && !failed_->is_quarantined))
         observer.on_slot_backoff(work_id_, cause.tok, cause.code, cause.detail,
@@ -524,7 +525,7 @@ void slot::acquire() {
   } else {
     request.due = due_;
     request.due_is_optional
-      = !options_->has_schedule && due_ != backend::due_rule{};
+      = !options_->pace().has_schedule && due_ != backend::due_rule{};
     request.poll = options_->timing.idle;
     request.spread = request.poll / 5;
   }
@@ -545,7 +546,8 @@ void slot::check_wishes() {
     return begin_attempt({});
   auto needs_past
     = options_->failures
-      && (!follows_success(found) || (options_->afresh && found.state));
+      && (!follows_success(found) || (options_->afresh && found.state)
+          || (single_ && single_->call.due_us != 0));
   post(this, slot_asks{index_, run_->held.tok.number(), run_->held.due_ignored,
                        needs_past ? fleet::state_digest(found.state) : 0,
                        found.exit == exit_mode::none})
@@ -658,7 +660,7 @@ void slot::rest(std::optional<duration> time) {
   // Members wake at nearly the same time, so that each can take over from the
   // one that gets the unit.
   auto base
-    = admission_ ? std::min<duration>(options_->timing.rerun, 5s) : pause;
+    = admission_ ? std::min<duration>(options_->pace().rerun, 5s) : pause;
   sleep(pause - base + jittered(base, options_->random->fraction()));
 }
 

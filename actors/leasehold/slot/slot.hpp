@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/fleet/options.hpp"
 #include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/protocol/run_end.hpp"
@@ -16,6 +17,15 @@
 
 namespace leasehold::internal {
 
+/// What a SLOT needs of the timetable of its pool.
+struct slot_pace {
+  /// Due times or triggers take the place of `rerun`.
+  bool has_schedule = false;
+  duration rerun;
+  duration backoff;
+  duration late_after;
+};
+
 /// The options that all slots of a pool share.
 struct slot_options {
   lease_actor lease;
@@ -28,7 +38,7 @@ struct slot_options {
 
   /// Of a pool, for the history.
   std::string pool = {};
-  /// Due times or triggers take the place of `rerun`.
+  /// Read this, `late_after` and the pauses of `timing` through `pace`.
   bool has_schedule = false;
   bool needs_place = false;
   /// Null if failures are not counted.
@@ -42,6 +52,14 @@ struct slot_options {
   std::optional<foreign_work> foreign = {};
   bool skips_retired = false;
   duration progress_within{0};
+  std::function<fleet::timetable()> current_timetable = {};
+
+  slot_pace pace() const {
+    if (!current_timetable)
+      return {has_schedule, timing.rerun, timing.backoff, late_after};
+    auto x = current_timetable();
+    return {x.schedule || x.only_triggered, x.rerun, x.backoff, x.late_after};
+  }
 };
 
 /// Fills in the defaults and caps all durations at max_duration.

@@ -6,6 +6,7 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/absent_units.hpp"
+#include "leasehold/fleet/counting.hpp"
 #include "leasehold/session/source_parts.hpp"
 #include "leasehold/store/entities.hpp"
 #include "leasehold/store/fleet.hpp"
@@ -32,6 +33,21 @@
 namespace leasehold::app {
 
 namespace {
+
+/// The last success, except those that have made up a time before one that is
+/// still missed.
+std::int64_t timely_success_us(const fleet::unit_report& x) {
+  auto result = x.success_us();
+  for (auto& run : x.runs) {
+    if (!is_success(run.ending))
+      continue;
+    if (!fleet::is_for_named_time(run.note)
+        || run.note.due_us >= x.standing.missed_us)
+      return result == 0 ? run.ended_us : result;
+    result = 0;
+  }
+  return result;
+}
 
 /// The exit codes of plugins.
 enum plugin_code : std::uint8_t { plugin_ok, plugin_warning, plugin_critical };
@@ -238,14 +254,16 @@ private:
   verdict by_age(const fleet::unit_report& x, const fleet::view& all) const {
     if (x.is_removed)
       return by_condition(x, all);
+    auto success_us = timely_success_us(x);
     auto is_older = [&](duration limit) {
       return limit.count() != 0 && x.condition != fleet::unit_condition::retired
-             && (x.success_us() == 0 || x.is_misdated
-                 || all.now_us - x.success_us() > limit.count());
+             && (success_us == 0 || x.is_misdated
+                 || all.now_us - success_us > limit.count());
     };
-    auto text = x.success_us() == 0
-                  ? "has never succeeded"
-                  : "last succeeded " + time_ago(x.success_us(), all.now_us);
+    auto text
+      = success_us != 0 ? "last succeeded " + time_ago(success_us, all.now_us)
+        : x.success_us() != 0 ? "has lately succeeded only for earlier times"
+                              : "has never succeeded";
     if (x.condition != fleet::unit_condition::idle)
       text += ", and " + state_text(x, all);
     return {is_older(within_) || x.condition <= fleet::unit_condition::failed

@@ -4,14 +4,17 @@
 #include "leasehold/globals.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/base64.hpp"
+#include "leasehold/schedule/due_text.hpp"
 #include "leasehold/startup/in_run.hpp"
 #include "leasehold/store/choice.hpp"
+#include "leasehold/store/fleet.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/records.hpp"
+#include "leasehold/worker/holder.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -73,6 +76,7 @@ struct put_options {
   std::int64_t number = 0;
   std::string holder;
   std::string progress;
+  std::string reason;
   bool may_be_empty = false;
 };
 
@@ -83,26 +87,46 @@ void check_put(const globals& flags, const found_lease& found,
   auto& x = found.lease();
   auto now = found.got.now_us;
   require_token(flags, found, options.number, options.holder);
-  auto state = state_of(x, now);
-  if (state == "lapsed" || (state == "held" && !options.holder.empty()))
-    return;
-  if (state == "held")
+  if (state_of(x, now) == "held" && options.holder.empty())
     fail(exit_code::refused,
          fmt::format(
            "{} is {}, and its next checkpoint would overwrite this\n  stop the "
            "holder first, break the lease, or override with --holder {}",
            printable(x.work_id), standing(x, now), as_name(x.holder_id)));
-  fail(exit_code::refused,
-       fmt::format("{} is {}, so nothing can be stored under that token any "
-                   "more\n  store it from a command that runs under the lease",
-                   printable(x.work_id), standing(x, now)));
+}
+
+int put_released(const globals& flags, const found_lease& found,
+                 const put_options& options, std::string state) {
+  auto& work_id = found.lease().work_id;
+  auto answer = fleet::correct_checkpoint(
+    *found.session, {work_id, options.number, std::move(state), operator_name(),
+                     options.reason});
+  if (answer.why().code == ec::fenced)
+    fail(exit_code::refused, answer.why().detail);
+  auto got = require_value(found.source, std::move(answer));
+  if (got.is_spent)
+    complain(printable(work_id)
+             + " runs afresh and its last run has succeeded, so its next run "
+               "will not find this checkpoint");
+  if (!flags.quiet)
+    tell(fmt::format("replaced the checkpoint of {} (now token {}){}",
+                     printable(work_id), got.number,
+                     got.due_us == 0
+                       ? ""
+                       : "; to finish its run, use trigger or run with --due "
+                           + internal::due_text(got.due_us)));
+  return exit_code::ok;
 }
 
 int put_stored(const globals& flags, const put_options& options) {
+  require_text("--reason", options.reason);
   auto found = find_lease(flags, options.work_id);
   check_put(flags, found, options);
   backend::operation op;
   op.state = in_run::read_input(in_run::max_input_bytes, options.may_be_empty);
+  if (found.lease().exit != exit_mode::none)
+    return put_released(flags, found, options,
+                        std::move(op.state).value_or(""));
   op.kind = backend::op_kind::checkpoint;
   // A time in the past: the state changes, and the expiry stays as it is.
   op.ttl = -max_duration;
@@ -129,6 +153,10 @@ void add_put(CLI::App& cmd, globals& flags, chosen& run) {
     ->add_option(
       "--holder", options->holder,
       "With a work ID: store it even though this holder still holds the lease")
+    ->needs(work);
+  put_cmd
+    ->add_option("--reason", options->reason,
+                 "With a released work ID: why; shown in the history")
     ->needs(work);
   put_cmd->add_flag("--empty", options->may_be_empty,
                     "Accept empty input, which clears the checkpoint");
@@ -168,6 +196,7 @@ void add_checkpoint(CLI::App& app, globals& flags, chosen& run) {
   echo "$line $count" | leasehold checkpoint put
   leasehold checkpoint window || leasehold checkpoint stop-reason
   leasehold checkpoint get shard-7 -c leasehold.yaml
+  echo 401 | leasehold checkpoint put shard-7 --expect-token 412
 
 Inside a run, this talks to leasehold through LEASEHOLD_SOCKET. While the store
 is unavailable, put and get wait until --timeout or the end of the lease window.
@@ -177,9 +206,9 @@ store or leasehold is unavailable, 65 if the state is too large or empty, 74 if
 standard input is unreadable, 64 outside a run.
 
 With a work ID, it accesses the store directly, to inspect or repair a
-checkpoint. put then needs the lease's token, and fails with 77 if the token
-differs, the lease was released, or it is still held (unless --holder names the
-holder).
+checkpoint, which counts as no run. put then needs the lease's token, and fails
+with 77 if the token differs, or the lease is still held (unless --holder names
+the holder).
 
 put cannot tell whether the program piping into it failed halfway. To be
 safe, write to a file first and put the file once it is complete.)");

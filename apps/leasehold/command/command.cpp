@@ -17,8 +17,9 @@ void add_commands(CLI::App& app, globals& flags, chosen& run) {
                      add_detach, add_checkpoint});
   add_group("Look", {add_top, add_list, add_show, add_history, add_check,
                      add_where, add_members, add_status, add_watch});
-  add_group("Act", {add_trigger, add_reset, add_handover, add_pause, add_resume,
-                    add_verify, add_break, add_remove, add_forget, add_sweep});
+  add_group("Act", {add_trigger, add_cancel, add_reset, add_handover, add_pause,
+                    add_resume, add_verify, add_break, add_remove, add_forget,
+                    add_sweep});
   add_group("Set up", {add_schema, add_config, add_export, add_import,
                        add_unseal, add_bench, add_completion, add_version});
 }

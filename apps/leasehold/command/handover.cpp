@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/command/command.hpp"
-#include "leasehold/fleet/shards.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/interrupt.hpp"
 #include "leasehold/store/entities.hpp"
@@ -16,6 +15,7 @@
 #include <fmt/format.h>
 
 #include <map>
+#include <set>
 
 namespace leasehold::app {
 
@@ -31,9 +31,31 @@ struct handover_options {
   std::string drain = "1h";
 };
 
+using holder_set = std::set<std::string>;
+
+/// Those that were running at that time, and have reported since.
+holder_set members_alive_since(const backend::store_source& source,
+                               backend::store& from,
+                               std::chrono::steady_clock::time_point time) {
+  auto all = try_view(source, from);
+  auto age = std::chrono::steady_clock::now() - time;
+  auto time_us = all.now_us - std::chrono::floor<duration>(age).count();
+  holder_set result;
+  for (auto& x : all.members)
+    if (x.started_us <= time_us && x.updated_us > time_us)
+      result.insert(x.holder_id);
+  return result;
+}
+
 /// Why a unit is not where it was asked to go; empty if all is well.
 std::string_view handover_problem(const fleet::handed_unit& x,
-                                  const fleet::handover_request& request) {
+                                  const fleet::handover_request& request,
+                                  const holder_set& alive) {
+  if (x.result == handover_result::lapsed && alive.contains(x.from))
+    return "the holder is running, but has let the lease lapse because its "
+           "work "
+           "did not stop; see its log. The next holder resumes from the last "
+           "checkpoint";
   switch (x.result) {
     case handover_result::moved:
       return request.to.empty() || x.to == request.to
@@ -53,10 +75,11 @@ std::string_view handover_problem(const fleet::handed_unit& x,
              "instead";
     case handover_result::silent:
       return "the holder has neither released nor renewed the lease; if it is "
-             "dead, wait for the lease to lapse or use leasehold break";
+             "dead or its work hangs, wait for the lease to lapse or use "
+             "leasehold break";
     case handover_result::lapsed:
-      return "the lease lapsed, so the holder is dead or cut off; the next one "
-             "resumes from the last checkpoint";
+      return "the lease lapsed, so the holder is dead or cut off, or its work "
+             "hangs; the next one resumes from the last checkpoint";
     default:
       return "";
   }
@@ -91,10 +114,11 @@ void print_handover(const globals& flags, const fleet::handover_report& got) {
 
 /// Prints one line for each kind of problem, and returns the exit code.
 int judge_handover(const fleet::handover_report& got,
-                   const fleet::handover_request& request) {
+                   const fleet::handover_request& request,
+                   const holder_set& alive) {
   std::map<std::string_view, std::vector<std::string_view>> problems;
   for (auto& x : got.units)
-    if (auto why = handover_problem(x, request); !why.empty())
+    if (auto why = handover_problem(x, request, alive); !why.empty())
       problems[why].emplace_back(x.work_id);
   for (auto& [why, ids] : problems)
     complain(fmt::format(
@@ -122,29 +146,6 @@ fleet::handover_request checked_handover(const handover_options& options) {
   return request;
 }
 
-/// Fails if `name` is an entity, and names its shard.
-void refuse_entity(const backend::store_source& source, backend::store& from,
-                   const std::string& name) {
-  if (name.find(':') == name.npos)
-    return;
-  auto got = list_work_or_entity(from, {.work_id = name});
-  require_ok(source, got);
-  const auto& work_id = got.rows.empty() ? name : got.rows.front().work_id;
-  if (!fleet::is_entity_record(work_id))
-    return;
-  auto type = std::string{fleet::type_in(work_id)};
-  auto shard = type + "#INDEX";
-  if (auto all = fleet::read_view(from); all.ok())
-    for (auto& x : all->members)
-      if (x.pool == type && x.units > 0)
-        shard = fleet::shard_work_id(
-          type, fleet::shard_of(fleet::entity_id_in(work_id), x.units));
-  fail(exit_code::usage,
-       fmt::format("{} is an entity, which moves with its shard; use: "
-                   "leasehold handover {}",
-                   printable(name), shell_word(as_name(shard))));
-}
-
 int hand_over_work(const globals& flags, const handover_options& options) {
   auto request = checked_handover(options);
   auto source = choose_store(flags);
@@ -152,7 +153,8 @@ int hand_over_work(const globals& flags, const handover_options& options) {
   catch_interrupts();
   auto session = source.open();
   for (auto& id : request.work_ids)
-    refuse_entity(source, *session, id);
+    refuse_entity(source, *session, id, entity_verb::handover);
+  auto began = std::chrono::steady_clock::now();
   auto answer = fleet::hand_over(*session, request, wait_unless_interrupted);
   auto code = interrupted_exit;
   if (answer.matches(ec::cancelled)) {
@@ -160,7 +162,8 @@ int hand_over_work(const globals& flags, const handover_options& options) {
   } else {
     auto got = require_value(source, std::move(answer));
     print_handover(flags, got);
-    code = judge_handover(got, request);
+    code = judge_handover(got, request,
+                          members_alive_since(source, *session, began));
   }
   if (request.from.empty() || flags.quiet || wants_document(flags))
     return code;

@@ -182,7 +182,8 @@ Exits 1 if WORK has no record.
 
 crashed: the lease lapsed, and its holder was never heard of again. lost: it
 lapsed, and its holder lived to report that. broken: by leasehold break. No work
-ran for the lines gave_up, skipped, reset and scheduled.)");
+ran for the lines gave_up, skipped, reset, scheduled, removed, cancelled and
+corrected.)");
   auto& options = set_action(*cmd, flags, run, show_history);
   auto* work = cmd->add_option("work", options.work_id,
                                "The work ID (default: all work)");

@@ -4,6 +4,7 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/interrupt.hpp"
+#include "leasehold/store/entities.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
@@ -107,8 +108,11 @@ int pause_work(const globals& flags, const pause_options& options) {
     request.period = duration_flag("--for", options.period, 1s, max_duration);
   auto source = choose_store(flags);
   require_leases(source, "pause");
+  auto store = source.open();
+  refuse_entity(source, *store, request.prefix, entity_verb::pause,
+                !request.is_exact);
   catch_interrupts();
-  auto answer = fleet::pause(*source.open(), request, wait_unless_interrupted);
+  auto answer = fleet::pause(*store, request, wait_unless_interrupted);
   if (answer.matches(ec::cancelled))
     fail(interrupted_exit, "interrupted; to end the pause too: "
                              + resume_command(flags, request.prefix));

@@ -6,6 +6,7 @@
 #include "leasehold/process/start_failure.hpp"
 #include "leasehold/run/run_program.hpp"
 #include "leasehold/run/wait_display.hpp"
+#include "leasehold/schedule/due_text.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/config_file.hpp"
 #include "leasehold/store/first_contact.hpp"
@@ -54,6 +55,7 @@ struct run_words {
   std::string margin;
   std::string wait;
   std::string at_most_every;
+  std::string due;
   std::string late_after;
   std::string time_limit;
   CLI::Option* wait_option = nullptr;
@@ -198,6 +200,19 @@ std::vector<std::string> argv_of(const globals& flags, bool shell) {
   return {"/bin/sh", "-c", fmt::format("{}", fmt::join(flags.command, " "))};
 }
 
+std::int64_t read_due(const std::string& text) {
+  auto got = internal::parse_due(text);
+  if (auto* why = std::get_if<std::string>(&got))
+    fail(exit_code::usage, "--due " + *why);
+  auto due_us = std::get<std::int64_t>(got);
+  // Today's date is up to 14 hours ahead of UTC.
+  if (duration{due_us - system_store_clock()()} > 14h)
+    fail(exit_code::usage,
+         fmt::format("--due {} lies ahead; name a time that has come",
+                     internal::due_text(due_us)));
+  return due_us;
+}
+
 /// Fails if an option is invalid.
 run_settings check(const globals& flags, const run_words& words) {
   check_words(flags, words);
@@ -224,9 +239,12 @@ run_settings check(const globals& flags, const run_words& words) {
     result.late_after = reader.read("--late-after", words.late_after, 1s);
   if (result.is_election || result.is_lock)
     result.wait.reset();
-  if (!words.at_most_every.empty()) {
+  if (!words.due.empty())
+    result.due_us = read_due(words.due);
+  if (!words.at_most_every.empty())
     result.at_most_every
       = reader.read("--at-most-every", words.at_most_every, 1ms);
+  if (!words.at_most_every.empty() || !words.due.empty()) {
     // The present holder may fail. A pause, though, would pile up cron jobs.
     result.wait.reset();
     result.waits_for_resume = words.wait_option->count() > 0;
@@ -323,9 +341,10 @@ int run_words_of(const globals& flags, const run_words& words) {
              "others from running the same work");
   if (settings.places != 0)
     require_leases(source, "--places");
-  auto is_timed = settings.at_most_every > 0ms;
+  auto is_timed = settings.at_most_every > 0ms || settings.due_us != 0;
+  const auto* timing = settings.due_us != 0 ? "--due" : "--at-most-every";
   if (is_timed || !settings.contact.empty())
-    require_leases(source, is_timed ? "--at-most-every" : "--contact");
+    require_leases(source, is_timed ? timing : "--contact");
   // While an unused session exists, the check leaves a SQLite file open for the
   // one that takes the lease.
   auto unused = source.single_writer() ? source.open() : nullptr;
@@ -333,7 +352,7 @@ int run_words_of(const globals& flags, const run_words& words) {
                                words.wait_option->count() > 0 || is_timed);
   require_ok(source, ready);
   if (is_timed)
-    require_new_table(source, ready, "--at-most-every");
+    require_new_table(source, ready, timing);
   // Cron would mail a warning about something that this run does not need.
   if (ready.also == ec::schema_outdated
       && (!settings.contact.empty() || flags.verbose > 0))
@@ -464,6 +483,7 @@ void add_run(CLI::App& app, globals& flags, chosen& run) {
   leasehold run nightly -- ./export.sh --full
   leasehold run nightly --ttl 1m --wait 5m -- ./export.sh --full
   leasehold run nightly --at-most-every 20h -- ./export.sh --full
+  leasehold run nightly --afresh --due $(date -I) -- ./export.sh --full
 
 Exits with the command's exit code, or 128 + signal. Otherwise: 75 if someone
 else holds the lease; 79 if it was lost (the message says whether the command
@@ -485,12 +505,17 @@ leasehold schema apply once. With --config, store.schema decides.)");
     "less than this long ago; waits for a present holder, who may yet fail");
   cmd.add_flag("--afresh", words.settings.afresh,
                "Resume only unfinished work: a success clears the checkpoint");
+  cmd.add_option(
+    "--due", words.due,
+    "The date or time that the run is for. Exit with 0 instead of running if "
+    "it "
+    "has succeeded; with --afresh, resume only a checkpoint of that time");
   cmd.add_option("--late-after", words.late_after,
                  "Show the work as late if no success follows within this time "
                  "(default: twice --at-most-every)");
   cmd.add_option("--time-limit", words.time_limit,
                  "Stop the command after this long, and exit with 124");
-  add_places(cmd, words)->excludes("--at-most-every");
+  add_places(cmd, words)->excludes("--at-most-every")->excludes("--due");
   add_process_options(cmd, words);
   add_lease_options(cmd, words);
 }

@@ -2,6 +2,7 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/process/base64.hpp"
+#include "leasehold/schedule/due_text.hpp"
 #include "leasehold/store/entities.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/store/query.hpp"
@@ -45,6 +46,15 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
   line("state", to_text(state_cell(state_of(unit, now_us), on), on));
   if (is_trouble(unit.condition))
     line("problem", on_one_line(condition_text(unit, view)));
+  auto is_running = !unit.runs.empty() && unit.runs.front().ended_us == 0;
+  if (auto* run = is_running ? &unit.runs.front() : trouble_run(unit);
+      run != nullptr && run->note.due_us != 0)
+    line(is_running ? "running for" : "failed for",
+         internal::due_text(run->note.due_us));
+  if (auto who
+      = std::ranges::find(view.members, unit.pool, &fleet::member::pool);
+      who != view.members.end() && !unit.pool.empty() && !who->schedule.empty())
+    line("schedule", on_one_line(who->schedule));
   if (unit.standing.failures != 0)
     line("failures", fmt::format("{} in a row", unit.standing.failures));
   if (unit.standing.owed_us != 0 && unit.due_us != 0)
@@ -60,6 +70,8 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
     if (alarm.failures != 0)
       line("  failures", fmt::format("{} in a row since {}", alarm.failures,
                                      ago(alarm.due_us)));
+    if (!alarm.error.empty())
+      line("  last error", on_one_line(alarm.error));
   }
   auto* ended = ended_run(unit);
   line(x.exit == exit_mode::none ? "holder" : "last holder",
@@ -92,7 +104,7 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
   }
   line("previous exit", to_text(previous_ending_cell(unit, on), on));
   line("previous holder",
-       x.previous_holder_id.empty() ? "-" : shown_id(x.previous_holder_id));
+       x.previous_holder_id.empty() ? "-" : shown_holder(x.previous_holder_id));
   line("checkpoint", x.state_bytes ? fmt::format("{} bytes", *x.state_bytes)
                                    : std::string{"none"});
   if (x.state) {
@@ -118,8 +130,9 @@ int show_lease(const globals& flags, const show_options& options) {
   if (wants_document(flags)) {
     auto document = to_object(unit, view);
     if (!alarm.times.empty())
-      document["alarm"]
-        = {{"at", rfc3339(alarm.times.front())}, {"failures", alarm.failures}};
+      document["alarm"] = {{"at", rfc3339(alarm.times.front())},
+                           {"failures", alarm.failures},
+                           {"error", text_or_null(alarm.error)}};
     document["state_base64"]
       = x.state ? nlohmann::ordered_json(process::encode_base64(*x.state))
                 : nlohmann::ordered_json(nullptr);

@@ -4,6 +4,8 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/interrupt.hpp"
+#include "leasehold/schedule/due_text.hpp"
+#include "leasehold/store/entities.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/runs.hpp"
@@ -62,13 +64,15 @@ backend::store_source sign_and_open(const globals& flags, Request& request,
 }
 
 nlohmann::ordered_json unit_document(const fleet::triggered_unit& x) {
-  return {{"work_id", x.work_id},
-          {"holder_id", x.holder_id},
-          {"token", x.number},
-          {"was_running", x.was_running},
-          {"ending", to_string(x.ending)},
-          {"why", text_or_null(x.note.detail)},
-          {"stderr", text_or_null(x.note.output)}};
+  return {
+    {"work_id", x.work_id},
+    {"holder_id", x.holder_id},
+    {"token", x.number},
+    {"was_running", x.was_running},
+    {"due_at", text_or_null(x.note.due_us == 0 ? "" : rfc3339(x.note.due_us))},
+    {"ending", to_string(x.ending)},
+    {"why", text_or_null(x.note.detail)},
+    {"stderr", text_or_null(x.note.output)}};
 }
 
 nlohmann::ordered_json unit_document(const fleet::reset_unit& x) {
@@ -79,9 +83,14 @@ nlohmann::ordered_json unit_document(const fleet::reset_unit& x) {
 
 void tell_result(const fleet::triggered_unit& x,
                  const fleet::trigger_request& request) {
-  tell(fmt::format("{} {} on {} (token {})", printable(x.work_id),
-                   x.was_running ? "was running already" : "started",
-                   printable(x.holder_id), x.number));
+  tell(fmt::format(
+    "{} {} on {}{}{}", printable(x.work_id),
+    x.was_running ? "was running already" : "started", printable(x.holder_id),
+    x.number == 0 ? "" : fmt::format(" (token {})", x.number),
+    x.note.due_us == 0 ? "" : ", for " + internal::due_text(x.note.due_us)));
+  if (x.note.discarded_us != 0)
+    tell("it discarded the unfinished checkpoint of "
+         + internal::due_text(x.note.discarded_us));
   auto& why = x.note.detail;
   auto has_attempts_left = x.ending == run_ending::failed && x.note.standing
                            && x.note.standing->attempts != 0
@@ -119,6 +128,7 @@ int print_results(const globals& flags, const Request& request,
     if (result == exit_code::ok)
       result = x.code == ec::paused             ? exit_code::paused
                : x.code == ec::invalid_argument ? exit_code::usage
+               : x.code == ec::not_due          ? exit_code::refused
                                                 : exit_code::not_acquired;
     if (is_single)
       fail(result, x.detail);
@@ -166,7 +176,11 @@ int trigger_units(const globals& flags, const trigger_options& options) {
 int reset_units(const globals& flags, const fleet::reset_request& options) {
   auto request = options;
   auto source = sign_and_open(flags, request, "reset");
-  auto got = require_value(source, fleet::reset(*source.open(), request));
+  auto store = source.open();
+  refuse_entity(source, *store, request.prefix, entity_verb::reset, true);
+  for (auto& id : request.work_ids)
+    refuse_entity(source, *store, id, entity_verb::reset);
+  auto got = require_value(source, fleet::reset(*store, request));
   auto code = print_results(flags, request, got.units);
   if (!request.prefix.empty() && !wants_document(flags) && !flags.quiet)
     tell(fmt::format(
@@ -183,21 +197,32 @@ void add_trigger(CLI::App& app, globals& flags, chosen& run) {
   cmd->footer(R"(Examples:
   leasehold trigger nightly -c leasehold.yaml
   leasehold trigger nightly --wait --reason "input repaired"
+  leasehold trigger nightly --due 2027-03-01 --wait
   leasehold trigger --prefix tenant-
 
 A member runs it with the pool's command, user and environment. That ends a
 backoff or a quarantine, and leaves the schedule as it is. If the unit is
-running already, no second run starts.
+running already, no second run starts. For an entity, write TYPE:ID or --prefix
+TYPE: to have failing alarms tried now.
 
-Exits 0 once it has started, 75 if no member started it in time, and 80 if it is
-paused. With --wait: 0 for a success, the command's exit code or 128 + signal
-for a failure, 124 after a timeout, 79 if its holder crashed, and 80 or 81 if it
-was stopped. Of several units, the first that did not start decides, or else the
-first without a success.)");
+Exits 0 once it has started, 75 if no member started it in time, 80 if it is
+paused, and 77 if it has succeeded for the time in --due. With --wait: 0 for a
+success, the command's exit code or 128 + signal for a failure, 124 after a
+timeout, 79 if its holder crashed, and 80 or 81 if it was stopped. Of several
+units, the first that did not start decides, or else the first without a
+success.)");
   auto& options = set_action(*cmd, flags, run, trigger_units);
   auto& request = options.request;
   add_unit_choice(*cmd, request);
   cmd->add_flag("--wait", request.wait, "Wait for the end of the run");
+  auto* due = cmd->add_option(
+    "--due", request.due,
+    "Run it for this past due time, such as 2027-03-01T02:00:00Z; a date means "
+    "the due time of that day");
+  cmd
+    ->add_flag("--discard", request.discards,
+               "Discard the unfinished checkpoint of another due time")
+    ->needs(due);
   cmd
     ->add_option("--start-within", options.start_within,
                  "Withdraw the request if no member starts it in this time")

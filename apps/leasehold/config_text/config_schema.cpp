@@ -69,6 +69,10 @@ json schema_of(const config::option& decl) {
     }
     result["additionalProperties"] = false;
   }
+  if (decl.path == "pools[].schedule.cron") {
+    result["type"] = {"string", "array"};
+    result["items"]["type"] = "string";
+  }
   if (!decl.standard.empty())
     result["default"] = decl.standard;
   result["examples"] = {decl.example};

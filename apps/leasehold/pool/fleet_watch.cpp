@@ -36,7 +36,7 @@ void log_wishes(logger& log, const std::vector<fleet::wish>& some,
 struct fleet_watch::pool_reader {
   fleet_watch& owner;
   std::string pool;
-  std::optional<fleet::schedule> schedule;
+  live_settings_ptr live;
   std::shared_ptr<pool_board> board;
   std::int64_t next_due_us = 0;
 
@@ -44,12 +44,14 @@ struct fleet_watch::pool_reader {
     auto& log = owner.context_.log;
     if (x.kind == event_kind::fleet_view) {
       owner.note(*x.view);
-      if (!schedule || schedule->next(x.view->now_us) == next_due_us)
+      auto schedule = live->timetable().schedule;
+      auto due_us = schedule ? schedule->next(x.view->now_us) : 0;
+      if (std::exchange(next_due_us, due_us) == due_us)
         return;
-      next_due_us = schedule->next(x.view->now_us);
       board->note_next_due(next_due_us);
-      log.write(log_level::info, "scheduled",
-                {{"pool", pool}, {"next", rfc3339(next_due_us)}});
+      if (schedule)
+        log.write(log_level::info, "scheduled",
+                  {{"pool", pool}, {"next", rfc3339(next_due_us)}});
     } else if (x.kind == event_kind::fleet_warning
                && x.result.code == ec::config_invalid) {
       log.write(log_level::warning, "schedules_differ",
@@ -113,15 +115,14 @@ private:
   backend_actor store_;
 };
 
-fleet::options fleet_watch::options_for(const config::pool& x,
+fleet::options fleet_watch::options_for(const live_settings_ptr& live,
                                         const pool_watch& watched) {
+  auto settings = live->get();
+  auto& x = *settings;
   fleet::options result;
   result.name = x.name;
   result.weight = x.weight;
-  result.jitter = x.schedule.jitter;
-  result.deadline = x.schedule.deadline;
-  result.late_after = x.late_after;
-  result.only_triggered = x.only_triggered;
+  result.current_timetable = [live] { return live->timetable(); };
   result.places = x.places;
   result.current_problems
     = [&board = context_.problems] { return board.all(); };
@@ -130,15 +131,12 @@ fleet::options fleet_watch::options_for(const config::pool& x,
     result.share = x.share == config::share_mode::move
                      ? fleet::share_mode::move
                      : fleet::share_mode::even;
-  if (!x.schedule.cron.empty())
-    result.schedule.emplace(x.schedule.cron, x.schedule.timezone);
-  if (x.schedule.missed == config::missed_mode::skip)
-    result.missed = fleet::missed_mode::skip;
   // A schedule that a reload adds must fail on plain locks, not be ignored.
-  result.enabled = has_fencing_tokens(context_.source) || result.schedule
-                   || x.places != 0 || x.only_triggered;
+  result.enabled = has_fencing_tokens(context_.source)
+                   || !x.schedule.cron.empty() || x.places != 0
+                   || x.only_triggered;
   result.observer = stream_events_to(
-    {pool_reader{*this, x.name, result.schedule, watched.board},
+    {pool_reader{*this, x.name, live, watched.board},
      std::bind_front(&event_stream::on_event, watched.events)});
   return result;
 }

@@ -4,6 +4,7 @@
 #include "leasehold/fleet/options.hpp"
 #include "leasehold/messages.hpp"
 #include "leasehold/pool/context.hpp"
+#include "leasehold/pool/live_settings.hpp"
 
 #include <memory>
 #include <mutex>
@@ -21,7 +22,8 @@ public:
   }
 
   /// The fleet options of a pool. Their events go to `watched`, and here.
-  fleet::options options_for(const config::pool& x, const pool_watch& watched);
+  fleet::options options_for(const live_settings_ptr& live,
+                             const pool_watch& watched);
 
   /// Polls the fleet while no pool does, so that elections see wishes too.
   caf::actor spawn_reader(caf::actor_system& sys, const backend_actor& store);

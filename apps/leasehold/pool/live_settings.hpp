@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/config/options.hpp"
+#include "leasehold/fleet/options.hpp"
 
 #include <memory>
 #include <mutex>
@@ -13,9 +14,8 @@ namespace leasehold::app {
 /// reloadable ones at its start. Thread-safe.
 class live_settings {
 public:
-  explicit live_settings(config::pool x)
-    : current_(std::make_shared<const config::pool>(std::move(x))) {
-    // nop
+  explicit live_settings(config::pool x) {
+    set(std::move(x));
   }
 
   std::shared_ptr<const config::pool> get() const {
@@ -23,15 +23,34 @@ public:
     return current_;
   }
 
+  fleet::timetable timetable() const {
+    std::lock_guard guard{mtx_};
+    return times_;
+  }
+
   void set(config::pool x) {
+    fleet::timetable times{.jitter = x.schedule.jitter,
+                           .deadline = x.schedule.deadline,
+                           .late_after = x.late_after,
+                           .only_triggered = x.only_triggered,
+                           .rerun = x.rerun,
+                           .backoff = x.backoff};
+    if (auto old = get(); old && old->schedule == x.schedule)
+      times.schedule = timetable().schedule;
+    else if (!x.schedule.cron.empty())
+      times.schedule.emplace(x.schedule.cron, x.schedule.timezone);
+    if (x.schedule.missed == config::missed_mode::skip)
+      times.missed = fleet::missed_mode::skip;
     auto next = std::make_shared<const config::pool>(std::move(x));
     std::lock_guard guard{mtx_};
     current_ = std::move(next);
+    times_ = std::move(times);
   }
 
 private:
   mutable std::mutex mtx_;
   std::shared_ptr<const config::pool> current_;
+  fleet::timetable times_;
 };
 
 using live_settings_ptr = std::shared_ptr<live_settings>;

@@ -86,4 +86,21 @@ void reload_settings(live_settings& live, const config::pool& fresh,
   live.set(std::move(next));
 }
 
+void reload_timetable(live_settings& live, const config::pool& fresh,
+                      bool has_leases, pending_options& pending) {
+  if (!has_leases && (fresh.only_triggered || !fresh.schedule.cron.empty())) {
+    pending.insert(fresh.only_triggered ? "pools[].only-triggered"
+                                        : "pools[].schedule");
+    return;
+  }
+  auto next = *live.get();
+  next.schedule = fresh.schedule;
+  next.only_triggered = fresh.only_triggered;
+  next.late_after = fresh.late_after;
+  next.rerun = fresh.rerun;
+  next.backoff = fresh.backoff;
+  next.max_backoff = fresh.max_backoff;
+  live.set(std::move(next));
+}
+
 } // namespace leasehold::app

@@ -30,4 +30,9 @@ void reload_settings(live_settings& live, const config::pool& fresh,
                      std::string_view group, logger& log,
                      pending_options& pending);
 
+/// Applies the options that say when the units of a pool run. Only a store that
+/// `has_leases` can follow a schedule or triggers.
+void reload_timetable(live_settings& live, const config::pool& fresh,
+                      bool has_leases, pending_options& pending);
+
 } // namespace leasehold::app

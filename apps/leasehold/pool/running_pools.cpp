@@ -166,6 +166,8 @@ changes running_pools::apply(const config::file& fresh) {
       auto& work_ids = is_listed ? old->work : pool.work;
       reload_settings(*known->settings, with_work(pool, work_ids), "pools[].",
                       context_.log, pending);
+      reload_timetable(*known->settings, pool,
+                       has_fencing_tokens(context_.source), pending);
       change_work(*known, old->work, work_ids,
                   units_in(pool.name, shown_phase::dead), done);
     } else if (!is_listed) {
@@ -308,7 +310,7 @@ void running_pools::add_pool(const config::pool& x) {
   };
   slots.afresh = x.afresh;
   slots.max_held = x.max_held;
-  slots.fleet = fleet_.options_for(x, watched);
+  slots.fleet = fleet_.options_for(live, watched);
   auto pool = checked(spawn_pool(*sys_, slots), x.name);
   auto is_running = std::make_shared<std::atomic<bool>>(true);
   auto on_run = [this, is_running](bool runs) {

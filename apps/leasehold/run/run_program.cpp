@@ -177,7 +177,7 @@ private:
       caller_ = own(spawn_caller<stop_runs>(
         sys, own(*spawn_runner(sys, setup<runner_options>(store))),
         run_work{settings_.work_id, waits, poll_interval, timeout, 0,
-                 settings_.at_most_every, settings_.places},
+                 settings_.at_most_every, settings_.places, settings_.due_us},
         on_reply));
     if (waits && settings_.places == 0 && isatty(STDERR_FILENO) != 0)
       own(sys.spawn(refresh_display, store, &settings_, &display_));
@@ -243,6 +243,7 @@ private:
       .explains_losses = true,
       .on_wait = [this](auto&, ec why, auto& x) { display_.on_wait(why, x); },
       .repeat = [this](auto&, auto& run, bool) { return on_term(run); },
+      .on_old_state = [](auto& text) { complain(text); },
     };
     return options;
   }

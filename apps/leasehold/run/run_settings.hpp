@@ -45,6 +45,8 @@ struct run_settings {
   duration late_after{0};
   duration time_limit{0};
   bool afresh = false;
+  /// The time that the run is for; 0: none.
+  std::int64_t due_us = 0;
   std::uint32_t places = 0;
   bool keeps_stderr = false;
 

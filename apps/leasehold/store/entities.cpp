@@ -2,8 +2,12 @@
 #include "leasehold/store/entities.hpp"
 
 #include "leasehold/backend/catalogue.hpp"
+#include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/shards.hpp"
+#include "leasehold/store/query.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/output.hpp"
 
 #include <algorithm>
 #include <map>
@@ -51,8 +55,10 @@ public:
          list({.work_id = fleet::alarm_work_id(x.type, x.example_id),
          .with_state = true})
            .rows)
-      if (auto due_us = fleet::decode_alarm(row.state).due_us)
-        x.example_due_us = due_us;
+      if (auto alarm = fleet::decode_alarm(row.state); alarm.due_us != 0) {
+        x.example_due_us = alarm.due_us;
+        x.example_error = std::move(alarm.error);
+      }
   }
 
   void read_complaints(fleet::type_health& x) {
@@ -117,7 +123,64 @@ private:
   backend::store& from_;
 };
 
+/// The work ID of an entity that `name` selects; empty if it selects other
+/// work.
+std::string entity_named(const backend::store_source& source,
+                         backend::store& from, const std::string& name,
+                         bool is_prefix) {
+  auto first = [&](const std::string& id) {
+    if (id.size() > max_identifier_bytes)
+      return std::string{};
+    auto got
+      = from.list(is_prefix ? backend::list_query{.prefix = id, .limit = 1}
+                            : backend::list_query{.work_id = id});
+    require_ok(source, got);
+    return got.rows.empty() ? "" : got.rows.front().work_id;
+  };
+  auto found = first(name);
+  if (found.empty())
+    found = first(std::string{entity_prefix} + name);
+  return fleet::kind_of(found) == fleet::record_kind::entity ? found : "";
+}
+
 } // namespace
+
+void refuse_entity(const backend::store_source& source, backend::store& from,
+                   const std::string& name, entity_verb verb, bool is_prefix) {
+  if (name.find(':') == name.npos)
+    return;
+  auto work_id = entity_named(source, from, name, is_prefix);
+  if (work_id.empty())
+    return;
+  auto type = std::string{fleet::type_in(work_id)};
+  auto id = fleet::entity_id_in(work_id);
+  auto is_one = work_id == name || work_id.substr(entity_prefix.size()) == name;
+  auto shard = type + "#INDEX";
+  if (auto all = fleet::read_view(from); all.ok()) {
+    if (fleet::unit_judge{*all}.named().contains(name))
+      return;
+    for (auto& x : all->members)
+      if (x.pool == type && x.units > 0)
+        shard = fleet::shard_work_id(type, fleet::shard_of(id, x.units));
+  }
+  auto title
+    = printable(name) + (is_one ? " is an entity" : " selects entities");
+  auto all_shards = unit_command("pause --stop", fleet::shard_prefix(type));
+  if (verb == entity_verb::handover)
+    title += ", which moves with its shard; use: "
+             + unit_command("handover", shard);
+  else if (verb == entity_verb::reset)
+    title += "; to try a failing alarm now, use: "
+             + unit_command(is_one ? "trigger" : "trigger --prefix",
+                            is_one ? type + ':' + std::string{id} : type + ':');
+  else if (is_one)
+    title += ", which stops only with its shard; use: "
+             + unit_command("pause --stop --exact", shard)
+             + "\n  or for the whole type: " + all_shards;
+  else
+    title += ", which stop only with their shards; use: " + all_shards;
+  fail(exit_code::usage, title);
+}
 
 std::set<std::string> find_types(backend::store& from,
                                  backend::listing& failure) {

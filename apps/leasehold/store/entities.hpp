@@ -5,6 +5,7 @@
 
 #include "leasehold/fleet/entity_records.hpp"
 #include "leasehold/fleet/overview.hpp"
+#include "leasehold/store/choice.hpp"
 
 #include <set>
 #include <string>
@@ -26,6 +27,15 @@ std::set<std::string> find_types(backend::store& from,
 /// It costs three statements for each type that is in order.
 health_reading read_type_health(backend::store& from,
                                 const std::set<std::string>& types);
+
+/// What an operator has tried to do with an entity.
+enum class entity_verb : std::uint8_t { handover, pause, reset };
+
+/// Fails if `name` is an entity and no other work, and names the way. With
+/// `is_prefix`, also if it is the beginning of entities only.
+void refuse_entity(const backend::store_source& source, backend::store& from,
+                   const std::string& name, entity_verb verb,
+                   bool is_prefix = false);
 
 /// The record of an entity's alarm, with its state. No rows for other work.
 backend::listing list_alarm(backend::store& from, const std::string& work_id);

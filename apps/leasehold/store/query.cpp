@@ -2,6 +2,7 @@
 #include "leasehold/store/query.hpp"
 
 #include "leasehold/backend/catalogue.hpp"
+#include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/standing.hpp"
@@ -195,6 +196,7 @@ found_lease find_lease(const globals& flags, const std::string& work_id,
   auto query = query_of_one(work_id, with_state);
   result.got = list_work_or_entity(from, query, needs_run);
   require_ok(result.source, result.got);
+  internal::undo_operator_lapses(result.got);
   if (!result.got.rows.empty())
     return result;
   auto why = awaited_text(result.source, from, work_id);

@@ -135,6 +135,10 @@ std::string health_text(const fleet::type_health& x, std::int64_t now_us) {
                        printable(x.type + ':' + x.example_id),
                        time_ago(x.example_due_us, now_us),
                        x.failing != 0 ? ", and its handler keeps failing" : "");
+  if (!x.example_error.empty())
+    text += fmt::format(": {}; once that is mended, run: {}",
+                        on_one_line(x.example_error),
+                        unit_command("trigger --prefix", x.type + ':'));
   if (x.troubled != 0)
     text += fmt::format(
       "{}requests to {}{} fail: {}", text.empty() ? "" : "; ",

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/text/records.hpp"
 
+#include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/duration.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/text/escape.hpp"
@@ -42,6 +43,11 @@ enum list_column : std::size_t {
   note_column,
 };
 
+std::string_view without_operator_tag(std::string_view holder_id) {
+  auto grant = internal::operator_in(holder_id);
+  return grant ? grant->name : holder_id;
+}
+
 /// Whether the last holder gave its lease back without a run.
 bool was_left_unused(const backend::row& x) {
   return x.exit != exit_mode::none
@@ -73,7 +79,7 @@ std::vector<cell> to_cells(const fleet::unit_report& unit,
   auto* ended = ended_run(unit);
   auto holder = shown_id(ended != nullptr ? ended->holder_id : x.holder_id);
   auto previous
-    = x.previous_holder_id.empty() ? "-" : shown_id(x.previous_holder_id);
+    = x.previous_holder_id.empty() ? "-" : shown_holder(x.previous_holder_id);
   return {
     {},
     {shown_id(x.work_id)},
@@ -164,9 +170,13 @@ const std::string& holder_of(const backend::row& x) {
   return x.exit == exit_mode::none ? x.holder_id : nobody;
 }
 
+std::string shown_holder(std::string_view holder_id) {
+  return shown_id(without_operator_tag(holder_id));
+}
+
 std::string standing(const backend::row& x, std::int64_t now_us) {
   auto state = state_of(x, now_us);
-  auto holder = printable(x.holder_id);
+  auto holder = printable(without_operator_tag(x.holder_id));
   if (state == "held")
     return fmt::format("held by {} (token {}) for another {}, or longer if it "
                        "is renewed",

@@ -69,4 +69,7 @@ void print_records(const globals& flags, const std::vector<backend::row>& rows,
                    std::int64_t now_us,
                    const std::vector<std::string>& when = {});
 
+/// As `shown_id`, and an operator by name alone.
+std::string shown_holder(std::string_view holder_id);
+
 } // namespace leasehold::app

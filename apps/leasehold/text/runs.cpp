@@ -23,13 +23,8 @@ std::string time_span(std::int64_t from_us, std::int64_t to_us) {
 }
 
 std::string failing_text(const fleet::unit_report& x, std::int64_t now_us) {
-  auto run = std::ranges::find_if(x.runs, [](auto& each) {
-    return each.ending == run_ending::failed
-           || each.ending == run_ending::crashed
-           || each.ending == run_ending::quarantined
-           || each.ending == run_ending::gave_up;
-  });
-  auto text = run == x.runs.end() ? "it has failed" : run_text(*run, now_us);
+  const auto* run = trouble_run(x);
+  auto text = run == nullptr ? "it has failed" : run_text(*run, now_us);
   if (x.standing.failures > 1 && x.condition == unit_condition::failing)
     text += fmt::format("; {} times in a row", x.standing.failures);
   if (auto next_us = std::max(x.retry_us, x.due_us);
@@ -101,10 +96,15 @@ std::string ending_reason(const run_record& x) {
       [[fallthrough]];
     case run_ending::broken:
     case run_ending::reset:
+    case run_ending::cancelled:
       return note.by.empty()
                ? note.reason
                : "by " + note.by + (note.reason.empty() ? "" : ": ")
                    + note.reason;
+    case run_ending::corrected:
+      return "the checkpoint was replaced by " + note.by
+             + (note.reason.empty() ? "" : ": " + note.reason)
+             + (note.detail.empty() ? "" : "; " + note.detail);
     case run_ending::handed_over:
     case run_ending::paused:
       return note.reason;
@@ -135,6 +135,10 @@ std::string text_by_condition(const fleet::unit_report& x,
     case unit_condition::idle:
       if (x.awaits_place)
         return "waits for a place in its semaphore";
+      if (x.due_us > now_us && !x.runs.empty()
+          && x.runs.front().ending == run_ending::cancelled)
+        return "due in " + time_span(now_us, x.due_us)
+               + "; its last run was cancelled " + why_text(x.runs.front());
       if (x.due_us > now_us)
         return "due in " + time_span(now_us, x.due_us)
                + (x.runs.empty() || x.runs.front().note.skipped == 0
@@ -196,6 +200,10 @@ cell marked_cell(std::string text, tone color, const canvas& on) {
 
 std::string why_text(const run_record& x) {
   auto text = ending_reason(x);
+  if (x.note.discarded_us != 0 && !is_mark(x.ending))
+    text += (text.empty() ? "" : "; ")
+            + local_time(x.note.discarded_us,
+                         "discarded the checkpoint of %Y-%m-%d %H:%M");
   if (x.note.skipped == 0)
     return text;
   if (x.ending == run_ending::skipped)
@@ -250,6 +258,22 @@ std::string progress_text(const std::optional<run_progress>& x) {
   return std::to_string(x->done);
 }
 
+const run_record* trouble_run(const fleet::unit_report& x) {
+  auto run = std::ranges::find_if(x.runs, [](auto& each) {
+    return each.ending == run_ending::failed
+           || each.ending == run_ending::crashed
+           || each.ending == run_ending::quarantined
+           || each.ending == run_ending::gave_up;
+  });
+  return x.condition > unit_condition::failing || run == x.runs.end() ? nullptr
+                                                                      : &*run;
+}
+
+std::string due_time_text(const run_record& x) {
+  return x.note.due_us == 0 ? ""
+                            : local_time(x.note.due_us, "%a %Y-%m-%d %H:%M %Z");
+}
+
 const run_record* past_failure(const fleet::unit_report& x,
                                std::int64_t now_us) {
   constexpr duration memory = std::chrono::hours{7 * 24};
@@ -288,6 +312,10 @@ std::string condition_text(const fleet::unit_report& x,
 
 std::string runs_table(const std::vector<unit_run>& all, std::int64_t now_us,
                        bool with_work, bool with_header, const canvas& on) {
+  auto has_due = std::ranges::any_of(
+    all, [](const unit_run& x) { return x.run.note.due_us != 0; });
+  auto has_attempt = std::ranges::any_of(
+    all, [](const unit_run& x) { return x.run.note.attempt != 0; });
   std::vector<std::vector<cell>> lines;
   if (with_header)
     lines.push_back({{with_work ? "WORK" : ""},
@@ -298,6 +326,8 @@ std::string runs_table(const std::vector<unit_run>& all, std::int64_t now_us,
                      {"TOKEN"},
                      {"EXIT"},
                      {"STATE SIZE"},
+                     {has_due ? "DUE" : ""},
+                     {has_attempt ? "ATTEMPT" : ""},
                      {"WHY"}});
   for (auto& [work_id, x] : all) {
     auto why = x.ending == run_ending::running ? progress_text(x.note.progress)
@@ -312,14 +342,20 @@ std::string runs_table(const std::vector<unit_run>& all, std::int64_t now_us,
        {std::to_string(x.number)},
        {exit_code_text(x.note)},
        {x.state_bytes == 0 ? "-" : short_size(x.state_bytes)},
+       {has_due ? local_time(x.note.due_us,
+                             on.width > 0 ? "%m-%d %H:%M" : "%Y-%m-%d %H:%M")
+                : ""},
+       {x.note.attempt != 0 ? std::to_string(x.note.attempt)
+        : has_attempt       ? "-"
+                            : ""},
        why.empty() ? cell{"-"} : cell{on_one_line(why), tone::quiet}});
   }
   constexpr std::array<std::size_t, 3> minor{7, 5, 6};
-  constexpr std::array<std::size_t, 1> took{2};
+  constexpr std::array<std::size_t, 2> took{2, 9};
   constexpr std::array<std::size_t, 1> holder{4};
   return to_table(
     lines, minor, {}, on,
-    {.below = 8, .last = took, .name = 0, .last_elastic = holder});
+    {.below = 10, .last = took, .name = 0, .last_elastic = holder});
 }
 
 void write_times(document_writer& out, const run_record* x,
@@ -349,6 +385,7 @@ void write_fields(document_writer& out, const std::string& work_id,
   out.time_or_null("due_at", x.note.due_us);
   out.number("attempt", x.note.attempt, x.note.attempt != 0);
   out.number("skipped", x.note.skipped);
+  out.time_or_null("discarded", x.note.discarded_us);
   out.text_or_null("stderr", x.note.output);
   write_progress(out, x.note.progress);
 }

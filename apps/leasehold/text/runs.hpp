@@ -57,6 +57,13 @@ std::string condition_text(const fleet::unit_report& x, const fleet::view& all);
 /// A short form of that, for a narrow column.
 std::string brief_text(const fleet::unit_report& x, const fleet::view& all);
 
+/// The run that makes a unit quarantined, failed or failing; else null.
+const run_record* trouble_run(const fleet::unit_report& x);
+
+/// "Mon 2027-03-01 02:00 CET", in this machine's time zone; empty if the run
+/// has no due time.
+std::string due_time_text(const run_record& x);
+
 /// The last failure of a unit, if it is at most seven days old and its
 /// condition does not show it already; else null.
 const run_record* past_failure(const fleet::unit_report& x,

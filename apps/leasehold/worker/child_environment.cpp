@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/worker/child_environment.hpp"
 
+#include "leasehold/schedule/due_text.hpp"
+
 #include <fnmatch.h>
 #include <unistd.h>
 
@@ -51,8 +53,7 @@ std::string path_of(const process::child_spec& spec) {
 
 /// 2027-03-01T02:00:00Z, or nothing.
 std::string due_variable(std::int64_t due_us) {
-  auto text = rfc3339(due_us);
-  return due_us == 0 ? "" : text.substr(0, text.find('.')) + 'Z';
+  return due_us == 0 ? "" : internal::due_text(due_us);
 }
 
 } // namespace

@@ -10,6 +10,7 @@
 #include <array>
 #include <bitset>
 #include <limits>
+#include <set>
 #include <sstream>
 #include <stdexcept>
 #include <vector>
@@ -23,6 +24,8 @@ using value_set = std::bitset<60>;
 
 // February 29 on a given weekday may be 40 years away.
 constexpr int horizon_days = 41 * 366;
+// Each member publishes its schedule.
+constexpr int most_cron_lines = 32;
 
 struct cron_field {
   const char* title;
@@ -160,9 +163,7 @@ std::vector<std::string> split_fields(std::string_view text) {
   return words;
 }
 
-} // namespace
-
-struct schedule::rules {
+struct cron_line {
   value_set minutes, hours, days, months, weekdays;
   bool fixed_hours = false;
   bool fixed_minutes = false;
@@ -171,7 +172,7 @@ struct schedule::rules {
   std::string text;
   std::int64_t id = 0;
 
-  explicit rules(const std::vector<std::string>& words)
+  explicit cron_line(const std::vector<std::string>& words)
     : minutes(read_field(words[0], cron_fields[0])),
       hours(read_field(words[1], cron_fields[1])),
       days(read_field(words[2], cron_fields[2])),
@@ -251,7 +252,7 @@ struct schedule::rules {
   }
 };
 
-schedule::schedule(std::string_view cron, std::string_view zone) {
+cron_line read_cron_line(std::string_view cron, std::string_view zone) {
   std::string place{zone};
   std::string fields;
   for (auto& word : cron_words(cron)) {
@@ -261,10 +262,10 @@ schedule::schedule(std::string_view cron, std::string_view zone) {
     else
       fields += word + ' ';
   }
-  std::shared_ptr<rules> x;
+  std::optional<cron_line> x;
   try {
-    x = std::make_shared<rules>(split_fields(fields));
-    if (x->distance(0, 1) == rules::never)
+    x.emplace(split_fields(fields));
+    if (x->distance(0, 1) == cron_line::never)
       throw std::invalid_argument{
         "that date does not exist; correct the day or the month"};
   } catch (const std::invalid_argument& problem) {
@@ -282,7 +283,41 @@ schedule::schedule(std::string_view cron, std::string_view zone) {
   meaning += x->either_day ? '|' : '&';
   // 52 bits, which every store keeps exactly.
   x->id = static_cast<std::int64_t>(internal::digest_of(meaning) >> 12) | 1;
-  rules_ = std::move(x);
+  return std::move(*x);
+}
+
+} // namespace
+
+struct schedule::rules {
+  std::vector<cron_line> lines;
+  std::string text;
+  std::int64_t id = 0;
+
+  std::int64_t distance(std::int64_t from_us, int direction) const {
+    auto best = cron_line::never;
+    for (auto& x : lines)
+      best = std::min(best, x.distance(from_us, direction));
+    return best;
+  }
+};
+
+schedule::schedule(std::string_view cron, std::string_view zone) {
+  if (std::ranges::count(cron, ';') >= most_cron_lines)
+    throw std::runtime_error{
+      "a schedule can have " + std::to_string(most_cron_lines)
+      + " expressions; combine some, as in 0 2,14 * * *"};
+  auto all = std::make_shared<rules>();
+  std::set<std::int64_t> ids;
+  for (std::size_t at = 0, end = 0; at <= cron.size(); at = end + 1) {
+    end = std::min(cron.find(';', at), cron.size());
+    auto& x = all->lines.emplace_back(
+      read_cron_line(cron.substr(at, end - at), zone));
+    all->text.append(at == 0 ? "" : "; ").append(x.text);
+    if (ids.insert(x.id).second)
+      all->id ^= x.id;
+  }
+  all->id |= 1;
+  rules_ = std::move(all);
 }
 
 std::variant<schedule, std::string> schedule::parse(std::string_view cron,
@@ -295,12 +330,18 @@ std::variant<schedule, std::string> schedule::parse(std::string_view cron,
 }
 
 std::optional<schedule> schedule::from_text(std::string_view text) {
-  auto gap = text.rfind(' ');
-  // Spares `parse` its search for a similar zone.
-  if (gap == text.npos || text.find('=') != text.npos
-      || !internal::find_zone(text.substr(gap + 1)))
+  if (text.find('=') != text.npos)
     return std::nullopt;
-  auto got = parse(text.substr(0, gap), text.substr(gap + 1));
+  std::string cron;
+  for (auto& line : internal::split(text, ';')) {
+    auto gap = line.rfind(' ');
+    // Spares `parse` its search for a similar zone.
+    if (gap == line.npos || !internal::find_zone(line.substr(gap + 1)))
+      return std::nullopt;
+    cron += (cron.empty() ? "TZ=" : ";TZ=") + line.substr(gap + 1) + ' '
+            + line.substr(0, gap);
+  }
+  auto got = parse(cron);
   auto* result = std::get_if<schedule>(&got);
   return result != nullptr ? std::optional{*result} : std::nullopt;
 }

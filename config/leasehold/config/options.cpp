@@ -24,7 +24,8 @@ constexpr bool reloadable = false;
 // clang-format off
 
 // The options under `defaults`, which each pool and election may override.
-#define LEASEHOLD_SHARED(prefix)                                               \
+// `pauses` is `option::restart` of rerun and backoff.
+#define LEASEHOLD_SHARED(prefix, pauses)                                       \
   option{prefix "ttl", duration, "30s", "1ms 36500d",                          \
     "How long a lease lasts without renewal, and so how long a crash can go "  \
     "unnoticed. Below 250ms, set renew as well.",                              \
@@ -51,12 +52,12 @@ constexpr bool reloadable = false;
   option{prefix "rerun", duration, "1s", positive_duration,                    \
     "Delay before the work runs again after a success. In a pool it applies "  \
     "to all processes; in an election, to the last leader only.",              \
-    "1h"},                                                                     \
+    "1h", pauses},                                                             \
   option{prefix "backoff", duration, "1s", positive_duration,                  \
     "Delay before the work runs again after a failure; in a pool, on any "     \
     "member. There, {first: 10s, max: 10m} doubles it with each failure in a " \
     "row. That is the default with a schedule, up to its interval.",           \
-    "30s"},                                                                    \
+    "30s", pauses},                                                            \
   option{prefix "cleanup", duration, "1m", positive_duration,                  \
     "How long a stop waits for the release of a run while the store is away. " \
     "It never waits beyond the lease window.",                                 \
@@ -174,7 +175,7 @@ constexpr std::array options{
     "Timeout for one request to the store. The default is lowered "
     "automatically to fit a short ttl.",
     "2s"},
-  LEASEHOLD_SHARED("defaults."),
+  LEASEHOLD_SHARED("defaults.", reloadable),
   option{"pools[].name", text, "", "",
     "The name of the pool in logs and metrics. Processes share the units of "
     "pools that have the same name.",
@@ -219,28 +220,29 @@ constexpr std::array options{
     "without a weight counts as 1.",
     "2"},
   option{"pools[].schedule.cron", text, "", "",
-    "When each unit runs, as the five fields of a crontab line. Each due time "
-    "is one successful run among all processes. Replaces rerun.",
-    "\"0 2 * * *\""},
+    "When each unit runs, as the five fields of a crontab line, or a list of "
+    "such lines. Each due time is one successful run among all processes. "
+    "Replaces rerun.",
+    "\"0 2 * * *\"", reloadable},
   option{"pools[].schedule.timezone", text, "", "",
     "The time zone of schedule.cron. The default is UTC.",
-    "Europe/Berlin"},
+    "Europe/Berlin", reloadable},
   option{"pools[].schedule.missed", choice, "", "once skip",
     "What to do about due times at which a unit could not start: make up for "
     "them with one run (once, the default), or wait for the next (skip).",
-    "skip"},
+    "skip", reloadable},
   option{"pools[].schedule.jitter", duration, "", any_duration,
     "Each unit starts up to this long after its due time. Its delay follows "
     "from its work ID, and is the same each time.",
-    "5m"},
+    "5m", reloadable},
   option{"pools[].schedule.deadline", duration, "", "1s 36500d",
     "So long after a due time, no run begins or is retried for it. A run that "
     "has begun goes on. Off by default.",
-    "4h"},
+    "4h", reloadable},
   option{"pools[].only-triggered", choice, "false", "true false",
     "Whether a unit runs only after `leasehold trigger`. Replaces rerun. It "
     "then gets one attempt, unless attempts is set.",
-    "true"},
+    "true", reloadable},
   option{"pools[].afresh", choice, "false", "true false",
     "Whether a checkpoint serves only retries and successors. The run after a "
     "success then starts without one, and so does each due time.",
@@ -249,7 +251,7 @@ constexpr std::array options{
     "A unit is late if it has not succeeded this long after it was due. By "
     "default it is late if it has not begun after a tenth of its interval, or "
     "an hour at most.",
-    "3h"},
+    "3h", reloadable},
   option{"pools[].semaphore.places", count, "", "1 1000",
     "How many units run at once in all processes together. No limit by "
     "default.",
@@ -258,7 +260,7 @@ constexpr std::array options{
     "Pools, and run or lock with --places, share the places of one name. The "
     "default is the name of the pool.",
     "database"},
-  LEASEHOLD_SHARED("pools[]."),
+  LEASEHOLD_SHARED("pools[].", reloadable),
   option{"pools[].stop.finish", duration, "", any_duration,
     "When the pool stops or drops a unit, how long running work may go on "
     "before it gets stop.signal. Nothing new starts meanwhile.",
@@ -284,7 +286,7 @@ constexpr std::array options{
   option{"elections[].name", text, "", "",
     "The name of the election, and the work ID of its lease.",
     "scheduler", reloadable},
-  LEASEHOLD_SHARED("elections[]."),
+  LEASEHOLD_SHARED("elections[].", !reloadable),
   LEASEHOLD_RUN("elections[]."),
   option{"sweep.older", duration, "", "1s 36500d",
     "Delete records of retired work that have not changed for this long. A "

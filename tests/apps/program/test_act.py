@@ -230,8 +230,9 @@ class Act(worlds.ProgramTest):
                      "--expect-token", "8", stdin=b"new")
         self.refuses(77, ["expected"], *put, "held", "--expect-token", "8",
                      "--holder", "node-c", stdin=b"new")
-        self.refuses(77, ["nothing can be stored"], *put, "free",
-                     "--expect-token", "9", stdin=b"new")
+        got = self.world.run(*put, "free", "--expect-token", "9", stdin=b"new")
+        self.assertEqual(got.code, 0, got.err)
+        self.assertEqual(self.world.show("free")["exit"], "finished")
         self.refuses(65, ["is empty"], *put, "lapsed", "--expect-token", "7",
                      stdin=b"")
         before = {x: self.world.show(x) for x in ("lapsed", "held")}

@@ -48,7 +48,7 @@ class EntityRecords(worlds.ProgramTest):
         at = int((time.time() + seconds) * 1e6)
         marker = f"{OWN}{'retry' if failures else 'wake'}/{at:018}.1:{name}"
         state = (f"at {at}\nfailures {failures}\ndue {at - 10**9}\n"
-                 f"marker {marker}\nholder ann\ntoken 1\n")
+                 f"marker {marker}\nholder ann\ntoken 1\nerror declined\n")
         for work in ENTITY + name, marker, f"{OWN}alarm:{name}":
             self.insert(f"'{work}'", left=-60, mode="'finished'",
                         state=state.encode())
@@ -73,6 +73,14 @@ class EntityRecords(worlds.ProgramTest):
         self.check(2, "its handler keeps failing")
         shown = json.loads(self.out("show", "customer:3", "-o", "json"))
         self.assertEqual(shown["alarm"]["failures"], 9)
+        self.assertEqual(shown["alarm"]["error"], "declined")
+        self.check(2, "keeps failing: declined")
+        for command, way in (("pause", "customer#"), ("cancel", "customer#"),
+                             ("reset", "trigger customer:3")):
+            got = self.world.run(command, "customer:3")
+            self.assertEqual(got.code, 64)
+            self.assertIn(way, got.err)
+        self.assertEqual(self.world.run("pause", "customer:").code, 64)
         for name in "123":
             self.out("forget", "customer:" + name, "--expect-token=1", "--yes")
         self.assertEqual(self.names("list", "leasehold.entity/"), [])

@@ -33,7 +33,8 @@ const option* shorthand_option(const std::string& group,
                     && contains(node.Scalar(), '{');
     auto* decl = find_option(path_of(group, is_range ? "range" : key));
     if (node.IsScalar()
-        || (node.IsSequence() && decl->kind == option_kind::words))
+        || (node.IsSequence()
+            && (decl->kind == option_kind::words || name == "schedule")))
       return decl;
   }
   return nullptr;
@@ -194,8 +195,27 @@ private:
     else if (node.IsMap()
              && is_one_of(decl.path, {"defaults.backoff", "pools[].backoff"}))
       read_growing_pause(node, decl, into);
+    else if (node.IsSequence() && decl.path == "pools[].schedule.cron")
+      slot = read_cron_lines(node, decl);
     else
       slot = read_value(node, decl, env, report, doc.store_variables);
+  }
+
+  /// Joins them as fleet::schedule reads them.
+  entry read_cron_lines(const YAML::Node& node, const option& decl) {
+    std::string all;
+    for (const auto& item : node) {
+      auto line = read_value(item, decl, env, report, doc.store_variables);
+      if (!line.is_valid())
+        return line;
+      all.append(all.empty() ? "" : "; ")
+        .append(std::get<std::string>(line.what));
+    }
+    if (!all.empty())
+      return {position_of(node), all, {}};
+    report.error(position_of(node), "the list of ", key_of(decl.path),
+                 " is empty; add an expression, or remove the schedule");
+    return {position_of(node), invalid{}, {}};
   }
 
   /// Sets both "backoff" and "backoff.max".

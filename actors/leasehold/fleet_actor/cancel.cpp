@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An operator's call to give a run up. It has the unit handed over to itself,
+// and then leaves a mark. So members need to know nothing new, and until that
+// mark the run only resumes if the caller dies.
+#include "leasehold/backend/operator_grant.hpp"
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/standing.hpp"
+#include "leasehold/fleet/wishes.hpp"
+#include "leasehold/fleet_actor/session.hpp"
+
+namespace leasehold::fleet {
+
+namespace {
+
+constexpr duration cancel_wish_life = std::chrono::seconds{10};
+
+bool owes_tried_time(const unit_standing& x) {
+  return x.owed_us != 0 && x.tried_us == x.owed_us && x.covered_us == 0
+         && !x.is_named;
+}
+
+/// Whether a run is under way, or is to be continued or retried.
+bool has_open_run(const unit_past& past) {
+  auto& x = past.standing;
+  return past.last
+         && (past.last->ended_us == 0 || awaits_attempt(x)
+             || owes_tried_time(x));
+}
+
+unit_standing without_open_run(const unit_past& past) {
+  auto x = past.standing;
+  if (owes_tried_time(x)) {
+    auto& last = past.last->note;
+    if (last.due_us == x.tried_us && last.next_us != 0)
+      settle_missed(x, last.due_us, last.next_us);
+    else
+      x.covered_us = x.missed_us = x.tried_us; // Only a pool knows the next.
+  }
+  if (!x.is_quarantined)
+    clear_failures(x);
+  clear_attempts(x);
+  x.is_triggered = false;
+  x.state = 0;
+  x.pause = {};
+  return x;
+}
+
+class cancel_call {
+public:
+  cancel_call(session steps, const cancel_request& request)
+    : steps_(std::move(steps)), request_(request),
+      title_(printable(request.work_id)),
+      by_(name_or_operator(request.by)), wish_{wish_kind::handover,
+                                               request.work_id, by_,
+                                               "it is cancelled"} {
+    // nop
+  }
+
+  cancel_report run() {
+    check_unit();
+    auto got = attempt([this] { return give_up(); });
+    steps_.try_to_withdraw(wish_);
+    if (!got.ok())
+      throw blocking::failure{got.why()};
+    return std::move(got).value();
+  }
+
+private:
+  backend::row read() {
+    auto record = steps_.read_past(request_.work_id);
+    if (!record)
+      reject("there is no record of " + title_ + "; check its name");
+    if (!record->history)
+      reject("this store keeps no history, and so no due times; apply its "
+             "schema, or pause "
+             + title_ + " instead");
+    return std::move(*record);
+  }
+
+  void check_unit() {
+    auto all = to_view(steps_.list(view_query()));
+    auto record = read();
+    auto past = past_of(record, steps_.now_us());
+    const auto* who = member_for(all, unit_judge{all}, record.work_id, &record);
+    // A pool notes `rerun` unless it has a schedule or waits for triggers.
+    auto rests = who != nullptr
+                   ? who->next_us != 0 || who->only_triggered
+                   : past.standing.owed_us != 0
+                       || (past.last && past.last->note.attempt != 0
+                           && past.last->note.rerun.count() == 0);
+    if (!rests)
+      reject(title_
+             + " has no schedule, so nothing would keep it from starting "
+               "again; stop it with: leasehold pause --exact --stop "
+             + title_);
+    for (auto& x : all.members)
+      if (who != nullptr && are_peers(x, *who) && x.next_us != 0
+          && x.schedule_id == 0)
+        require_repairs(all, x, "a due time that is given up");
+  }
+
+  cancel_report give_up() {
+    std::optional<std::int64_t> tried_us;
+    cancel_report report;
+    for (auto end_us = steps_.now_us() + request_.timeout.count();;
+         steps_.rest()) {
+      auto record = read();
+      auto past = past_of(record, steps_.now_us());
+      auto is_taken = is_held(record, steps_.now_us());
+      auto is_open = has_open_run(past);
+      // Nor does it cancel a later due time than the one that it has found.
+      if (is_open ? past.standing.tried_us
+                      != tried_us.value_or(past.standing.tried_us)
+                  : !is_taken || tried_us)
+        return {};
+      if (is_open)
+        tried_us = past.standing.tried_us;
+      if (!is_taken && leave_mark(record, past, report))
+        return report;
+      if (steps_.now_us() >= end_us)
+        throw blocking::failure{
+          ec::lease_held, ec::none,
+          printable(record.holder_id) + " has not released " + title_
+            + " within " + format_duration(request_.timeout)
+            + ", so nothing is cancelled; cancel it again with a longer wait"};
+      if (is_taken && is_open) {
+        if (past.last->ended_us == 0)
+          report.holder_id = past.last->holder_id;
+        ask_to_stop(record);
+      }
+    }
+  }
+
+  void ask_to_stop(const backend::row& record) {
+    transfer grant{record.holder_id, record.number,
+                   internal::operator_holder(by_, exit_mode::none)};
+    if (std::exchange(wish_.units[record.work_id], grant) != grant
+        || duration{wish_.until_us - steps_.now_us()} < cancel_wish_life / 2)
+      steps_.write(wish_, cancel_wish_life,
+                   "the run may be stopped all the same, and then resumes");
+  }
+
+  bool leave_mark(const backend::row& record, const unit_past& past,
+                  cancel_report& report) {
+    auto lease = steps_.borrow(record, by_);
+    if (!lease)
+      return false;
+    report.is_changed = true;
+    report.due_us = owes_tried_time(past.standing) ? past.standing.tried_us
+                                                   : past.last->note.due_us;
+    steps_.warn_on_failure("it may be cancelled all the same: see its history");
+    steps_.leave_mark(*lease, {.ending = run_ending::cancelled,
+                               .by = by_,
+                               .reason = request_.reason,
+                               .due_us = report.due_us,
+                               .standing = without_open_run(past)});
+    return true;
+  }
+
+  session steps_;
+  const cancel_request& request_;
+  const std::string title_;
+  const std::string by_;
+  wish wish_;
+};
+
+} // namespace
+
+blocking::result<cancel_report> cancel_run(backend::store& store,
+                                           const cancel_request& request,
+                                           const waiter& wait) {
+  return attempt([&] {
+    check_work_id(request.work_id);
+    check_text("name", request.by);
+    check_text("reason", request.reason);
+    check_period("timeout", request.timeout);
+    return cancel_call{{store, wait}, request}.run();
+  });
+}
+
+} // namespace leasehold::fleet

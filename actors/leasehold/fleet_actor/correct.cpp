@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An operator's call to replace a checkpoint without a run.
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/standing.hpp"
+#include "leasehold/fleet_actor/session.hpp"
+#include "leasehold/protocol/run_end.hpp"
+
+namespace leasehold::fleet {
+
+namespace {
+
+[[noreturn]] void refuse_as_changed(const correction_request& request) {
+  throw blocking::failure{ec::fenced, ec::none,
+                          printable(request.work_id)
+                            + " is no longer released with token "
+                            + std::to_string(request.number)
+                            + ", so nothing was changed; look at it again"};
+}
+
+correction_report replace_state(session steps,
+                                const correction_request& request) {
+  auto record = steps.read_past(request.work_id);
+  if (!record || record->number != request.number
+      || record->exit == exit_mode::none)
+    refuse_as_changed(request);
+  auto now_us = steps.now_us();
+  // If this call were killed, such a member would run the unit again.
+  if (record->exit == exit_mode::retired) {
+    auto all = to_view(steps.list(view_query()));
+    if (auto* who = member_for(all, unit_judge{all}, request.work_id, &*record))
+      require_repairs(all, *who, "a correction of retired work");
+  }
+  run_note note{.ending = run_ending::corrected,
+                .by = name_or_operator(request.by),
+                .reason = request.reason};
+  auto lease = steps.borrow(*record, note.by);
+  if (!lease)
+    refuse_as_changed(request);
+  record->state_bytes = request.state.size();
+  auto past = past_of(*record, now_us);
+  // Or else the new state would pass for the progress of the last run.
+  note_progress(past.standing, state_digest(lease->found.state));
+  if (past.standing != unit_standing{})
+    note.standing = past.standing;
+  note.due_us = past.due_of_state();
+  // The history names the operator before the state changes.
+  auto early = note;
+  early.detail = "the command was cut off, perhaps before it stored it";
+  auto got
+    = steps.apply(backend::operation::annotate(lease->tok, encode_note(early)));
+  if (got.ok())
+    got = steps.apply(
+      backend::operation::checkpoint(lease->tok, writer_ttl, request.state));
+  if (!got.ok() && got.code != ec::unknown_outcome)
+    steps.apply(internal::undo(lease->tok, lease->found.exit));
+  else
+    steps.warn_on_failure("the checkpoint may be stored: see its history");
+  steps.or_throw(got);
+  steps.leave_mark(*lease, note);
+  return {lease->tok.number(), note.due_us,
+          past.last && past.last->note.is_afresh && past.unfinished_us == 0};
+}
+
+} // namespace
+
+blocking::result<correction_report>
+correct_checkpoint(backend::store& store, const correction_request& request) {
+  return attempt([&] {
+    check_work_id(request.work_id);
+    check_text("name", request.by);
+    check_text("reason", request.reason);
+    return replace_state({store, {}}, request);
+  });
+}
+
+} // namespace leasehold::fleet

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/fleet_actor/named_time.hpp"
+
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/standing.hpp"
+#include "leasehold/fleet_actor/session.hpp"
+#include "leasehold/schedule/due_text.hpp"
+
+namespace leasehold::fleet {
+
+namespace {
+
+using internal::due_text;
+
+/// A job that another one triggers has that job's due times. So a date means
+/// the time for which it has last run on that day.
+std::int64_t time_on_day(std::int64_t time_us,
+                         const std::vector<run_record>& runs) {
+  constexpr auto day_us = duration{std::chrono::days{1}}.count();
+  for (auto& run : runs)
+    if (run.note.due_us - run.note.due_us % day_us == time_us)
+      return run.note.due_us;
+  return time_us;
+}
+
+std::variant<std::int64_t, std::string>
+read_named_time(const std::string& text, const member& who,
+                const std::vector<run_record>& runs) {
+  auto plain = internal::parse_due(text);
+  auto* time_us = std::get_if<std::int64_t>(&plain);
+  if (time_us == nullptr)
+    return plain;
+  auto is_date = text.find(':') == text.npos;
+  if (who.schedule.empty())
+    return is_date ? time_on_day(*time_us, runs) : *time_us;
+  auto times = schedule::from_text(who.schedule);
+  if (!times)
+    return "this machine cannot read the schedule " + printable(who.schedule)
+           + "; install its time zone (the package tzdata)";
+  auto got = internal::parse_due(text, &*times);
+  // The run of that day may have had the due time of an earlier schedule.
+  if (auto* own_us = std::get_if<std::int64_t>(&got);
+      own_us != nullptr && is_date)
+    for (auto& run : runs)
+      if (auto other_us = run.note.due_us;
+          std::chrono::abs(duration{other_us - *own_us})
+            < std::chrono::hours{12}
+          && times->latest(other_us) != other_us)
+        return other_us;
+  auto has_run = std::ranges::any_of(
+    runs, [time_us](auto& run) { return run.note.due_us == *time_us; });
+  return std::holds_alternative<std::string>(got) && has_run ? plain : got;
+}
+
+veto refuse_for_other_time(const std::string& title, const unit_past& past,
+                           bool may_discard, std::int64_t due_us) {
+  auto& x = past.standing;
+  if (x.tried_us == due_us || !past.last)
+    return {};
+  auto& last = past.last->note;
+  auto other = last.due_us == 0 ? "" : " for " + due_text(last.due_us);
+  if (past.last->ended_us == 0)
+    return {ec::lease_held, title + " is running" + other
+                              + "; try again later, or wait for that run with "
+                                "a longer --start-within"};
+  if (may_discard)
+    return {};
+  if (auto own_us = past.due_of_state(); past.unfinished_us != 0)
+    return {ec::invalid_argument,
+            title + " has the unfinished checkpoint of "
+              + due_text(past.time_of_state())
+              + "; finish that run with trigger"
+              + (own_us == 0 ? "" : " --due " + due_text(own_us))
+              + ", or add --discard"
+              + (last.is_afresh ? ""
+                                : ", which also deletes the progress of all "
+                                  "earlier runs, as it does not run afresh")};
+  if (awaits_attempt(x) && !x.is_quarantined)
+    return {ec::lease_held, title + " is to be tried again" + other
+                              + "; wait for that with a longer --start-within, "
+                                "or cancel it"};
+  return {};
+}
+
+} // namespace
+
+veto name_time(const trigger_request& request, const view& all,
+               const member* who, const std::string& work_id,
+               const backend::row& record, transfer& call) {
+  auto title = printable(work_id);
+  if (who == nullptr)
+    return {ec::invalid_argument, "no running pool is known to have " + title
+                                    + "; start its pool, or use run --due"};
+  require_repairs(all, *who, "a run for a named time");
+  if (record.number != 0 && !record.history)
+    reject(
+      "this store keeps no history, and so no due times; apply its schema");
+  auto got = read_named_time(request.due, *who, runs_of(record, all.now_us));
+  if (auto* why = std::get_if<std::string>(&got))
+    return {ec::invalid_argument, *why};
+  call.due_us = std::get<std::int64_t>(got);
+  if (call.due_us > all.now_us)
+    return {ec::invalid_argument,
+            due_text(call.due_us) + " lies ahead of the store's time, "
+              + due_text(all.now_us) + "; name a time that has passed"};
+  if (record.number == 0)
+    return {};
+  if (auto run = success_for(record, call.due_us, all.now_us))
+    return {ec::not_due, title + " has already succeeded for "
+                           + due_text(call.due_us) + ", on "
+                           + printable(run->holder_id)};
+  auto past = past_of(record, all.now_us);
+  // Whoever holds it now may yet change what is checked here.
+  if (is_held(record, all.now_us))
+    call.number = record.number - 1;
+  call.discards = request.discards && past.unfinished_us != 0;
+  return refuse_for_other_time(title, past, request.discards, call.due_us);
+}
+
+} // namespace leasehold::fleet

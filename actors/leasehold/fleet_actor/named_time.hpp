@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Whether a unit may run for the time that a trigger names.
+#pragma once
+
+#include "leasehold/fleet/requests.hpp"
+#include "leasehold/fleet/wishes.hpp"
+
+namespace leasehold::fleet {
+
+/// Adds the time to `call`, or returns why not. `who` may be null, and `record`
+/// empty. The answer holds until the next run begins, which ends the trigger.
+veto name_time(const trigger_request& request, const view& all,
+               const member* who, const std::string& work_id,
+               const backend::row& record, transfer& call);
+
+} // namespace leasehold::fleet

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How a timetable replaces the options of a pool.
+#pragma once
+
+#include "leasehold/fleet/options.hpp"
+
+#include <algorithm>
+#include <tuple>
+
+namespace leasehold::fleet {
+
+/// With its defaults, and within the limits of a duration.
+inline timetable within_limits(timetable x) {
+  constexpr auto zero = duration::zero();
+  x.only_triggered = x.only_triggered && !x.schedule;
+  x.jitter = std::clamp(x.jitter, zero, max_duration);
+  x.deadline = std::clamp(x.deadline, zero, x.schedule ? max_duration : zero);
+  x.late_after
+    = std::clamp(x.late_after, zero, x.only_triggered ? zero : max_duration);
+  for (auto* pause : {&x.rerun, &x.backoff})
+    *pause
+      = *pause <= zero ? timetable{}.rerun : std::min(*pause, max_duration);
+  return x;
+}
+
+/// Returns whether that has changed anything.
+inline bool apply_timetable(const timetable& x, options& to, duration& rerun,
+                            duration& backoff) {
+  auto text = [](auto& times) { return times ? times->text() : std::string{}; };
+  auto given = std::tie(x.missed, x.jitter, x.deadline, x.late_after,
+                        x.only_triggered, x.rerun, x.backoff);
+  auto own = std::tie(to.missed, to.jitter, to.deadline, to.late_after,
+                      to.only_triggered, rerun, backoff);
+  if (own == given && text(to.schedule) == text(x.schedule))
+    return false;
+  own = given;
+  to.schedule = x.schedule;
+  return true;
+}
+
+} // namespace leasehold::fleet

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/runner/start_plan.hpp"
+
+#include "leasehold/fleet/standing.hpp"
+#include "leasehold/schedule/due_text.hpp"
+
+namespace leasehold::internal {
+
+namespace {
+
+fleet::veto refuse_named_time(const run_work& call, const slot_asks& grant,
+                              const backend::listing& got) {
+  auto title = printable(call.work_id);
+  // Without a history, a store drops each run when the next one begins.
+  if (got.rows.empty() || !got.rows.front().history
+      || (!grant.is_new && lines_of(got.rows.front(), got.now_us).size() < 2))
+    return {ec::invalid_argument,
+            "a due time needs the history of " + title
+              + ", which the store has not kept; apply its schema, leave "
+                "history= at 2 or more, and run it once without a due time"};
+  if (auto run = fleet::success_for(got.rows.front(), call.due_us, got.now_us))
+    return {ec::not_due, title + " has already succeeded for "
+                           + due_text(call.due_us) + ", on "
+                           + printable(run->holder_id)};
+  return {};
+}
+
+std::string warn_of_old_state(const run_work& call, const slot_start& start,
+                              const fleet::unit_past& past,
+                              std::int64_t now_us) {
+  auto title = printable(call.work_id);
+  if (past.unfinished_us == 0)
+    return {};
+  if (start.has_spent_state)
+    return title + " discards the unfinished checkpoint of "
+           + due_text(start.note.discarded_us);
+  if (call.due_us != 0 || call.at_most_every <= duration::zero()
+      || duration{now_us - past.unfinished_us} < call.at_most_every)
+    return {};
+  return title + " resumes the checkpoint of a run that began at "
+         + due_text(past.unfinished_us) + ", more than "
+         + format_duration(call.at_most_every)
+         + " ago; to start each period anew, name its time with --due";
+}
+
+} // namespace
+
+start_plan plan_start(const run_work& call, const slot_asks& grant, bool afresh,
+                      const backend::listing& got) {
+  start_plan result{{grant.number}};
+  if (is_outage(got.code))
+    result.refusal = {got.code, got.detail};
+  else if (call.due_us != 0)
+    result.refusal = refuse_named_time(call, grant, got);
+  if (result.refusal.code != ec::none || got.rows.empty())
+    return result;
+  auto& start = result.start;
+  auto past = fleet::past_of(got.rows.front(), got.now_us);
+  auto& standing = past.standing;
+  fleet::note_progress(standing, grant.state);
+  start.note.discarded_us = past.time_of_state();
+  if (call.due_us != 0) {
+    start.has_spent_state = afresh && standing.tried_us != call.due_us;
+    fleet::turn_to_named(standing, start.note.due_us = call.due_us,
+                         past.failed_us != 0);
+    // The time that a pool owes anyway keeps its attempts.
+    standing.is_named = call.due_us != standing.owed_us;
+  } else {
+    start.has_spent_state
+      = afresh
+        && (fleet::turn_to_present(past, got.now_us) || past.has_spent_state);
+    // It finishes the time whose state it resumes.
+    if (afresh && standing.is_named && !start.has_spent_state)
+      start.note.due_us = past.due_of_state();
+  }
+  if (afresh)
+    result.warning = warn_of_old_state(call, start, past, got.now_us);
+  start.note.standing = std::move(standing);
+  start.found = std::move(past.found);
+  return result;
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How a single run starts, by the past of its unit. A pure function.
+#pragma once
+
+#include "leasehold/fleet/wishes.hpp"
+#include "leasehold/messages.hpp"
+
+#include <string>
+
+namespace leasehold::internal {
+
+struct start_plan {
+  slot_start start;
+  /// Why the work must not start, if it must not.
+  fleet::veto refusal{};
+  /// See run_policy::on_old_state; empty if there is nothing to tell.
+  std::string warning{};
+};
+
+/// A single run ignores the standing of its unit, but hands it on. `got` is the
+/// answer to `past_query`, under the lease.
+start_plan plan_start(const run_work& call, const slot_asks& grant, bool afresh,
+                      const backend::listing& got);
+
+} // namespace leasehold::internal

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/schedule/due_text.hpp"
+
+#include "leasehold/duration.hpp"
+#include "leasehold/identifier.hpp"
+#include "leasehold/schedule/zones.hpp"
+#include "leasehold/support/text.hpp"
+
+namespace leasehold::internal {
+
+namespace {
+
+std::int64_t epoch_us_of(cctz::time_point<cctz::seconds> time) {
+  return duration{time.time_since_epoch()}.count();
+}
+
+/// 0 unless all of `text` has this format, and is a time from 1970 to 9999.
+std::int64_t read_time(const std::string& format, const std::string& text,
+                       const cctz::time_zone& zone) {
+  cctz::time_point<cctz::seconds> time;
+  if (text.find('-') != 4 || text.find('\0') != std::string::npos
+      || !cctz::parse(format, text, zone, &time))
+    return 0;
+  return std::max<std::int64_t>(epoch_us_of(time), 0);
+}
+
+std::int64_t read_time_of_day(const std::string& text) {
+  auto utc = replace_all(text, "UTC", "Z");
+  for (const auto* day : {"%Y-%m-%dT", "%Y-%m-%d "})
+    for (const auto* time : {"%H:%M:%E*S", "%H:%M", "%H"})
+      for (const auto* offset : {" %Ez", ""})
+        if (auto time_us = read_time(std::string{day} + time + offset, utc,
+                                     cctz::local_time_zone()))
+          return time_us;
+  return 0;
+}
+
+std::string name_neighbours(const fleet::schedule& times,
+                            std::int64_t time_us) {
+  return "; the nearest are " + due_text(times.latest(time_us)) + " and "
+         + due_text(times.next(time_us));
+}
+
+std::variant<std::int64_t, std::string>
+due_on_day(const std::string& text, std::int64_t midnight_us,
+           const fleet::schedule& times) {
+  auto zone = find_zone(times.text().substr(times.text().rfind(' ') + 1))
+                .value_or(cctz::utc_time_zone());
+  cctz::civil_day day{cctz::civil_second{} + midnight_us / 1'000'000};
+  auto first_us = times.next(epoch_us_of(cctz::convert(day, zone)) - 1);
+  auto end_us = epoch_us_of(cctz::convert(day + 1, zone));
+  auto title = "the schedule " + printable(times.text()) + " has ";
+  if (first_us >= end_us)
+    return title + "no due time on " + text
+           + name_neighbours(times, end_us - 1);
+  if (times.next(first_us) < end_us)
+    return title + "several due times on " + text + "; name one, such as "
+           + due_text(first_us);
+  return first_us;
+}
+
+} // namespace
+
+std::string due_text(std::int64_t due_us) {
+  auto text = rfc3339(due_us);
+  return text.substr(0, text.find('.')) + 'Z';
+}
+
+std::variant<std::int64_t, std::string>
+parse_due(std::string_view text, const fleet::schedule* times) {
+  auto words = to_upper(text);
+  words.erase(0, words.find_first_not_of(" \t"));
+  if (auto day_us = read_time("%Y-%m-%d", words, cctz::utc_time_zone())) {
+    if (times != nullptr)
+      return due_on_day(words, day_us, *times);
+    return day_us;
+  }
+  auto time_us = read_time_of_day(words);
+  if (time_us == 0)
+    return printable(text)
+           + " is not a time; write 2027-03-01, or 2027-03-01T02:00:00Z";
+  if (times != nullptr && times->latest(time_us) != time_us)
+    return due_text(time_us) + " is no due time of the schedule "
+           + printable(times->text()) + name_neighbours(*times, time_us);
+  return time_us;
+}
+
+} // namespace leasehold::internal
