@@ -17,8 +17,12 @@ namespace {
 using fleet::unit_condition;
 using fleet::unit_report;
 
-// However large the fleet, each kind of trouble is on the first screens.
+// However large the fleet, each kind of trouble is on the first screen, and so
+// are the first units of the timeline.
 constexpr std::size_t items_per_kind = 3;
+constexpr std::size_t troubles_shown = 3;
+constexpr std::size_t past_failures_shown = 2;
+constexpr std::size_t loads_shown = 3;
 constexpr std::size_t members_shown = 8;
 constexpr std::size_t units_per_page = 50;
 constexpr std::size_t most_map_squares = 2000;
@@ -38,9 +42,9 @@ public:
                   [this](auto* x) { return !query_.selects(*x, now_us_); });
     if (query_.is_filtered() || query_.is_searching || query_.page > 1)
       return tiles() + runs(units);
-    return markup("{}<div class=halves><div>{}</div><div>{}{}</div></div>{}",
-                  tiles(), attention(units), failures(units),
-                  members() + schedules(), runs(units));
+    return markup("{}<div class=halves><div>{}</div><div>{}</div></div>{}",
+                  tiles(), attention(units), failures(units) + members(),
+                  runs(units) + schedules());
   }
 
 private:
@@ -79,20 +83,36 @@ private:
                   text);
   }
 
-  /// The first of `units`, and a link to the others.
+  /// Units with one kind of trouble.
+  struct group {
+    unit_refs units;
+    html mark;
+    page_query link;
+    std::size_t shown = 0;
+  };
+
+  /// Shows `most` units, or one of each group, and links to the others.
   template <class Describe>
-  static html items(const unit_refs& units, const html& mark,
-                    const page_query& others, Describe describe) {
+  static html items(std::vector<group> groups, std::size_t most,
+                    Describe describe) {
+    std::size_t count = 0;
+    for (std::size_t round = 0; round < most; ++round)
+      for (auto& x : groups)
+        if (x.shown < x.units.size() && (round == 0 || count < most)) {
+          ++x.shown;
+          ++count;
+        }
     html result;
-    // A link to one more unit would take as much room as the unit.
-    auto shown = units.size() == items_per_kind + 1
-                   ? units.size()
-                   : std::min(units.size(), items_per_kind);
-    for (std::size_t i = 0; i < shown; ++i)
-      result += item(mark, unit_link(*units[i]) + " · " + describe(*units[i]));
-    if (shown < units.size())
-      result += item(mark, markup("<a href=\"{}\">and {} more</a>",
-                                  others.link(), units.size() - shown));
+    for (auto& x : groups)
+      for (std::size_t i = 0; i < x.shown; ++i) {
+        auto mark = x.mark;
+        if (i + 1 == x.shown && x.shown < x.units.size())
+          mark = markup("<span class=badge>{} <a class=more href=\"{}\">and {} "
+                        "more</a></span>",
+                        mark, x.link.link(), x.units.size() - x.shown);
+        result
+          += item(mark, unit_link(*x.units[i]) + " · " + describe(*x.units[i]));
+      }
     return result;
   }
 
@@ -123,8 +143,15 @@ private:
   }
 
   html trouble_of(const unit_report& x) const {
-    return markup("{} <code class=\"soft small\">{}</code>",
-                  condition_text(x, all_.fleet), remedy_of(x, all_.fleet));
+    const auto* run = trouble_run(x);
+    return markup("{}{} <code class=\"soft small\">{}</code>{}",
+                  run != nullptr ? due_of(*run) : "",
+                  condition_text(x, all_.fleet), remedy_of(x, all_.fleet),
+                  run != nullptr ? error_of(*run) : "");
+  }
+
+  html past_trouble_of(const run_record& run) const {
+    return due_of(run) + run_text(run, now_us_) + error_of(run);
   }
 
   html schedules() const {
@@ -137,15 +164,19 @@ private:
   }
 
   html attention(const unit_refs& units) const {
-    auto rows = missing_members();
+    std::vector<group> groups;
     for (auto condition : {unit_condition::quarantined, unit_condition::failed,
                            unit_condition::failing, unit_condition::uncovered,
                            unit_condition::late}) {
       auto some = units;
       std::erase_if(some, [&](auto* x) { return x->condition != condition; });
-      rows += items(some, badge(condition), {.condition = to_string(condition)},
-                    [this](auto& x) { return trouble_of(x); });
+      groups.push_back({std::move(some),
+                        badge(condition),
+                        {.condition = to_string(condition)}});
     }
+    auto rows = items(std::move(groups), troubles_shown,
+                      [this](auto& x) { return trouble_of(x); })
+                + missing_members();
     for (auto& [pool, text] : schedule_conflicts(all_.fleet))
       rows += item(badge("schedule", tone::attention), text);
     auto& wishes = all_.fleet.wishes;
@@ -165,7 +196,7 @@ private:
   }
 
   html failures(const unit_refs& units) const {
-    html rows;
+    std::vector<group> groups;
     for (auto ending :
          {run_ending::failed, run_ending::quarantined, run_ending::crashed,
           run_ending::lost, run_ending::broken}) {
@@ -177,11 +208,13 @@ private:
       std::ranges::stable_sort(some, std::greater{}, [](auto* x) {
         return x->last_failure()->ended_us;
       });
-      rows += items(some, badge(to_string(ending), tone::quiet),
-                    {.failure = to_string(ending)}, [this](auto& x) {
-                      return run_text(*x.last_failure(), now_us_);
-                    });
+      groups.push_back({std::move(some),
+                        badge(to_string(ending), tone::quiet),
+                        {.failure = to_string(ending)}});
     }
+    auto rows = items(std::move(groups), past_failures_shown, [this](auto& x) {
+      return past_trouble_of(*x.last_failure());
+    });
     return rows.empty() ? rows
                         : card("failures",
                                markup("Went wrong earlier<small>in the last 7 "
@@ -196,7 +229,7 @@ private:
     for (std::size_t i = 0; i < loads_.size(); ++i) {
       auto& x = loads_[i];
       auto most = loads_.front().held;
-      if (i == members_shown)
+      if (i == loads_shown)
         rows += markup("<details><summary class=note>{} more</summary>",
                        loads_.size() - i);
       rows += markup(
@@ -209,7 +242,7 @@ private:
         i == 0 && holds_most() ? markup("<span class=soft>most: </span>") : "",
         x.held, most == 0 ? 0 : 100 * x.held / most, load_text(x, now_us_));
     }
-    if (loads_.size() > members_shown)
+    if (loads_.size() > loads_shown)
       rows += markup("</details>");
     if (count == 0)
       rows += markup("<div class=note>No pool is running.</div>");
@@ -257,7 +290,7 @@ private:
     // A filtered view continues a list of trouble, so it gives the reasons too.
     auto* failure = past_failure(x, now_us_);
     if (!query_.failure.empty() && failure != nullptr)
-      return result + remark(run_text(*failure, now_us_));
+      return result + remark(past_trouble_of(*failure));
     if (query_.is_filtered() && x.condition <= unit_condition::paused)
       return result + remark(trouble_of(x));
     return result;

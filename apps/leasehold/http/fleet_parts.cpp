@@ -2,12 +2,26 @@
 #include "leasehold/http/fleet_parts.hpp"
 
 #include "leasehold/http/page_query.hpp"
+#include "leasehold/process/output/output_tail.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/runs.hpp"
 
 namespace leasehold::app::http {
+
+namespace {
+
+html quoted_output(const std::string& text) {
+  if (text.empty())
+    return {};
+  html lines;
+  for (auto& line : internal::split(text, '\n'))
+    lines += markup("{}\n", line);
+  return markup("<pre class=output>{}</pre>", lines);
+}
+
+} // namespace
 
 html badge(std::string_view text, tone color) {
   auto* kind = color == tone::bad         ? "bad"
@@ -41,12 +55,19 @@ html progress_bar(const fleet::unit_report& x) {
 }
 
 html output_of(const run_record& run) {
-  if (run.note.output.empty())
-    return {};
-  html lines;
-  for (auto& line : internal::split(run.note.output, '\n'))
-    lines += markup("{}\n", line);
-  return markup("<pre class=output>{}</pre>", lines);
+  return quoted_output(run.note.output);
+}
+
+html error_of(const run_record& run) {
+  return quoted_output(process::messages_in(run.note.output, 2));
+}
+
+html due_of(const run_record& run) {
+  auto attempt = run.note.attempt;
+  if (run.note.due_us == 0)
+    return attempt == 0 ? html{} : markup("attempt {} · ", attempt);
+  return markup("<b>due {}</b>{} · ", due_time_text(run),
+                attempt == 0 ? "" : markup(", attempt {}", attempt));
 }
 
 html card(std::string_view id, const html& title, const html& body,

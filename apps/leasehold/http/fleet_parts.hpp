@@ -32,4 +32,10 @@ html warnings_of(const fleet_snapshot& x);
 /// The end of its standard error, if that was kept.
 html output_of(const run_record& run);
 
+/// The last messages of that, without stack traces.
+html error_of(const run_record& run);
+
+/// "due Mon 2027-03-01 02:00 CET, attempt 3", as far as the run has them.
+html due_of(const run_record& run);
+
 } // namespace leasehold::app::http

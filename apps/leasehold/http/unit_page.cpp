@@ -19,7 +19,10 @@ html unit_facts(const fleet::unit_report& x, const fleet::view& all) {
                      "{}</span><div>{}</div></div>\n",
                      name, value);
   };
-  add("condition", badge(x.condition) + " " + condition_text(x, all));
+  const auto* run = trouble_run(x);
+  add("condition",
+      badge(x.condition) + " " + (run != nullptr ? due_of(*run) : "")
+        + condition_text(x, all) + (run != nullptr ? output_of(*run) : ""));
   if (x.shard || x.progress)
     add(x.shard ? "entities" : "progress", progress_bar(x));
   for (auto& [name, text] : facts_of(x, all))
@@ -32,18 +35,20 @@ html past_runs(const fleet::unit_report& x, std::int64_t now_us,
   if (x.runs.empty())
     return markup("<div class=note>It has never run.</div>");
   auto result = markup(
-    "<div class=\"row past head\"><div>Began</div><div>Took</div><div>Ending"
-    "</div><div>Holder</div><div>Token</div><div>State</div><div>Why</div>"
-    "</div>\n");
+    "<div class=\"row past head\"><div>Began</div><div>Due</div><div>Attempt"
+    "</div><div>Took</div><div>Ending</div><div>Holder</div><div>Token</div>"
+    "<div>State</div></div>\n");
   for (auto& run : x.runs) {
     if (run.is_detached)
       result += markup(
         "<div class=\"note small\">The last failure before these:</div>");
     result += markup(
-      "<div class=\"row past small\"><div>{}</div><div data-label=took>{}</div>"
+      "<div class=\"row past small\"><div>{}</div><div data-label=due>{}</div>"
+      "<div data-label=attempt>{}</div><div data-label=took>{}</div>"
       "<div>{}</div><div>{}</div><div data-label=token>{}</div><div "
-      "data-label=state>{}</div><div>{}</div></div>\n",
-      local_time(run.began_us),
+      "data-label=state>{}</div><div class=why>{}</div></div>\n",
+      local_time(run.began_us), run.note.due_us == 0 ? "–" : due_time_text(run),
+      run.note.attempt == 0 ? "–" : std::to_string(run.note.attempt),
       run.began_us == 0 ? "-" : approximate(length_of(run, now_us)),
       badge(ending_text(run.ending), tone_of(run.ending)),
       colors.label(run.holder_id), run.number,

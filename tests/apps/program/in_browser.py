@@ -21,7 +21,7 @@ from selenium.webdriver.chrome.service import Service
 import troubles
 import worlds
 
-DESKTOP = 1280, 800
+DESKTOP = 1366, 768
 PHONE = 360, 740
 
 #: Describes each text that is cut off, leaves the window, runs into its
@@ -155,6 +155,8 @@ class Page(troubles.TroubledFleet):
                 self.find(".member", "^node-b most: 17 held shards, weight 1, "
                           "at most 17; version"),
                 self.find(".item", self.uncovered + " · nobody works on it"))
+            if size == DESKTOP:
+                answers += (self.find(".unit:not(.head)", "."),)
             # Without scrolling; on a phone, with one swipe.
             for answer in answers:
                 self.assertLess(answer["bottom"],
@@ -197,6 +199,37 @@ class Page(troubles.TroubledFleet):
         self.assertEqual([x["color"] for x in self.look(".load i")],
                          [colors[0], colors[2], colors[1]])
 
+    def show_failed_nights(self, count):
+        job = self.world.script(
+            'case $LEASEHOLD_WORK_ID in *[05]) ;; *) exit 0;; esac\n'
+            'echo "java.sql.SQLException: password expired" >&2\n'
+            'for i in $(seq 40); do echo "  at a.B.step$i(B.java:1)"; done >&2'
+            '\nexit 3')
+        path = self.config([job], run={"keep-stderr": True}, pool={
+            "name": "nightly", "work": {"range": f"tenant-{{1..{count}}}"},
+            "schedule": "0 2 29 2 *", "max-held": 8})
+        self.world.pool(path, holder="node-a")
+        self.await_members("node-a")
+        self.world.run("trigger", "--prefix", "tenant-", "--due", "2024-02-29",
+                       "--wait", limit=120)
+        self.visit(self.serve(), f"nights-{count}")
+        for selector, pattern in (
+                ("#attention .item", r"failed.*tenant-\d+ · due \w+ 2024-02-2."
+                 r".*attempt 1.*password expired$"),
+                (".unit:not(.head)", "tenant-")):
+            self.assertLess(self.find(selector, pattern)["bottom"], DESKTOP[1])
+        self.visit(self.browser.find_element(
+            "css selector", "#attention .name").get_attribute("href"),
+            f"nights-{count}-unit")
+        self.find(".past", "2024-02-2.* 1 .*failed")
+        self.assertGreater(self.look(".past .output")[0]["width"], 800)
+
+    def test_five_units_and_a_failed_night(self):
+        self.show_failed_nights(5)
+
+    def test_five_hundred_units_and_failed_nights(self):
+        self.show_failed_nights(500)
+
     def test_a_thousand_units_and_odd_names(self):
         odd = "<b>" + "überlang/&?#+%41" * 12
         self.call("run", odd, "--holder", "h" * 200, "--", "false", code=1)
@@ -212,7 +245,7 @@ class Page(troubles.TroubledFleet):
                                     ("thousand-phone", PHONE, 9)):
             self.assertLess(self.visit(address, name, size), size[1] * screens)
             self.find(".tiles", "1000 ?units.*1 ?✗ failing.*111 ?✗ uncovered")
-            self.find("#attention", "and 108 more")
+            self.find("#attention", "and 109 more")
             self.assertEqual(len(self.look(".map a")), 1000)
             self.visit(self.target("überlang"), name + "-unit", size)
             self.assertEqual(self.look("#unit h2")[0]["text"], odd)
