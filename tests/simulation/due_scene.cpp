@@ -2,13 +2,17 @@
 //
 // A hundred nights of jobs that fail, hang and crash, with restarts around the
 // due time, edited schedules, steps of the store's clock, a broken member and
-// members that are cut off. Each job checks the state that it starts with.
+// members that are cut off. An operator cancels runs, corrects checkpoints and
+// makes up nights, and its commands may be killed. Each job checks the state
+// that it starts with.
+#include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/standing.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/worker.hpp"
 
-#include "simulation/stage.hpp"
+#include "simulation/mortal_command.hpp"
 #include "simulation/users.hpp"
 
 namespace leasehold::proof {
@@ -46,6 +50,9 @@ public:
     for (auto day = first; day < first + nights; ++day) {
       go_to_night(day);
       disturb();
+      if (luck_.chance(0.3))
+        for (auto count = luck_.between(1, 3); count > 0; --count)
+          operate();
       pass(until_morning(day));
       check_causes();
     }
@@ -89,7 +96,7 @@ private:
 
   struct failures {
     /// Their tokens.
-    std::set<std::int64_t> runs;
+    std::set<std::int64_t> runs{};
     /// By the store's clock.
     std::int64_t retry_us = 0;
     /// Those since the last checkpoint.
@@ -121,6 +128,7 @@ private:
 
   void go_to_night(std::int64_t day) {
     true_day_ = day;
+    triggered_.clear();
     if (trouble_ == 0 || luck_.chance(0.1))
       broken_ = trouble_ == 0 || luck_.chance(0.5) ? "" : "node-0";
     step_clock(duration{day * day_us - outside().store_time()} + 2h - 20s);
@@ -197,6 +205,99 @@ private:
       }
   }
 
+  // -- the operator -----------------------------------------------------------
+
+  void operate() {
+    auto id = wanted_.work_ids.at(luck_.below(2));
+    // It would rather act while something goes wrong.
+    for (auto tries = luck_.between(0, 40); tries > 0; --tries)
+      if (auto x = past_of(id).standing; x.attempts == 0 && !x.is_triggered)
+        pass(500ms);
+    mortal_command command{*stage_, members,
+                           luck_.chance(0.4) ? luck_.between(1, 14) : 100'000};
+    switch (luck_.below(3)) {
+      case 0:
+        std::ignore = fleet::cancel_run(
+          command, {.work_id = id, .timeout = 20s}, command.waiter());
+        return;
+      case 1:
+        return step_over(command, id);
+      default:
+        return make_up(command, id);
+    }
+  }
+
+  backend::row record_of(const std::string& id) {
+    auto query = fleet::past_query(id);
+    query.with_state = true;
+    auto rows = outside().list_now(query).rows;
+    return rows.empty() ? backend::row{} : rows.front();
+  }
+
+  fleet::unit_past past_of(const std::string& id) {
+    return fleet::past_of(record_of(id), outside().store_time());
+  }
+
+  /// Makes the checkpoint say that one more step is done.
+  void step_over(mortal_command& command, const std::string& id) {
+    auto before = record_of(id);
+    auto past = past_of(id);
+    if (!before.state || before.state->front() == '0' + steps)
+      return;
+    auto state = *before.state;
+    steps_[{id, past.standing.tried_us}].insert(++state.front() - '0');
+    std::ignore
+      = fleet::correct_checkpoint(command, {id, before.number, state});
+    auto after = past_of(id);
+    // Unless a member has come in between.
+    if (auto now = record_of(id); internal::operator_in(now.holder_id)
+                                  && now.previous_holder_id == before.holder_id
+                                  && past.last && after.last
+                                  && after.last->number == past.last->number
+                                  && after.last->ending == past.last->ending
+                                  && before.exit != exit_mode::none) {
+      fleet::note_progress(past.standing, fleet::state_digest(before.state));
+      fleet::note_progress(after.standing, fleet::state_digest(now.state));
+      if (after.standing != past.standing
+          || now.details.success_ended_us != before.details.success_ended_us)
+        stage_->complain("correction", id,
+                         "it has changed more than the state");
+    }
+  }
+
+  void make_up(mortal_command& command, const std::string& id) {
+    auto due_us = wanted_.fleet.schedule->latest(
+      outside().store_time() - luck_.between(0, 3) * day_us);
+    // A history knows only the last successes.
+    if (done_.contains({id, due_us})
+        && !fleet::success_for(record_of(id), due_us, outside().store_time()))
+      return;
+    auto discards = luck_.chance(0.3);
+    triggered_[id] |= discards;
+    auto before = past_of(id).standing;
+    auto got = fleet::trigger(command,
+                              {.work_id = id,
+                               .wait = luck_.chance(0.5),
+                               .timeout = 10s,
+                               .due = rfc3339(due_us),
+                               .discards = discards},
+                              command.waiter());
+    if (!got.ok() || !is_success(got->ending))
+      return;
+    if (!done_.contains({id, due_us}))
+      stage_->complain("success", id,
+                       "a trigger reports a success for " + rfc3339(due_us));
+    if (auto now = record_of(id);
+        before.has_given_up && before.missed_us > due_us
+        && now.number == got->number && now.previous_exit != exit_mode::finished
+        && !done_.contains({id, before.missed_us})
+        && past_of(id).standing.missed_us != 0
+        && !past_of(id).standing.has_given_up)
+      stage_->complain("success", id,
+                       "another night hides the failure of "
+                         + rfc3339(before.missed_us));
+  }
+
   void step_clock(duration by) {
     outside().begin(
       {by > 0s ? fault_kind::clock_forward : fault_kind::clock_back, 0,
@@ -205,13 +306,17 @@ private:
     failed_.clear();
   }
 
+  // -- the jobs ---------------------------------------------------------------
+
   caf::behavior work(caf::event_based_actor* self, site& at,
                      const assignment& job) {
     at.own(self->address());
     key due{job.tok.work_id(), job.info.due_us};
     auto number = job.tok.number();
-    if (!at.is_dead)
+    if (!at.is_dead) {
+      check_turn(due, number, job.info.is_triggered);
       check_start(due, number);
+    }
     auto done = at.is_dead ? 0 : check_state(due, job.found.state);
     auto place = static_cast<std::size_t>(job.tok.holder_id().back() - '0');
     self->attach_functor([this, &at, due, number, window = job.window] {
@@ -266,33 +371,56 @@ private:
 
   // -- invariants -------------------------------------------------------------
 
+  void complain_of(const char* rule, const key& due, const std::string& text) {
+    stage_->complain(rule, due.first,
+                     "at " + rfc3339(outside().store_time())
+                       + ", the run due at " + rfc3339(due.second) + ' ' + text
+                       + "; its history:"
+                       + record_of(due.first).history.value_or(""));
+  }
+
+  /// A trigger brings new attempts, and each run ends the states of other
+  /// times.
+  void check_turn(const key& due, std::int64_t number, bool is_triggered) {
+    if (is_triggered)
+      cancelled_.erase(due);
+    if (cancelled_.contains(due))
+      complain_of("cancel", due, "was tried again");
+    auto is_new_round = is_triggered || after_named_run_.erase(due.first) > 0;
+    for (auto pos = failed_.lower_bound({due.first, 0});
+         pos != failed_.end() && pos->first.first == due.first; ++pos) {
+      auto& [other, x] = *pos;
+      if (is_new_round)
+        x = {.stored = x.stored};
+      if (other == due || std::exchange(x.stored, 0) == 0)
+        continue;
+      if (is_triggered && !triggered_[due.first] && !done_.contains(other)
+          && clearers_.contains(number))
+        stage_->complain("discard", due.first,
+                         "a trigger has discarded the progress of "
+                           + rfc3339(other.second));
+    }
+  }
+
   void check_start(const key& due, std::int64_t number) {
     due_of_[number] = due;
     auto& before = failed_[due];
-    auto complain = [&](const char* rule, const char* text) {
-      stage_->complain(rule, due.first,
-                       "the run due at " + rfc3339(due.second) + text);
-    };
     if (done_.contains(due))
-      complain("once", " was done already");
+      complain_of("once", due, "was done already");
     if (auto most = wanted_.failures.attempts;
         most != 0 && before.runs.size() >= most)
-      complain("attempts", " has had all its attempts");
+      complain_of("attempts", due, "has had all its attempts");
     if (outside().store_time() < before.retry_us)
-      complain("backoff", " began inside its backoff");
+      complain_of("backoff", due, "began inside its backoff");
   }
 
   /// Returns how many steps are done. A state is that and its due time.
   int check_state(const key& due, const std::optional<std::string>& state) {
     auto done = state ? state->front() - '0' : 0;
     if (state && state->substr(1) != rfc3339(due.second))
-      stage_->complain("afresh", due.first,
-                       "the run due at " + rfc3339(due.second)
-                         + " found the state of " + state->substr(1));
+      complain_of("afresh", due, "found the state of " + state->substr(1));
     if (done < failed_[due].stored)
-      stage_->complain("resume", due.first,
-                       "the run due at " + rfc3339(due.second)
-                         + " lost its progress");
+      complain_of("resume", due, "lost its progress");
     return done;
   }
 
@@ -303,8 +431,9 @@ private:
     for (auto& x : fleet::to_overview(got, fleet::to_view(got)).units) {
       auto due_us = x.standing.tried_us;
       std::erase_if(x.runs, [](auto& run) { return run.is_detached; });
-      if (most == 0 || x.standing.spent_attempts != most
-          || due_us / day_us != true_day_ || x.runs.back().note.due_us == due_us
+      if (most == 0 || triggered_.contains(x.work_id)
+          || x.standing.spent_attempts != most || due_us / day_us != true_day_
+          || x.runs.back().note.due_us == due_us
           || x.runs.back().note.due_us == 0)
         continue;
       std::multiset<std::string> holders;
@@ -328,6 +457,12 @@ private:
 
   void audit(const backend::operation& op, const backend::outcome& got) {
     auto note = decode_note(op.note);
+    if (internal::operator_in(op.holder_id))
+      return audit_operator(op, note);
+    if (fleet::is_for_named_time(note) && !is_mark(note.ending))
+      after_named_run_.insert(op.work_id);
+    if (op.kind == backend::op_kind::checkpoint && !op.state)
+      clearers_.insert(op.number);
     auto today = outside().store_time() / day_us;
     auto last = note.due_us != 0
                   ? note.due_us
@@ -366,6 +501,16 @@ private:
     }
   }
 
+  void audit_operator(const backend::operation& op, const run_note& note) {
+    if (note.ending == run_ending::cancelled) {
+      cancelled_.emplace(op.work_id, note.due_us);
+      settled_.emplace(op.work_id, note.due_us / day_us);
+    } else if (op.kind == backend::op_kind::checkpoint && op.state) {
+      failed_[{op.work_id, past_of(op.work_id).standing.tried_us}].stored
+        = op.state->front() - '0';
+    }
+  }
+
   void pass(duration time) {
     stage_->run_until(outside().now() + time.count() * microsecond);
   }
@@ -384,6 +529,13 @@ private:
   std::map<std::int64_t, key> due_of_;
   std::map<key, failures> failed_;
   std::set<key> done_;
+  std::set<key> cancelled_;
+  /// The units that were triggered tonight, and whether with leave to discard.
+  std::map<std::string, bool> triggered_;
+  /// The units whose last run was for a named time, and so no attempt.
+  std::set<std::string> after_named_run_;
+  /// The tokens that have cleared a state.
+  std::set<std::int64_t> clearers_;
   /// The tokens that have stored a checkpoint.
   std::set<std::int64_t> writers_;
   std::map<key, std::set<int>> steps_;

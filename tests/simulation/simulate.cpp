@@ -41,7 +41,7 @@ constexpr const char* usage
     "                nights: 1,000 nights of three crons\n"
     "                crowd: 50 members with 10,000 units\n"
     "                entities: requests across a network that splits\n"
-    "                due: 100 nights of failures, edits and wrong clocks\n"
+    "                due: 100 nights of failures, repairs and wrong clocks\n"
     "                places: 50 contenders for a semaphore of 3\n"
     "                service: pools with changing lists, killed at any step\n"
     "                check: edited lists and lost machines, as check sees "
