@@ -3,6 +3,7 @@
 
 import os
 import re
+import time
 import urllib.parse
 
 import worlds
@@ -153,6 +154,27 @@ class Run(Tour, worlds.ProgramTest):
         reader.through("lead api")
         reader.until_succeeds("leasehold where api")
         self.assertIn("node-a:8080", reader.through("where"))
+
+
+class Repairs(Tour, worlds.ProgramTest):
+    guides = ["repairs"]
+
+    def addresses(self):
+        """No due time comes during the test."""
+        return {"0 2 * * *": f"0 {(time.gmtime().tm_hour + 12) % 24} * * *"}
+
+    def follow(self, reader):
+        reader.open("repairs")
+        reader.through("pool=$!")
+        reader.until_succeeds("[ $(leasehold members -o json | grep -c "
+                              "holder_id) = 2 ]")
+        self.assertIn("row 3 has no address", reader.through("history"))
+        reader.finish()
+        log = self.world.read("nights.log").decode()
+        rows = re.findall(r"invoice (\d) for", log)
+        self.assertEqual("".join(rows), "1245" + "12345" * 3)
+        # The last report may have been stopped with its pool.
+        self.assertGreaterEqual(len(set(re.findall("report for .*", log))), 3)
 
 
 class Observe(Tour, worlds.ProgramTest):
