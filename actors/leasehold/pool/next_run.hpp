@@ -48,6 +48,9 @@ struct unit_facts {
   bool is_queued = false;
   /// A trigger is waiting for a run.
   bool is_called = false;
+  /// See transfer::discards and transfer::due_us.
+  bool discards = false;
+  std::int64_t named_us = 0;
   /// The due time for which other units in the same queue have begun.
   std::int64_t batch_us = 0;
   /// Since when this member has reached the store without an outage.
@@ -58,9 +61,6 @@ struct unit_facts {
   std::int64_t suspect_us = 0;
   /// Without a history: it has failed here, and has attempts left.
   bool owes_retry = false;
-  /// The time that the trigger names, if any. See transfer::discards.
-  std::int64_t named_us = 0;
-  bool discards = false;
 };
 
 struct next_run {

@@ -6,6 +6,7 @@
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
+#include "leasehold/text/quantity.hpp"
 #include "leasehold/worker/holder.hpp"
 
 #include <CLI/CLI.hpp>

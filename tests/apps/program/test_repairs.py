@@ -121,6 +121,10 @@ class OnEveryStore(Repairs):
         self.assertEqual([x[8:].strip() for x in self.world.lines("runs")],
                          ["01T00:00:00Z", "01T00:00:00Z 400",
                           "01T00:00:00Z 401", "02T00:00:00Z"])
+        self.call("run", "w", "--due", "2020-03-04", "--", "false", code=1)
+        run("2020-03-03", 0)
+        self.assertIn("only for earlier times",
+                      self.call("check", "w", "--within", "26h", code=2).out)
 
 
 class OnOneStore(Repairs):
