@@ -210,6 +210,17 @@ BOOST_AUTO_TEST_CASE(a_run_resumes_if_its_cancel_is_killed) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_night_that_was_named_within_its_jitter_stays_cancelled) {
+  next.fleet.jitter = 1h;
+  join_all("a");
+  auto owed_us = report_of("w").standing.owed_us;
+  store_skew += duration{owed_us - data.list({}).now_us};
+  BOOST_TEST(make_up(owed_us).ok());
+  BOOST_TEST(cancel().value().due_us == owed_us);
+  store_skew += 1h;
+  BOOST_TEST(await_start() == 100);
+}
+
 BOOST_AUTO_TEST_CASE(work_that_would_start_again_is_not_cancelled) {
   next.fleet.schedule.reset();
   begin();
