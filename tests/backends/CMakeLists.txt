@@ -81,7 +81,7 @@ leasehold_add_test(faults
 
 leasehold_add_test(outage
   SOURCES outage_test.cpp ../support/tcp_proxy.cpp
-  LINK leasehold::sql Threads::Threads
+  LINK leasehold::sql SOCI::core Threads::Threads
   LABELS sql realtime
   WRAPPER "${PROJECT_SOURCE_DIR}/tests/support/postgres_server" run)
 
@@ -126,7 +126,27 @@ set_tests_properties(
   outage.outage_suite.mysql84 order.order_suite.mysql84
   PROPERTIES LABELS "sql;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
 
-leasehold_test_through_soci(outage * postgres mariadb firebird)
+leasehold_add_test(sql_faults
+  SOURCES sql_faults_test.cpp
+  LINK leasehold::sql SOCI::mysql SOCI::postgresql SOCI::sqlite3 Threads::Threads
+  LABELS sql realtime
+  WRAPPER "${PROJECT_SOURCE_DIR}/tests/support/postgres_server" run)
+leasehold_test_through_soci(sql_faults * postgres mariadb odbc)
+leasehold_test_through_soci(sql_faults sql_fault_suite firebird)
+set(postgres "${PROJECT_SOURCE_DIR}/tests/support/postgres_server" run)
+set(soci "${CMAKE_COMMAND}" -E env LEASEHOLD_TEST_SOCI=1)
+leasehold_test(sql_faults.mariadb COMMAND ${mariadb} $<TARGET_FILE:sql_faults_test>)
+leasehold_test(sql_faults.soci.pooled
+  COMMAND ${soci} ${postgres} "${PROJECT_SOURCE_DIR}/tests/support/transaction_pooler"
+          $<TARGET_FILE:sql_faults_test> --run_test=*/no_setting_*,batches_*,a_counter_*)
+leasehold_test(full_disk.soci.postgres
+  COMMAND ${soci} "${PROJECT_SOURCE_DIR}/tests/support/small_disk" 100m
+          ${postgres} $<TARGET_FILE:full_disk_test>)
+set_tests_properties(sql_faults.mariadb sql_faults.soci.pooled
+  full_disk.soci.postgres
+  PROPERTIES LABELS "sql;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
+
+leasehold_test_through_soci(outage * postgres mariadb firebird odbc)
 leasehold_test_through_soci(order order_suite/any*,sessions*,numbers* sqlite)
 # On a server, any* takes minutes. To run it:
 #   LEASEHOLD_TEST_SOCI=firebird firebird_server run order_test -t '*/any*'
@@ -191,6 +211,10 @@ foreach(server mariadb mysql)
     ENVIRONMENT "LEASEHOLD_TEST_MYSQL_OPTIONS=--log-bin=log --binlog-format=row"
     LABELS sql TIMEOUT 600 SKIP_RETURN_CODE 77)
 endforeach()
+
+leasehold_test_through_soci(replication * mariadb)
+set_property(TEST replication.soci.mariadb APPEND PROPERTY
+  ENVIRONMENT "LEASEHOLD_TEST_MYSQL_OPTIONS=--log-bin=log --binlog-format=row")
 
 # Runs a class of busy.py. The other arguments are its wrapper.
 function(leasehold_test_busy name class)

@@ -393,7 +393,7 @@ BOOST_AUTO_TEST_CASE(mistakes_in_a_url_name_the_right_form) {
                              {"etcd://a?ssl-cert=c.pem", "ssl-key"},
                              {"etcd://a?cacert=c.pem", "ssl-ca"},
                              {"etcd://a?layout=locks", "locks work without"},
-                             {"etcd://a?tokens=clock", "token-offset"}})
+                             {"etcd://a?tokens=clock", "after-restore"}})
     check_says(
       std::get<backend::failure>(backend::store_source::parse(url)).detail,
       advice);

@@ -65,7 +65,7 @@ struct fixture {
 
   const test::any_server db;
   const std::string ballast = std::string{std::getenv("TMPDIR")} + "/ballast";
-  store_source source = make(db.url);
+  store_source source = make(db.url_on(db.port()));
   store_ptr st = source.open();
 };
 

@@ -5,6 +5,7 @@
 
 #include "support/any_server.hpp"
 #include "support/printing.hpp"
+#include "support/soci_table.hpp"
 #include "support/tcp_proxy.hpp"
 #include "support/times.hpp"
 #include "support/write_samples.hpp"

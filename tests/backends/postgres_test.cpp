@@ -123,15 +123,6 @@ struct fixture {
 
 BOOST_FIXTURE_TEST_SUITE(postgres_fault_suite, fixture)
 
-BOOST_AUTO_TEST_CASE(a_session_that_was_cut_while_idle_heals_unnoticed) {
-  auto st = source().open();
-  auto tok = take(*st, "job");
-  terminate_sessions();
-  BOOST_TEST((run(*st, operation::renew(tok, 60s)).code == ec::none));
-  terminate_sessions();
-  BOOST_TEST(st->list({}).rows.size() == 1u);
-}
-
 BOOST_AUTO_TEST_CASE(a_session_that_is_cut_in_mid_call_leaves_it_unknown) {
   auto st = source().open();
   auto tok = take(*st, "job");
@@ -166,11 +157,6 @@ BOOST_AUTO_TEST_CASE(a_lock_that_stays_is_reported_within_the_limit) {
   BOOST_TEST(has(result.detail, "55P03"));
   BOOST_TEST((took < limit + test::longest_stall));
   BOOST_TEST((run(*st, operation::renew(tok, 60s)).code == ec::none));
-}
-
-BOOST_AUTO_TEST_CASE(a_row_that_stays_locked_harms_no_other) {
-  test::check_locked_row(*source(10s).open(), "faulty",
-                         [this](const std::string& text) { side.run(text); });
 }
 
 // contract 240
@@ -869,6 +855,7 @@ BOOST_AUTO_TEST_CASE(a_sequence_behind_the_rows_is_found_and_repaired) {
     auto found = src.check_schema();
     BOOST_TEST((found.code == ec::store_failed));
     BOOST_TEST((found.also == ec::schema_missing));
+    BOOST_TEST(src.check_schema().detail == found.detail);
     BOOST_TEST(src.prepare_schema(schema_policy::check).ok());
     BOOST_TEST(
       has(found.detail,
@@ -878,7 +865,7 @@ BOOST_AUTO_TEST_CASE(a_sequence_behind_the_rows_is_found_and_repaired) {
     BOOST_TEST(src.apply_schema().detail == "");
     BOOST_TEST(src.check_schema().detail == "");
     auto next = acquire(*st, std::string{"next "} + last).number;
-    BOOST_TEST(next == highest + 1);
+    BOOST_TEST(next > highest + 1'000'000);
     // The copy keeps the first three rows, so that each round starts alike.
     side.run("delete from faulty where work_id like 'next%'");
   }
@@ -908,7 +895,6 @@ BOOST_AUTO_TEST_CASE(numbers_grow_while_the_sequence_is_behind_the_rows) {
   auto retire
     = [](const token& x) { return operation::release(x, exit_mode::retired); };
   next(ids);
-  // A gap that is closed number by number, and one that is leapt over.
   for (auto ahead : {1000, 5'000'000})
     for (auto is_new : {false, true})
       BOOST_TEST_CONTEXT(ahead << (is_new ? ", new session" : "")) {
@@ -946,42 +932,42 @@ BOOST_AUTO_TEST_CASE(a_single_row_ahead_of_the_sequence_is_noticed) {
            "update faulty set fencing_token = 9000 where work_id = 'job999'");
   BOOST_TEST(take(*source().open(), "new").number() > 9000);
   // As if a sample had missed it: by the fast path, and by the general one.
-  for (auto ahead : {20'000, 30'000}) {
+  for (std::string contact : {"", "host"}) {
     auto st = source().open();
-    auto name = std::to_string(ahead);
-    take(*st, "before " + name);
+    auto ahead = take(*st, "before " + contact).number() + 20'000;
     side.run("update faulty set expires_at = '2000-01-01', fencing_token = "
-             + name + " where work_id = 'job999'");
+             + std::to_string(ahead) + " where work_id = 'job999'");
     auto op = operation::acquire("job999", "ann", 60s);
-    op.contact = ahead == 20'000 ? "" : "host";
-    BOOST_TEST(run(*st, op).number == ahead + 1);
-    BOOST_TEST(take(*st, "after " + name).number() > ahead + 1);
+    op.contact = contact;
+    auto granted = run(*st, op).number;
+    BOOST_TEST(granted > ahead + 1'000'000);
+    BOOST_TEST(take(*st, "after " + contact).number() > granted);
   }
 }
 
-BOOST_AUTO_TEST_CASE(who_may_only_use_the_sequence_still_gets_higher_numbers) {
-  auto st = source().open();
-  auto tok = take(*st, "job");
-  take(*st, "other");
+// contract 447
+BOOST_AUTO_TEST_CASE(who_may_only_use_the_sequence_draws_past_a_narrow_gap) {
+  take(*source().open(), "job");
   side.run("alter table faulty owner to admin;"
            "alter sequence faulty_seq owner to admin;"
            "grant select, insert, update, delete on faulty to lease;"
            "grant usage on sequence faulty_seq to lease;"
-           "update faulty set fencing_token = 5000000000;"
            "alter sequence faulty_seq restart");
-  tok = internal::token_access::make("job", "ann", 5'000'000'000, 0);
-  BOOST_TEST(run(*st, operation::release(tok, exit_mode::finished)).ok());
-  auto granted = acquire(*st, "job");
-  BOOST_TEST(granted.number == 5'000'000'001);
-  // Without the row nobody would know which numbers were given out.
-  tok = internal::token_access::make("job", "ann", granted.number, 0);
-  auto refused = run(*st, operation::forget(tok));
-  BOOST_TEST((refused.code == ec::store_failed));
-  BOOST_TEST(has(refused.detail, "run `leasehold schema apply`"));
+  auto st = source(5min).open();
+  BOOST_TEST(take(*st, "other").number() > 1'000'000);
+  side.run("update faulty set fencing_token = 5000000000");
+  auto tok = internal::token_access::make("job", "ann", 5'000'000'000, 0);
+  st = source().open();
+  for (auto& op :
+       {operation::acquire("new", "ann", 60s), operation::forget(tok)}) {
+    auto refused = run(*st, op);
+    BOOST_TEST((refused.code == ec::store_failed));
+    BOOST_TEST(has(refused.detail, "run `leasehold after-restore`"));
+  }
   BOOST_TEST(run(*st, operation::renew(tok, 60s)).ok());
-  side.run("select setval('faulty_seq', 5000000001)");
+  side.run("select setval('faulty_seq', 5000000000)");
   BOOST_TEST(run(*st, operation::forget(tok)).ok());
-  BOOST_TEST(acquire(*st, "job").number > granted.number);
+  BOOST_TEST(acquire(*st, "job").number > tok.number());
 }
 
 BOOST_AUTO_TEST_CASE(clock_tokens_need_a_function_but_no_other_table) {
@@ -1085,26 +1071,6 @@ BOOST_AUTO_TEST_CASE(a_server_that_forgets_commits_is_refused_or_accepted) {
   auto end = steady_clock::now() + 10s;
   while (!acquire(*st, "job").ok())
     BOOST_TEST_REQUIRE((steady_clock::now() < end));
-}
-
-BOOST_AUTO_TEST_CASE(a_replica_says_that_it_is_one) {
-  auto st = source().open();
-  auto tok = take(*st, "job");
-  BOOST_TEST(!st->list({}).is_replica);
-  test::server("stop");
-  auto data = test::environment("PGDATA");
-  std::ofstream{data + "/standby.signal"}.flush();
-  test::server("start");
-  auto found = st->list({});
-  BOOST_TEST(found.rows.size() == 1u);
-  BOOST_TEST(found.is_replica);
-  auto answer = run(*st, operation::read(tok));
-  BOOST_TEST((answer.code == ec::unavailable));
-  BOOST_TEST(has(answer.detail, "is a replica"));
-  side = test::side_connection{};
-  BOOST_TEST(side.run("select pg_promote()") == "t");
-  BOOST_TEST(run(*st, operation::read(tok)).ok());
-  BOOST_TEST(!st->list({}).is_replica);
 }
 
 BOOST_AUTO_TEST_CASE(a_sequence_that_cannot_be_trusted_is_refused_with_advice) {

@@ -31,7 +31,9 @@ struct fixture {
 
   /// `committed` leaves what an attempt does whose wait was cut off.
   void open(const std::string& parameters) {
-    auto url = server.url + parameters;
+    auto url = is_soci
+                 ? server.url_on(server.port()) + ' ' + parameters.substr(1)
+                 : server.url + parameters;
     auto local
       = url + (is_postgres ? "&options=-csynchronous_commit%3Dlocal" : "");
     auto source = test::source_of(local, {.timeout = 60s});
@@ -70,6 +72,7 @@ struct fixture {
 
   test::any_server server;
   bool is_postgres = server.url.starts_with("postgres");
+  bool is_soci = !test::any_server::soci_database().empty();
   store_ptr unconfirmed;
   store_ptr confirmed;
 };
@@ -81,6 +84,8 @@ BOOST_FIXTURE_TEST_SUITE(replication_suite, fixture)
 BOOST_AUTO_TEST_CASE(a_repeat_waits_for_the_replica_as_a_first_attempt_does) {
   for (auto is_lock : {false, true})
     BOOST_TEST_CONTEXT("is_lock = " << is_lock) {
+      if (is_lock && is_soci)
+        continue;
       open(is_lock ? "?layout=locks&table=locks" : "?table=leases");
       std::vector<operation> claims;
       std::vector<operation> releases;

@@ -4,6 +4,7 @@
 #include "support/times.hpp"
 
 #include <csignal>
+#include <filesystem>
 #include <future>
 
 using namespace leasehold;
@@ -111,14 +112,51 @@ BOOST_AUTO_TEST_CASE(no_client_library_takes_the_signal_to_stop) {
 BOOST_AUTO_TEST_CASE(a_password_may_come_from_elsewhere_and_a_typo_is_refused) {
   auto url = "soci:" + world.table.address + " table=" + world.table.name;
   const backend::store_source own{
-    internal::replace_all(url, "password=lease", ""),
+    internal::substitute(url, {{"password=lease", ""}, {";Pwd=lease", ""}}),
     {.timeout = 60s, .get_credentials = [] {
        return backend::credentials{.password = "lease"};
      }}};
   BOOST_TEST(own.check_schema().detail == "");
+  // ODBC ignores the keys that it does not know.
+  if (world.table.address.starts_with("odbc"))
+    return;
   BOOST_CHECK_THROW(
     backend::store_source{url + " tabel=x"}.check_schema().or_throw(),
     std::runtime_error);
+}
+
+BOOST_AUTO_TEST_CASE(only_applying_the_schema_makes_a_file_and_a_private_one) {
+  add_soci_dialect(world.side->dialect);
+  auto file = world.table.folder.path() + "/a new.db";
+  const backend::store_source own{"soci:sqlite3://db=\"" + file + '"',
+                                  {.timeout = 60s}};
+  BOOST_TEST(own.open()->list({}).also == ec::schema_missing);
+  BOOST_TEST(own.check_schema().also == ec::schema_missing);
+  BOOST_TEST(!std::filesystem::exists(file));
+  BOOST_TEST(own.apply_schema().detail == "");
+  BOOST_TEST(static_cast<int>(std::filesystem::status(file).permissions())
+             == 0600);
+}
+
+// contract 451
+BOOST_AUTO_TEST_CASE(an_inspection_finds_columns_that_are_too_narrow) {
+  BOOST_TEST(world.table.source.inspect().ok());
+  if (!world.table.address.starts_with("odbc"))
+    return;
+  BOOST_TEST(world.table.source.inspect().detail.find("no `risk` query")
+             != std::string::npos);
+  world.run("alter table " + world.table.name
+            + " alter lease_state type varchar(255)");
+  BOOST_TEST(world.table.source.inspect().also == ec::config_invalid);
+}
+
+BOOST_AUTO_TEST_CASE(the_advice_on_blanks_names_the_quotes_of_the_backend) {
+  for (auto [rest, quotes] : {std::pair{"mysql://db=a b", "single quotes"},
+                              {"firebird://service=a b", "double quotes"},
+                              {"odbc://Driver=a b", "braces"}}) {
+    auto got = backend::store_source::parse(std::string{"soci:"} + rest);
+    BOOST_TEST(std::get<1>(got).detail.find(quotes) != std::string::npos);
+  }
 }
 
 BOOST_AUTO_TEST_CASE(no_message_shows_a_password) {

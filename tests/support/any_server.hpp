@@ -32,10 +32,19 @@ struct any_server {
     return static_cast<std::uint16_t>(std::stoi(url.substr(port_at())));
   }
 
+  /// Empty unless the test is to use the SOCI store.
+  static std::string soci_database() {
+    auto* found = std::getenv("LEASEHOLD_TEST_SOCI");
+    return found == nullptr ? "" : found;
+  }
+
   /// As SOCI takes it.
   std::string connection_string(std::uint16_t port) const {
     auto kind = url.substr(0, url.find(':'));
     auto number = std::to_string(port);
+    if (soci_database() == "odbc")
+      return "odbc://Driver={PostgreSQL Unicode};Server=127.0.0.1;Port="
+             + number + ";Database=lease;Uid=lease;Pwd=lease";
     return kind + "://user=lease password=lease "
            + (kind == "firebird"
                 ? "service=127.0.0.1/" + number + ":lease"
@@ -43,7 +52,7 @@ struct any_server {
   }
 
   std::string url_on(std::uint16_t port) const {
-    if (std::getenv("LEASEHOLD_TEST_SOCI") != nullptr)
+    if (!soci_database().empty())
       return "soci:" + connection_string(port);
     auto result = url;
     return result.replace(port_at(), url.rfind('/') - port_at(),

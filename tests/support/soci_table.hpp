@@ -12,6 +12,16 @@
 
 namespace leasehold::test {
 
+/// The least that a user can write.
+inline void add_odbc_dialect() {
+  backend::add_soci_dialect({.backend = "odbc",
+                             .now = "select cast(extract(epoch from "
+                                    "clock_timestamp()) * 1000000 as bigint)",
+                             .key_type = R"(varchar(1024) collate "C")"});
+}
+
+inline const bool has_odbc_dialect = (add_odbc_dialect(), true);
+
 class soci_test_table {
 public:
   soci_test_table() {

@@ -4,6 +4,8 @@
 // changed meanwhile. Those that have take another round.
 #include "leasehold/etcd/batch.hpp"
 
+#include "leasehold/session/token_jump.hpp"
+
 #include <set>
 #include <thread>
 
@@ -147,12 +149,8 @@ private:
     if (may_draw)
       keys.push_back(table_.keys.token_offset());
     auto found = session_.get(keys);
-    if (may_draw) {
-      auto offset = read_token_offset(found.back());
-      first_place_ = static_cast<std::uint64_t>(offset.number);
-      is_sealed_ = !offset.seal.empty();
-      offset_revision_ = found.back().revision;
-    }
+    if (may_draw)
+      take_offset(found.back());
     auto next = found.begin();
     std::vector<sighting*> fresh;
     auto stands_back = false;
@@ -165,11 +163,36 @@ private:
         x->extra = std::move(next++->value);
       fresh.push_back(&x->seen);
     }
+    for (auto* x : unread)
+      if (changes_runs(*x->op))
+        jump_if_behind(x->seen.stored.rec.number);
     session_.settle(fresh);
     for (auto* x : unread)
       x->rests_on = task::basis::read;
     if (stands_back && limit_clock::now() + 2 * turn_length < session_.end())
       std::this_thread::sleep_for(turn_length);
+  }
+
+  void take_offset(const key_value& found) {
+    auto offset = read_token_offset(found);
+    first_place_ = static_cast<std::uint64_t>(offset.number);
+    is_sealed_ = !offset.seal.empty();
+    offset_revision_ = found.revision;
+  }
+
+  /// Keys that were copied from another cluster are ahead of the revision.
+  void jump_if_behind(std::int64_t known) {
+    auto key = table_.keys.token_offset();
+    auto revision = table_.seen_revision.get();
+    auto wanted
+      = offset_for(jump_past(known, table_.clock.read().now_us), revision);
+    while (!is_sealed_ && wanted <= highest_token_offset
+           && token_at(revision + 1, first_place_, 0) < known) {
+      session_.write(transaction{}
+                       .if_revision_is(key, offset_revision_)
+                       .put(key, std::to_string(wanted)));
+      take_offset(session_.get(std::vector{key}).front());
+    }
   }
 
   static bool is_touched(entry before, const entry& after) {

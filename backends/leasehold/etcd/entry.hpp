@@ -76,6 +76,12 @@ struct entry {
 std::int64_t token_at(std::int64_t revision, std::uint64_t place,
                       std::int64_t least) noexcept;
 
+/// The offset with which all tokens after `revision` are above `token`.
+inline std::int64_t offset_for(std::int64_t token,
+                               std::int64_t revision) noexcept {
+  return token - token_at(revision + 1, 0, 0);
+}
+
 /// JSON carries tokens exactly up to 2^53.
 inline constexpr std::int64_t highest_token_offset = 8'000'000'000'000'000;
 

@@ -32,7 +32,7 @@ void take_parameters(url_reader& in, table& to) {
   in.take_table(dialect::mysql, to.options);
   if (to.options.clock_tokens)
     in.refuse("has tokens=clock, but etcd has no clock; remove it, and after a "
-              "restore set the key TABLE/token-offset");
+              "restore run `leasehold after-restore`");
   to.login = in.take_login();
   to.tls = store_tls::take(in, in.scheme == "etcds");
   if (!in.query.empty())

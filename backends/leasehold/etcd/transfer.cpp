@@ -68,8 +68,10 @@ public:
   }
 
   void raise_tokens(std::int64_t token) override {
-    if (auto now = offset(); now.number < token)
-      put_offset({now.seal, token});
+    auto now = offset();
+    auto wanted = offset_for(token, session_.shared.seen_revision.get());
+    if (now.number < wanted)
+      put_offset({now.seal, wanted});
   }
 
   void write(std::span<const named_record> all, bool) override {

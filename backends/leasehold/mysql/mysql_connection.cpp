@@ -68,22 +68,6 @@ mysql_reply refused_reply(unsigned number, std::string_view message) {
 
 } // namespace
 
-bool is_refused_login(unsigned number) noexcept {
-  switch (number) {
-    case 1044: // no right to the database
-    case 1045: // wrong user or password
-    case 1130: // not from this host
-    case 1698: // another way to log in
-    case 1862: // password expired
-    case 3118: // account locked
-    case 3159: // not without encryption
-    case 4151: // account locked, MariaDB
-      return true;
-    default:
-      return false;
-  }
-}
-
 std::optional<std::size_t> find_commit(std::string_view packet) {
   auto pos = packet.find("\ncommit;");
   if (pos == std::string_view::npos)

@@ -5,6 +5,7 @@
 #include "leasehold/session/server_io.hpp"
 #include "leasehold/session/session_opener.hpp"
 #include "leasehold/sql/columns.hpp"
+#include "leasehold/sql/server_errors.hpp"
 #include "leasehold/tls_files.hpp"
 
 #include <cstddef>
@@ -85,13 +86,6 @@ struct mysql_reply : server_reply {
     return results.front();
   }
 };
-
-/// A pseudo error number: the server is too old, or its settings could lose
-/// leases. Real numbers start at 1000.
-inline constexpr unsigned unfit_number = 1;
-
-/// Whether the error is a rejected login, which a retry cannot fix.
-bool is_refused_login(unsigned number) noexcept;
 
 /// The position of the commit among the statements of a packet.
 std::optional<std::size_t> find_commit(std::string_view packet);

@@ -103,7 +103,7 @@ private:
     if (row.is_null("last_number"))
       report_.add_difference(counter + " has no row");
     else if (row.integer("last_number") < row.integer("highest"))
-      report_.add_counter_behind(counter, row.bytes("highest"), true);
+      report_.add_counter_behind(counter, row.bytes("highest"));
     else if (row.integer("last_number") < row.integer("implausible"))
       report_.add_implausible_token(row.bytes("implausible"));
   }

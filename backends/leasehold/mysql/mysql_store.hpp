@@ -5,7 +5,6 @@
 
 #include "leasehold/locks/lock_store.hpp"
 #include "leasehold/mysql/mysql_connection.hpp"
-#include "leasehold/session/highest_number.hpp"
 #include "leasehold/sql/schema.hpp"
 #include "leasehold/url/drivers.hpp"
 
@@ -15,7 +14,6 @@ namespace leasehold::internal {
 
 struct mysql_options : table_options {
   mysql_connection_options connection;
-  highest_number issued;
 };
 
 backend::store_ptr make_mysql_store(const mysql_options& options);

@@ -31,8 +31,11 @@ public:
   }
 
   void remove_seal() override {
-    run("thaw", {}, {1091, 3940}); // it does not exist
-    run("remove_seal");
+    for (auto& name : constraints_of(options_.table.base))
+      run("thaw", {{"constraint", name}});
+    auto names = constraints_of(options_.table.sequence_base());
+    require_seal(!names.empty());
+    run("remove_seal", {{"constraint", names.front()}});
   }
 
   std::int64_t last_token() override {
@@ -54,7 +57,8 @@ public:
   }
 
   void raise_tokens(std::int64_t token) override {
-    run("raise_tokens", {{"token", std::to_string(token)}});
+    run(known_seal_.empty() ? "raise_tokens" : "raise_tokens sealed",
+        {{"token", std::to_string(token)}});
   }
 
   void write(std::span<const named_record> all, bool) override {
@@ -90,6 +94,14 @@ private:
     auto options = options_;
     options.connection.timeout = std::chrono::hours{1};
     return mysql_transfer{std::move(options), known_seal_};
+  }
+
+  std::vector<std::string> constraints_of(const std::string& table) {
+    std::vector<std::string> result;
+    auto res = run("find_constraints", {{"checked_table", table}});
+    for (auto& row = res.rows(); row.next();)
+      result.emplace_back(row.bytes("name"));
+    return result;
   }
 
   static void add_values(std::string& to, const named_record& x,

@@ -6,6 +6,7 @@
 #include "leasehold/session/server_io.hpp"
 #include "leasehold/session/session_opener.hpp"
 #include "leasehold/sql/columns.hpp"
+#include "leasehold/sql/server_errors.hpp"
 
 #include <libpq-fe.h>
 
@@ -138,9 +139,6 @@ struct reply : server_reply {
     return row;
   }
 };
-
-/// A pseudo SQLSTATE: the server's settings could lose leases.
-inline constexpr std::string_view unfit_state = "unfit";
 
 /// A pseudo SQLSTATE: row level security hides the table's rows.
 inline constexpr std::string_view hidden_state = "hidden";

@@ -8,48 +8,6 @@ namespace leasehold::internal {
 
 namespace {
 
-statement_fault classify(std::string_view sqlstate) {
-  auto is = [&](std::string_view x) { return sqlstate == x; };
-  auto in_class = [&](std::string_view x) { return sqlstate.starts_with(x); };
-  statement_fault fault;
-  auto& result = fault.why;
-  result.code = ec::store_failed;
-  if (is("40P01") || is("40001")) {
-    result.code = ec::unavailable;
-    fault.retry = true;
-  } else if (is("26000") || is("42P05") || is("0A000")) {
-    // A prepared statement is missing, a duplicate, or its table was altered.
-    result.code = ec::unavailable;
-    fault.retry = true;
-    fault.reconnect = true;
-  } else if (is("25006")) {
-    result.code = ec::unavailable;
-    fault.reconnect = true;
-  } else if (is("42P01") || is("42703") || is("3F000") || is("42P10")
-             || is("23502")) {
-    // No table, column, schema or unique key; no default for the token.
-    result.also = ec::schema_missing;
-  } else if (is("22021") || is("22P05") || is("22008") || is("22003")) {
-    // Text that the database's encoding cannot hold; a time out of range.
-    result.code = ec::invalid_argument;
-    fault.bad_row = true;
-  } else if (is("2200H")) {
-    // The sequence is exhausted, which affects every row.
-  } else if (in_class("22") || in_class("23")) {
-    fault.bad_row = true;
-  } else if (is(unfit_state) || is("3D000")) {
-    // A server that loses leases, or does not have that database.
-    result.also = ec::config_invalid;
-  } else if (is("XX001") || is("XX002")) {
-    result.also = ec::not_a_store;
-  } else if (in_class("08") || in_class("40") || in_class("53")
-             || in_class("55") || in_class("57")) {
-    result.code = ec::unavailable;
-    fault.locked_row = is("55P03");
-  }
-  return fault;
-}
-
 bool mentions(const reply& res, std::string_view what) {
   return res.message.find(what) != std::string::npos;
 }
@@ -87,7 +45,7 @@ statement_fault explain_fault(const reply& res, const postgres_options& options,
              ec::none, "PostgreSQL: " + res.message}};
   if (res.sqlstate == "23514" && mentions(res, "leasehold_sealed_"))
     return {{ec::store_failed, ec::none, sealed_text}};
-  auto fault = classify(res.sqlstate);
+  auto fault = classify_sqlstate(res.sqlstate);
   auto& result = fault.why;
   result.detail = "PostgreSQL: " + res.message;
   if (res.sqlstate == unfit_state || res.sqlstate == hidden_state)

@@ -226,10 +226,18 @@ private:
       report.add_difference(
         table + " or its sequence does not survive a crash; run `alter " + table
         + " set logged`");
-    if (row.bytes("is_behind") != "f")
-      report.add_counter_behind(sequence, row.bytes("highest"), true);
+    if (is_behind(row))
+      report.add_counter_behind(sequence, row.bytes("highest"));
     if (!row.is_null("implausible"))
       report.add_implausible_token(row.bytes("implausible"));
+  }
+
+  bool is_behind(const postgres_rows& row) {
+    if (!row.is_null("is_behind"))
+      return row.bytes("is_behind") == "t";
+    auto res = run("peek_sequence", {{"name", row.bytes("name")},
+                                     {"highest", row.bytes("highest")}});
+    return !res.ok() || res.first_row().bytes("is_behind") == "t";
   }
 
   void check_clock_function(schema_report& report) {

@@ -2,7 +2,6 @@
 #include "leasehold/postgres/postgres_sequence.hpp"
 
 #include <algorithm>
-#include <utility>
 
 namespace leasehold::internal {
 
@@ -10,57 +9,70 @@ failure postgres_sequence::prepare() {
   auto res = sql_.connect();
   if (!res.ok())
     return sql_.fault_of(res).why;
-  if (sql_.connection().sessions() == prepared_session_)
+  issued_before_ = options_.issued.get();
+  if (sql_.connection().sessions() != prepared_session_) {
+    auto least = binary_bigint(issued_before_);
+    res = sql_.run("find_sequence", {least});
+    if (!res.ok())
+      return sql_.fault_of(res).why;
+    prepared_session_ = sql_.connection().sessions();
+    auto row = res.first_row();
+    is_known_ = row.size() == 1;
+    sql_.use_sequence(is_known_ ? row.bytes("name") : "");
+    if (is_known_ && row.integer("is_behind") != 0)
+      owed_ = std::max({owed_, issued_before_, std::int64_t{1}});
+  }
+  return owed_ == 0 ? failure{} : catch_up(owed_);
+}
+
+failure postgres_sequence::catch_up(std::int64_t number) {
+  if (!is_known_)
     return {};
-  auto issued = options_.issued.get();
-  auto least = binary_bigint(issued);
-  res = sql_.run("find_sequence", {least});
+  owed_ = std::max(owed_, number);
+  auto least = binary_bigint(owed_);
+  auto res = sql_.run("catch_up", {least});
   if (!res.ok())
     return sql_.fault_of(res).why;
-  prepared_session_ = sql_.connection().sessions();
-  has_caught_up_ = false;
   auto row = res.first_row();
-  is_known_ = row.size() == 1;
-  sql_.use_sequence(is_known_ ? row.bytes("name") : "");
-  if (is_known_ && row.integer("is_behind") != 0)
-    catch_up(issued);
+  if (row.integer("last_number") < row.integer("highest"))
+    return {ec::store_failed, ec::none,
+            "PostgreSQL: the sequence of table " + options_.table.plain()
+              + " is far behind its tokens, so they would repeat, and this "
+                "user may not update it; run `leasehold after-restore` as the "
+                "owner of the sequence"};
+  owed_ = 0;
   return {};
 }
 
-bool postgres_sequence::catch_up(std::int64_t number) {
-  if (!is_known_)
-    return true;
-  auto least = binary_bigint(number);
-  auto res = sql_.run("catch_up", {least});
-  if (!res.ok())
-    return false;
-  has_caught_up_ = true;
-  auto row = res.first_row();
-  return row.integer("last_number") >= row.integer("highest");
-}
-
 void postgres_sequence::note_grant(std::int64_t number, bool is_ahead) {
-  is_behind_ = is_behind_ || (is_ahead && !has_caught_up_);
+  // The grants of this batch may have taken the sequence past the old tokens.
+  constexpr std::int64_t beyond_a_batch = 10'000;
   if (number >= implausible_token)
     return;
-  // The tokens of one session grow, unless the sequence was set back.
-  is_behind_ = is_behind_ || number < highest_;
-  highest_ = std::max(highest_, number);
+  auto is_repeated = number <= issued_before_;
+  if (!is_known_ || (!is_ahead && !is_repeated))
+    return options_.issued.note(number);
+  low_tokens_.insert(number);
+  owed_
+    = std::max(owed_, is_repeated ? issued_before_ + beyond_a_batch : number);
+}
+
+failure postgres_sequence::redraw_if_low(const std::string& work_id,
+                                         std::int64_t& number) {
+  if (!low_tokens_.contains(number))
+    return {};
+  if (auto why = owed_ == 0 ? failure{} : catch_up(owed_); !why.ok())
+    return why;
+  auto token = binary_bigint(number);
+  auto res = sql_.run("redraw", {work_id, token});
+  if (!res.ok())
+    return sql_.fault_of(res, op_kind::acquire).why;
+  if (res.rows().size() == 0)
+    return {ec::unavailable, ec::none,
+            "PostgreSQL: the record has changed during its grant"};
+  number = res.first_row().integer("fencing_token");
   options_.issued.note(number);
-}
-
-void postgres_sequence::repair() {
-  if (std::exchange(is_behind_, false))
-    catch_up(highest_);
-}
-
-failure postgres_sequence::too_far_behind() const {
-  return {ec::store_failed, ec::none,
-          "PostgreSQL: the sequence of table " + options_.table.plain()
-            + " is far behind its rows, so deleting them would let tokens go "
-              "back; run "
-            + apply_command(options_.display)
-            + ", as the owner of the sequence"};
+  return {};
 }
 
 } // namespace leasehold::internal

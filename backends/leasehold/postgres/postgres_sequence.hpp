@@ -4,6 +4,7 @@
 #include "leasehold/postgres/postgres_statements.hpp"
 
 #include <cstdint>
+#include <set>
 
 namespace leasehold::internal {
 
@@ -17,22 +18,21 @@ public:
     // nop
   }
 
-  /// Finds and checks the sequence, once per session: a new session may be with
-  /// another server, which has the rows but an old sequence.
+  /// Call it before claims. It finds and checks the sequence once per session:
+  /// a new session may be with another server, which has an old sequence.
   failure prepare();
 
-  /// Advances the sequence to `number` and to the tokens of all rows. Returns
-  /// whether it got that far.
-  bool catch_up(std::int64_t number);
+  /// Makes the sequence jump if it is behind `number` or a row. Fails if it
+  /// stays behind.
+  failure catch_up(std::int64_t number);
 
-  /// `is_ahead` if the sequence has not reached the token.
+  /// Notes a token that was just drawn. `is_ahead` if the sequence may not have
+  /// reached it.
   void note_grant(std::int64_t number, bool is_ahead);
 
-  /// Catches up if a grant has shown that the sequence is behind.
-  void repair();
-
-  /// The error of a deletion after `catch_up` has failed.
-  failure too_far_behind() const;
+  /// Replaces the token of a grant if that has shown the sequence to be behind.
+  /// Nobody may get such a token.
+  failure redraw_if_low(const std::string& work_id, std::int64_t& number);
 
 private:
   postgres_statements& sql_;
@@ -40,12 +40,14 @@ private:
   int prepared_session_ = -1;
   bool is_known_ = false;
 
-  /// The highest token that this store has issued.
-  std::int64_t highest_ = 0;
-  bool is_behind_ = false;
+  /// The highest token that this process had before the claims in progress.
+  std::int64_t issued_before_ = 0;
 
-  /// Whether this session has compared the sequence with all rows.
-  bool has_caught_up_ = false;
+  /// If not 0, the sequence must get past this before the next claim.
+  std::int64_t owed_ = 0;
+
+  /// Tokens to replace. They stay through a failure, for a repeated acquire.
+  std::set<std::int64_t> low_tokens_;
 };
 
 } // namespace leasehold::internal

@@ -214,8 +214,13 @@ private:
       incomplete.emplace_back(i, bytes);
   }
 
-  void after_claims() override {
-    sequence_.repair();
+  void after_claims(const indexes& chunk) override {
+    for (auto i : chunk)
+      if (results_[i].ok())
+        if (auto why
+            = sequence_.redraw_if_low(ops_[i].work_id, results_[i].number);
+            !why.ok())
+          fail({i}, why);
   }
 
   /// Returns the number of answers. There is none for a lease that someone else
@@ -392,10 +397,20 @@ private:
     }
   }
 
+  failure set_back_again() const {
+    return {ec::store_failed, ec::none,
+            "PostgreSQL: the sequence of table " + options_.table.plain()
+              + " stays behind its rows, so deleting them would let tokens go "
+                "back; run "
+              + apply_command(options_.display)};
+  }
+
   /// Deletes a row whose token the sequence had not reached.
   void catch_up_and_forget(std::size_t i) {
-    if (is_second_forget_ || !sequence_.catch_up(ops_[i].number))
-      return fail({i}, sequence_.too_far_behind());
+    if (auto why = is_second_forget_ ? set_back_again()
+                                     : sequence_.catch_up(ops_[i].number);
+        !why.ok())
+      return fail({i}, why);
     is_second_forget_ = true;
     results_[i] = {};
     isolate(op_kind::forget, {i}, change(op_kind::forget, {i}));
@@ -451,8 +466,9 @@ private:
         return {};
       }
       // The others can go once the sequence has reached their tokens.
-      if (has_caught_up || !sequence_.catch_up(0))
-        return sequence_.too_far_behind();
+      if (auto why = has_caught_up ? set_back_again() : sequence_.catch_up(0);
+          !why.ok())
+        return why;
     }
   }
 

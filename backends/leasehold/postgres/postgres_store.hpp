@@ -5,7 +5,6 @@
 
 #include "leasehold/locks/lock_store.hpp"
 #include "leasehold/postgres/postgres_connection.hpp"
-#include "leasehold/session/highest_number.hpp"
 #include "leasehold/sql/schema.hpp"
 #include "leasehold/url/drivers.hpp"
 
@@ -20,8 +19,6 @@ struct postgres_options : table_options {
 
   /// Whether to use NOTIFY and LISTEN for releases.
   bool notify = true;
-
-  highest_number issued;
 };
 
 backend::store_ptr make_postgres_store(const postgres_options& options);

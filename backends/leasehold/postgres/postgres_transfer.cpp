@@ -88,6 +88,10 @@ private:
   reply run(std::string_view call, const parameters& params = {}) {
     deadline_ = call_deadline{limit_clock::now() + options_.connection.timeout};
     auto res = sql_.run(call, params);
+    if (res.sqlstate == "42501" && call == "raise_tokens")
+      throw session_error{ec::store_failed, ec::none,
+                          "PostgreSQL: " + res.message
+                            + "; use the URL of the sequence's owner"};
     if (!res.ok())
       throw session_error{sql_.fault_of(res).why};
     return res;

@@ -9,6 +9,18 @@ namespace leasehold::internal {
 namespace {
 
 constexpr std::string_view record_lua = R"(
+-- After a jump of the counter. If it is at the lead of tokens=clock, it follows
+-- the clock from server to server. Further ahead only jumps keep it safe.
+local function keep_lead(key)
+  local last = tonumber(string.match(redis.call('GET', key), '%d+$'))
+  local beyond = last - now - clock_lead
+  if beyond > 6e7 then
+    redis.call('DEL', key .. ':clock')
+  elseif beyond > -6e7 then
+    redis.call('SET', key .. ':clock', text(clock_lead))
+  end
+end
+
 -- Expiry, last change, exit and owner; nil if the record is damaged.
 local function parts(record)
   local expires, updated, exit, owner
@@ -126,8 +138,8 @@ local function is_other_server()
   return true
 end
 
--- The next token; nil if there is none left.
-local function draw()
+-- The next token of a lease; nil if there is none left.
+local function draw(owner)
   local last = tonumber(redis.call('GET', KEYS[1]) or 0)
   if not last then
     if redis.call('GET', KEYS[1]):find('^sealed ') then error('SEALED', 0) end
@@ -138,7 +150,13 @@ local function draw()
   -- A jump would take the counter off the clock that others rely on.
   local mark = KEYS[1] .. ':clock'
   if other then lead = tonumber(redis.call('GET', mark) or lead) end
-  if last < now + lead then
+  local known = owner and tonumber(string.match(owner, '^%d+')) or 0
+  if last < known and known < 2^53 then
+    -- The counter has been set back.
+    redis.call('SET', KEYS[1], text(math.max(known, now + clock_lead) + 1e6))
+    keep_lead(KEYS[1])
+    return redis.call('GET', KEYS[1])
+  elseif last < now + lead then
     if lead > 0 then redis.call('SET', mark, text(lead)) end
     redis.call('SET', KEYS[1], text(now + lead))
   else
@@ -247,7 +265,7 @@ local function acquire(key, expires, updated, exit, owner, holder, ttl, request,
     redis.call('HDEL', key, 'began', 'ended', 'schedule', 'runs', 'failed_run')
   end
   if full then return {'error', full} end
-  local number = draw()
+  local number = draw(owner)
   if not number then return {'exhausted'} end
   if owner then keep_run(key, expires, updated, exit, owner, past) end
   local reason = past.reason
@@ -330,7 +348,7 @@ end
 
 function run.fence(key, expires, exit, owner, ttl, why)
   if exit ~= '' then return {'expired', owner, expires} end
-  local number = draw()
+  local number = draw(owner)
   if not number then return {'exhausted'} end
   local _, updated = parts(records[key])
   keep_run(key, expires, updated, exit, owner,
@@ -555,15 +573,17 @@ return {at, cursor}
 } // namespace
 
 std::string with_record_functions(std::string_view script) {
-  return std::string{record_lua}.append(script);
+  return ("local clock_lead = " + std::to_string(redis_clock_lead_us))
+    .append(record_lua)
+    .append(script);
 }
 
 std::vector<redis_script> lease_scripts(const table_options& options) {
-  // `lead` is how far tokens are ahead of the clock: beyond a thousand earlier
-  // jumps.
+  // `lead` is how far tokens are ahead of the clock.
   auto settings
     = "local kept_runs = " + std::to_string(options.history_runs)
-      + (options.clock_tokens ? " local lead = 1e14" : " local lead = 0");
+      + " local lead = "
+      + std::to_string(options.clock_tokens ? redis_clock_lead_us : 0) + ' ';
   auto whole = with_record_functions;
   using kind = redis_script::kind;
   return {{settings + whole(execute_lua), kind::confirmed},

@@ -23,7 +23,14 @@ end
 if verb == 'seal' then
   return {at, redis.call('SET', KEYS[1], ARGV[3] .. counter:sub(#seal + 1))}
 end
-if verb == 'raise' then return {at, redis.call('SET', KEYS[1], seal .. ARGV[3])} end
+if verb == 'raise' then
+  local last, wanted = counter:sub(#seal + 1), ARGV[3]
+  if #last < #wanted or #last == #wanted and last < wanted then
+    redis.call('SET', KEYS[1], seal .. wanted)
+    keep_lead(KEYS[1])
+  end
+  return out
+end
 if verb == 'write' then
   local i = 3
   while i < #ARGV do
@@ -117,7 +124,11 @@ public:
   }
 
   void raise_tokens(std::int64_t token) override {
-    run(writing, {"raise", std::to_string(std::max(token, last_token()))});
+    run(writing, {"raise", std::to_string(token)});
+  }
+
+  std::int64_t clock_lead_us() const override {
+    return redis_clock_lead_us;
   }
 
   void write(std::span<const named_record> all, bool) override {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What `leasehold export` and `import` need of a store (ADR 81).
+// What `leasehold export`, `import` and `after-restore` need of a store (ADR
+// 81).
 #pragma once
 
 #include "leasehold/backend/rules.hpp"
@@ -70,10 +71,16 @@ public:
   /// large state may be left out, and is then in `external_state_bytes`.
   virtual record_page read(const std::string& after, std::size_t limit) = 0;
 
-  // -- under the seal of an import --------------------------------------------
-
-  /// All later tokens are higher than `token`.
+  /// All later tokens are higher than `token`. The store must have no seal, or
+  /// that of an import.
   virtual void raise_tokens(std::int64_t token) = 0;
+
+  /// How far the store's tokens may be ahead of its clock by themselves.
+  virtual std::int64_t clock_lead_us() const {
+    return 0;
+  }
+
+  // -- under the seal of an import --------------------------------------------
 
   /// Without `replaces`, the store must lack these records.
   virtual void write(std::span<const named_record> all, bool replaces) = 0;

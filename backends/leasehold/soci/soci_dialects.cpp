@@ -19,11 +19,6 @@ std::vector<soci_dialect>& known_dialects() {
      .text_type = "text",
      .piece = 1 << 18,
      .defaults = "connect_timeout={s} tcp_user_timeout={ms} keepalives_idle=60",
-     .setup = {"set default_transaction_isolation = 'read committed'; set "
-               "client_min_messages = error; set lock_timeout = {lock_ms}; set "
-               "idle_in_transaction_session_timeout = {ms}",
-               "select set_config('synchronous_commit', 'on', false) where "
-               "current_setting('synchronous_commit') = 'off'"},
      .risk
      = "select 'fsync = off' where current_setting('fsync') = 'off' and "
        "current_setting('leasehold.durability', true) is distinct from 'none'"},
@@ -36,8 +31,10 @@ std::vector<soci_dialect>& known_dialects() {
      .limit = "limit {rows}",
      .defaults = "connect_timeout={s} read_timeout={s} write_timeout={s}",
      .setup = {"set session transaction isolation level read committed",
-               "set default_storage_engine = InnoDB, innodb_lock_wait_timeout "
-               "= {lock_s}",
+               "set session transaction read write",
+               "set default_storage_engine = InnoDB, autocommit = 1, "
+               "completion_type = 0, sql_mode = 'STRICT_ALL_TABLES', "
+               "sql_safe_updates = 0, sql_big_selects = 1",
                "?set idle_transaction_timeout = {s}"},
      .risk = "select 'innodb_flush_log_at_trx_commit = 0 or 2' from dual where "
              "@@innodb_flush_log_at_trx_commit in (0, 2)"},

@@ -27,24 +27,37 @@ public:
     return *this;
   }
 
-  /// Returns `body(table)`, or throws `session_error`. `body` may be repeated,
+  /// Whether a call has used less than this share of its time.
+  bool has_used_less_than(double share) const {
+    return limit_clock::now() < end_ - timeout_ * (1 - share);
+  }
+
+  /// The next transaction connects anew, and may reach another server.
+  void drop() {
+    session_.reset();
+  }
+
+  /// Returns `body(table)`, or throws `soci_failure`. `body` may be repeated,
   /// and may outlive this call.
   template <class Body>
   auto run(bool writes, Body body) {
     auto result = std::make_shared<std::invoke_result_t<Body, soci_table&>>();
     const job own = [=](soci_table& x) { *result = body(x); };
     auto is_old = session_ != nullptr;
-    auto why = attempt(writes, own);
-    auto is_denied = why.code == ec::store_failed && why.also == ec::none;
+    auto fault = attempt(writes, own);
+    auto& why = fault.why;
+    auto is_denied
+      = why.code == ec::store_failed && why.also == ec::none && !fault.bad_row;
     // Only a call shows that an idle connection has ended.
     if (is_denied ? login_->renews_after_denial(denied_at_)
-                  : is_old && why.code == ec::unavailable) {
-      why = attempt(writes, own);
+                  : is_old && fault.reconnect && why.code == ec::unavailable) {
+      fault = attempt(writes, own);
       opener_.end_pause();
     }
-    if (!why.ok())
-      throw session_error{why.code, why.also, "SOCI: " + why.detail};
-    return std::move(*result);
+    if (why.ok())
+      return std::move(*result);
+    why.detail.insert(0, "SOCI: ");
+    throw soci_failure{std::move(fault)};
   }
 
 private:
@@ -83,10 +96,10 @@ private:
         x.begin(writes);
         return body(x);
       } catch (const soci::soci_error& e) {
-        if (auto why = x.diagnose(e);
-            why.code != ec::unavailable || limit_clock::now() >= until)
-          throw session_error{why};
-        x.attempt("");
+        if (auto fault = x.diagnose(e); !(fault.retry || fault.locked_row)
+                                        || fault.reconnect
+                                        || limit_clock::now() >= until)
+          throw soci_failure{std::move(fault)};
         std::this_thread::sleep_for(
           std::chrono::milliseconds{std::min(attempts, 20)}
           * system_random()->fraction());
@@ -94,15 +107,15 @@ private:
     }
   }
 
-  failure attempt(bool writes, job body) {
+  statement_fault attempt(bool writes, job body) {
     auto now = limit_clock::now();
-    failure why{ec::unavailable, ec::none, std::string{too_late}};
+    statement_fault fault{{ec::unavailable, ec::none, std::string{too_late}}};
     if (now >= end_)
-      return why;
+      return fault;
     if (!session_)
       if (auto got = opener_.connect(session_, end_, ok_reply<server_reply>);
           !got.ok())
-        return got;
+        return {got};
     (*session_->table)->end = end_;
     session_->has_written |= writes;
     // Whoever sets it first decides whether the commit is sent.
@@ -115,15 +128,18 @@ private:
                                        : (*x)->sql->commit();
           }))
         return {};
+    } catch (const soci_failure& e) {
+      fault = e.fault;
     } catch (const session_error& e) {
-      why = {e.code, e.also, e.what()};
+      fault.why = {e.code, e.also, e.what()};
     } catch (const std::exception& e) {
-      why.detail = soci_message(e);
+      fault.why.detail = soci_message(e);
+      fault.reconnect = true;
     }
     if (is_decided->exchange(true) && writes)
-      why.code = ec::unknown_outcome;
+      fault = {{ec::unknown_outcome, ec::none, fault.why.detail}};
     session_.reset();
-    return why;
+    return fault;
   }
 
   const duration timeout_;

@@ -28,6 +28,17 @@ soci_options take_soci_options(url_reader& in, duration timeout) {
   return result;
 }
 
+/// Empty for a URI, which only SQLite can read.
+std::string file_in(const url& where) {
+  std::string result;
+  for (auto& [key, value] : where.query)
+    if (is_one_of(key, {"db", "dbname"}))
+      result = replace_all(value, "\"", "");
+    else if (key.empty())
+      result.append(result.empty() ? "" : " ").append(value);
+  return result.starts_with("file:") ? "" : result;
+}
+
 /// Never unloaded, because a call may outlive main.
 const soci::backend_factory& factory_of(const std::string& name) {
   const no_fork scope;
@@ -57,17 +68,18 @@ std::string open_by_name(soci::session& sql, const url& where,
   auto text = soci_message(e);
   for (auto& word : split_list(who.password, ' '))
     text = without_secret(std::move(text), word);
-  auto says
-    = [&](auto... words) { return ((text.find(words) != text.npos) || ...); };
-  if (says("shared library"))
-    throw session_error{ec::store_failed, ec::config_invalid,
-                        text + "; install SOCI's backend for " + where.hosts};
-  if (says("Malformed", "invalid connection option", "Service name",
-           "does not exist", "Unknown database", "to open"))
-    throw session_error{ec::store_failed, ec::config_invalid,
-                        text + "; check the connection string"};
-  if (says("password", "denied"))
-    return text + "; check user= and password=";
+  switch (classify_soci_login(e)) {
+    case login_fault::misconfigured:
+      throw session_error{ec::store_failed, ec::config_invalid,
+                          text
+                            + (text.find("shared library") != text.npos
+                                 ? "; install SOCI's backend for " + where.hosts
+                                 : "; check the connection string")};
+    case login_fault::refused:
+      return text + "; check user= and password=";
+    case login_fault::outage:
+      break;
+  }
   throw std::runtime_error{text};
 }
 
@@ -82,6 +94,13 @@ source_parts configure_soci(const std::string& text,
     if (!key.empty() && !of.keys.empty() && !is_one_of(key, of.keys))
       in.refuse("has an unknown key " + printable(key) + "; use "
                 + join(of.keys) + ", table or history");
+  if (in.hosts == "sqlite3")
+    options.file = file_in(in);
+  // The client would go on in a new session, without the locks of the old one.
+  if (std::erase_if(in.query, [](auto& x) { return x.first == "reconnect"; }))
+    options.url_warning
+      = "reconnect= has no effect, because the store connects "
+        "again by itself; remove it from the URL";
   // The session of an import has more time than other calls.
   for (auto& word : split_list(
          with_timeouts(of.defaults, apply_timeout(given.timeout)), ' '))

@@ -1,105 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// A transaction locks its rows in byte order, and then the counter if it may
-// grant a lease. So grants exclude each other, also of rows that are missing.
-#include "leasehold/backend/chunks.hpp"
-#include "leasehold/soci/soci_link.hpp"
+#include "leasehold/session/replica_stay.hpp"
+#include "leasehold/soci/soci_batch.hpp"
+#include "leasehold/soci/soci_schema.hpp"
 
 namespace leasehold::internal {
 
 namespace {
 
-constexpr chunk_limits soci_limits{48, 1 << 20, 64 << 10};
-constexpr std::int64_t any_state = INT32_MAX;
-
-bool draws_token(const operation& op) {
-  return op.kind == op_kind::acquire || op.kind == op_kind::fence;
-}
-
-/// Without `writes`, it takes no lock, and only its refusals count.
-std::vector<outcome> apply_all(soci_table& table,
-                               const std::vector<operation>& ops, bool writes) {
-  std::vector<std::string> ids(ops.size());
-  std::ranges::transform(ops, ids.begin(), &operation::work_id);
-  auto rows = table.get(ids, writes);
-  std::erase_if(ids, [&](auto& id) { return rows.contains(id); });
-  auto now = table.now();
-  auto revives = [&](const operation& op) {
-    return op.kind == op_kind::checkpoint && !rows[op.work_id].is_held(now);
-  };
-  sealable_counter counter;
-  if (writes
-      && (draws_token(ops.front()) || std::ranges::any_of(ops, revives))) {
-    counter = table.counter(true);
-    if (!table.get(ids, false).empty())
-      throw soci::soci_error{"others keep changing the record"};
-  }
-  auto first = counter.number;
-  std::vector<outcome> results;
-  for (auto& op : ops) {
-    auto rec = rows[op.work_id];
-    auto last = std::max(counter.number, rec.number);
-    auto& got = results.emplace_back();
-    if (last == INT64_MAX && draws_token(op))
-      got = result_of({ec::store_failed, ec::none,
-                       "SOCI: token space exhausted; choose another table"});
-    else
-      got = apply_operation(rec, last, op, now, table.options.history_runs);
-    if (got.ok() && !counter.seal.empty() && (draws_token(op) || revives(op)))
-      got = result_of({ec::store_failed, ec::none, sealed_text});
-    if (!got.ok() || !writes || (op.is_annotation() && !rec.exists()))
-      continue;
-    auto only_reads = op.kind == op_kind::read && !op.is_annotation();
-    if (rec.external_state_bytes > backend::small_state_bytes
-        && op.may_defer_state())
-      got.defer_state(rec.external_state_bytes);
-    else if (rec.external_state_bytes != 0
-             && (only_reads || op.kind == op_kind::acquire))
-      got.previous.state = std::move(
-        table.get({op.work_id}, false, any_state)[op.work_id].state);
-    if (!only_reads)
-      table.put(op.work_id, std::move(rec), !rows[op.work_id].exists());
-    if (draws_token(op))
-      counter.number = last;
-  }
-  if (counter.number != first)
-    table.put_counter(counter);
-  return results;
-}
-
 class soci_store : public backend::store, public table_transfer {
 public:
   explicit soci_store(const soci_options& options)
-    : max_state_bytes_(options.max_state_bytes), link_(options) {
+    : options_(options), link_(options) {
     // nop
   }
 
   std::vector<outcome> execute(std::span<const operation> ops) override {
-    link_.begin_call();
-    std::vector<outcome> results;
-    for (auto& op : ops)
-      results.push_back(check(op, max_state_bytes_));
-    for (auto& part : backend::split_by_work_id(ops)) {
-      // Leases are kept first. An acquire that is refused only reads.
-      for (auto step : {std::pair{false, true}, {true, false}, {true, true}}) {
-        auto chosen = part;
-        std::erase_if(chosen, [&](auto i) {
-          return !results[i].ok() || draws_token(ops[i]) != step.first;
-        });
-        for_each_chunk(ops, chosen, soci_limits, [&](const indexes& chunk) {
-          run_chunk(ops, chunk, step.second, results);
-        });
-      }
-    }
-    return results;
+    return soci_batch{link_, options_, ops}.run();
   }
 
   listing list(const list_query& query) override try {
-    return link_.begin_call().run(false, [query](soci_table& x) {
+    auto got = link_.begin_call().run(false, [query](soci_table& x) {
       listing result;
+      result.is_replica = x.has_row(x.server.is_replica);
       result.now_us = x.now();
       auto size = query.with_state && !query.only_small_states
-                    ? any_state
+                    ? INT32_MAX
                     : std::max<std::int64_t>(listed_state_limit(query), 0);
       std::size_t count = !query.work_id.empty() ? 1
                           : query.limit != 0     ? query.limit
@@ -109,6 +34,9 @@ public:
         add_row(result, query, id, rec);
       return result;
     });
+    if (replica_stay_.ends_after(got))
+      link_.drop();
+    return got;
 
   } catch (const session_error& e) {
 
@@ -182,28 +110,6 @@ public:
     });
   }
 
-  /// Takes the next `steps` of the schema while it is missing.
-  failure check_schema(std::size_t steps) try {
-    counter();
-    return {};
-
-  } catch (const session_error& e) {
-
-    if (steps == 0 || e.also != ec::schema_missing)
-      return {e.code, e.also, e.what()};
-    try {
-      link_.begin_call().run(true, [steps](auto& x) {
-        return x.run(soci_schema(x.dialect, x.options.table).at(2 - steps));
-      });
-    } catch (const session_error& why) {
-      // Another process may have done it.
-      return check_schema(steps - 1).ok()
-               ? failure{}
-               : failure{why.code, ec::none, why.what()};
-    }
-    return check_schema(steps - 1);
-  }
-
 private:
   sealable_counter counter() {
     return link_.begin_call().run(false,
@@ -218,22 +124,6 @@ private:
     });
   }
 
-  void run_chunk(std::span<const operation> ops, const indexes& chunk,
-                 bool writes, std::vector<outcome>& results) try {
-    auto own = std::make_shared<std::vector<operation>>();
-    for (auto i : chunk)
-      own->push_back(ops[i]);
-    auto got
-      = link_.run(writes, [=](auto& x) { return apply_all(x, *own, writes); });
-    for (auto next = got.begin(); auto i : chunk)
-      results[i] = std::move(*next++);
-
-  } catch (const session_error& e) {
-
-    for (auto i : chunk)
-      results[i] = result_of({e.code, e.also, e.what()});
-  }
-
   /// Returns where the next page begins, if there is one, and the deletions.
   static std::pair<std::optional<std::string>, std::size_t>
   sweep_page(const sweep_query& query, const std::string& first,
@@ -242,7 +132,9 @@ private:
     std::pair<std::optional<std::string>, std::size_t> result;
     for (auto& [id, rec] : x.scan(first, "", 256, 0)) {
       result.first = id + '\0';
-      if (is_swept(id, rec, query, now) && x.get({id}, true)[id] == rec) {
+      std::set<std::string> busy;
+      if (is_swept(id, rec, query, now) && x.lock({id}, busy)[id] == rec) {
+        keep_counter_ahead(x, rec.number);
         x.put(id, {}, false);
         ++result.second;
       }
@@ -250,8 +142,9 @@ private:
     return result;
   }
 
-  const std::size_t max_state_bytes_;
+  const soci_options options_;
   soci_link link_;
+  replica_stay replica_stay_;
 };
 
 } // namespace
@@ -259,15 +152,15 @@ private:
 source_parts soci_parts(const soci_options& options) {
   auto patient = options;
   patient.timeout = apply_timeout(options.timeout);
-  return {
-    .display = options.display,
-    .table = options.table.plain(),
-    .open = [options] { return std::make_unique<soci_store>(options); },
-    .check_schema = [options] { return soci_store{options}.check_schema(0); },
-    .apply_schema = [options] { return soci_store{options}.check_schema(2); },
-    .login = options.login,
-    .open_transfer
-    = [patient] { return std::make_unique<soci_store>(patient); }};
+  return {.display = options.display,
+          .table = options.table.plain(),
+          .open = [options] { return std::make_unique<soci_store>(options); },
+          .check_schema = [options] { return check_soci_schema(options); },
+          .apply_schema = [options] { return apply_soci_schema(options); },
+          .login = options.login,
+          .inspect = [options] { return inspect_soci(options); },
+          .open_transfer
+          = [patient] { return std::make_unique<soci_store>(patient); }};
 }
 
 } // namespace leasehold::internal

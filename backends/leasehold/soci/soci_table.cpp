@@ -5,18 +5,34 @@
 // and its state in parts -1, -2, ...
 #include "leasehold/soci/soci_table.hpp"
 
-#include "leasehold/session/kept_signals.hpp"
+#include "leasehold/random.hpp"
 #include "leasehold/session/text_file.hpp"
 
 namespace leasehold::internal {
 
-std::string with_timeouts(std::string_view text, duration timeout) {
-  auto ms = timeout.count() / 1000;
-  return substitute(text, {{"{ms}", std::to_string(ms)},
-                           {"{s}", std::to_string(ms / 1000 + 1)},
-                           {"{lock_ms}", std::to_string(ms / 4)},
-                           {"{lock_s}", std::to_string(ms / 4000 + 1)}});
+namespace {
+
+/// The condition of a query for these records.
+std::string with_keys(const std::vector<std::string>& work_ids) {
+  std::string keys;
+  for (auto& id : work_ids)
+    keys += ",'" + to_hex(id) + "'";
+  return "lease_key in (" + keys.substr(1) + ") order by lease_key ";
 }
+
+/// On Firebird the transaction goes on after a statement has failed.
+bool meets_lock(const std::function<void()>& statement) try {
+  statement();
+  return false;
+
+} catch (const soci::soci_error& e) {
+
+  if (auto fault = classify_soci_error(e); !fault || !fault->retry)
+    throw;
+  return true;
+}
+
+} // namespace
 
 std::vector<std::string> soci_schema(const backend::soci_dialect& of,
                                      const table_name& table) {
@@ -31,119 +47,31 @@ std::vector<std::string> soci_schema(const backend::soci_dialect& of,
     "insert into " + name + " values ('0', 0, 0, '0', '')"};
 }
 
-std::string soci_message(const std::exception& error) {
-  auto* own = dynamic_cast<const soci::soci_error*>(&error);
-  auto text = own != nullptr ? own->get_error_message() : error.what();
-  // What follows these marks may quote values.
-  for (const auto* mark : {"\nDETAIL", "\nLINE", " near '", "Problematic key"})
-    text.erase(std::min(text.find(mark), text.size()));
-  return std::string{trimmed(utf8_prefix(replace_all(text, "\n", " "), 300))};
-}
-
-void soci_table::closer::operator()(soci::statement* x) const noexcept try {
-  x->clean_up();
-  delete x;
-
-} catch (const std::exception&) {
-
-  // It is leaked.
-}
-
-void soci_table::closer::operator()(soci::session* x) const noexcept try {
-  // Its destructor would commit.
-  if (x->get_backend() != nullptr && x->get_backend_name() == "firebird")
-    x->rollback();
-  delete x;
-
-} catch (const std::exception&) {
-
-  // It is leaked.
-}
-
-soci_table::soci_table(soci_options given) : options(std::move(given)) {
-  const kept_signals scope;
-  options.open(*sql);
-  dialect = soci_dialect_of(sql->get_backend_name());
-  name = options.table.quoted(dialect.quote);
-  for (auto& x : dialect.setup)
-    if (auto text = with_timeouts(x, options.timeout); x.starts_with('?'))
-      attempt(text.substr(1));
-    else
-      run(text);
-  begin(false);
-  std::string risk;
-  if (options.durable && !dialect.risk.empty()
-      && run(dialect.risk, {}, soci::into(risk)))
-    throw session_error{ec::store_failed, ec::config_invalid,
-                        "the server has " + risk
-                          + ", so a crash loses leases; change that, or accept "
-                            "it with durability=none in the URL"};
-  sql->commit();
-}
-
-void soci_table::begin(bool writes) {
-  long_keys_.clear();
-  writes && !dialect.begin.empty() ? void(run(dialect.begin)) : sql->begin();
-}
-
-bool soci_table::attempt(const std::string& query) noexcept try {
-  query.empty() ? sql->rollback() : void(run(query));
-  return true;
-
-} catch (const std::exception&) {
-
-  return false;
-}
-
-failure soci_table::diagnose(const std::exception& error) {
-  attempt("");
-  now();
-  auto text = soci_message(error);
-  auto says = [lower = to_lower(text)](auto... words) {
-    return ((lower.find(words) != lower.npos) || ...);
-  };
-  if (says("denied", "no permission"))
-    return {ec::store_failed, ec::none,
-            text
-              + "; grant the user select, insert, update and delete on the "
-                "table, and apply the schema as its owner"};
-  if (!says("exist", "no such", "unknown")
-      || attempt("select lease_key from " + name + " where 1 = 0"))
-    return {ec::unavailable, ec::none, text};
-  if (attempt("select 1 from " + name + " where 1 = 0"))
-    return {ec::store_failed, ec::not_a_store,
-            "table " + options.table.plain()
-              + " is not that of a soci: store; use the URL that its other "
-                "users have, or add table=NAME"};
-  return {ec::store_failed, ec::schema_missing,
-          text + "; run " + apply_command(options.display)};
-}
-
-std::int64_t soci_table::now() {
-  long long result = 0;
-  // The backend for MySQL may return no row when the connection is lost.
-  if (!run(dialect.now, {}, soci::into(result)))
-    throw soci::soci_error{"the connection was lost"};
-  // Daylight saving time would end all leases at once.
-  if (dialect.may_be_local
-      && std::abs(result - system_store_clock()()) > 1'200'000'000)
-    throw session_error{ec::store_failed, ec::config_invalid,
-                        "the server's time is more than 20 minutes from our "
-                        "UTC; run it with TZ=UTC, and check both clocks"};
-  return result;
-}
-
-sealable_counter soci_table::counter(bool locks) {
+std::optional<sealable_counter> soci_table::find_counter(bool locks) {
   std::string text;
   run("select lease_record from " + name + " where lease_key = '0' "
         + (locks ? dialect.lock : ""),
       {}, soci::into(text));
   if (auto found = sealable_counter::parse(text))
-    return *found;
+    return found;
   now(); // throws if the connection was lost
+  return std::nullopt;
+}
+
+sealable_counter soci_table::counter(bool locks) {
+  if (auto found = find_counter(locks))
+    return *found;
   throw session_error{ec::store_failed, ec::schema_missing,
                       "the table has no counter; run "
                         + apply_command(options.display)};
+}
+
+bool soci_table::try_to_lock_counter() {
+  if (no_wait.works())
+    return !meets_lock([this] { find_counter(true); });
+  return server.skips_locked.empty()
+         || has_row("select 1 from {table} where lease_key = '0' for update "
+                    "skip locked");
 }
 
 void soci_table::put_counter(const sealable_counter& x) {
@@ -151,38 +79,53 @@ void soci_table::put_counter(const sealable_counter& x) {
       + "' where lease_key = '0'");
 }
 
+std::map<std::pair<std::string, int>, soci_table::piece>
+soci_table::read_pieces(const std::string& where, std::int64_t state_limit) {
+  std::map<std::pair<std::string, int>, piece> found;
+  std::pair<std::string, int> at;
+  piece x;
+  auto record_is = soci::i_null;
+  auto state_is = soci::i_null;
+  auto add = [&] {
+    auto& to = found[{at.first, std::abs(at.second)}];
+    to.size = x.size;
+    to.record += record_is == soci::i_null ? "" : x.record;
+    to.state += state_is == soci::i_null ? "" : x.state;
+  };
+  auto query = [&](const std::string& rest, const auto&... state) {
+    run("select lease_key, lease_part, lease_size, lease_record" + rest
+          + " where " + where,
+        add, soci::into(at.first), soci::into(at.second), soci::into(x.size),
+        soci::into(x.record, record_is), state...);
+  };
+  // A join, because a driver knows the width of a column, but guesses that of
+  // an expression and cuts the rest off.
+  if (state_limit == 0)
+    query(" from " + name);
+  else
+    query(", small_state from " + name
+            + " left join (select lease_key as small_key, lease_part as "
+              "small_part, lease_state as small_state from "
+            + name
+            + ") s on small_key = lease_key and small_part = lease_part "
+              "and lease_size <= "
+            + std::to_string(state_limit),
+          soci::into(x.state, state_is));
+  return found;
+}
+
 soci_table::records soci_table::select(const std::string& rest,
                                        std::int64_t state_limit) {
-  struct piece {
-    long long size = 0;
-    std::string record;
-    std::string state;
-  };
-
-  auto is_wanted = "lease_size <= " + std::to_string(state_limit);
-  auto read = [&](const std::string& where) {
-    std::map<std::pair<std::string, int>, piece> found;
-    std::pair<std::string, int> at;
-    piece x;
-    auto add = [&] {
-      auto& to = found[{at.first, std::abs(at.second)}];
-      to = {x.size, to.record + x.record, to.state + x.state};
-    };
-    run("select lease_key, lease_part, lease_size, lease_record, case when "
-          + is_wanted + " then lease_state else '' end from " + name + " where "
-          + where,
-        add, soci::into(at.first), soci::into(at.second), soci::into(x.size),
-        soci::into(x.record), soci::into(x.state));
-    return found;
-  };
   records result;
-  for (auto& [at, x] : read("lease_part = 0 and " + rest)) {
+  for (auto& [at, x] : read_pieces("lease_part = 0 and " + rest, state_limit)) {
     if (x.record.size() >= dialect.piece
         || std::cmp_greater(2 * x.size, dialect.piece)) {
       long_keys_.insert(at.first);
       // One statement, so that all parts are of one write.
-      auto parts = read("lease_key = '" + at.first
-                        + "' and (lease_part >= 0 or " + is_wanted + ")");
+      auto parts = read_pieces("lease_key = '" + at.first
+                                 + "' and (lease_part >= 0 or lease_size <= "
+                                 + std::to_string(state_limit) + ")",
+                               state_limit);
       if (parts.empty())
         throw soci::soci_error{"others keep changing the record"};
       x = {parts.begin()->second.size, "", ""};
@@ -193,9 +136,14 @@ soci_table::records soci_table::select(const std::string& rest,
     }
     auto rec = backend::record_from(from_hex(x.record));
     if (!rec || (x.size <= state_limit && std::ssize(x.state) != 2 * x.size))
-      throw session_error{ec::store_failed, ec::not_a_store,
-                          "the rows with lease_key " + at.first
-                            + " are damaged; delete them"};
+      throw soci_failure{
+        {.why = {ec::store_failed, ec::not_a_store,
+                 "the record of " + printable(from_hex(at.first))
+                   + " does not come back whole; `leasehold schema check` says "
+                     "whether the driver cuts it off; if not, restore the rows "
+                     "with lease_key "
+                   + at.first + ", or delete them and lose its checkpoint"},
+         .bad_row = true}};
     if (x.size > state_limit)
       rec->external_state_bytes = static_cast<std::uint64_t>(x.size);
     else if (x.size > 0)
@@ -207,14 +155,29 @@ soci_table::records soci_table::select(const std::string& rest,
 
 soci_table::records soci_table::get(const std::vector<std::string>& work_ids,
                                     bool locks, std::int64_t state_limit) {
-  std::string keys;
-  for (auto& id : work_ids)
-    keys += ",'" + to_hex(id) + "'";
-  return keys.empty()
+  return work_ids.empty()
            ? records{}
-           : select("lease_key in (" + keys.substr(1) + ") order by lease_key "
-                      + (locks ? dialect.lock : ""),
+           : select(with_keys(work_ids) + (locks ? dialect.lock : ""),
                     state_limit);
+}
+
+soci_table::records soci_table::lock(const std::vector<std::string>& work_ids,
+                                     std::set<std::string>& busy) {
+  records result;
+  if (!server.skips_locked.empty()) {
+    result = select(with_keys(work_ids) + "for update skip locked", 0);
+    auto rest = work_ids;
+    std::erase_if(rest, [&](auto& id) { return result.contains(id); });
+    for (auto& each : get(rest, false))
+      busy.insert(each.first);
+  } else if (!no_wait.works()) {
+    result = get(work_ids, true);
+  } else if (meets_lock([&] { result = get(work_ids, true); })) {
+    for (auto& id : work_ids)
+      if (meets_lock([&] { result.merge(get({id}, true)); }))
+        busy.insert(id);
+  }
+  return result;
 }
 
 soci_table::records soci_table::scan(const std::string& first,
@@ -235,8 +198,9 @@ void soci_table::put(const std::string& work_id, backend::record rec,
   auto keeps_state = rec.external_state_bytes != 0;
   if (!rec.exists())
     return void(run("delete from " + name + where));
+  // With a range of parts, MySQL would also lock the row after it.
   if (long_keys_.contains(key))
-    run("delete from " + name + where + " and lease_part "
+    run("delete from " + name + where + " and lease_part + 0 "
         + (keeps_state ? "> 0" : "<> 0"));
   auto state = to_hex(std::exchange(rec.state, {}).value_or(""));
   auto bytes = to_hex(to_bytes(rec));
@@ -260,6 +224,22 @@ void soci_table::put(const std::string& work_id, backend::record rec,
     insert({std::to_string(i), size, part(bytes, i), "''"});
   for (std::size_t i = 1; i * dialect.piece < state.size(); ++i)
     insert({'-' + std::to_string(i), size, "''", part(state, i)});
+}
+
+void soci_table::touch(const std::string& work_id) {
+  for (const auto* step : {"+ 1", "- 1"})
+    run("update " + name + " set lease_size = lease_size " + step
+        + " where lease_key = '" + to_hex(work_id) + "' and lease_part = 0");
+}
+
+bool soci_table::keeps_full_rows() {
+  // No record has a key of an odd length.
+  auto key = '0' + hex_digits(system_random()->next()) + "00";
+  std::string full(dialect.piece, 'f');
+  run("insert into " + name + " values ('" + key + "', 1, 1, '" + full + "', '"
+      + full + "')");
+  auto found = read_pieces("lease_key = '" + key + "'", 1)[{key, 1}];
+  return found.record == full && found.state == full;
 }
 
 } // namespace leasehold::internal

@@ -130,7 +130,8 @@ void batch_store::isolate(op_kind kind, const indexes& chunk,
   fail(chunk, fault.why);
 }
 
-void batch_store::acquire(indexes chunk) {
+void batch_store::acquire(const indexes& all) {
+  auto chunk = all;
   omissions incomplete;
   for (int attempt = 0; attempt < max_attempts && !chunk.empty(); ++attempt) {
     auto fault = refuse_undue(chunk);
@@ -145,7 +146,7 @@ void batch_store::acquire(indexes chunk) {
     results_[i].code = ec::lease_held;
   for (auto [i, bytes] : incomplete)
     fetch_state(i, bytes);
-  after_claims();
+  after_claims(all);
 }
 
 statement_fault batch_store::refuse_undue(indexes& chunk) {

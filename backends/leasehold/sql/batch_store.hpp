@@ -99,9 +99,8 @@ protected:
                                 omissions& incomplete)
     = 0;
 
-  /// Runs when a chunk of acquires has all its answers and states, which a
-  /// failure here can no longer spoil.
-  virtual void after_claims() {
+  /// Runs when a chunk of acquires has all its answers and states.
+  virtual void after_claims(const indexes&) {
     // nop
   }
 
@@ -240,7 +239,7 @@ private:
   void run_kind(op_kind kind, indexes all);
   void run_chunk(op_kind kind, const indexes& chunk);
   void confirm_repeats();
-  void acquire(indexes chunk);
+  void acquire(const indexes& all);
   statement_fault refuse_undue(indexes& chunk);
   void read(const indexes& chunk);
   listing list_whole(const list_query& query);

@@ -2,6 +2,8 @@
 #pragma once
 
 #include "leasehold/backend/open.hpp"
+#include "leasehold/session/highest_number.hpp"
+#include "leasehold/session/token_jump.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -12,10 +14,6 @@
 #include <vector>
 
 namespace leasehold::internal {
-
-/// No counter gets this far, so such a token was set by accident. Counters do
-/// not follow it, which would leave no tokens for other leases.
-inline constexpr auto implausible_token = std::int64_t{1} << 62;
 
 inline constexpr std::size_t max_name_bytes = 63;
 
@@ -52,6 +50,10 @@ struct table_options {
 
   /// The URL for messages.
   std::string display;
+
+  /// The highest token that this process knows the store to have issued. A
+  /// counter below it jumps before the next grant.
+  highest_number issued;
 };
 
 enum class dialect : std::uint8_t { mysql, postgres, sqlite };

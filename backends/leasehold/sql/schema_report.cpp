@@ -2,6 +2,7 @@
 #include "leasehold/sql/schema_report.hpp"
 
 #include "leasehold/sql/details.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <utility>
 
@@ -85,11 +86,14 @@ void schema_report::add_denial(std::string line) {
 }
 
 void schema_report::add_counter_behind(const std::string& counter,
-                                       std::string_view highest, bool heals) {
+                                       std::string_view highest) {
+  auto token = parse_number<std::int64_t>(highest).value_or(0);
+  if (token < implausible_token)
+    options_.issued.note(token);
   add_difference(counter + " is behind the tokens in table "
                    + options_.table.plain() + ", where " + std::string{highest}
                    + " is taken",
-                 heals);
+                 token < implausible_token);
 }
 
 void schema_report::add_implausible_token(std::string_view number) {

@@ -62,9 +62,9 @@ public:
   /// A missing privilege, which applying the schema would not grant.
   void add_denial(std::string line);
 
-  /// `counter` is "sequence NAME" or "table NAME".
-  void add_counter_behind(const std::string& counter, std::string_view highest,
-                          bool heals);
+  /// `counter` is "sequence NAME" or "table NAME". The next grant of this
+  /// process makes it jump.
+  void add_counter_behind(const std::string& counter, std::string_view highest);
 
   /// A record has a token of `implausible_token` or more.
   void add_implausible_token(std::string_view number);

@@ -79,6 +79,7 @@ sql_text::sql_text(dialect kind, const table_name& table) {
                                                        : table.base)));
   set("sealed_text", sealed_text);
   set("implausible_token", std::to_string(implausible_token));
+  set("jump_margin", std::to_string(jump_margin));
   set("max_inline_state", std::to_string(max_inline_state));
   set("wish_prefix", wish_prefix);
   set("entity_prefix", entity_prefix);

@@ -2,6 +2,7 @@
 #include "leasehold/sqlite/sqlite_connection.hpp"
 
 #include "leasehold/backend/run_lines.hpp"
+#include "leasehold/sql/sqlite_file.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -27,11 +28,6 @@ std::string_view last_part(std::string_view text) {
     if (auto end = text.find(": ", pos); end != std::string_view::npos)
       text = text.substr(end + 2);
   return text.substr(0, text.find('\n'));
-}
-
-std::string directory_of(const std::string& path) {
-  auto slash = path.rfind('/');
-  return slash == 0 ? "/" : path.substr(0, slash);
 }
 
 failure classify(int code, std::string_view message, bool in_commit,
@@ -109,20 +105,6 @@ failure classify(int code, std::string_view message, bool in_commit,
   }
 }
 
-/// Creates the file with mode 0600, which its -wal and -shm files inherit. Does
-/// not open it: closing a file drops all locks that the process has on it.
-/// Errors are left for SQLite to report.
-void create_private_file(std::string path) {
-  constexpr auto most_links = 40;
-  constexpr mode_t owner_only = S_IFREG | S_IRUSR | S_IWUSR;
-  std::error_code failed;
-  for (int i = 0; i < most_links && std::filesystem::is_symlink(path, failed);
-       ++i)
-    path = std::filesystem::path{path}.parent_path()
-           / std::filesystem::read_symlink(path, failed);
-  ::mknod(path.c_str(), owner_only, 0);
-}
-
 /// The SQL function first_lines(TEXT, COUNT), which SQLite has no match for.
 void first_lines_in_sql(sqlite_api::sqlite3_context* call, int,
                         sqlite_api::sqlite3_value** args) {
@@ -136,62 +118,15 @@ void first_lines_in_sql(sqlite_api::sqlite3_context* call, int,
   sqlite3_result_text(call, kept.data(), static_cast<int>(kept.size()), copy);
 }
 
-/// A path that can never name a file is a configuration error.
-ec cause_of(int error) {
-  auto is_bad_path = error == ENOENT || error == ENOTDIR || error == ELOOP
-                     || error == ENAMETOOLONG;
-  return is_bad_path ? ec::config_invalid : ec::none;
-}
-
-/// Needed because SQLite would silently create a missing file.
-void check_file(const sqlite_options& options, bool create) {
-  auto& path = options.path;
-
-  struct stat info {};
-
-  if (::stat(path.c_str(), &info) == 0) {
-    if (!S_ISREG(info.st_mode))
-      throw sqlite_refusal{
-        ec::config_invalid,
-        path + " is not a file"
-          + (S_ISDIR(info.st_mode) ? " but a directory" : "")};
-    // A reader would create -wal and -shm files that the owner cannot write.
-    auto error = ::access(path.c_str(), W_OK) == 0 ? 0 : errno;
-    if (error == 0 || ::access((path + "-shm").c_str(), F_OK) == 0)
-      return;
-    if (error == EACCES && info.st_uid != ::geteuid())
-      throw sqlite_refusal{ec::none, "no permission to write " + path
-                                       + "; run this as its owner, user "
-                                       + std::to_string(info.st_uid)};
-    throw sqlite_refusal{
-      ec::none, "cannot write " + path + ": " + std::strerror(error)
-                  + "; make it writable, or name another file in the URL"};
-  }
-  if (auto error = errno; error != ENOENT)
-    throw sqlite_refusal{cause_of(error),
-                         "cannot access " + path + ": " + std::strerror(error)};
-  if (auto directory = directory_of(path);
-      ::stat(directory.c_str(), &info) != 0) {
-    auto error = errno;
-    throw sqlite_refusal{cause_of(error),
-                         "directory " + directory
-                           + (error == ENOENT
-                                ? " does not exist; create it first"
-                                : std::string{": "} + std::strerror(error))};
-  }
-  if (!create)
-    throw sqlite_refusal{ec::schema_missing,
-                         "file " + path + " does not exist; run "
-                           + apply_command(options.display)};
-  create_private_file(path);
-}
-
 } // namespace
 
 failure explain_fault(const std::exception& e, const sqlite_options& options,
                       bool in_commit) {
   if (auto ours = dynamic_cast<const sqlite_refusal*>(&e))
     return {ec::store_failed, ours->also, ours->what()};
+  if (auto* ours = dynamic_cast<const session_error*>(&e);
+      ours != nullptr && ours->code == ec::store_failed)
+    return {ours->code, ours->also, ours->what()};
   if (auto known = dynamic_cast<const soci::sqlite3_soci_error*>(&e))
     return classify(known->result(), known->get_error_message(), in_commit,
                     options);
@@ -212,7 +147,7 @@ bool is_out_of_space(const std::exception& e) {
 sqlite_connection::sqlite_connection(const sqlite_options& options, bool create,
                                      limit_clock::time_point end)
   : random_(std::random_device{}()), end_(end) {
-  check_file(options, create);
+  prepare_sqlite_file(options.path, create, options.display);
   // SOCI's parser of KEY=VALUE never ends if one of its allocations fails.
   auto& path = options.path;
   sql_.emplace(soci::sqlite3,

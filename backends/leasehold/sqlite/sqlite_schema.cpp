@@ -60,9 +60,10 @@ schema_report check_tables(soci::session& sql, const sqlite_options& options) {
                    sql_text{dialect::sqlite, table}.render("check_counter"),
                    {{"last_number", &last}, {"highest", &highest}}}
     .run();
+  if (last < 0)
+    report.add_difference("table " + counter + " has no row");
   if (last < highest)
-    report.add_counter_behind("table " + counter, std::to_string(highest),
-                              false);
+    report.add_counter_behind("table " + counter, std::to_string(highest));
   return report;
 }
 

@@ -100,7 +100,7 @@ struct sqlite_statements {
   std::string previous_exit, previous_holder_id, start, end;
   long long number = 0, request = 0, sequence = 0, schedule = 0;
   long long expires_us = 0, now_us = 0, oldest_us = 0;
-  long long limit = 0, include_expired = 0;
+  long long limit = 0, include_expired = 0, issued = 0;
 
   sqlite_row row;
 

@@ -317,6 +317,7 @@ private:
 
   /// Binds the next token as `number`. Returns false if there is none left.
   bool draw_number() {
+    sql_->issued = options_.issued.get();
     if (sql_->next_token.run()) {
       sql_->draw_token.run();
       return sql_->number != 0;

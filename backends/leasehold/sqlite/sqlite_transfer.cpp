@@ -114,7 +114,7 @@ public:
 
   void raise_tokens(std::int64_t token) override {
     text_.set("token", std::to_string(token));
-    change("raise_tokens");
+    change(known_seal_.empty() ? "raise_tokens" : "raise_tokens sealed");
   }
 
   void write(std::span<const named_record> all, bool) override {

@@ -8,12 +8,15 @@ namespace leasehold::internal {
 
 namespace {
 
-/// Up to the first blank that is outside of quotes.
-std::size_t size_of_word(std::string_view text) {
+/// Up to the first blank that is outside of quotes. Those of ODBC are braces,
+/// in which "}}" stands for one.
+std::size_t size_of_word(std::string_view text, bool is_odbc) {
   auto quote = '\0';
   for (std::size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == '\\')
+    if (quote == '}' ? text.substr(i).starts_with("}}") : text[i] == '\\')
       ++i;
+    else if (is_odbc && quote == '\0' && text[i] == '{')
+      quote = '}';
     else if (text[i] == quote)
       quote = '\0';
     else if (quote == '\0' && text[i] == ' ')
@@ -22,6 +25,25 @@ std::size_t size_of_word(std::string_view text) {
       quote = text[i];
   }
   return text.size();
+}
+
+std::string quotes_of(std::string_view backend) {
+  return backend == "odbc"                             ? "braces"
+         : is_one_of(backend, {"firebird", "sqlite3"}) ? "double quotes"
+                                                       : "single quotes";
+}
+
+/// ODBC has semicolons between its keys, and other names for these two.
+std::string with_odbc_login(std::string text, const backend::credentials& who) {
+  for (auto [key, value] :
+       {std::pair{"UID", &who.user}, {"PWD", &who.password}})
+    if (!value->empty())
+      text.append(text.ends_with(';') ? "" : ";")
+        .append(key)
+        .append(value->find_first_of(";{} ") == value->npos
+                  ? '=' + *value
+                  : "={" + replace_all(*value, "}", "}}") + '}');
+  return text;
 }
 
 std::string joined_words(const url& x) {
@@ -38,13 +60,12 @@ std::string joined_words(const url& x) {
 
 std::optional<url> parse_connection_string(std::string_view text,
                                            std::string& problem) {
-  problem
-    = "needs SOCI's connection string, with double quotes around a value that "
-      "has "
-      "blanks, as in \"soci:postgresql://host=db dbname=leases user=pool\"";
   url result;
   result.scheme = "soci";
   result.hosts = text.substr(0, text.find("://"));
+  problem = "needs SOCI's connection string, as in \"soci:postgresql://host=db "
+            "dbname=leases user=pool\"; put a value that has blanks in "
+            + quotes_of(result.hosts);
   if (result.hosts == text
       || !std::ranges::all_of(result.hosts, is_alphanumeric))
     return std::nullopt;
@@ -54,7 +75,8 @@ std::optional<url> parse_connection_string(std::string_view text,
     = [](char c) { return is_alphanumeric(c) || c == '_' || c == '-'; };
   for (std::size_t size = 0; !text.empty();
        text.remove_prefix(std::min(size + 1, text.size()))) {
-    auto word = text.substr(0, size = size_of_word(text));
+    auto word
+      = text.substr(0, size = size_of_word(text, result.hosts == "odbc"));
     auto key = word.substr(0, word.find('='));
     if (word.starts_with("password-file="))
       result.query.emplace_back(key,
@@ -78,6 +100,12 @@ std::optional<url> parse_connection_string(std::string_view text,
 }
 
 std::string connection_string(url x, const backend::credentials& who) {
+  if (x.hosts == "odbc") {
+    std::erase_if(x.query, [](auto& item) {
+      return is_one_of(item.first, {"user", "password"});
+    });
+    return with_odbc_login(joined_words(x), who);
+  }
   auto set = [&x](const std::string& key, std::string value) {
     auto quote = x.hosts == "firebird" ? '"' : '\'';
     if (value.empty())

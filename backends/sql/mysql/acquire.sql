@@ -101,9 +101,10 @@ select json_arrayagg(json_array(j.o, j.i, j.h, @lh_now + j.t, j.q,
         else -l.fencing_token end)
   for update /*!80020 of l */ into @lh_out, @lh_most;
 update `leasehold_leases_seq` set last_number =
-    if(@lh_most > last_number and @lh_most >= 4611686018427387904,
-      9223372036854775807,
-      greatest(last_number, coalesce(@lh_most, 0), 0))
+    case when last_number >= greatest(coalesce(@lh_most, 0), 0)
+        then last_number
+      when @lh_most >= 4611686018427387904 then 9223372036854775807
+      else greatest(coalesce(@lh_most, 0), 0, @lh_now) + 1000000 end
     + coalesce(json_length(@lh_out), 0) where id = 1;
 select last_number - json_length(@lh_out) into @lh_last
   from `leasehold_leases_seq` where id = 1;
@@ -201,5 +202,6 @@ select g.o as ord, unhex(g.t) as connection_id,
 select 1 from `leasehold_leases_seq` where id = 1 and last_number < 1;
 
 -- catch_up
-update `leasehold_leases_seq` set last_number = greatest(last_number, 1)
-where id = 1;
+update `leasehold_leases_seq` set last_number = greatest(1,
+  timestampdiff(microsecond, '1970-01-01', utc_timestamp(6))) + 1000000
+where id = 1 and last_number < 1;

@@ -289,9 +289,10 @@ select json_arrayagg(json_array(j.o, j.i, if(l.exit_mode is not null, 1, 0),
   where l.holder_id = unhex(j.h) and l.fencing_token = j.n
   for update /*!80020 of l */ into @lh_out, @lh_most;
 update `leasehold_leases_seq` set last_number =
-    if(@lh_most > last_number and @lh_most >= 4611686018427387904,
-      9223372036854775807,
-      greatest(last_number, coalesce(@lh_most, 0), 0))
+    case when last_number >= greatest(coalesce(@lh_most, 0), 0)
+        then last_number
+      when @lh_most >= 4611686018427387904 then 9223372036854775807
+      else greatest(coalesce(@lh_most, 0), 0, @lh_now) + 1000000 end
     + coalesce(json_length(@lh_out), 0) where id = 1;
 select last_number - json_length(@lh_out) into @lh_last
   from `leasehold_leases_seq` where id = 1;
@@ -367,7 +368,7 @@ select json_arrayagg(json_array(j.i)),
     and (l.exit_mode = 'retired' or (0 <> 0 and l.exit_mode is null
       and l.expires_at < @lh_now))
   for update /*!80020 of l */ skip locked into @lh_out, @lh_most;
-update `leasehold_leases_seq` set last_number = @lh_most
+update `leasehold_leases_seq` set last_number = greatest(@lh_most, @lh_now) + 1000000
   where id = 1 and last_number < @lh_most;
 delete l from json_table(@lh_out, '$[*]' columns (
     i varchar(1024) character set latin1 path '$[0]')) g

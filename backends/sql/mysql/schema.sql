@@ -11,8 +11,8 @@ select get_lock('leasehold schema', 21) as answer;
 -- servers compare those alike, with no regard to case or trailing blanks. Times
 -- are microseconds since the Unix epoch. No index may contain expires_at or
 -- updated_at, which every renewal changes. checkpoint_bytes is there because
--- InnoDB reads a whole state to tell its length. The counter is never behind
--- the rows.
+-- InnoDB reads a whole state to tell its length. A counter that is behind the
+-- rows jumps.
 create table if not exists `leasehold_leases` (
   work_id varbinary(512) not null primary key,
   holder_id varbinary(512) not null,
@@ -50,11 +50,14 @@ create table if not exists `leasehold_leases_seq` (
   last_number bigint not null
 ) engine = InnoDB;
 insert into `leasehold_leases_seq` (id, last_number)
-  select 1, most.number from (
-    select coalesce(max(fencing_token), 0) as number from `leasehold_leases`
-      where fencing_token < 4611686018427387904
+  select 1, if(most.number = 0, 0, most.jump) from (
+    select coalesce(max(fencing_token), 0) as number,
+      greatest(coalesce(max(fencing_token), 0),
+        timestampdiff(microsecond, '1970-01-01', utc_timestamp(6))) + 1000000 as jump
+    from `leasehold_leases` where fencing_token < 4611686018427387904
   ) most
-  on duplicate key update last_number = greatest(last_number, most.number);
+  on duplicate key update
+    last_number = if(last_number < most.number, most.jump, last_number);
 
 -- unlock_schema
 select release_lock('leasehold schema');

@@ -23,9 +23,18 @@ select seal as name from `leasehold_leases_seq`;
 select last_number from `leasehold_leases_seq`;
 
 -- raise_tokens
+update `leasehold_leases_seq` set last_number = greatest(last_number, 1);
+
+-- raise_tokens sealed
 update `leasehold_leases_seq` set sealed_at = greatest(last_number, 1),
   last_number = greatest(last_number, 1)
 where seal is not null;
+
+-- find_constraints
+-- The name of a constraint stays when its table is renamed.
+select constraint_name as name from information_schema.table_constraints
+where table_schema = database() and table_name = 'leasehold_leases_seq'
+  and constraint_name regexp '^leasehold_sealed_[0-9a-f]+(_seq)?$';
 
 -- last_change
 select coalesce(max(updated_at), 0) as updated_at from `leasehold_leases`;

@@ -106,12 +106,13 @@ commit;
 begin;
 
 -- repair_sequence
--- Advances the sequence to the tokens in the table, while a lock keeps others
--- from drawing any. Only in the select list is `s` sure to be a sequence.
+-- Makes a sequence jump that is behind the table, while a lock keeps others
+-- from drawing tokens. Only in the select list is `s` sure to be a sequence.
 lock table "leasehold_leases" in share row exclusive mode;
 select case when coalesce(pg_sequence_last_value(s.oid), 0) < x.highest
   then case when nextval(s.oid) <= x.highest
-    then setval(s.oid::regclass, x.highest) end end
+    then setval(s.oid::regclass, greatest(x.highest,
+      (extract(epoch from clock_timestamp()) * 1000000)::bigint) + 1000000) end end
 from pg_attrdef e
 join pg_attribute a on a.attrelid = e.adrelid and a.attnum = e.adnum
   and a.attname = 'fencing_token'
@@ -189,15 +190,13 @@ where e.adrelid = coalesce(to_regclass('"leasehold_leases"')::oid, (
   and not has_sequence_privilege(q.seqrelid, 'usage');
 
 -- check_sequence
--- The next value of a restarted sequence shows only by drawing it.
+-- `is_behind` is null for a sequence that is new or restarted. This draws no
+-- number, which could hide that the sequence was behind.
 select s.oid::regclass::text as name,
   q.seqincrement >= 0 and not q.seqcycle as always_grows,
   q.seqcache as cache_size,
   s.relpersistence = 'p' and t.relpersistence = 'p' as is_logged, x.highest,
-  not case when x.highest = 0 then true
-    when pg_sequence_last_value(s.oid) is not null
-      then pg_sequence_last_value(s.oid) + q.seqincrement > x.highest
-    else nextval(s.oid) > x.highest end as is_behind,
+  x.highest > 0 and pg_sequence_last_value(s.oid) < x.highest as is_behind,
   case when x.wrong > pg_sequence_last_value(s.oid) then x.wrong end
     as implausible
 from pg_attrdef e
@@ -220,6 +219,10 @@ where e.adrelid = coalesce(to_regclass('"leasehold_leases"')::oid, (
     regexp_split_to_array(replace(replace(current_setting('search_path'),
       '"$user"', current_user), '"', ''), ', *'))
   limit 1));
+
+-- peek_sequence
+-- For a restarted sequence. Unlike drawing, this needs the select privilege.
+select last_value <= 1 as is_behind from leasehold_leases_seq;
 
 -- check_clock_function
 select has_function_privilege(f, 'execute') as privilege

@@ -6,7 +6,7 @@
 -- find_sequence
 -- The sequence, and whether it is behind $1 or a row. Of a large table this
 -- reads 4 MiB at random; a row that it misses is noticed when it is claimed.
--- The error about a foreign table must name work_id.
+-- The error about a foreign table must name work_id. The lock waits for a jump.
 prepare lh_find_sequence as
 select quote_literal(s.oid::regclass::text) as name, (greatest($1::bigint, (
     select max(x.fencing_token) from (
@@ -29,32 +29,42 @@ where e.adrelid = coalesce(to_regclass('"leasehold_leases"')::oid, (
     regexp_split_to_array(replace(replace(current_setting('search_path'),
       '"$user"', current_user), '"', ''), ', *'))
   limit 1))
-  and has_sequence_privilege(q.seqrelid, 'usage');
+  and has_sequence_privilege(q.seqrelid, 'usage')
+  and (select pg_advisory_xact_lock_shared(hashoid('"leasehold_leases"'::regclass), 65) is not null);
 
 -- catch_up
--- Advances the sequence to the highest token, and at least to $1. It draws
--- numbers, which is safe beside other sessions. If the user may, it jumps a
--- wide gap instead, with a margin for the draws of others.
+-- Makes the sequence jump if it is behind $1 or a row. A user who may not set
+-- it can only draw numbers, and leaves a wide gap as it is.
 prepare lh_catch_up as
 with k as materialized (
   select pg_advisory_xact_lock(hashoid('"leasehold_leases"'::regclass), 65)
     is not null as taken
 ), w as materialized (
-  select coalesce(pg_sequence_last_value('leasehold_leases_seq'::regclass), 0)
-      as last,
-    greatest($1::bigint, (select max(o.fencing_token) from "leasehold_leases" o
+  select greatest($1::bigint, (select max(o.fencing_token) from "leasehold_leases" o
       where o.fencing_token < 4611686018427387904)) as wanted
   from k where k.taken
 ), s as materialized (
-  select case when w.last >= w.wanted then w.last
-    else nextval('leasehold_leases_seq'::regclass) end as last, w.wanted
+  select coalesce(pg_sequence_last_value('leasehold_leases_seq'::regclass),
+    nextval('leasehold_leases_seq'::regclass) - 1) as last, w.wanted
   from w
 )
 select case when s.last >= s.wanted then s.last
-    when s.wanted - s.last <= 1000000 or not has_sequence_privilege(
-      'leasehold_leases_seq'::regclass::oid, 'update')
-    then (select max(nextval('leasehold_leases_seq'::regclass))
-      from generate_series(1, least(s.wanted - s.last, 1000000)))
-    else setval('leasehold_leases_seq'::regclass, s.wanted + 1000000)
+    when has_sequence_privilege('leasehold_leases_seq'::regclass::oid, 'update')
+    then setval('leasehold_leases_seq'::regclass, greatest(s.wanted,
+      (extract(epoch from clock_timestamp()) * 1000000)::bigint) + 1000000)
+    when s.wanted - s.last <= 1000000
+    then (select max(nextval('leasehold_leases_seq'::regclass)) from (
+      select generate_series(s.last, s.wanted + 1000000)) draws)
+    else s.last
   end as last_number, s.wanted as highest
 from s;
+
+-- redraw
+-- Replaces token $2 of lease $1, which was drawn before the jump.
+prepare lh_redraw as
+update "leasehold_leases" l
+set
+  (fencing_token, grant_token) = (select n, n from (select greatest(
+    nextval('leasehold_leases_seq'::regclass), l.fencing_token + 1) as n) drawn)
+where l.work_id = $1::text and l.fencing_token = $2::bigint
+returning l.fencing_token;

@@ -80,9 +80,13 @@ join pg_class t on t.oid = e.adrelid
 where e.adrelid = '"leasehold_leases"'::regclass;
 
 -- raise_tokens
+-- Draws the numbers of a narrow gap, in which setval could undo others' draws.
 prepare lh_raise_tokens as
-select case when nextval(s.oid) < $1::bigint
-  then setval(s.oid::regclass, $1::bigint) end
+select case when $1::bigint - nextval(s.oid) > 1000000
+  then setval(s.oid::regclass, $1::bigint)
+  else (select max(drawn.n) from (select nextval(s.oid) as n
+    from generate_series(1, $1::bigint - pg_sequence_last_value(s.oid))) drawn)
+  end
 from pg_attrdef e
 join pg_attribute a on a.attrelid = e.adrelid and a.attnum = e.adnum
   and a.attname = 'fencing_token'

@@ -58,9 +58,14 @@ select
 from "leasehold_leases" as l where work_id = :work_id;
 
 -- next_token
--- Has no row at the maximum, beyond which SQLite would switch to floats.
-select last_number + 1 as next_number
-from "leasehold_leases_seq" where id = 1 and last_number < 9223372036854775807;
+-- Has no row at the maximum, beyond which SQLite would switch to floats. The
+-- counter jumps if it is behind :issued or the lease's last token.
+select case when last_number < known then max(known, :now) + 1000000
+  else last_number + 1 end as next_number
+from "leasehold_leases_seq", (select max(:issued, coalesce((select fencing_token
+  from "leasehold_leases" where work_id = :work_id
+    and fencing_token < 4611686018427387904), 0)) as known)
+where id = 1 and last_number < 9223372036854775807;
 
 -- draw_token
 update "leasehold_leases_seq" set last_number = :token where id = 1;

@@ -45,8 +45,11 @@ create table if not exists "leasehold_leases_seq" (
 insert or ignore into "leasehold_leases_seq" values (1, 0);
 
 -- repair_counter
-update "leasehold_leases_seq" set last_number = max(last_number,
-  (select coalesce(max(fencing_token), 0) from "leasehold_leases"));
+-- Makes a counter jump that is behind the rows.
+update "leasehold_leases_seq" set last_number = (select iif(highest >= 4611686018427387904,
+    highest, max(highest, 1000000 * strftime('%s', 'now', '+1 second')) + 1000000)
+  from (select (select coalesce(max(fencing_token), 0) from "leasehold_leases") as highest))
+where last_number < (select coalesce(max(fencing_token), 0) from "leasehold_leases");
 
 -- check_columns
 select name, lower(type) as type from pragma_table_info(:table);

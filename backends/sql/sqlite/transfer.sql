@@ -23,6 +23,9 @@ select last_number from "leasehold_leases_seq";
 select last_number from leasehold_sealed_fdc4935ca45ad757;
 
 -- raise_tokens
+update "leasehold_leases_seq" set last_number = max(last_number, 1);
+
+-- raise_tokens sealed
 update leasehold_sealed_fdc4935ca45ad757 set last_number = max(last_number, 1);
 
 -- freeze

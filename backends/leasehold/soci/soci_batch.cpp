@@ -1,0 +1,221 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A transaction locks its rows in byte order, and then the counter if it may
+// grant a lease. So grants exclude each other, also of rows that are missing.
+#include "leasehold/soci/soci_batch.hpp"
+
+namespace leasehold::internal {
+
+namespace {
+
+constexpr chunk_limits soci_limits{48, 1 << 20, 64 << 10};
+
+bool draws_token(const operation& op) {
+  return op.kind == op_kind::acquire || op.kind == op_kind::fence;
+}
+
+bool is_plain_read(const operation& op) {
+  return op.kind == op_kind::read && !op.is_annotation();
+}
+
+/// One transaction. Without `writes` it takes no lock, and only its refusals
+/// and reads count.
+class soci_transaction {
+public:
+  soci_transaction(soci_table& table, bool writes)
+    : table_(table), writes_(writes) {
+    // nop
+  }
+
+  /// An operation whose record is locked has no outcome.
+  std::vector<std::optional<outcome>> apply(const std::vector<operation>& ops) {
+    if (is_plain_read(ops.front()) && table_.has_row(table_.server.is_replica))
+      throw session_error{ec::unavailable, ec::none,
+                          "the server is a replica, which may be behind; name "
+                          "its primary in the URL"};
+    std::vector<std::string> ids(ops.size());
+    std::ranges::transform(ops, ids.begin(), &operation::work_id);
+    rows_ = writes_ ? table_.lock(ids, busy_) : table_.get(ids, false);
+    std::erase_if(ids, [this](auto& id) {
+      return rows_.contains(id) || busy_.contains(id);
+    });
+    now_ = table_.now();
+    if (writes_)
+      lock_counter(ops, ids);
+    auto first = counter_.number;
+    std::vector<std::optional<outcome>> results;
+    results.reserve(ops.size());
+    for (auto& op : ops)
+      results.push_back(busy_.contains(op.work_id)
+                          ? std::nullopt
+                          : std::optional{apply_one(op)});
+    if (counter_.number != first)
+      table_.put_counter(counter_);
+    return results;
+  }
+
+private:
+  bool revives(const operation& op) {
+    return op.kind == op_kind::checkpoint && !busy_.contains(op.work_id)
+           && !rows_[op.work_id].is_held(now_);
+  }
+
+  /// A checkpoint that revives a lease needs it too, for the seal.
+  void lock_counter(const std::vector<operation>& ops,
+                    const std::vector<std::string>& missing) {
+    auto grants = draws_token(ops.front()) && busy_.size() < ops.size();
+    if (!grants
+        && std::ranges::none_of(ops, [this](auto& x) { return revives(x); }))
+      return;
+    if (!grants && !table_.try_to_lock_counter()) {
+      for (auto& op : ops)
+        if (revives(op))
+          busy_.insert(op.work_id);
+      return;
+    }
+    counter_ = table_.counter(true);
+    if (!table_.get(missing, false).empty())
+      throw soci::soci_error{"others keep changing the record"};
+  }
+
+  outcome apply_one(const operation& op) {
+    const auto& before = rows_[op.work_id];
+    auto rec = before;
+    auto last = counter_.number;
+    if (auto known = std::max(rec.number, issued_); last < known)
+      last = jump_past(known, now_);
+    if (last == INT64_MAX && draws_token(op))
+      return result_of({ec::store_failed, ec::none,
+                        "SOCI: token space exhausted; choose another table"});
+    auto got
+      = apply_operation(rec, last, op, now_, table_.options.history_runs);
+    if (got.ok() && !counter_.seal.empty() && (draws_token(op) || revives(op)))
+      return result_of({ec::store_failed, ec::none, sealed_text});
+    if (got.ok() && is_plain_read(op))
+      add_state(op, before, got);
+    if (!got.ok() || !writes_ || (op.is_annotation() && !rec.exists()))
+      return got;
+    if (op.kind == op_kind::acquire)
+      add_state(op, before, got);
+    if (!rec.exists())
+      keep_counter_ahead(table_, before.number);
+    if (rec == before)
+      table_.touch(op.work_id);
+    else
+      table_.put(op.work_id, std::move(rec), !before.exists());
+    // The counter must not follow an implausible token.
+    if (draws_token(op)
+        && (before.number < implausible_token
+            || before.number <= counter_.number))
+      counter_.number = last;
+    return got;
+  }
+
+  void add_state(const operation& op, const backend::record& rec, outcome& to) {
+    auto size = rec.external_state_bytes;
+    if (size > backend::small_state_bytes && op.may_defer_state())
+      return to.defer_state(size);
+    if (size == 0)
+      return;
+    auto whole
+      = std::move(table_.get({op.work_id}, false, INT32_MAX)[op.work_id]);
+    if (whole.number != rec.number)
+      throw soci::soci_error{"others keep changing the record"};
+    to.previous.state = std::move(whole.state);
+  }
+
+  soci_table& table_;
+  const bool writes_;
+  /// Read before the counter, so that this is not behind it by a race.
+  const std::int64_t issued_ = table_.options.issued.get();
+  soci_table::records rows_;
+  std::set<std::string> busy_;
+  std::int64_t now_ = 0;
+  sealable_counter counter_;
+};
+
+} // namespace
+
+void keep_counter_ahead(soci_table& table, std::int64_t token) {
+  if (token >= implausible_token || table.counter(false).number >= token)
+    return;
+  if (auto found = table.counter(true); found.number < token)
+    table.put_counter({found.seal, jump_past(token, table.now())});
+}
+
+std::vector<outcome> soci_batch::run() && {
+  link_.begin_call();
+  for (auto& op : ops_)
+    results_.push_back(check(op, options_.max_state_bytes));
+  for (auto part : backend::split_by_work_id(ops_)) {
+    std::erase_if(part, [this](auto i) { return !results_[i].ok(); });
+    run_part(part);
+  }
+  return std::move(results_);
+}
+
+void soci_batch::run_part(const indexes& part) {
+  for (auto kind : {step::change, step::read, step::look, step::grant}) {
+    auto some = part;
+    std::erase_if(some, [this](auto i) { return !results_[i].ok(); });
+    run_step(kind, std::move(some));
+  }
+  // Most locks are those of other holders, and go in a moment.
+  constexpr std::chrono::milliseconds longest_pause{100};
+  for (std::chrono::milliseconds pause{1}; !deferred_.empty();
+       pause = std::min(2 * pause, longest_pause)) {
+    std::this_thread::sleep_for(pause * system_random()->fraction());
+    auto some = std::exchange(deferred_, {});
+    run_step(step::change, some);
+    run_step(step::grant, some);
+    if (!link_.has_used_less_than(0.4))
+      deferred_.clear();
+  }
+}
+
+void soci_batch::run_step(step kind, indexes some) {
+  std::erase_if(some, [&](auto i) {
+    return draws_token(ops_[i])     ? kind < step::look
+           : is_plain_read(ops_[i]) ? kind != step::read
+                                    : kind != step::change;
+  });
+  for_each_chunk(ops_, some, soci_limits,
+                 [&](const indexes& chunk) { run_chunk(kind, chunk); });
+}
+
+void soci_batch::defer(std::size_t i) {
+  results_[i] = result_of({ec::unavailable, ec::none,
+                           "SOCI: another transaction keeps the record locked; "
+                           "look for one that was left open"});
+  deferred_.push_back(i);
+}
+
+void soci_batch::run_chunk(step kind, const indexes& chunk) {
+  auto writes = kind == step::change || kind == step::grant;
+  auto own = std::make_shared<std::vector<operation>>();
+  for (auto i : chunk)
+    own->push_back(ops_[i]);
+  try {
+    auto got = link_.run(writes, [=](auto& x) {
+      return soci_transaction{x, writes}.apply(*own);
+    });
+    for (auto next = got.begin(); auto i : chunk) {
+      auto& answer = *next++;
+      if (answer)
+        results_[i] = std::move(*answer);
+      else
+        defer(i);
+      if (kind == step::grant && results_[i].ok()
+          && results_[i].number < implausible_token)
+        options_.issued.note(results_[i].number);
+    }
+  } catch (const soci_failure& e) {
+    for (auto i : chunk)
+      if (e.fault.bad_row && chunk.size() > 1)
+        run_chunk(kind, {i});
+      else
+        results_[i] = result_of(e.fault.why);
+  }
+}
+
+} // namespace leasehold::internal

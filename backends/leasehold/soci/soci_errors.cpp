@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/soci/soci_errors.hpp"
+
+#include "leasehold/session/text_file.hpp"
+#include "leasehold/sql/server_errors.hpp"
+#include "leasehold/support/text.hpp"
+
+#include <soci/soci.h>
+#include <soci/version.h>
+
+#include <cstring>
+#include <typeinfo>
+
+namespace leasehold::internal {
+
+namespace {
+
+/// The codes in an error. At most one kind is set.
+struct error_codes {
+  std::string postgres = {};
+  std::string odbc = {};
+  unsigned mysql = 0;
+  int sqlite = 0;
+  std::vector<std::intptr_t> firebird = {};
+
+  bool has_firebird(std::initializer_list<std::intptr_t> any) const {
+    return std::ranges::find_first_of(firebird, any) != firebird.end();
+  }
+};
+
+/// The backends are loaded by name, so their classes cannot be linked. Each has
+/// its code as its first member.
+template <class T>
+const T& first_member(const soci::soci_error& of) {
+  const auto* bytes = reinterpret_cast<const char*>(&of);
+  return *reinterpret_cast<const T*>(bytes + sizeof(soci::soci_error));
+}
+
+error_codes codes_of(const std::exception& error) {
+  const auto* own = dynamic_cast<const soci::soci_error*>(&error);
+  auto is_of = [&](const std::string& backend) {
+    auto name = backend + "_soci_error";
+    return own != nullptr
+           && typeid(*own).name()
+                == "N4soci" + std::to_string(name.size()) + name + 'E';
+  };
+#if SOCI_VERSION < 400200
+  if (is_of("firebird"))
+    return {.firebird = first_member<std::vector<std::intptr_t>>(*own)};
+#endif
+#if SOCI_VERSION >= 400102
+  if (is_of("postgresql"))
+    return {.postgres = own->get_sqlstate()};
+  if (is_of("odbc"))
+    return {.odbc = own->get_sqlstate()};
+  if (is_of("mysql"))
+    return {.mysql = static_cast<unsigned>(own->get_backend_error_code())};
+  if (is_of("sqlite3"))
+    return {.sqlite = own->get_backend_error_code() & 0xFF};
+#elif SOCI_VERSION < 400100
+  constexpr std::size_t state_size = 5;
+  if (is_of("postgresql"))
+    return {.postgres = {&first_member<char>(*own), state_size}};
+  // SOCI ends the message with "(SQL state XXXXX)".
+  if (auto text = is_of("odbc") ? own->get_error_message() : "";
+      text.size() > state_size)
+    return {.odbc = text.substr(text.size() - state_size - 1, state_size)};
+  if (is_of("mysql"))
+    return {.mysql = first_member<unsigned>(*own)};
+  if (is_of("sqlite3"))
+    return {.sqlite = first_member<int>(*own) & 0xFF};
+#endif
+  return {};
+}
+
+statement_fault passing_conflict() {
+  return {.why = {ec::unavailable, ec::none, {}}, .retry = true};
+}
+
+statement_fault lasting_fault(ec also, bool is_of_one_row = false) {
+  return {.why = {ec::store_failed, also, {}}, .bad_row = is_of_one_row};
+}
+
+statement_fault lost_server() {
+  return {.why = {ec::unavailable, ec::none, {}}, .reconnect = true};
+}
+
+std::optional<statement_fault> classify_sqlite(int code) {
+  switch (code) {
+    case 5:  // busy
+    case 6:  // locked
+    case 15: // a lost race for a lock
+    case 17: // the schema has changed
+      return passing_conflict();
+    case 1: // no table or column
+      return lasting_fault(ec::schema_missing);
+    case 3: // permissions
+    case 8: // read-only
+      return lasting_fault(ec::none);
+    case 11: // damaged
+    case 26: // no database
+      return lasting_fault(ec::not_a_store);
+    case 19: // a constraint
+      return lasting_fault(ec::none, true);
+    default:
+      return lost_server();
+  }
+}
+
+statement_fault classify_firebird(const error_codes& x) {
+  // No permission; something that this version lacks.
+  if (x.has_firebird({335544352, 335544843}))
+    return lasting_fault(ec::none);
+  if (x.has_firebird({335544578, 335544580})) // no column; no table
+    return lasting_fault(ec::schema_missing);
+  if (x.has_firebird({335544558})) // a check constraint
+    return lasting_fault(ec::none, true);
+  // A deadlock, a lock, a concurrent update, a concurrent insert.
+  if (x.has_firebird({335544336, 335544345, 335544451, 335544665}))
+    return passing_conflict();
+  return lost_server();
+}
+
+/// A driver passes on its server's code, or else has one of its own.
+std::optional<statement_fault> classify_odbc(const std::string& state) {
+  if (is_one_of(state, {"42S02", "42S22"}))
+    return lasting_fault(ec::schema_missing);
+  // Many drivers have this for any broken constraint, also for a lost race.
+  if (state == "23000")
+    return passing_conflict();
+  auto fault = classify_sqlstate(state);
+  auto is_known = fault.why.code != ec::store_failed || fault.bad_row
+                  || fault.why.also != ec::none || state == "42501";
+  return is_known ? std::optional{fault} : std::nullopt;
+}
+
+} // namespace
+
+std::string soci_message(const std::exception& error) {
+  auto* own = dynamic_cast<const soci::soci_error*>(&error);
+  auto text = own != nullptr ? own->get_error_message() : error.what();
+  // The backend for ODBC quotes the whole statement.
+  if (auto at = text.find("query \""); at != text.npos)
+    text.erase(at + 5, text.find("\": ", at) - at - 4);
+  // What follows these marks may quote values.
+  for (const auto* mark : {"\nDETAIL", "\nLINE", " near '", "Problematic key"})
+    text.erase(std::min(text.find(mark), text.size()));
+  return std::string{trimmed(utf8_prefix(replace_all(text, "\n", " "), 300))};
+}
+
+std::optional<statement_fault>
+classify_soci_error(const std::exception& error) {
+  auto codes = codes_of(error);
+  auto text = soci_message(error);
+  std::optional<statement_fault> result;
+  if (!trimmed(codes.postgres).empty()) {
+    result = classify_sqlstate(codes.postgres);
+    text += " (SQLSTATE " + codes.postgres + ')';
+  } else if (codes.mysql != 0) {
+    auto shows_values = false;
+    result = classify_mysql_error(codes.mysql, shows_values);
+    text = (shows_values ? "the server refused it" : text) + " (error "
+           + std::to_string(codes.mysql) + ')';
+  } else if (codes.sqlite != 0) {
+    result = classify_sqlite(codes.sqlite);
+  } else if (!codes.firebird.empty()) {
+    result = classify_firebird(codes);
+  } else if (!codes.odbc.empty()) {
+    result = classify_odbc(codes.odbc);
+  }
+  // Another session has inserted the row first.
+  if (codes.postgres == "23505" || codes.odbc == "23505" || codes.mysql == 1062)
+    result = passing_conflict();
+  if (result)
+    result->why.detail = std::move(text);
+  return result;
+}
+
+login_fault classify_soci_login(const std::exception& error) {
+  auto codes = codes_of(error);
+  if (is_refused_login(codes.mysql) || codes.odbc.starts_with("28")
+      || codes.has_firebird({335544472}))
+    return login_fault::refused;
+  // No such database; no such driver or data source.
+  if (codes.mysql == 1049 || codes.odbc.starts_with("IM")
+      || codes.has_firebird({335544734}) || codes.sqlite == 14)
+    return login_fault::misconfigured;
+  if (codes.mysql != 0 || codes.sqlite != 0 || !codes.firebird.empty())
+    return login_fault::outage;
+  // SOCI's own errors have no code, and it drops those of libpq's logins.
+  auto says = [text = soci_message(error)](auto... words) {
+    return ((text.find(words) != text.npos) || ...);
+  };
+  if (says("Malformed", "invalid connection option", "Service name",
+           "does not exist", "open lib", "shared library"))
+    return login_fault::misconfigured;
+  return says("authentication failed", "no password supplied", "pg_hba.conf",
+              "permission denied for", "not permitted to log in")
+           ? login_fault::refused
+           : login_fault::outage;
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/soci/soci_firebird.hpp"
+
+#include "leasehold/support/loaded_function.hpp"
+
+#include <soci/version.h>
+
+#include <array>
+#include <typeinfo>
+
+namespace leasehold::internal {
+
+firebird_no_wait::firebird_no_wait(soci::session& sql) {
+  constexpr int first_unknown_version = 400200;
+  if (SOCI_VERSION >= first_unknown_version
+      || sql.get_backend_name() != "firebird")
+    return;
+  auto* own = sql.get_backend();
+  handles_ = reinterpret_cast<handles*>(
+    reinterpret_cast<char*>(own) + sizeof(soci::details::session_backend));
+  // The handle must come and go with SOCI's own transaction.
+  sql.begin();
+  auto is_there = handles_->transaction != handle{};
+  sql.rollback();
+  if (!is_there || handles_->transaction != handle{})
+    return;
+  // SOCI has loaded the client library for its backend alone.
+  const auto* name = "isc_start_transaction";
+  Dl_info place{};
+  if (find_loaded(start_, name) || ::dladdr(&typeid(*own), &place) == 0)
+    return;
+  if (auto* library = ::dlopen(place.dli_fname, RTLD_LAZY | RTLD_NOLOAD)) {
+    start_ = reinterpret_cast<decltype(start_)>(
+      ::dlsym(library, (private_prefix() + name).c_str()));
+    ::dlclose(library);
+  }
+}
+
+void firebird_no_wait::begin() const {
+  // Version 3 of the parameters: write, snapshot, no wait.
+  static constexpr std::array<char, 4> parameters{3, 9, 2, 7};
+  std::array<std::intptr_t, 20> status{};
+  // After a failure, SOCI's own attempt reports the reason.
+  if (works() && handles_->transaction == handle{})
+    start_(status.data(), &handles_->transaction, 1, &handles_->database,
+           static_cast<int>(parameters.size()), parameters.data());
+}
+
+} // namespace leasehold::internal

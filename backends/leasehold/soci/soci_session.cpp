@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/soci/soci_session.hpp"
+
+#include "leasehold/session/kept_signals.hpp"
+#include "leasehold/session/text_file.hpp"
+#include "leasehold/sql/sqlite_file.hpp"
+
+namespace leasehold::internal {
+
+std::string with_timeouts(std::string_view text, duration timeout) {
+  auto ms = timeout.count() / 1000;
+  return substitute(text, {{"{ms}", std::to_string(ms)},
+                           {"{s}", std::to_string(ms / 1000 + 1)},
+                           {"{lock_ms}", std::to_string(ms / 4)},
+                           {"{lock_s}", std::to_string(ms / 4000 + 1)}});
+}
+
+void soci_session::closer::operator()(soci::statement* x) const noexcept try {
+  x->clean_up();
+  delete x;
+
+} catch (const std::exception&) {
+
+  // It is leaked.
+}
+
+void soci_session::closer::operator()(soci::session* x) const noexcept try {
+  // With an open transaction, Firebird's would commit, and ODBC's would throw.
+  if (x->get_backend() != nullptr
+      && is_one_of(x->get_backend_name(), {"firebird", "odbc"}))
+    x->rollback();
+  delete x;
+
+} catch (const std::exception&) {
+
+  // It is leaked.
+}
+
+soci_session::soci_session(soci_options given) : options(std::move(given)) {
+  const kept_signals scope;
+  if (!options.file.empty())
+    prepare_sqlite_file(options.file, options.creates_file, options.display);
+  options.open(*sql);
+  dialect = soci_dialect_of(sql->get_backend_name());
+  name = options.table.quoted(dialect.quote);
+  try {
+    for (auto& x : dialect.setup)
+      try {
+        run(
+          with_timeouts(x.substr(x.starts_with('?') ? 1 : 0), options.timeout));
+      } catch (const soci::soci_error&) {
+        if (!x.starts_with('?'))
+          throw;
+      }
+    learn_server();
+    refuse_unfit_server();
+  } catch (const soci::soci_error& e) {
+    auto fault = classify_soci_error(e);
+    if (!fault || fault->why.also != ec::not_a_store)
+      throw std::runtime_error{soci_message(e)};
+    throw session_error{ec::store_failed, ec::not_a_store,
+                        fault->why.detail + "; check the path"};
+  }
+}
+
+bool soci_session::accepts(const std::string& statement) try {
+  sql->begin();
+  run(filled(statement));
+  sql->commit();
+  return true;
+
+} catch (const soci::soci_error& e) {
+
+  sql->rollback();
+  if (auto fault = classify_soci_error(e); fault && is_outage(fault->why.code))
+    throw;
+  return false;
+}
+
+void soci_session::learn_server() {
+  auto kind = dialect.backend;
+  if (kind == "odbc" && accepts("select pg_backend_pid()"))
+    kind = "postgresql";
+  auto known = soci_server_of(kind);
+  for (auto* x : {&known.transaction_setup, &known.is_replica,
+                  &known.skips_locked, &known.has_row_security})
+    if (!x->empty() && !accepts(*x))
+      x->clear();
+  no_wait = firebird_no_wait{*sql};
+  server = std::move(known);
+  server.transaction_setup = filled(server.transaction_setup);
+}
+
+void soci_session::refuse_unfit_server() {
+  begin(false);
+  std::string risk;
+  if (options.durable && !dialect.risk.empty()
+      && run(dialect.risk, {}, soci::into(risk)))
+    throw session_error{ec::store_failed, ec::config_invalid,
+                        "the server has " + risk
+                          + ", so a crash loses leases; change that, or accept "
+                            "it with durability=none in the URL"};
+  if (has_row(server.has_row_security)
+      && !has_row("select 1 from {table} where lease_key = '0'"))
+    throw session_error{ec::store_failed, ec::none,
+                        "row level security hides the rows of table "
+                          + options.table.plain()
+                          + " from this user; run `alter table " + name
+                          + " disable row level security` as its owner"};
+  sql->commit();
+}
+
+std::string soci_session::filled(const std::string& text) const {
+  return substitute(with_timeouts(text, options.timeout),
+                    {{"{table}", name},
+                     {"{schema}", options.table.schema},
+                     {"{base}", options.table.base}});
+}
+
+bool soci_session::has_row(const std::string& query) {
+  int ignored = 0;
+  return !query.empty() && run(filled(query), {}, soci::into(ignored));
+}
+
+void soci_session::begin(bool writes) {
+  no_wait.begin();
+  writes && !dialect.begin.empty() ? void(run(dialect.begin)) : sql->begin();
+  if (!server.transaction_setup.empty())
+    run(server.transaction_setup);
+}
+
+void soci_session::roll_back() noexcept try {
+  sql->rollback();
+
+} catch (const std::exception&) {
+
+  // SQLite may have done it. A lost connection shows in the next statement.
+}
+
+statement_fault soci_session::diagnose(const std::exception& error) {
+  roll_back();
+  sql->begin();
+  now();
+  sql->commit();
+  auto fault = classify_soci_error(error);
+  // Without a code, only the table can tell whether it is there.
+  if (!fault) {
+    fault = {.why = {ec::unavailable, ec::none, soci_message(error)},
+             .retry = true};
+    if (!accepts("select lease_key from {table} where 1 = 0"))
+      fault
+        = {.why = {ec::store_failed, ec::schema_missing, fault->why.detail}};
+  }
+  auto advice = advice_on(*fault);
+  fault->why.detail += advice;
+  return *fault;
+}
+
+std::string soci_session::advice_on(statement_fault& fault) {
+  auto& why = fault.why;
+  if (why.also == ec::schema_missing
+      && accepts("select 1 from {table} where 1 = 0")
+      && !accepts("select lease_key from {table} where 1 = 0")) {
+    why = {ec::store_failed, ec::not_a_store,
+           "table " + options.table.plain() + " is not that of a soci: store"};
+    return "; use the URL that its other users have, or add table=NAME";
+  }
+  if (why.also == ec::schema_missing)
+    return "; run " + apply_command(options.display);
+  if (fault.locked_row)
+    return "; look for an open transaction, or a backup that locks the table";
+  if (fault.reconnect)
+    return "; if the server is a replica, name its primary in the URL";
+  if (why.code == ec::store_failed && why.also == ec::none && !fault.bad_row)
+    return "; check that the user may select, insert, update and delete in "
+           "table "
+           + options.table.plain() + ", and apply the schema as its owner";
+  return {};
+}
+
+std::int64_t soci_session::now() {
+  long long result = 0;
+  // The backend for MySQL may return no row when the connection is lost.
+  if (!run(dialect.now, {}, soci::into(result)))
+    throw soci::soci_error{"the connection was lost"};
+  // Daylight saving time would end all leases at once.
+  if (dialect.may_be_local
+      && std::abs(result - system_store_clock()()) > 1'200'000'000)
+    throw session_error{ec::store_failed, ec::config_invalid,
+                        "the server's time is more than 20 minutes from our "
+                        "UTC; run it with TZ=UTC, and check both clocks"};
+  return result;
+}
+
+} // namespace leasehold::internal

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/backend/soci_store.hpp"
+#include "leasehold/session/server_io.hpp"
+#include "leasehold/session/source_parts.hpp"
+#include "leasehold/soci/soci_errors.hpp"
+#include "leasehold/soci/soci_firebird.hpp"
+#include "leasehold/soci/soci_server.hpp"
+#include "leasehold/sql/schema.hpp"
+
+#include <soci/soci.h>
+
+namespace leasehold::internal {
+
+struct soci_options : table_options {
+  std::function<void(soci::session&)> open;
+  std::shared_ptr<login_source> login;
+  duration timeout{0};
+  bool durable = true;
+  /// The path of a SQLite file, if the URL has one.
+  std::string file;
+  bool creates_file = false;
+  /// What `schema check` says of the URL.
+  std::string url_warning;
+};
+
+/// Throws `session_error` if there is none.
+backend::soci_dialect soci_dialect_of(const std::string& name);
+
+/// Fills in the placeholders of a dialect.
+std::string with_timeouts(std::string_view text, duration timeout);
+
+/// An open session, which knows what its server can do. Each member may block
+/// for ever, or throw.
+class soci_session {
+public:
+  explicit soci_session(soci_options given);
+
+  /// Binds `values`, which are soci::into, and calls `on_row` for each
+  /// row. Returns whether there was one.
+  template <class... Values>
+  bool run(const std::string& text, const std::function<void()>& on_row = {},
+           const Values&... values) {
+    if (limit_clock::now() > end)
+      throw std::runtime_error{std::string{too_late}};
+    std::unique_ptr<soci::statement, closer> stmt{new soci::statement{*sql}};
+    (stmt->exchange(values), ...);
+    stmt->alloc();
+    stmt->prepare(text, soci::details::st_one_time_query);
+    stmt->define_and_bind();
+    auto has_row = stmt->execute(true);
+    for (auto more = has_row && on_row; more; more = stmt->fetch())
+      on_row();
+    return has_row;
+  }
+
+  /// Whether a query of `server` for one number has a row. An empty one has
+  /// none.
+  bool has_row(const std::string& query);
+
+  /// Fills in the placeholders of `server`.
+  std::string filled(const std::string& text) const;
+
+  void begin(bool writes);
+
+  /// Ends a transaction, also one that has failed.
+  void roll_back() noexcept;
+
+  /// Says why the last statement has failed, and ends its transaction. Throws
+  /// if the connection is lost.
+  statement_fault diagnose(const std::exception& error);
+
+  std::int64_t now();
+
+  /// After a lost connection, the destructors of the backends for Firebird and
+  /// ODBC throw, which ends the process. What cannot be cleaned up first is
+  /// leaked instead.
+  struct closer {
+    void operator()(soci::statement* x) const noexcept;
+    void operator()(soci::session* x) const noexcept;
+  };
+
+  const soci_options options;
+  const std::unique_ptr<soci::session, closer> sql{new soci::session};
+  backend::soci_dialect dialect;
+  soci_server server;
+  /// The quoted name of the table.
+  std::string name;
+  firebird_no_wait no_wait;
+  /// After this nobody waits for the transaction, so it must free its locks.
+  limit_clock::time_point end = limit_clock::time_point::max();
+
+private:
+  /// Runs a statement in a transaction of its own. Returns whether the server
+  /// takes it, and throws in an outage.
+  bool accepts(const std::string& statement);
+
+  void learn_server();
+
+  void refuse_unfit_server();
+
+  std::string advice_on(statement_fault& fault);
+};
+
+source_parts soci_parts(const soci_options& options);
+
+} // namespace leasehold::internal

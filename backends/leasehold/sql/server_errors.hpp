@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the error codes of PostgreSQL and MySQL mean, whichever client got them.
+#pragma once
+
+#include "leasehold/session/store_call.hpp"
+
+namespace leasehold::internal {
+
+/// A pseudo SQLSTATE: the server's settings could lose leases.
+inline constexpr std::string_view unfit_state = "unfit";
+
+/// For the codes of PostgreSQL. The fault has no `detail`.
+statement_fault classify_sqlstate(std::string_view sqlstate);
+
+/// A pseudo error number: the server is too old, or its settings could lose
+/// leases. Real numbers start at 1000.
+inline constexpr unsigned unfit_number = 1;
+
+/// Whether the error is a rejected login, which a retry cannot fix.
+bool is_refused_login(unsigned number) noexcept;
+
+/// The fault's `detail` is the advice, if any. Sets `shows_values` if the
+/// server's message may contain more than the names of tables and users.
+statement_fault classify_mysql_error(unsigned number, bool& shows_values);
+
+} // namespace leasehold::internal
