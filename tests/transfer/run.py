@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""export, import and unseal: run.py PROGRAM OLD-PROGRAM [TEST...]
+"""export, import, unseal and after-restore.
+
+    run.py PROGRAM OLD-PROGRAM [TEST...]
 
 It needs all servers of tests/support.
 """
@@ -154,10 +156,39 @@ class AnyStore:
         newer = export_of([record("b", b"new"), record("c")])
         call(self.url, "import", given=newer, code=REFUSED, says="--overwrite")
         last = token_of(self.url, "b")
-        call(self.url, "import", "--overwrite", given=newer)
+        call(self.url, "import", "--overwrite", given=newer,
+             says='stays in force, which is 1 record: "a"')
         self.assertEqual(records_in(call(self.url, "export"))[1:],
                          records_in(newer))
         self.assertGreater(token_of(self.url, "b"), last)
+        call(self.url, "import", "--overwrite", given=newer,
+             says='newer versions of 1 record: "b"')
+        call(self.url, "import", "--replace", given=newer)
+        self.assertEqual(self.names(), [b"b", b"c"])
+
+    def test_a_rehearsal_leaves_nothing(self):  # contract 452
+        export = export_of([record("a"), record("b")])
+        copy = export.replace(b'"moved": true', b'"moved": false')
+        call(self.url, "import", "--rehearse", given=copy, says="empty again")
+        self.assertEqual(self.names(), [])
+        call(self.url, "import", given=export)
+        call(self.url, "import", "--rehearse", given=copy, code=REFUSED)
+        if self.kind != "redis":
+            self.assertLess(token_of(self.url), 10**6)
+
+    def test_tokens_jump_after_a_copy_and_on_demand(self):  # contract 446
+        call(self.url, "import", says="tokens jump", given=export_of(
+            [record("a")]).replace(b'"moved": true', b'"moved": false'))
+        self.assertGreater(last := token_of(self.url), 10**15)
+        said = json.loads(call(self.url, "after-restore", "-o", "json",
+                               "--by", str(10**12)))
+        self.assertEqual(said["jumped_by"], 10**12)
+        self.assertGreater(token_of(self.url), last + 10**12)
+        # Now they are ahead of the clock.
+        call(self.url, "after-restore", says="tokens jump by")
+        self.assertGreater(token_of(self.url), last + 2 * 10**12)
+        call(self.url, "export", "--move")
+        call(self.url, "after-restore", code=REFUSED, says="sealed")
 
 
 for name in KINDS:
@@ -191,6 +222,11 @@ class Files(unittest.TestCase):
         call(self.url, "import", "cut", "--overwrite", code=65)
         self.assertEqual(call(self.url, "export"), self.whole)
 
+    def test_a_pause_that_is_left_over_is_named(self):  # contract 452
+        call(self.url, "pause", "payroll")
+        call(self.url, "import", "--overwrite", given=self.whole,
+             says='the pause of "payroll"')
+
     def test_a_terminal_shows_progress(self):
         outer, inner = os.openpty()
         subprocess.run([sys.argv[1], "import", "-s", new_url("sqlite")],
@@ -201,6 +237,47 @@ class Files(unittest.TestCase):
             while True:
                 shown += os.read(outer, 999)
         self.assertIn(b"2 records imported so far", shown)
+
+
+class Counters(unittest.TestCase):
+    """sql_faults_test.cpp has the SQL servers."""
+
+    def check(self, kind, set_back):  # contract 447
+        url = new_url(kind)
+        high = 25 * 10**14
+        call(url, "import", given=export_of([record("a", token=high)], high))
+        subprocess.run(set_back(url.split("?")[0], url.split("=")[-1]),
+                       check=True, stdout=subprocess.DEVNULL)
+        self.assertGreater(last := token_of(url, "a"), high + 1000)
+        self.assertGreater(token_of(url), last)
+
+    def test_sqlite_jumps(self):
+        self.check("sqlite", lambda url, _: [
+            "sqlite3", url.removeprefix("sqlite://"),
+            "update leasehold_leases_seq set last_number = 0"])
+
+    def test_redis_jumps(self):
+        self.check("redis", lambda url, table: [
+            "redis-cli", "-u", url, "del", f"{table}:number"])
+
+    def test_etcd_jumps(self):
+        self.check("etcd", lambda url, table: [
+            "etcdctl", "--endpoints", url.split("/")[2], "del",
+            f"{table}/token-offset"])
+
+
+class Renamed(unittest.TestCase):
+    def test_a_sealed_table_of_mariadb_is_unsealed_under_its_new_name(self):
+        old, new = new_url("mysql"), new_url("mysql")
+        call(old, "import", given=export_of([record("a")]))
+        call(old, "export", "--move")
+        x, y = (url.split("=")[-1] for url in (old, new))
+        subprocess.run(
+            ["mariadb", "--no-defaults", "-uadmin", "-padmin", "-S",
+             os.environ["LEASEHOLD_TEST_MYSQL_SOCKET"], "lease", "-e",
+             f"rename table {x} to {y}, {x}_seq to {y}_seq"], check=True)
+        call(new, "unseal", "--yes")
+        self.assertEqual(token_of(new, "a"), 2)
 
 
 class Released(unittest.TestCase):

@@ -20,8 +20,9 @@ void add_commands(CLI::App& app, globals& flags, chosen& run) {
   add_group("Act", {add_trigger, add_cancel, add_reset, add_handover, add_pause,
                     add_resume, add_verify, add_break, add_remove, add_forget,
                     add_sweep});
-  add_group("Set up", {add_schema, add_config, add_export, add_import,
-                       add_unseal, add_bench, add_completion, add_version});
+  add_group("Set up",
+            {add_schema, add_config, add_export, add_import, add_unseal,
+             add_after_restore, add_bench, add_completion, add_version});
 }
 
 void add_commands_for(std::string_view first_word, CLI::App& app,

@@ -20,12 +20,12 @@ command_adder add_commands;
 void add_commands_for(std::string_view first_word, CLI::App& app,
                       globals& flags, chosen& run);
 
-command_adder add_bench, add_break, add_cancel, add_check, add_checkpoint,
-  add_completion, add_config, add_detach, add_export, add_forget, add_handover,
-  add_history, add_import, add_lead, add_list, add_lock, add_members, add_node,
-  add_pause, add_pool, add_remove, add_reset, add_resume, add_run, add_schema,
-  add_show, add_status, add_sweep, add_top, add_trigger, add_unseal, add_verify,
-  add_version, add_watch, add_where;
+command_adder add_after_restore, add_bench, add_break, add_cancel, add_check,
+  add_checkpoint, add_completion, add_config, add_detach, add_export,
+  add_forget, add_handover, add_history, add_import, add_lead, add_list,
+  add_lock, add_members, add_node, add_pause, add_pool, add_remove, add_reset,
+  add_resume, add_run, add_schema, add_show, add_status, add_sweep, add_top,
+  add_trigger, add_unseal, add_verify, add_version, add_watch, add_where;
 
 /// Renames the -c and --timeout of `check` where their values show that they
 /// are those of a monitoring plugin, and not the global options.

@@ -155,16 +155,10 @@ int export_store(const globals& flags, const export_options& options) {
     std::signal(SIGPIPE, SIG_IGN);
   auto source = choose_store(flags);
   return with_transfer(source, [&](internal::table_transfer& from) {
-    auto first = source.open()->list({.limit = 1});
-    if (first.also == ec::schema_missing)
-      throw internal::session_error{first.code, ec::not_a_store,
-                                    "it has no table " + source.table()
-                                      + " to export; check the URL"};
-    require_ok(source, first);
+    auto first = first_record(source);
     auto seal = from.seal();
     if (!seal.empty() && seal != internal::moved_seal)
-      throw internal::session_error{ec::store_failed, ec::none,
-                                    explain_seal(seal)};
+      refuse_store(explain_seal(seal));
     // On Redis and etcd, a mistyped table looks like an empty one.
     if (options.moves && first.rows.empty())
       throw internal::session_error{

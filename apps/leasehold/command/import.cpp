@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
-#include "leasehold/random.hpp"
 #include "leasehold/support/descriptor.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/output.hpp"
-#include "leasehold/transfer/export_reader.hpp"
-#include "leasehold/transfer/moving_store.hpp"
+#include "leasehold/transfer/importer.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fcntl.h>
@@ -13,7 +11,6 @@
 #include <unistd.h>
 
 #include <cstring>
-#include <future>
 
 namespace leasehold::app {
 
@@ -22,141 +19,14 @@ namespace {
 struct import_options {
   std::string file = "-";
   bool overwrites = false;
-};
+  bool replaces = false;
+  bool rehearses = false;
 
-class importer {
-public:
-  importer(const backend::store_source& source, internal::table_transfer& to)
-    : source_(source), to_(to) {
-    // nop
+  importer::mode mode() const noexcept {
+    return replaces     ? importer::mode::replace
+           : overwrites ? importer::mode::overwrite
+                        : importer::mode::refuse;
   }
-
-  /// Creates and seals the store. It takes an unfinished import over.
-  void prepare(bool overwrites) {
-    auto applied = source_.apply_schema();
-    require_ok(source_, applied);
-    if (applied.also == ec::schema_outdated)
-      throw internal::session_error{ec::store_failed, applied.also,
-                                    applied.detail};
-    auto found = to_.seal();
-    if (found == internal::moved_seal)
-      refuse("it is the sealed source of a move; import into a new file, "
-             "database or ?table=");
-    if (found.starts_with(filling_seal)) {
-      put_seal(filling_seal);
-      return to_.clear();
-    }
-    // Before the seal, so that a wrong URL harms nobody, and under it.
-    require_room(overwrites, found.empty());
-    put_seal(merging_seal);
-    replaces_ = require_room(overwrites, found.empty());
-    if (!replaces_)
-      put_seal(filling_seal);
-  }
-
-  /// Reads the next records while the store writes the last ones.
-  void fill(export_reader& from, transfer_progress progress) {
-    auto now_us = first_rows().now_us;
-    std::future<void> written;
-    for (auto has_more = true; has_more;) {
-      std::vector<internal::named_record> batch;
-      auto full = from.bytes() + batch_bytes;
-      auto first_line = from.line() + 1;
-      while (has_more && from.bytes() < full) {
-        auto x = from.next();
-        has_more = x.has_value();
-        // The clock of the old store may have been ahead.
-        if (x && !x->is_held && x->rec.is_held(now_us))
-          x->rec.expires_us = now_us - 1000;
-        if (x)
-          batch.push_back(std::move(*x));
-      }
-      if (written.valid())
-        written.get();
-      written = std::async(std::launch::async | std::launch::deferred,
-                           &importer::write, this, std::move(batch),
-                           from.end().last_token, first_line);
-      progress.show(from.end().records);
-    }
-    written.get();
-    require_own_seal();
-    to_.remove_seal();
-    seal_.clear();
-  }
-
-  /// Empty unless it has left a seal.
-  const std::string& seal() const noexcept {
-    return seal_;
-  }
-
-private:
-  static constexpr std::size_t batch_bytes = 1 << 20;
-
-  [[noreturn]] static void refuse(const std::string& why) {
-    throw internal::session_error{ec::store_failed, ec::none, why};
-  }
-
-  backend::listing first_rows() const {
-    auto got = source_.open()->list({.limit = 1});
-    require_ok(source_, got);
-    return got;
-  }
-
-  /// Returns whether the store has records.
-  bool require_room(bool overwrites, bool may_have_holders) const {
-    auto rows = first_rows().rows;
-    if (rows.empty())
-      return false;
-    if (!overwrites)
-      refuse(fmt::format(
-        "it has records already, such as {}; if an earlier import has brought "
-        "them, the move is done; else name an empty store, or add --overwrite, "
-        "which replaces even newer records of the same work ID",
-        printable(rows.front().work_id)));
-    if (auto held = may_have_holders ? find_held_leases(source_) : "";
-        !held.empty())
-      throw internal::session_error{ec::lease_held, ec::none,
-                                    held + "; stop all its users first"};
-    return true;
-  }
-
-  void put_seal(std::string_view kind) {
-    auto word
-      = std::string{kind} + internal::hex_digits(system_random()->next());
-    to_.put_seal(word);
-    seal_ = std::move(word);
-  }
-
-  void require_own_seal() {
-    if (to_.seal() == seal_)
-      return;
-    seal_.clear();
-    refuse("another `leasehold import` or `unseal` has taken it over, so this "
-           "import ends");
-  }
-
-  void write(const std::vector<internal::named_record>& batch,
-             std::int64_t last_token, std::int64_t first_line) {
-    require_own_seal();
-    try {
-      if (std::exchange(last_token_, last_token) < last_token)
-        to_.raise_tokens(last_token);
-      to_.write(batch, replaces_);
-    } catch (const internal::session_error& e) {
-      if (!is_outage(e.code))
-        require_own_seal();
-      throw internal::session_error{
-        e.code, e.also,
-        fmt::format("lines {} to {}: {}", first_line,
-                    first_line + std::ssize(batch) - 1, e.what())};
-    }
-  }
-
-  const backend::store_source& source_;
-  internal::table_transfer& to_;
-  std::string seal_;
-  bool replaces_ = false;
-  std::int64_t last_token_ = 0;
 };
 
 /// A damaged file must not replace half of the records. A pipe can be read only
@@ -172,15 +42,40 @@ void check_whole_file(int fd, std::optional<export_reader>& from) {
 }
 
 void tell_imported(const globals& flags, const backend::store_source& source,
-                   const export_head& head, const export_end& end) {
+                   bool is_move, std::int64_t records,
+                   const import_report& report) {
   if (wants_document(flags))
-    print_document(flags, {{"imported", end.records}, {"moved", head.is_move}});
+    print_document(flags, {{"imported", records},
+                           {"moved", is_move},
+                           {"jumped_by", report.jumped_by},
+                           {"left_over", report.left_over.count},
+                           {"replaced_newer", report.newer.count}});
   else if (!flags.quiet)
-    tell(fmt::format("{} imported into {}", count_of_records(end.records),
+    tell(fmt::format("{} imported into {}", count_of_records(records),
                      source.display()));
-  if (!head.is_move && !flags.quiet)
-    complain("this export was made without --move, so its store may grant the "
-             "same leases and tokens; use only one of the two");
+  if (!is_move && !flags.quiet)
+    complain(fmt::format(
+      "this export was made without --move, so tokens jump by {}, and its "
+      "store may grant the same leases; use only one of the two",
+      report.jumped_by));
+  if (report.newer.count != 0)
+    complain(source, "the export has replaced newer versions of "
+                       + report.newer.text());
+  if (report.left_over.count != 0)
+    complain(source, "what the export lacks stays in force, which is "
+                       + report.left_over.text()
+                       + "; if an earlier import has left that, repeat this "
+                         "one with --replace");
+}
+
+void tell_rehearsed(const globals& flags, const backend::store_source& source,
+                    bool is_move, std::int64_t records) {
+  if (wants_document(flags))
+    print_document(
+      flags, {{"imported", 0}, {"moved", is_move}, {"rehearsed", records}});
+  else if (!flags.quiet)
+    tell(fmt::format("store {}: it has taken {}, and is empty again",
+                     source.display(), count_of_records(records)));
 }
 
 int import_store(const globals& flags, const import_options& options) {
@@ -204,16 +99,25 @@ int import_store(const globals& flags, const import_options& options) {
   auto code = exit_code::bad_data;
   try {
     code = with_transfer(source, [&](internal::table_transfer& to) {
-      if (options.overwrites)
+      if (options.mode() != importer::mode::refuse)
         check_whole_file(file.get(), reader);
       auto& from = reader.emplace(file.get());
       auto head = from.read_head();
       auto& target = in.emplace(source, to);
-      target.prepare(options.overwrites);
+      target.prepare(options.mode());
       explain_interrupts("leasehold: the import is not finished, so its store "
                          "grants no leases; repeat the command\n");
       target.fill(from, {flags, "imported"});
-      tell_imported(flags, source, head, from.end());
+      if (options.rehearses)
+        target.clear();
+      else if (!head.is_move)
+        target.jump_tokens(from.end().last_token);
+      target.unseal();
+      if (options.rehearses)
+        tell_rehearsed(flags, source, head.is_move, from.end().records);
+      else
+        tell_imported(flags, source, head.is_move, from.end().records,
+                      target.report());
     });
   } catch (const bad_line& e) {
     complain(fmt::format(
@@ -241,9 +145,17 @@ void add_import(CLI::App& app, globals& flags, chosen& run) {
   auto& options = set_action(*cmd, flags, run, import_store);
   cmd->add_option("FILE", options.file, "The export (default: standard input)")
     ->type_name("");
-  cmd->add_flag(
+  auto* overwrites = cmd->add_flag(
     "--overwrite", options.overwrites,
     "Accept a store with records, and replace those of the same work ID");
+  auto* replaces
+    = cmd->add_flag("--replace", options.replaces,
+                    "Accept a store with records, and delete them all first");
+  replaces->excludes(overwrites);
+  cmd
+    ->add_flag("--rehearse", options.rehearses,
+               "Test the store: write the records, and delete them again")
+    ->excludes(overwrites, replaces);
 }
 
 } // namespace leasehold::app

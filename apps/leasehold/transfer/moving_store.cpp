@@ -3,6 +3,7 @@
 
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/session/source_parts.hpp"
+#include "leasehold/session/token_jump.hpp"
 #include "leasehold/text/output.hpp"
 
 #include <fmt/format.h>
@@ -19,16 +20,37 @@ int with_transfer(
     fail(exit_code::usage,
          fmt::format("store {}: {}", source.display(),
                      source.kind() == "leasehold"
-                       ? "a node does not move its table for clients; run this "
-                         "with the URL of the database"
-                       : "memory and plain locks keep nothing to move; name a "
-                         "database with leases"));
+                       ? "a node does not manage its table for clients; run "
+                         "this with the URL of the database"
+                       : "memory and plain locks keep nothing to move or "
+                         "restore; name a database with leases"));
   use(*source.parts().open_transfer());
   return exit_code::ok;
 
 } catch (const internal::session_error& e) {
 
   return report(source, e.code, e.also, e.what());
+}
+
+void refuse_store(const std::string& why) {
+  throw internal::session_error{ec::store_failed, ec::none, why};
+}
+
+backend::listing first_record(const backend::store_source& source) {
+  auto got = source.open()->list({.limit = 1});
+  if (got.also == ec::schema_missing)
+    throw internal::session_error{got.code, ec::not_a_store,
+                                  "it has no table " + source.table()
+                                    + "; check the URL"};
+  require_ok(source, got);
+  return got;
+}
+
+std::int64_t restored_counter(const backend::store_source& source,
+                              const internal::table_transfer& table,
+                              std::int64_t last) {
+  return internal::jump_after_restore(last, first_record(source).now_us
+                                              + table.clock_lead_us());
 }
 
 std::string explain_seal(std::string_view seal) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What `export`, `import` and `unseal` share (ADR 81).
+// What `export`, `import`, `unseal` and `after-restore` share (ADR 81).
 #pragma once
 
 #include "leasehold/session/table_transfer.hpp"
@@ -16,6 +16,17 @@ inline constexpr std::string_view merging_seal = "merging_";
 /// Calls `use` with a session, and reports its errors. Returns the exit code.
 int with_transfer(const backend::store_source& source,
                   const std::function<void(internal::table_transfer&)>& use);
+
+/// Ends the function that `with_transfer` has called.
+[[noreturn]] void refuse_store(const std::string& why);
+
+/// The store's time, and its first record if it has one. Fails without a table.
+backend::listing first_record(const backend::store_source& source);
+
+/// The counter of tokens for a store that has forgotten those after `last`.
+std::int64_t restored_counter(const backend::store_source& source,
+                              const internal::table_transfer& table,
+                              std::int64_t last);
 
 /// Why a store with this seal grants no leases, and the next step.
 std::string explain_seal(std::string_view seal);

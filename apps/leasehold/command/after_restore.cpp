@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/command/command.hpp"
+#include "leasehold/session/token_jump.hpp"
+#include "leasehold/text/document.hpp"
+#include "leasehold/text/output.hpp"
+#include "leasehold/transfer/moving_store.hpp"
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+namespace leasehold::app {
+
+namespace {
+
+struct jump_options {
+  /// 0 for a jump to the store's clock.
+  std::int64_t by = 0;
+};
+
+/// The counter may be older than the records.
+std::int64_t highest_in_records(const backend::store_source& source) {
+  std::int64_t result = 0;
+  auto take = [&](backend::listing& page) {
+    for (auto& x : page.rows)
+      if (x.number < internal::implausible_token)
+        result = std::max(result, x.number);
+    return true;
+  };
+  require_ok(source,
+             list_pages(*source.open(), {.limit = backend::history_page_rows},
+                        take, {.with_entities = true}));
+  return result;
+}
+
+int jump_tokens(const globals& flags, const jump_options& options) {
+  auto source = choose_store(flags);
+  return with_transfer(source, [&](internal::table_transfer& table) {
+    auto first = first_record(source);
+    if (auto seal = table.seal(); !seal.empty())
+      refuse_store(explain_seal(seal));
+    auto last = std::max(table.last_token(), highest_in_records(source));
+    if (last >= internal::implausible_token)
+      refuse_store(fmt::format("its counter is at {}, which is close to the "
+                               "maximum; correct it if it was set by accident",
+                               last));
+    auto target = options.by != 0 ? last + options.by
+                                  : restored_counter(source, table, last);
+    table.raise_tokens(target);
+    if (table.last_token() < target)
+      refuse_store("its counter of tokens is missing; run `leasehold schema "
+                   "apply`, and repeat this command");
+    if (wants_document(flags))
+      print_document(flags,
+                     {{"jumped_by", target - last}, {"last_token", target}});
+    else if (!flags.quiet)
+      tell(fmt::format("store {}: tokens jump by {}; the next is above {}",
+                       source.display(), target - last, target));
+    // On Redis and etcd, a mistyped table looks like an empty one.
+    if (first.rows.empty() && !flags.quiet)
+      complain(source, "it has no records; if you have restored any, check the "
+                       "URL and the restore");
+  });
+}
+
+} // namespace
+
+void add_after_restore(CLI::App& app, globals& flags, chosen& run) {
+  constexpr std::int64_t longest_jump = 1'000'000'000'000'000;
+  auto* cmd = app.add_subcommand(
+    "after-restore", "Keep a restored store from repeating fencing tokens");
+  cmd->footer("Example:\n  leasehold after-restore -s sqlite:leases.db\n\n"
+              "Run it before any process uses the store. Only the counter of "
+              "tokens changes.\n"
+              "It jumps to the store's time in microseconds, so tokens then "
+              "need 64 bits.");
+  auto& options = set_action(*cmd, flags, run, jump_tokens);
+  cmd
+    ->add_option("--by", options.by,
+                 "Jump by this much instead: more than the tokens issued since "
+                 "the backup")
+    ->type_name("N")
+    ->check(CLI::Range(std::int64_t{1}, longest_jump));
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/transfer/importer.hpp"
+
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/random.hpp"
+#include "leasehold/text/output.hpp"
+
+#include <fmt/format.h>
+
+#include <future>
+
+namespace leasehold::app {
+
+namespace {
+
+/// The work ID of a wish is only a digest.
+std::string name_of_record(const internal::named_record& x) {
+  backend::listing one;
+  if (fleet::is_wish_record(x.work_id))
+    add_row(one, {.with_state = true}, x.work_id, x.rec);
+  auto wish = one.rows.empty() ? std::nullopt : fleet::decode_wish(one.rows[0]);
+  return wish ? fmt::format("the {} of {}", to_string(wish->kind),
+                            printable(wish->subject))
+              : printable(x.work_id);
+}
+
+} // namespace
+
+void record_sample::add(const internal::named_record& x) {
+  constexpr std::int64_t most_named = 20;
+  // Members that are gone have no effect, and would hide the other names.
+  if (!fleet::is_member_record(x.work_id) && ++count <= most_named)
+    names.push_back(name_of_record(x));
+}
+
+std::string record_sample::text() const {
+  return fmt::format("{}: {}{}", count_of_records(count), internal::join(names),
+                     count > std::ssize(names) ? ", and more" : "");
+}
+
+void importer::prepare(mode how) {
+  auto applied = source_.apply_schema();
+  require_ok(source_, applied);
+  if (applied.also == ec::schema_outdated)
+    throw internal::session_error{ec::store_failed, applied.also,
+                                  applied.detail};
+  auto found = to_.seal();
+  if (found == internal::moved_seal)
+    refuse_store("it is the sealed source of a move; import into a new file, "
+                 "database or ?table=");
+  if (found.starts_with(filling_seal))
+    return clear();
+  // Before the seal, so that a wrong URL harms nobody, and under it.
+  require_room(how, found.empty());
+  put_seal(merging_seal);
+  has_records_ = require_room(how, found.empty());
+  if (!has_records_)
+    put_seal(filling_seal);
+  else if (how == mode::replace)
+    clear();
+}
+
+void importer::fill(export_reader& from, transfer_progress progress) {
+  constexpr std::size_t batch_bytes = 1 << 20;
+  auto now_us = first_record(source_).now_us;
+  std::future<void> written;
+  for (auto has_more = true; has_more;) {
+    std::vector<internal::named_record> batch;
+    auto full = from.bytes() + batch_bytes;
+    auto first_line = from.line() + 1;
+    while (has_more && from.bytes() < full) {
+      auto x = from.next();
+      has_more = x.has_value();
+      // The clock of the old store may have been ahead.
+      if (x && !x->is_held && x->rec.is_held(now_us))
+        x->rec.expires_us = now_us - 1000;
+      if (x)
+        batch.push_back(std::move(*x));
+    }
+    if (written.valid())
+      written.get();
+    written
+      = std::async(std::launch::async | std::launch::deferred, &importer::write,
+                   this, std::move(batch), from.end().last_token, first_line);
+    progress.show(from.end().records);
+  }
+  written.get();
+  compare_up_to(nullptr);
+}
+
+void importer::jump_tokens(std::int64_t last_token) {
+  require_own_seal();
+  auto target = restored_counter(source_, to_, last_token);
+  to_.raise_tokens(target);
+  report_.jumped_by = target - last_token;
+}
+
+void importer::clear() {
+  put_seal(filling_seal);
+  to_.clear();
+  has_records_ = false;
+}
+
+void importer::unseal() {
+  require_own_seal();
+  to_.remove_seal();
+  seal_.clear();
+}
+
+bool importer::require_room(mode how, bool may_have_holders) const {
+  auto rows = first_record(source_).rows;
+  if (rows.empty())
+    return false;
+  if (how == mode::refuse)
+    refuse_store(fmt::format(
+      "it has records already, such as {}, so nothing was imported; name an "
+      "empty store, or add --replace to delete its records, as those of a "
+      "rehearsal, or --overwrite to keep those that the export lacks",
+      printable(rows.front().work_id)));
+  if (auto held = may_have_holders ? find_held_leases(source_) : "";
+      !held.empty())
+    throw internal::session_error{ec::lease_held, ec::none,
+                                  held + "; stop all its users first"};
+  return true;
+}
+
+void importer::put_seal(std::string_view kind) {
+  auto word = std::string{kind} + internal::hex_digits(system_random()->next());
+  to_.put_seal(word);
+  seal_ = std::move(word);
+}
+
+void importer::require_own_seal() {
+  if (to_.seal() == seal_)
+    return;
+  seal_.clear();
+  refuse_store("another `leasehold import` or `unseal` has taken it over, so "
+               "this import ends");
+}
+
+void importer::write(const std::vector<internal::named_record>& batch,
+                     std::int64_t last_token, std::int64_t first_line) {
+  require_own_seal();
+  try {
+    for (auto& x : batch)
+      compare_up_to(&x);
+    if (std::exchange(last_token_, last_token) < last_token)
+      to_.raise_tokens(last_token);
+    to_.write(batch, has_records_);
+  } catch (const internal::session_error& e) {
+    if (!is_outage(e.code))
+      require_own_seal();
+    throw internal::session_error{
+      e.code, e.also,
+      fmt::format("lines {} to {}: {}", first_line,
+                  first_line + std::ssize(batch) - 1, e.what())};
+  }
+}
+
+// Both are in byte order, and this reads ahead of what has been written.
+void importer::compare_up_to(const internal::named_record* next) {
+  constexpr std::size_t page_records = 256;
+  for (; has_records_ && own_after_; own_.pop_front()) {
+    if (own_.empty()) {
+      std::ranges::move(to_.read(*own_after_, page_records).records,
+                        std::back_inserter(own_));
+      if (own_.empty())
+        return own_after_.reset();
+      own_after_ = own_.back().work_id;
+    }
+    auto& own = own_.front();
+    if (next != nullptr && own.work_id > next->work_id)
+      return;
+    if (next == nullptr || own.work_id < next->work_id)
+      report_.left_over.add(own);
+    else if (own.rec.updated_us > next->rec.updated_us)
+      report_.newer.add(own);
+  }
+}
+
+} // namespace leasehold::app
