@@ -100,7 +100,7 @@ std::string record_id(const wish& x) {
 std::string writer_of(const wish& x) {
   if (x.kind == wish_kind::trigger || x.kind == wish_kind::handover)
     return x.subject;
-  return x.by.empty() ? "operator" : x.by;
+  return name_or_operator(x.by);
 }
 
 bool is_wish_about(std::string_view work_id, std::string_view subject) {

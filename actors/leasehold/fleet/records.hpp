@@ -24,6 +24,11 @@ std::string_view work_id_problem(std::string_view id) noexcept;
 
 std::string record_id(const wish& x);
 
+/// `by` as the history shows it.
+inline std::string name_or_operator(const std::string& by) {
+  return by.empty() ? "operator" : by;
+}
+
 /// The holder ID under which a wish is written. For a trigger or a handover it
 /// is the subject, by which a node can tell whose work each call is about.
 std::string writer_of(const wish& x);

@@ -39,6 +39,7 @@ public:
     let_finish();
     if (!wish_.units.empty()) {
       auto done = attempt([this] { return direct(); });
+      // Not try_to_withdraw, since `wish_` has changed since it was written.
       // If this fails, the wish lapses.
       (void)attempt([this] {
         steps_.withdraw(wish_);

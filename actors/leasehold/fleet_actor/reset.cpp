@@ -45,7 +45,7 @@ void write_reset(session& steps, run_note note, exit_mode found,
                                           steps.or_throw(got).number, 0);
   for (auto& record : steps.list(past_query(id)).rows)
     note.standing = cleared(record, steps.now_us(), report);
-  steps.or_throw(steps.apply(mark(tok, got.previous.exit, note)));
+  steps.leave_mark({tok, got.previous}, note);
   report.is_changed = true;
 }
 

@@ -135,11 +135,6 @@ const member* member_for(const view& all, const unit_judge& judge,
 /// `what`.
 void require_repairs(const view& all, const member& who, std::string_view what);
 
-/// `by` as the history shows it.
-inline std::string name_or_operator(const std::string& by) {
-  return by.empty() ? "operator" : by;
-}
-
 /// Whether a trigger or a reset is for several units.
 template <class Request>
 bool is_for_several(const Request& x) {

@@ -31,13 +31,14 @@ public:
   std::vector<triggered_unit> run() {
     auto all = to_view(steps_.list(view_query()));
     auto named = checked_names(request_);
-    auto alarms = find_alarms(steps_, all, named, request_.prefix);
+    std::optional<unit_judge> judge{std::in_place, all};
+    auto alarms = find_alarms(steps_, *judge, named, request_.prefix);
     // A named time waits for its turn, and is checked anew after each run.
     auto end_us = all.now_us + request_.timeout.count();
     auto is_busy
       = [](auto& x) { return x.second.report.code == ec::lease_held; };
-    for (;; all = to_view(steps_.list(view_query()))) {
-      choose_units(all, named, alarms.has_value());
+    for (;;) {
+      choose_units(all, *judge, named, alarms.has_value());
       if (steps_.now_us() >= end_us || std::ranges::none_of(units_, is_busy)) {
         if (!call_.units.empty())
           start_units();
@@ -49,6 +50,8 @@ public:
       units_.clear();
       call_.units.clear();
       call_.since_us = 0;
+      all = to_view(steps_.list(view_query()));
+      judge.emplace(all);
     }
     while (request_.wait && read_runs() > 0)
       steps_.rest(1000 + units_.size());
@@ -78,9 +81,8 @@ private:
     }
   };
 
-  void choose_units(const view& all, const std::set<std::string>& named,
-                    bool has_entities) {
-    unit_judge judge{all};
+  void choose_units(const view& all, const unit_judge& judge,
+                    const std::set<std::string>& named, bool has_entities) {
     auto ids = named;
     if (auto& prefix = request_.prefix; !prefix.empty()) {
       for (auto& [id, who] : judge.named())

@@ -161,10 +161,10 @@ private:
 
 } // namespace
 
-std::optional<entity_alarms> find_alarms(session& steps, const view& all,
+std::optional<entity_alarms> find_alarms(session& steps,
+                                         const unit_judge& judge,
                                          std::set<std::string>& names,
                                          const std::string& prefix) {
-  unit_judge judge{all};
   // Each shard has a record from its first holder on.
   std::map<std::string, bool> has_shards;
   auto may_be_entity = [&](const std::string& name) {

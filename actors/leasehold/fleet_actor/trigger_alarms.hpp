@@ -15,7 +15,8 @@ using entity_alarms = std::map<std::string, alarm_record>;
 
 /// Takes the entities out of `names`, and returns their alarms, with the
 /// failing ones under `prefix`. Nothing if the request is about no entities.
-std::optional<entity_alarms> find_alarms(session& steps, const view& all,
+std::optional<entity_alarms> find_alarms(session& steps,
+                                         const unit_judge& judge,
                                          std::set<std::string>& names,
                                          const std::string& prefix);
 
