@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/standing.hpp"
+#include "leasehold/lease_config.hpp"
+#include "leasehold/pool/fixed_pool.hpp"
 #include "leasehold/schedule/due_text.hpp"
 
 #include "support/failure_world.hpp"
@@ -419,6 +421,25 @@ BOOST_AUTO_TEST_CASE(a_new_timetable_applies_and_stops_no_run) {
   BOOST_TEST(await_start() == 100);
   *times = {};
   BOOST_TEST(await_start() < 5);
+}
+
+// contract 365
+BOOST_AUTO_TEST_CASE(the_command_line_overrides_the_pauses_of_a_timetable) {
+  next.fleet.current_timetable
+    = [] { return fleet::timetable{.rerun = 10h, .backoff = 10h}; };
+  next.failures.attempts = 0;
+  next.lease = node("unused");
+  // The system that has virtual time takes no command line.
+  lease_config<> given;
+  BOOST_TEST_REQUIRE(
+    !given.apply({"leasehold.rerun=20s", "leasehold.backoff=50s"}));
+  BOOST_TEST_REQUIRE(!internal::prepare_pool(caf::actor_system{given}, next));
+  begin();
+  tell("w", succeeded());
+  auto waited = await_start();
+  BOOST_TEST_REQUIRE((waited > 15 && waited < 30), waited);
+  waited = fail_and_await();
+  BOOST_TEST((waited > 45 && waited < 70), waited);
 }
 
 BOOST_AUTO_TEST_CASE(a_list_of_expressions_is_one_schedule) {

@@ -50,7 +50,6 @@ agent::settings with_defaults(agent::settings how) {
   x.poll = x.poll <= 0s ? 1s : std::min<duration>(x.poll, 24h);
   if (x.weight != 0 && x.share == share_mode::greedy)
     x.share = share_mode::even;
-  x.jitter = std::clamp<duration>(x.jitter, 0s, max_duration);
   if (!x.observer)
     x.observer = std::make_shared<observer>();
   return how;

@@ -5,6 +5,10 @@
 
 namespace leasehold::internal {
 
+/// Checks `options`, fills in their defaults, and applies the lease_config of
+/// `sys`, if it has one.
+caf::error prepare_pool(const caf::actor_system& sys, pool_options& options);
+
 /// Spawns a POOL whose timing no lease_config overrides. Without
 /// `current_failures` it counts no failures.
 /// @pre `check(options)` finds nothing.

@@ -87,22 +87,35 @@ caf::error check(const pool_options& options) {
   return check(options.fleet, options.lease);
 }
 
-spawned<pool_actor> spawn_pool(caf::actor_system& sys, pool_options options) {
+caf::error internal::prepare_pool(const caf::actor_system& sys,
+                                  pool_options& options) {
   auto& x = options.fleet;
   auto& timing = options.timing;
-  if (x.current_timetable) {
+  if (x.current_timetable)
+    apply_timetable(within_limits(x.current_timetable()), x, timing.rerun,
+                    timing.backoff);
+  if (auto err = leasehold::check(options))
+    return err;
+  std::optional<duration> rerun;
+  std::optional<duration> backoff;
+  if (auto err = apply_overrides(sys, {{"idle", &timing.idle},
+                                       {"rerun", &rerun},
+                                       {"backoff", &backoff},
+                                       {"cleanup", &timing.cleanup},
+                                       {"grace", &timing.grace}}))
+    return err;
+  auto in_force = [rerun, backoff](fleet::timetable times) {
+    times.rerun = rerun.value_or(times.rerun);
+    times.backoff = backoff.value_or(times.backoff);
+    return within_limits(std::move(times));
+  };
+  apply_timetable(
+    in_force({x.schedule, x.missed, x.jitter, x.deadline, x.late_after,
+              x.only_triggered, timing.rerun, timing.backoff}),
+    x, timing.rerun, timing.backoff);
+  if (x.current_timetable)
     x.current_timetable
-      = [given = x.current_timetable] { return fleet::within_limits(given()); };
-    apply_timetable(x.current_timetable(), x, timing.rerun, timing.backoff);
-  }
-  if (auto err = check(options))
-    return err;
-  if (auto err = internal::apply_overrides(sys, {{"idle", &timing.idle},
-                                                 {"rerun", &timing.rerun},
-                                                 {"backoff", &timing.backoff},
-                                                 {"cleanup", &timing.cleanup},
-                                                 {"grace", &timing.grace}}))
-    return err;
+      = [in_force, given = x.current_timetable] { return in_force(given()); };
   if (!options.current_failures)
     options.current_failures = [policy = options.failures] { return policy; };
   if (x.only_triggered || x.current_timetable)
@@ -113,12 +126,15 @@ spawned<pool_actor> spawn_pool(caf::actor_system& sys, pool_options options) {
             policy.attempts = std::max(policy.attempts, 1u);
           return policy;
         };
-  x.deadline = std::min(x.deadline, max_duration);
-  x.late_after = std::clamp(x.late_after, duration::zero(),
-                            x.only_triggered ? duration::zero() : max_duration);
   x.semaphore = x.places == 0 ? "" : x.semaphore.empty() ? x.name : x.semaphore;
   if (x.places != 0 && (options.max_held == 0 || options.max_held > x.places))
     options.max_held = x.places;
+  return {};
+}
+
+spawned<pool_actor> spawn_pool(caf::actor_system& sys, pool_options options) {
+  if (auto err = internal::prepare_pool(sys, options))
+    return err;
   return internal::spawn_fixed_pool(sys, std::move(options));
 }
 
