@@ -14,6 +14,7 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <set>
 
@@ -52,10 +53,9 @@ std::string_view handover_problem(const fleet::handed_unit& x,
                                   const fleet::handover_request& request,
                                   const holder_set& alive) {
   if (x.result == handover_result::lapsed && alive.contains(x.from))
-    return "the holder is running, but has let the lease lapse because its "
-           "work "
-           "did not stop; see its log. The next holder resumes from the last "
-           "checkpoint";
+    return "the holder was running, but the lease lapsed: its work may not "
+           "have stopped, or it may have been cut off; see its log. The next "
+           "holder resumes from the last checkpoint";
   switch (x.result) {
     case handover_result::moved:
       return request.to.empty() || x.to == request.to
@@ -162,8 +162,12 @@ int hand_over_work(const globals& flags, const handover_options& options) {
   } else {
     auto got = require_value(source, std::move(answer));
     print_handover(flags, got);
-    code = judge_handover(got, request,
-                          members_alive_since(source, *session, began));
+    holder_set alive;
+    if (std::ranges::count(got.units, handover_result::lapsed,
+                           &fleet::handed_unit::result)
+        > 0)
+      alive = members_alive_since(source, *session, began);
+    code = judge_handover(got, request, alive);
   }
   if (request.from.empty() || flags.quiet || wants_document(flags))
     return code;

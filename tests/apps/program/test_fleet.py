@@ -235,6 +235,23 @@ class Looks(fleets.FleetTest):
                 lambda x: x["pools"][0]["states"]["elsewhere"] == 2, 3)
             self.assertEqual(at.metric("leasehold_share", pool="p"), 2)
 
+    def test_a_handover_names_no_single_cause_for_a_lapse(self):
+        def reported():
+            return [x["updated_at"] for x in self.document(
+                "list", "--reserved", "leasehold:member/")["leases"]]
+        a = self.pool("a", [self.world.script(
+            'trap "" TERM; echo up >"$OUT/up"; sleep 600')], ttl="3s")
+        self.await_text("up", "up")
+        self.await_members("a")
+        handover = self.start("handover", "handover", "w")
+        a.await_event("interrupted")
+        before = reported()
+        wait_for(lambda: reported() != before, 10, self.told)
+        self.world.break_lease()
+        self.assert_ends(handover, 1)
+        self.assertRegex(self.world.read("handover").decode(),
+                         "was running.* may not have stopped, or .* cut off")
+
     def test_reserved_records_are_hidden_unless_asked_for(self):
         self.pool("a")
         self.await_running(a=1)
