@@ -2,6 +2,7 @@
 #include "leasehold/fleet/standing.hpp"
 
 #include "leasehold/fleet/records.hpp"
+#include "leasehold/schedule/due_text.hpp"
 
 #include <algorithm>
 
@@ -156,6 +157,16 @@ std::optional<run_record> success_for(const backend::row& record,
     if (is_success(run.ending) && run.note.due_us == due_us)
       return run;
   return std::nullopt;
+}
+
+veto refuse_if_done(const backend::row& record, std::int64_t due_us,
+                    std::int64_t now_us) {
+  if (auto run = success_for(record, due_us, now_us))
+    return {ec::not_due, printable(record.work_id)
+                           + " has already succeeded for "
+                           + internal::due_text(due_us) + ", on "
+                           + printable(run->holder_id)};
+  return {};
 }
 
 bool awaits_first_run(const backend::row& record, std::int64_t now_us) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/fleet/counting.hpp"
+#include "leasehold/fleet/wishes.hpp"
 
 namespace leasehold::fleet {
 
@@ -65,6 +66,10 @@ bool turn_to_present(unit_past& past, std::int64_t now_us);
 /// The run in its history that has succeeded for this due time, if one has.
 std::optional<run_record> success_for(const backend::row& record,
                                       std::int64_t due_us, std::int64_t now_us);
+
+/// Refuses a run for a due time that has such a success.
+veto refuse_if_done(const backend::row& record, std::int64_t due_us,
+                    std::int64_t now_us);
 
 /// Whether the record only says when its unit is to run for the first time.
 bool awaits_first_run(const backend::row& record, std::int64_t now_us);

@@ -105,10 +105,9 @@ veto name_time(const trigger_request& request, const view& all,
               + due_text(all.now_us) + "; name a time that has passed"};
   if (record.number == 0)
     return {};
-  if (auto run = success_for(record, call.due_us, all.now_us))
-    return {ec::not_due, title + " has already succeeded for "
-                           + due_text(call.due_us) + ", on "
-                           + printable(run->holder_id)};
+  if (auto why = refuse_if_done(record, call.due_us, all.now_us);
+      why.code != ec::none)
+    return why;
   auto past = past_of(record, all.now_us);
   // Whoever holds it now may yet change what is checked here.
   if (is_held(record, all.now_us))

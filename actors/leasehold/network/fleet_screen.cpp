@@ -30,6 +30,14 @@ bool selects(const backend::list_query& x, const std::string& work_id) {
                                : work_id == x.work_id);
 }
 
+backend::row row_written_by(const backend::operation& op) {
+  backend::row record;
+  record.work_id = op.work_id;
+  record.number = op.number;
+  record.state = op.state;
+  return record;
+}
+
 } // namespace
 
 fleet_screen::fleet_screen(const access_rules& rules) : rules_(rules) {
@@ -48,11 +56,7 @@ std::string fleet_screen::admit(backend::operation& op) const {
   if (op.state->size() > max_member_bytes)
     return "a member's record of " + std::to_string(op.state->size())
            + " bytes is too large for this node; shorten the pool's name";
-  backend::row record;
-  record.work_id = op.work_id;
-  record.number = op.number;
-  record.state = op.state;
-  auto x = fleet::decode_member(record);
+  auto x = fleet::decode_member(row_written_by(op));
   if (!x)
     return "the state for " + printable(op.work_id)
            + " describes no member; leave these records to pools";
@@ -69,10 +73,7 @@ std::string fleet_screen::refusal_of_wish(const backend::operation& op) const {
   if (op.state->size() > max_wish_bytes)
     return "a wish of " + std::to_string(op.state->size())
            + " bytes is too large for this node; name fewer units";
-  backend::row record;
-  record.work_id = op.work_id;
-  record.state = op.state;
-  auto x = fleet::decode_wish(record);
+  auto x = fleet::decode_wish(row_written_by(op));
   if (!x || x->units.empty() || x->until_us == 0)
     return "the state for " + printable(op.work_id)
            + " describes no trigger; leave these records to leasehold";

@@ -10,19 +10,14 @@ namespace {
 
 fleet::veto refuse_named_time(const run_work& call, const slot_asks& grant,
                               const backend::listing& got) {
-  auto title = printable(call.work_id);
   // Without a history, a store drops each run when the next one begins.
   if (got.rows.empty() || !got.rows.front().history
       || (!grant.is_new && lines_of(got.rows.front(), got.now_us).size() < 2))
     return {ec::invalid_argument,
-            "a due time needs the history of " + title
+            "a due time needs the history of " + printable(call.work_id)
               + ", which the store has not kept; apply its schema, leave "
                 "history= at 2 or more, and run it once without a due time"};
-  if (auto run = fleet::success_for(got.rows.front(), call.due_us, got.now_us))
-    return {ec::not_due, title + " has already succeeded for "
-                           + due_text(call.due_us) + ", on "
-                           + printable(run->holder_id)};
-  return {};
+  return fleet::refuse_if_done(got.rows.front(), call.due_us, got.now_us);
 }
 
 std::string warn_of_old_state(const run_work& call, const slot_start& start,

@@ -17,8 +17,6 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
-#include <algorithm>
-
 namespace leasehold::app {
 
 namespace {
@@ -51,10 +49,8 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
       run != nullptr && run->note.due_us != 0)
     line(is_running ? "running for" : "failed for",
          internal::due_text(run->note.due_us));
-  if (auto who
-      = std::ranges::find(view.members, unit.pool, &fleet::member::pool);
-      who != view.members.end() && !unit.pool.empty() && !who->schedule.empty())
-    line("schedule", on_one_line(who->schedule));
+  if (auto times = schedule_of(view, unit.pool); !times.empty())
+    line("schedule", on_one_line(times));
   if (unit.standing.failures != 0)
     line("failures", fmt::format("{} in a row", unit.standing.failures));
   if (unit.standing.owed_us != 0 && unit.due_us != 0)

@@ -123,9 +123,8 @@ facts_of(const fleet::unit_report& x, const fleet::view& all) {
     result.emplace_back("remedy", remedy);
   if (!x.pool.empty())
     result.emplace_back("pool", x.pool);
-  if (auto pos = std::ranges::find(all.members, x.pool, &fleet::member::pool);
-      pos != all.members.end() && !x.pool.empty() && !pos->schedule.empty())
-    result.emplace_back("schedule", schedule_text(pos->schedule, now_us));
+  if (auto times = schedule_of(all, x.pool); !times.empty())
+    result.emplace_back("schedule", schedule_text(times, now_us));
   if (x.record) {
     result.emplace_back("lease", standing(*x.record, now_us));
     if (!x.record->details.contact.empty())

@@ -123,34 +123,18 @@ private:
   backend::store& from_;
 };
 
-/// The work ID of an entity that `name` selects; empty if it selects other
-/// work.
-std::string entity_named(const backend::store_source& source,
-                         backend::store& from, const std::string& name,
-                         bool is_prefix) {
-  auto first = [&](const std::string& id) {
-    if (id.size() > max_identifier_bytes)
-      return std::string{};
-    auto got
-      = from.list(is_prefix ? backend::list_query{.prefix = id, .limit = 1}
-                            : backend::list_query{.work_id = id});
-    require_ok(source, got);
-    return got.rows.empty() ? "" : got.rows.front().work_id;
-  };
-  auto found = first(name);
-  if (found.empty())
-    found = first(std::string{entity_prefix} + name);
-  return fleet::kind_of(found) == fleet::record_kind::entity ? found : "";
-}
-
 } // namespace
 
 void refuse_entity(const backend::store_source& source, backend::store& from,
                    const std::string& name, entity_verb verb, bool is_prefix) {
   if (name.find(':') == name.npos)
     return;
-  auto work_id = entity_named(source, from, name, is_prefix);
-  if (work_id.empty())
+  backend::list_query query{.limit = 1};
+  (is_prefix ? query.prefix : query.work_id) = name;
+  auto got = list_work_or_entity(from, query, false);
+  require_ok(source, got);
+  auto work_id = got.rows.empty() ? "" : got.rows.front().work_id;
+  if (fleet::kind_of(work_id) != fleet::record_kind::entity)
     return;
   auto type = std::string{fleet::type_in(work_id)};
   auto id = fleet::entity_id_in(work_id);

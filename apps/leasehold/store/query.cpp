@@ -161,11 +161,11 @@ backend::listing list_work_or_entity(backend::store& from,
   std::erase_if(own.rows, [&](auto& x) {
     return needs_run && fleet::awaits_first_run(x, own.now_us);
   });
-  if (own.code != ec::none || !own.rows.empty()
-      || query.work_id.find(':') == std::string::npos)
+  auto& name = query.work_id.empty() ? query.prefix : query.work_id;
+  if (own.code != ec::none || !own.rows.empty() || name.find(':') == name.npos)
     return own;
-  query.work_id.insert(0, entity_prefix);
-  return identifier_problem(query.work_id).empty() ? from.list(query) : own;
+  name.insert(0, entity_prefix);
+  return identifier_problem(name).empty() ? from.list(query) : own;
 }
 
 std::string awaited_text(const backend::store_source& source,

@@ -81,8 +81,9 @@ void require_ok(const backend::store_source& source, const Result& got) {
     throw command_failed{report(source, got.code, got.also, got.detail)};
 }
 
-/// Lists the work ID of `query`; if that has no record, the entity "TYPE:ID".
-/// With `needs_run`, the record of a unit that has never run counts as none.
+/// Lists the work ID or the prefix of `query`; if that has no record, takes it
+/// for "TYPE:ID" of entities. With `needs_run`, the record of a unit that has
+/// never run counts as none.
 backend::listing list_work_or_entity(backend::store& from,
                                      backend::list_query query,
                                      bool needs_run = true);

@@ -40,6 +40,11 @@ std::string schedule_text(const std::string& schedule, std::int64_t now_us) {
   return text;
 }
 
+std::string schedule_of(const fleet::view& all, const std::string& pool) {
+  auto pos = std::ranges::find(all.members, pool, &fleet::member::pool);
+  return pool.empty() || pos == all.members.end() ? "" : pos->schedule;
+}
+
 std::map<std::string, std::string> schedule_conflicts(const fleet::view& all) {
   std::map<std::string, std::string> result;
   for (auto& x : all.members)

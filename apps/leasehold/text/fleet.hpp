@@ -27,6 +27,9 @@ std::array<std::int64_t, 3> next_due_times(const fleet::schedule& times,
 /// `schedule` is as schedule::text returns it.
 std::string schedule_text(const std::string& schedule, std::int64_t now_us);
 
+/// The schedule of a running pool; empty if it has none, or no name.
+std::string schedule_of(const fleet::view& all, const std::string& pool);
+
 /// By pool, how its members disagree about the schedule.
 std::map<std::string, std::string> schedule_conflicts(const fleet::view& all);
 
