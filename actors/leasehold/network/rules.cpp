@@ -90,8 +90,7 @@ std::string access_rules::refusal_of(const backend::operation& op) const {
         && fleet::is_wish_about(op.work_id, op.holder_id))
       return {};
     return "this node's clients cannot pause or hand over work, and can "
-           "trigger "
-           "or cancel it only under the node's work prefixes; use the "
+           "trigger or cancel it only under the node's work prefixes; use the "
            "database, or a node without prefixes";
   }
   if (!may_see(op.work_id) && !fleet::is_member_record(op.work_id)) {

@@ -38,10 +38,10 @@ void slot::begin_attempt(slot_start start) {
                       && (start.has_spent_state
                           || (found.state && found.exit == exit_mode::finished
                               && follows_success(found))));
-  if (!is_spent || !found.state)
+  if (!is_spent || !found.state) {
     start.note.discarded_us = 0;
-  if (!is_spent || !found.state)
     return note_start(std::move(start.note), is_spent);
+  }
   // In this order, since the note claims the state for this due time.
   ask_before_start<confirmation>(
     checkpoint_request{x.held.tok, {}, x.control->repeats()},

@@ -48,8 +48,7 @@ void log_missing_gate(const std::type_info& type, const assignment& job) {
   internal::log_line(
     "the work on " + printable(job.tok.work_id())
     + " may go on after its lease is lost, because leasehold cannot derive "
-      "from "
-      "the class "
+      "from the class "
     + (name ? name.get() : type.name())
     + "; give it a public constructor, and remove `final` or its virtual base");
 }

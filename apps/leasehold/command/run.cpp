@@ -508,8 +508,7 @@ leasehold schema apply once. With --config, store.schema decides.)");
   cmd.add_option(
     "--due", words.due,
     "The date or time that the run is for. Exit with 0 instead of running if "
-    "it "
-    "has succeeded; with --afresh, resume only a checkpoint of that time");
+    "it has succeeded; with --afresh, resume only a checkpoint of that time");
   cmd.add_option("--late-after", words.late_after,
                  "Show the work as late if no success follows within this time "
                  "(default: twice --at-most-every)");

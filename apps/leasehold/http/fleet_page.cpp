@@ -17,13 +17,14 @@ namespace {
 using fleet::unit_condition;
 using fleet::unit_report;
 
-// However large the fleet, each kind of trouble is on the first screen, and so
-// are the first units of the timeline.
-constexpr std::size_t items_per_kind = 3;
+// These limits keep each kind of trouble, and the first units of the timeline,
+// on the first screen of a large fleet.
+constexpr std::size_t crashes_shown = 3;
 constexpr std::size_t troubles_shown = 3;
 constexpr std::size_t past_failures_shown = 2;
 constexpr std::size_t loads_shown = 3;
 constexpr std::size_t members_shown = 8;
+
 constexpr std::size_t units_per_page = 50;
 constexpr std::size_t most_map_squares = 2000;
 
@@ -134,7 +135,7 @@ private:
         rows += item(badge("entities", tone::bad), text);
     std::size_t count = 0;
     for (auto& x : loads_)
-      if (x.has_crashed() && ++count <= items_per_kind)
+      if (x.has_crashed() && ++count <= crashes_shown)
         rows += item(badge("member", tone::bad),
                      markup("<a class=name href=\"{}\">{}</a> · {}",
                             page_query{.holder = x.holder_id}.link(),
