@@ -309,6 +309,17 @@ BOOST_AUTO_TEST_CASE(a_drain_and_a_pause_let_runs_finish_and_start_nothing) {
   BOOST_TEST(heard->interrupts == 2);
 }
 
+BOOST_AUTO_TEST_CASE(a_run_that_is_broken_during_a_drain_has_not_ended_well) {
+  join_all("a");
+  auto meanwhile
+    = [&, op = backend::operation::fence(jobs.at("w").tok)](duration) {
+        admin.execute({&op, 1});
+        return waiting(1ms);
+      };
+  auto moved = fleet::hand_over(admin, {.from = "a", .finish = 30s}, meanwhile);
+  BOOST_TEST(to_string(moved.value().units.at(0).result) == "lapsed");
+}
+
 // contract 330
 BOOST_AUTO_TEST_CASE(work_that_completes_during_a_stop_is_not_run_again) {
   on_stop = [](test::puppet* me) { me->end(completed()); };

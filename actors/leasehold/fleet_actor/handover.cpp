@@ -140,10 +140,12 @@ private:
           if (x != nullptr && x->number == open.number
               && is_held(*x, steps_.now_us()))
             return;
-          auto has_lapsed = x != nullptr
-                            && (x->number == open.number
-                                  ? x->exit == exit_mode::none
-                                  : x->previous_exit == exit_mode::expired);
+          // A broken lease has a new token, but no new holder.
+          auto has_lapsed
+            = x != nullptr
+              && ((x->exit == exit_mode::none && !is_held(*x, steps_.now_us()))
+                  || (x->number != open.number
+                      && x->previous_exit == exit_mode::expired));
           results_[id] = {
             id, has_lapsed ? handover_result::lapsed : handover_result::ended,
             open.from};
