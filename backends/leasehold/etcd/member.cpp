@@ -220,8 +220,8 @@ void member::probe(socket_deadline end, int stop) {
     throw call_failed{ec::unavailable,
                       "it has other data than before: it is of another "
                       "cluster, or was restored or emptied; check the URL with "
-                      "`leasehold schema check`, or after a restore raise "
-                        + key + " and restart all processes"};
+                      "`leasehold schema check`, or after a restore run "
+                      "`leasehold after-restore` and restart all processes"};
   for (auto& found : got.steps.at(0).found)
     read_token_offset(found);
   marks = {got.cluster_id};
