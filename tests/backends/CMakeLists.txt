@@ -234,6 +234,8 @@ if(TARGET leasehold)
   leasehold_test_busy(pooler Pooler "${support}/postgres_server" run
     "${support}/transaction_pooler")
   leasehold_test_busy(mariadb Mysql ${mariadb})
+  leasehold_test_busy(soci.postgres SociPostgres "${support}/postgres_server" run)
+  leasehold_test_busy(soci.mariadb SociMysql ${mariadb})
   leasehold_test_busy(mysql84 Mysql ${mysql})
   leasehold_test_busy(etcd Etcd ${etcd})
   leasehold_test_busy(redis Redis "${support}/redis_server" run)

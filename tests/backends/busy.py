@@ -17,6 +17,7 @@ import subprocess
 import sys
 import unittest
 from pathlib import Path
+from urllib.parse import urlsplit
 
 TESTS = Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(TESTS / "apps/program"))
@@ -288,6 +289,24 @@ class Mysql(Busy):
 
     def test_a_restart_is_an_outage(self):
         self.call_during_restart()
+
+
+class ThroughSoci:
+    def create_table(self):
+        url = urlsplit(os.environ[self.server])
+        self.world.url = (f"soci:{url.scheme}://host=127.0.0.1 dbname=lease "
+                          f"port={url.port} user=lease password=lease")
+        self.call("schema", "apply")
+
+
+class SociPostgres(ThroughSoci, Postgres):
+    #: It names a URL of its own.
+    test_a_full_server_that_insists_on_tls_is_unavailable = None
+
+
+class SociMysql(ThroughSoci, Mysql):
+    #: The SOCI store prepares none.
+    test_a_large_checkpoint_outlasts_a_lack_of_prepared_statements = None
 
 
 class Etcd(Busy):

@@ -191,6 +191,9 @@ login_fault classify_soci_login(const std::exception& error) {
   auto says = [text = soci_message(error)](auto... words) {
     return ((text.find(words) != text.npos) || ...);
   };
+  // libpq asks a full server again without TLS, which pg_hba.conf may reject.
+  if (says("too many", "connection slots"))
+    return login_fault::outage;
   if (says("Malformed", "invalid connection option", "Service name",
            "does not exist", "open lib", "shared library"))
     return login_fault::misconfigured;

@@ -88,17 +88,19 @@ private:
       = std::make_shared<std::unique_ptr<soci_table>>();
   };
 
-  /// Repeats a transaction that has met a lock or a conflict.
-  static void prepare(soci_table& x, bool writes, const job& body,
-                      limit_clock::time_point until) {
+  /// Repeats a transaction that has met a lock or a conflict, while there is
+  /// time for the server's next wait.
+  static void prepare(soci_table& x, bool writes, const job& body) {
+    auto start = limit_clock::now();
     for (int attempts = 1;; ++attempts) {
       try {
         x.begin(writes);
         return body(x);
       } catch (const soci::soci_error& e) {
-        if (auto fault = x.diagnose(e); !(fault.retry || fault.locked_row)
-                                        || fault.reconnect
-                                        || limit_clock::now() >= until)
+        auto fault = x.diagnose(e);
+        auto until = start + (x.end - start) * (fault.locked_row ? 2 : 3) / 4;
+        if (!(fault.retry || fault.locked_row) || fault.reconnect
+            || limit_clock::now() >= until)
           throw soci_failure{std::move(fault)};
         std::this_thread::sleep_for(
           std::chrono::milliseconds{std::min(attempts, 20)}
@@ -108,9 +110,8 @@ private:
   }
 
   statement_fault attempt(bool writes, job body) {
-    auto now = limit_clock::now();
     statement_fault fault{{ec::unavailable, ec::none, std::string{too_late}}};
-    if (now >= end_)
+    if (limit_clock::now() >= end_)
       return fault;
     if (!session_)
       if (auto got = opener_.connect(session_, end_, ok_reply<server_reply>);
@@ -121,9 +122,8 @@ private:
     // Whoever sets it first decides whether the commit is sent.
     auto is_decided = std::make_shared<std::atomic<bool>>(false);
     try {
-      if (call_until(end_, [=, own = std::move(body), x = session_->table,
-                            until = now + (end_ - now) / 2] {
-            prepare(**x, writes, own, until);
+      if (call_until(end_, [=, own = std::move(body), x = session_->table] {
+            prepare(**x, writes, own);
             is_decided->exchange(true) ? (*x)->sql->rollback()
                                        : (*x)->sql->commit();
           }))

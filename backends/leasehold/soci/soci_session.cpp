@@ -169,8 +169,8 @@ std::string soci_session::advice_on(statement_fault& fault) {
     return "; run " + apply_command(options.display);
   if (fault.locked_row)
     return "; look for an open transaction, or a backup that locks the table";
-  if (fault.reconnect)
-    return "; if the server is a replica, name its primary in the URL";
+  if (fault.reconnect && has_row(server.is_replica))
+    return "; the server is a replica; name its primary in the URL";
   if (why.code == ec::store_failed && why.also == ec::none && !fault.bad_row)
     return "; check that the user may select, insert, update and delete in "
            "table "

@@ -41,6 +41,7 @@ std::string with_odbc_login(std::string text, const backend::credentials& who) {
       text.append(text.ends_with(';') ? "" : ";")
         .append(key)
         .append(value->find_first_of(";{} ") == value->npos
+                    || (value->front() == '{' && value->back() == '}')
                   ? '=' + *value
                   : "={" + replace_all(*value, "}", "}}") + '}');
   return text;
