@@ -150,10 +150,11 @@ BOOST_AUTO_TEST_CASE(an_inspection_finds_columns_that_are_too_narrow) {
   BOOST_TEST(world.table.source.inspect().also == ec::config_invalid);
 }
 
-BOOST_AUTO_TEST_CASE(the_advice_on_blanks_names_the_quotes_of_the_backend) {
+BOOST_AUTO_TEST_CASE(a_malformed_url_gets_the_advice_for_its_backend) {
   for (auto [rest, quotes] : {std::pair{"mysql://db=a b", "single quotes"},
                               {"firebird://service=a b", "double quotes"},
-                              {"odbc://Driver=a b", "braces"}}) {
+                              {"odbc://Driver=a b", "braces"},
+                              {"sqlite3://db=/a.db?table=b", "a blank"}}) {
     auto got = backend::store_source::parse(std::string{"soci:"} + rest);
     BOOST_TEST(std::get<1>(got).detail.find(quotes) != std::string::npos);
   }

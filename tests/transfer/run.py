@@ -163,7 +163,11 @@ class AnyStore:
         self.assertGreater(token_of(self.url, "b"), last)
         call(self.url, "import", "--overwrite", given=newer,
              says='newer versions of 1 record: "b"')
-        call(self.url, "import", "--replace", given=newer)
+        token_of(self.url)
+        call(self.url, "import", "--replace", given=newer, code=64,
+             says='4 records, of which "new" was changed last')
+        call(self.url, "import", "--replace", "--yes", given=newer,
+             says="the export is older")
         self.assertEqual(self.names(), [b"b", b"c"])
 
     def test_a_rehearsal_leaves_nothing(self):  # contract 452

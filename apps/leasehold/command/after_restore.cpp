@@ -17,28 +17,15 @@ struct jump_options {
   std::int64_t by = 0;
 };
 
-/// The counter may be older than the records.
-std::int64_t highest_in_records(const backend::store_source& source) {
-  std::int64_t result = 0;
-  auto take = [&](backend::listing& page) {
-    for (auto& x : page.rows)
-      if (x.number < internal::implausible_token)
-        result = std::max(result, x.number);
-    return true;
-  };
-  require_ok(source,
-             list_pages(*source.open(), {.limit = backend::history_page_rows},
-                        take, {.with_entities = true}));
-  return result;
-}
-
 int jump_tokens(const globals& flags, const jump_options& options) {
   auto source = choose_store(flags);
   return with_transfer(source, [&](internal::table_transfer& table) {
     auto first = first_record(source);
     if (auto seal = table.seal(); !seal.empty())
       refuse_store(explain_seal(seal));
-    auto last = std::max(table.last_token(), highest_in_records(source));
+    // The counter may be older than the records.
+    auto last
+      = std::max(table.last_token(), survey_records(source).highest_token);
     if (last >= internal::implausible_token)
       refuse_store(fmt::format("its counter is at {}, which is close to the "
                                "maximum; correct it if it was set by accident",

@@ -87,8 +87,8 @@ private:
 
   [[noreturn]] void refuse_held(const std::string& held) const {
     complain(source_, held
-                        + "; stop all its users, and add --wait 1m for the "
-                          "leases that must lapse");
+                        + "; stop all its users, and repeat this with a --wait "
+                          "in which the other leases lapse");
     throw command_failed{exit_code::not_acquired};
   }
 

@@ -49,6 +49,7 @@ void tell_imported(const globals& flags, const backend::store_source& source,
                            {"moved", is_move},
                            {"jumped_by", report.jumped_by},
                            {"left_over", report.left_over.count},
+                           {"deleted", report.deleted.count},
                            {"replaced_newer", report.newer.count}});
   else if (!flags.quiet)
     tell(fmt::format("{} imported into {}", count_of_records(records),
@@ -58,6 +59,9 @@ void tell_imported(const globals& flags, const backend::store_source& source,
       "this export was made without --move, so tokens jump by {}, and its "
       "store may grant the same leases; use only one of the two",
       report.jumped_by));
+  if (report.deleted.latest_us > report.latest_us)
+    complain(source, "the export is older than what it has replaced, which was "
+                       + report.deleted.text());
   if (report.newer.count != 0)
     complain(source, "the export has replaced newer versions of "
                        + report.newer.text());
@@ -104,7 +108,7 @@ int import_store(const globals& flags, const import_options& options) {
       auto& from = reader.emplace(file.get());
       auto head = from.read_head();
       auto& target = in.emplace(source, to);
-      target.prepare(options.mode());
+      target.prepare(flags, options.mode());
       explain_interrupts("leasehold: the import is not finished, so its store "
                          "grants no leases; repeat the command\n");
       target.fill(from, {flags, "imported"});
@@ -148,14 +152,14 @@ void add_import(CLI::App& app, globals& flags, chosen& run) {
   auto* overwrites = cmd->add_flag(
     "--overwrite", options.overwrites,
     "Accept a store with records, and replace those of the same work ID");
-  auto* replaces
-    = cmd->add_flag("--replace", options.replaces,
-                    "Accept a store with records, and delete them all first");
-  replaces->excludes(overwrites);
+  cmd
+    ->add_flag("--replace", options.replaces,
+               "Accept a store with records, and delete them all first")
+    ->excludes(overwrites);
   cmd
     ->add_flag("--rehearse", options.rehearses,
                "Test the store: write the records, and delete them again")
-    ->excludes(overwrites, replaces);
+    ->excludes(overwrites);
 }
 
 } // namespace leasehold::app

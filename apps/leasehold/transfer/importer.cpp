@@ -38,7 +38,7 @@ std::string record_sample::text() const {
                      count > std::ssize(names) ? ", and more" : "");
 }
 
-void importer::prepare(mode how) {
+void importer::prepare(const globals& flags, mode how) {
   auto applied = source_.apply_schema();
   require_ok(source_, applied);
   if (applied.also == ec::schema_outdated)
@@ -51,7 +51,11 @@ void importer::prepare(mode how) {
   if (found.starts_with(filling_seal))
     return clear();
   // Before the seal, so that a wrong URL harms nobody, and under it.
-  require_room(how, found.empty());
+  if (require_room(how, found.empty()) && how == mode::replace) {
+    report_.deleted = survey_records(source_);
+    confirm(flags, fmt::format("--replace deletes from {} its {}",
+                               source_.display(), report_.deleted.text()));
+  }
   put_seal(merging_seal);
   has_records_ = require_room(how, found.empty());
   if (!has_records_)
@@ -74,8 +78,10 @@ void importer::fill(export_reader& from, transfer_progress progress) {
       // The clock of the old store may have been ahead.
       if (x && !x->is_held && x->rec.is_held(now_us))
         x->rec.expires_us = now_us - 1000;
-      if (x)
+      if (x) {
+        report_.latest_us = std::max(report_.latest_us, x->rec.updated_us);
         batch.push_back(std::move(*x));
+      }
     }
     if (written.valid())
       written.get();
@@ -113,14 +119,17 @@ bool importer::require_room(mode how, bool may_have_holders) const {
     return false;
   if (how == mode::refuse)
     refuse_store(fmt::format(
-      "it has records already, such as {}, so nothing was imported; name an "
-      "empty store, or add --replace to delete its records, as those of a "
-      "rehearsal, or --overwrite to keep those that the export lacks",
+      "it has records already, such as {}, so nothing was imported; if work "
+      "has run there, they may be newer than the export's; if they are only a "
+      "copy, add --replace, which deletes them; or name an empty store, or "
+      "merge with --overwrite",
       printable(rows.front().work_id)));
   if (auto held = may_have_holders ? find_held_leases(source_) : "";
       !held.empty())
     throw internal::session_error{ec::lease_held, ec::none,
-                                  held + "; stop all its users first"};
+                                  held
+                                    + "; stop all its users, or wait until the "
+                                      "leases of a copy have lapsed"};
   return true;
 }
 

@@ -27,6 +27,12 @@ struct import_report {
   /// The store had changed them later than the export's.
   record_sample newer;
 
+  /// What `mode::replace` has deleted.
+  record_survey deleted;
+
+  /// When the export's records were last changed.
+  std::int64_t latest_us = 0;
+
   /// By how much the tokens have jumped; 0 after a move.
   std::int64_t jumped_by = 0;
 };
@@ -44,7 +50,7 @@ public:
   }
 
   /// Creates and seals the store. It takes an unfinished import over.
-  void prepare(mode how);
+  void prepare(const globals& flags, mode how);
 
   /// Reads the next records while the store writes the last ones.
   void fill(export_reader& from, transfer_progress progress);

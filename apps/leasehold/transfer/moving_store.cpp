@@ -46,6 +46,32 @@ backend::listing first_record(const backend::store_source& source) {
   return got;
 }
 
+std::string record_survey::text() const {
+  return fmt::format("{}, of which {} was changed last, at {}",
+                     count_of_records(count), printable(latest_work_id),
+                     rfc3339(latest_us));
+}
+
+record_survey survey_records(const backend::store_source& source) {
+  record_survey result;
+  auto take = [&](backend::listing& page) {
+    for (auto& x : page.rows) {
+      ++result.count;
+      if (x.number < internal::implausible_token)
+        result.highest_token = std::max(result.highest_token, x.number);
+      if (x.updated_us >= result.latest_us) {
+        result.latest_us = x.updated_us;
+        result.latest_work_id = x.work_id;
+      }
+    }
+    return true;
+  };
+  require_ok(source,
+             list_pages(*source.open(), {.limit = backend::history_page_rows},
+                        take, {.with_entities = true}));
+  return result;
+}
+
 std::int64_t restored_counter(const backend::store_source& source,
                               const internal::table_transfer& table,
                               std::int64_t last) {
@@ -56,9 +82,10 @@ std::int64_t restored_counter(const backend::store_source& source,
 std::string explain_seal(std::string_view seal) {
   return seal == internal::moved_seal
            ? "it is sealed by `leasehold export --move`, and grants no leases; "
-             "use the new store, or go back with `leasehold unseal`"
+             "use the new store, repeat a move that has failed, or go back "
+             "with `leasehold unseal`"
            : "an import into it is not finished, so it grants no leases; "
-             "repeat `leasehold import`, or give that up with `leasehold "
+             "repeat that `leasehold import`, or give that up with `leasehold "
              "unseal`";
 }
 

@@ -23,6 +23,19 @@ int with_transfer(const backend::store_source& source,
 /// The store's time, and its first record if it has one. Fails without a table.
 backend::listing first_record(const backend::store_source& source);
 
+struct record_survey {
+  /// 3 records, of which "a" was changed last, at TIME
+  std::string text() const;
+
+  std::int64_t count = 0;
+  std::int64_t highest_token = 0;
+  std::string latest_work_id;
+  std::int64_t latest_us = 0;
+};
+
+/// Reads all records.
+record_survey survey_records(const backend::store_source& source);
+
 /// The counter of tokens for a store that has forgotten those after `last`.
 std::int64_t restored_counter(const backend::store_source& source,
                               const internal::table_transfer& table,

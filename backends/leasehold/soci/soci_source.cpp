@@ -9,6 +9,7 @@
 #include "leasehold/url/url_reader.hpp"
 
 #include <soci/version.h>
+#include <unistd.h>
 
 namespace leasehold::internal {
 
@@ -96,6 +97,10 @@ source_parts configure_soci(const std::string& text,
                 + join(of.keys) + ", table or history");
   if (in.hosts == "sqlite3")
     options.file = file_in(in);
+  if (options.file.find('?') != text.npos
+      && ::access(options.file.c_str(), F_OK) != 0)
+    in.refuse("has a ? in the name of its file; write a blank before each "
+              "parameter, as in \"db=leases.db table=jobs\"");
   // The client would go on in a new session, without the locks of the old one.
   if (std::erase_if(in.query, [](auto& x) { return x.first == "reconnect"; }))
     options.url_warning
