@@ -239,6 +239,15 @@ BOOST_AUTO_TEST_CASE(a_missing_permission_is_named_in_any_language) {
   BOOST_TEST(reader.open()->list({}).detail == "");
 }
 
+BOOST_AUTO_TEST_CASE(a_password_may_have_blanks_and_quotes) {
+  run(std::string{"create user odd "}
+      + (is_mysql ? "identified by" : "password") + R"( 'a b "c" ''d'' e=f')");
+  run(is_mysql ? "grant select on lease.* to odd"
+               : "grant select on TABLE to odd");
+  BOOST_TEST(source(60s, "odd", R"(a b "c" 'd' e=f)").open()->list({}).detail
+             == "");
+}
+
 // contract 450
 BOOST_AUTO_TEST_CASE(a_table_that_a_crash_would_harm_fails_the_check) {
   run(is_mysql ? "alter table TABLE engine = Aria"

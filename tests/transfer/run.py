@@ -226,6 +226,20 @@ class Files(unittest.TestCase):
         call(self.url, "import", "cut", "--overwrite", code=65)
         self.assertEqual(call(self.url, "export"), self.whole)
 
+    def test_a_store_that_replaces_itself_loses_nothing(self):
+        call(self.url, "import", "--overwrite", given=export_of(
+            [record(f"u{x:04}", b"x" * 2000) for x in range(3000)]))
+        export = start(self.url, "export")
+        subprocess.run([sys.argv[1], "import", "--replace", "--yes", "-q",
+                        "-s", self.url], stdin=export.stdout, check=True)
+        finish(export)
+        self.assertEqual(len(records_in(call(self.url, "export"))), 3002)
+
+    def test_a_jump_is_a_decimal_number(self):
+        call(self.url, "after-restore", "--by", "010", says="jump by 10;")
+        for wrong in "0", "-1", "0x10", "1e6":
+            call(self.url, "after-restore", "--by", wrong, code=64)
+
     def test_a_pause_that_is_left_over_is_named(self):  # contract 452
         call(self.url, "pause", "payroll")
         call(self.url, "import", "--overwrite", given=self.whole,
@@ -252,8 +266,22 @@ class Counters(unittest.TestCase):
         call(url, "import", given=export_of([record("a", token=high)], high))
         subprocess.run(set_back(url.split("?")[0], url.split("=")[-1]),
                        check=True, stdout=subprocess.DEVNULL)
-        self.assertGreater(last := token_of(url, "a"), high + 1000)
-        self.assertGreater(token_of(url), last)
+        self.assertGreater(last := token_of(url), high + 1000)
+        self.assertGreater(token_of(url, "a"), last)
+
+    def test_restores_of_tokens_from_redis_go_further_each_time(self):
+        url = new_url("sqlite")
+        file = Path(url.removeprefix("sqlite://"))
+        ahead = int(time.time() + 86400) * 10**6
+        call(url, "import", given=export_of([record("a")], ahead))
+        backups, last = [file.read_bytes()], token_of(url)
+        self.assertGreater(last, ahead + 10**13)
+        for index in 0, 1, 0:
+            file.write_bytes(backups[index])
+            call(url, "after-restore")
+            self.assertGreater(token := token_of(url), last)
+            backups.append(file.read_bytes())
+            last = token
 
     def test_sqlite_jumps(self):
         self.check("sqlite", lambda url, _: [

@@ -26,15 +26,17 @@ void take_value(reading& result, CLI::Option* option, const std::string& name,
 }
 
 /// Empty if it is a whole number.
-std::string number_problem(const std::string& text) {
+std::string number_problem(std::string& text) {
   std::int64_t number = 0;
   auto* end = text.data() + text.size();
   auto got = std::from_chars(text.data(), end, number);
   if (got.ec == std::errc::result_out_of_range)
     return fmt::format("{} is too large", printable(text));
-  return got.ec == std::errc{} && got.ptr == end
-           ? ""
-           : fmt::format("{} is not a whole number", printable(text));
+  if (got.ec != std::errc{} || got.ptr != end)
+    return fmt::format("{} is not a whole number", printable(text));
+  // CLI11 would read a leading zero as octal.
+  text = std::to_string(number);
+  return {};
 }
 
 } // namespace

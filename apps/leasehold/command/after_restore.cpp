@@ -32,6 +32,12 @@ int jump_tokens(const globals& flags, const jump_options& options) {
                                last));
     auto target = options.by != 0 ? last + options.by
                                   : restored_counter(source, table, last);
+    if (constexpr auto exact = std::int64_t{1} << 53;
+        last < exact && target >= exact)
+      fail(exit_code::usage,
+           fmt::format("token {} would be too large for the numbers of JSON; "
+                       "choose a smaller --by",
+                       target));
     table.raise_tokens(target);
     if (table.last_token() < target)
       refuse_store("its counter of tokens is missing; run `leasehold schema "
@@ -65,7 +71,6 @@ void add_after_restore(CLI::App& app, globals& flags, chosen& run) {
     ->add_option("--by", options.by,
                  "Jump by this much instead: more than the tokens issued since "
                  "the backup")
-    ->type_name("N")
     ->check(CLI::Range(std::int64_t{1}, longest_jump));
 }
 

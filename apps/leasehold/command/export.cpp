@@ -69,9 +69,12 @@ public:
     }
     if (auto last = from_.last_token(); last < internal::implausible_token)
       end_.last_token = std::max(end_.last_token, last);
-    if (is_move_ && from_.seal() != internal::moved_seal)
+    auto seal = from_.seal();
+    if (is_move_ && seal != internal::moved_seal)
       fail(exit_code::refused,
            "the store was unsealed during the move; repeat the command");
+    if (!seal.empty() && seal != internal::moved_seal)
+      refuse_store(explain_seal(seal));
     write_export_line(text_, end_);
     flush();
     return end_.records;

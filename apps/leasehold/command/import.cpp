@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include <cstring>
+#include <filesystem>
 
 namespace leasehold::app {
 
@@ -39,6 +40,35 @@ void check_whole_file(int fd, std::optional<export_reader>& from) {
   for (trial.read_head(); trial.next();)
     ; // it throws at the first fault
   ::lseek(fd, start, SEEK_SET);
+}
+
+/// Copies a pipe into a private file without a name, and reads that in its
+/// place. The pipe may be damaged, or come from the store that is to be
+/// cleared.
+void spool_pipe(int fd) {
+  if (::lseek(fd, 0, SEEK_CUR) >= 0)
+    return;
+  auto folder = std::filesystem::temp_directory_path();
+  auto name = (folder / "leasehold-import.XXXXXX").string();
+  const internal::descriptor copy{::mkostemp(name.data(), O_CLOEXEC)};
+  auto require = [&](bool is_done) {
+    if (!is_done)
+      throw std::system_error{errno, std::generic_category(),
+                              "--replace keeps a copy in " + folder.string()};
+  };
+  require(copy && ::unlink(name.c_str()) == 0);
+  std::vector<char> buffer(std::size_t{1} << 16);
+  while (auto size = ::read(fd, buffer.data(), buffer.size())) {
+    require(size > 0 || errno == EINTR);
+    for (ssize_t done = 0; done < size;) {
+      auto more = ::write(copy.get(), buffer.data() + done,
+                          static_cast<std::size_t>(size - done));
+      require(more > 0);
+      done += more;
+    }
+  }
+  require(::lseek(copy.get(), 0, SEEK_SET) == 0
+          && ::dup3(copy.get(), fd, O_CLOEXEC) >= 0);
 }
 
 void tell_imported(const globals& flags, const backend::store_source& source,
@@ -103,6 +133,8 @@ int import_store(const globals& flags, const import_options& options) {
   auto code = exit_code::bad_data;
   try {
     code = with_transfer(source, [&](internal::table_transfer& to) {
+      if (options.replaces)
+        spool_pipe(file.get());
       if (options.mode() != importer::mode::refuse)
         check_whole_file(file.get(), reader);
       auto& from = reader.emplace(file.get());
@@ -116,6 +148,8 @@ int import_store(const globals& flags, const import_options& options) {
         target.clear();
       else if (!head.is_move)
         target.jump_tokens(from.end().last_token);
+      else
+        target.keep_lead(from.end().last_token);
       target.unseal();
       if (options.rehearses)
         tell_rehearsed(flags, source, head.is_move, from.end().records);

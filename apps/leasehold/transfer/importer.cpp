@@ -3,6 +3,7 @@
 
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/random.hpp"
+#include "leasehold/session/token_jump.hpp"
 #include "leasehold/text/output.hpp"
 
 #include <fmt/format.h>
@@ -99,6 +100,15 @@ void importer::jump_tokens(std::int64_t last_token) {
   auto target = restored_counter(source_, to_, last_token);
   to_.raise_tokens(target);
   report_.jumped_by = target - last_token;
+}
+
+void importer::keep_lead(std::int64_t last_token) {
+  auto now_us = first_record(source_).now_us;
+  // With tokens=clock, the clock is to catch up with them soon.
+  if (!to_.runs_ahead() && internal::is_ahead_of(last_token, now_us)
+      && last_token < now_us + internal::long_lead_us
+      && source_.display().find("tokens=clock") == std::string::npos)
+    jump_tokens(last_token);
 }
 
 void importer::clear() {

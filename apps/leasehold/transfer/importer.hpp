@@ -33,7 +33,7 @@ struct import_report {
   /// When the export's records were last changed.
   std::int64_t latest_us = 0;
 
-  /// By how much the tokens have jumped; 0 after a move.
+  /// By how much the tokens have jumped.
   std::int64_t jumped_by = 0;
 };
 
@@ -57,6 +57,10 @@ public:
 
   /// The exported store may have gone on to issue tokens after `last_token`.
   void jump_tokens(std::int64_t last_token);
+
+  /// After a move. Tokens that are a little ahead of the clock, as those of
+  /// Redis are, go far ahead, so that a restore still knows them as such.
+  void keep_lead(std::int64_t last_token);
 
   /// Deletes all records.
   void clear();

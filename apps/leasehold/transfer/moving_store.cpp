@@ -75,8 +75,8 @@ record_survey survey_records(const backend::store_source& source) {
 std::int64_t restored_counter(const backend::store_source& source,
                               const internal::table_transfer& table,
                               std::int64_t last) {
-  return internal::jump_after_restore(last, first_record(source).now_us
-                                              + table.clock_lead_us());
+  return internal::jump_after_restore(last, first_record(source).now_us,
+                                      table.runs_ahead());
 }
 
 std::string explain_seal(std::string_view seal) {

@@ -148,6 +148,7 @@ private:
       unread, [](auto* x) { return changes_runs(*x->op); });
     if (may_draw)
       keys.push_back(table_.keys.token_offset());
+    auto issued = table_.options.issued.get();
     auto found = session_.get(keys);
     if (may_draw)
       take_offset(found.back());
@@ -165,7 +166,7 @@ private:
     }
     for (auto* x : unread)
       if (changes_runs(*x->op))
-        jump_if_behind(x->seen.stored.rec.number);
+        jump_if_behind(std::max(x->seen.stored.rec.number, issued));
     session_.settle(fresh);
     for (auto* x : unread)
       x->rests_on = task::basis::read;

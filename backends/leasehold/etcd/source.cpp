@@ -42,8 +42,13 @@ void take_parameters(url_reader& in, table& to) {
 }
 
 /// There is nothing to create. Connecting checks the login and its permission.
+/// The next grant compares its token with those of the first records.
 failure check_cluster(const std::shared_ptr<table>& on) {
-  auto found = make_store(on)->list({.limit = 1});
+  constexpr std::size_t sample_records = 64;
+  auto found = make_store(on)->list({.limit = sample_records});
+  for (auto& x : found.rows)
+    if (x.number < implausible_token)
+      on->options.issued.note(x.number);
   return {found.code, found.also, std::move(found.detail)};
 }
 

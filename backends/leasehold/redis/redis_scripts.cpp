@@ -138,6 +138,22 @@ local function is_other_server()
   return true
 end
 
+-- Makes the counter jump if it is behind the token of `owner`. One that is far
+-- below the clock is also compared with a sample of the other records.
+local function catch_up(last, owner)
+  local known = owner and tonumber(string.match(owner, '^%d+')) or 0
+  if last < now / 2 then
+    for _, each in ipairs(redis.call('HSCAN', KEYS[3], 0, 'COUNT', 64)[2]) do
+      local token = tonumber(string.match(each, '^%d+ %d+ %l* (%d+) ') or 0)
+      if token < 2^53 then known = math.max(known, token) end
+    end
+  end
+  if last >= known or known >= 2^53 then return false end
+  redis.call('SET', KEYS[1], text(math.max(known, now + clock_lead) + 1e6))
+  keep_lead(KEYS[1])
+  return true
+end
+
 -- The next token of a lease; nil if there is none left.
 local function draw(owner)
   local last = tonumber(redis.call('GET', KEYS[1]) or 0)
@@ -150,11 +166,7 @@ local function draw(owner)
   -- A jump would take the counter off the clock that others rely on.
   local mark = KEYS[1] .. ':clock'
   if other then lead = tonumber(redis.call('GET', mark) or lead) end
-  local known = owner and tonumber(string.match(owner, '^%d+')) or 0
-  if last < known and known < 2^53 then
-    -- The counter has been set back.
-    redis.call('SET', KEYS[1], text(math.max(known, now + clock_lead) + 1e6))
-    keep_lead(KEYS[1])
+  if catch_up(last, owner) then
     return redis.call('GET', KEYS[1])
   elseif last < now + lead then
     if lead > 0 then redis.call('SET', mark, text(lead)) end
@@ -336,8 +348,11 @@ function run.release(key, expires, exit, owner, mode, again, reason, note,
   return store(key, text(now - 1000), mode, owner)
 end
 
-function run.forget(key, expires)
+function run.forget(key, expires, _, owner)
   redis.call('HLEN', key) -- fails if it is not ours
+  -- From now on only the counter remembers the token.
+  local last = tonumber(redis.call('GET', KEYS[1]) or 0)
+  if last then catch_up(last, owner) end
   redis.call('ZREM', KEYS[2], key)
   redis.call('HDEL', KEYS[3], key)
   redis.call('DEL', key)
@@ -573,17 +588,17 @@ return {at, cursor}
 } // namespace
 
 std::string with_record_functions(std::string_view script) {
-  return ("local clock_lead = " + std::to_string(redis_clock_lead_us))
+  return ("local clock_lead = " + std::to_string(long_lead_us))
     .append(record_lua)
     .append(script);
 }
 
 std::vector<redis_script> lease_scripts(const table_options& options) {
   // `lead` is how far tokens are ahead of the clock.
-  auto settings
-    = "local kept_runs = " + std::to_string(options.history_runs)
-      + " local lead = "
-      + std::to_string(options.clock_tokens ? redis_clock_lead_us : 0) + ' ';
+  auto settings = "local kept_runs = " + std::to_string(options.history_runs)
+                  + " local lead = "
+                  + std::to_string(options.clock_tokens ? long_lead_us : 0)
+                  + ' ';
   auto whole = with_record_functions;
   using kind = redis_script::kind;
   return {{settings + whole(execute_lua), kind::confirmed},

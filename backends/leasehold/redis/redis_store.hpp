@@ -17,10 +17,6 @@
 
 namespace leasehold::internal {
 
-/// How far tokens are ahead of the clock with tokens=clock, and after a
-/// restore. That is beyond the jumps of a thousand restarts.
-inline constexpr std::int64_t redis_clock_lead_us = 100'000'000'000'000;
-
 struct redis_options : table_options {
   redis_group_ptr group;
 

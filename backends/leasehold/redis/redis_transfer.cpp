@@ -127,8 +127,8 @@ public:
     run(writing, {"raise", std::to_string(token)});
   }
 
-  std::int64_t clock_lead_us() const override {
-    return redis_clock_lead_us;
+  bool runs_ahead() const override {
+    return true;
   }
 
   void write(std::span<const named_record> all, bool) override {

@@ -75,9 +75,9 @@ public:
   /// that of an import.
   virtual void raise_tokens(std::int64_t token) = 0;
 
-  /// How far the store's tokens may be ahead of its clock by themselves.
-  virtual std::int64_t clock_lead_us() const {
-    return 0;
+  /// Whether the store's tokens can overtake its clock by themselves.
+  virtual bool runs_ahead() const {
+    return false;
   }
 
   // -- under the seal of an import --------------------------------------------

@@ -25,15 +25,27 @@ constexpr std::int64_t jump_past(std::int64_t known,
                                     : std::max(known, clock_us) + jump_margin;
 }
 
-/// The new value of a counter that a restore has set back to `last`. If that is
-/// ahead of the clock, the jump still grows with the time, so that a second
-/// restore of the same backup goes further than the first.
-constexpr std::int64_t jump_after_restore(std::int64_t last,
-                                          std::int64_t clock_us) noexcept {
+/// Tokens that may be ahead of the clock jump this far beyond it. That covers
+/// a thousand restarts of Redis, each of which adds a day.
+inline constexpr std::int64_t long_lead_us = 100'000'000'000'000;
+
+constexpr bool is_ahead_of(std::int64_t token, std::int64_t clock_us) noexcept {
   constexpr std::int64_t minute_us = 60'000'000;
-  return last > clock_us + minute_us && last < implausible_token
-           ? last + clock_us / 1000
-           : jump_past(last, clock_us);
+  return token > clock_us + minute_us && token < implausible_token;
+}
+
+/// The new value of a counter that a restore has set back to `last`. It follows
+/// from the time, so that each restore goes further than the one before.
+/// `runs_ahead` if the store's tokens can overtake its clock.
+constexpr std::int64_t jump_after_restore(std::int64_t last,
+                                          std::int64_t now_us,
+                                          bool runs_ahead) noexcept {
+  if (is_ahead_of(last, now_us + long_lead_us))
+    return last + now_us / 1000;
+  auto clock_us
+    = now_us + (runs_ahead || is_ahead_of(last, now_us) ? long_lead_us : 0);
+  // The margins of jumps must not add up.
+  return jump_past(last < clock_us + jump_margin ? 0 : last, clock_us);
 }
 
 } // namespace leasehold::internal

@@ -58,10 +58,34 @@ const soci::backend_factory& factory_of(const std::string& name) {
   return *all.try_emplace(name, name, "").first->second.get_factory();
 }
 
+/// SOCI 4.0 splits the string for PostgreSQL at each blank, also within quotes.
+/// A URI has none.
+std::string without_blanks(const std::string& backend, std::string text) {
+  constexpr int first_with_quotes = 400100;
+  std::string problem;
+  auto words = SOCI_VERSION < first_with_quotes && backend == "postgresql"
+                 ? parse_connection_string(backend + "://" + text, problem)
+                 : std::nullopt;
+  auto has_blank = [](auto& x) { return x.second.find(' ') != x.second.npos; };
+  if (!words || std::ranges::none_of(words->query, has_blank))
+    return text;
+  std::vector<std::string> parameters;
+  for (auto& [key, given] : words->query) {
+    std::size_t quote
+      = given.starts_with('\'') || given.starts_with('"') ? 1 : 0;
+    std::string value;
+    for (auto i = quote; i + quote < given.size(); ++i)
+      value += given[i] == '\\' ? given[++i] : given[i];
+    parameters.push_back(key + '=' + percent_encode(value));
+  }
+  return "postgresql://?" + join(parameters, "&");
+}
+
 /// Returns the server's message if it has refused the login.
 std::string open_by_name(soci::session& sql, const url& where,
                          const credentials& who) try {
-  sql.open(factory_of(where.hosts), connection_string(where, who));
+  sql.open(factory_of(where.hosts),
+           without_blanks(where.hosts, connection_string(where, who)));
   return {};
 
 } catch (const soci::soci_error& e) {
