@@ -118,7 +118,7 @@ BOOST_AUTO_TEST_CASE(batches_in_any_order_all_succeed_and_keep_tokens_small) {
     return all;
   };
   std::vector<std::future<std::vector<outcome>>> sessions;
-  for (unsigned seed : {1, 2, 3})
+  for (unsigned seed : {1u, 2u, 3u})
     sessions.push_back(std::async(std::launch::async, work, seed));
   for (auto& session : sessions)
     for (auto& got : session.get())
