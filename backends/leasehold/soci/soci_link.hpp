@@ -124,8 +124,7 @@ private:
     try {
       if (call_until(end_, [=, own = std::move(body), x = session_->table] {
             prepare(**x, writes, own);
-            is_decided->exchange(true) ? (*x)->sql->rollback()
-                                       : (*x)->sql->commit();
+            is_decided->exchange(true) ? (*x)->sql->rollback() : (*x)->commit();
           }))
         return {};
     } catch (const soci_failure& e) {

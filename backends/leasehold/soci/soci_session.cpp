@@ -129,6 +129,14 @@ void soci_session::begin(bool writes) {
     run(server.transaction_setup);
 }
 
+void soci_session::commit() {
+  sql->commit();
+  // A driver that has lost its connection while it freed a statement has no
+  // transaction left, and calls that a success.
+  if (dialect.backend == "odbc")
+    now();
+}
+
 void soci_session::roll_back() noexcept try {
   sql->rollback();
 

@@ -64,6 +64,9 @@ public:
 
   void begin(bool writes);
 
+  /// Returns only if the commit has reached the server.
+  void commit();
+
   /// Ends a transaction, also one that has failed.
   void roll_back() noexcept;
 
