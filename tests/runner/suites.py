@@ -16,12 +16,13 @@ MAIN = (
     r"simulation\.short",
 )
 
-#: Each repeats a test of --all, with another version or with other seeds.
+#: Each repeats a test of --all, with another version, client or seed.
 LONG = (
     r"(outage|order|sql_mysql|busy)\..*mysql84",
     r"(restore|replication|fleet_changes|transactions|python)\.(.*\.)?mysql",
     r".*\.(postgres18|valkey9|valkey_cluster|sqlite334)",
     r"released\.93212f4\.(build|beside\..*)", r"transfer",
+    r"(sql_faults\.soci\.odbc|full_disk\.soci\.postgres)",
     r".*\.long",
 )
 
