@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
+#include "leasehold/process/descriptor.hpp"
 #include "leasehold/support/descriptor.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/output.hpp"
@@ -60,12 +61,9 @@ void spool_pipe(int fd) {
   std::vector<char> buffer(std::size_t{1} << 16);
   while (auto size = ::read(fd, buffer.data(), buffer.size())) {
     require(size > 0 || errno == EINTR);
-    for (ssize_t done = 0; done < size;) {
-      auto more = ::write(copy.get(), buffer.data() + done,
-                          static_cast<std::size_t>(size - done));
-      require(more > 0);
-      done += more;
-    }
+    auto count = static_cast<std::size_t>(std::max<ssize_t>(size, 0));
+    errno = process::write_all(copy, {buffer.data(), count});
+    require(errno == 0);
   }
   require(::lseek(copy.get(), 0, SEEK_SET) == 0
           && ::dup3(copy.get(), fd, O_CLOEXEC) >= 0);

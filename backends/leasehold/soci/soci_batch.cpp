@@ -98,7 +98,7 @@ private:
     if (op.kind == op_kind::acquire)
       add_state(op, before, got);
     if (!rec.exists())
-      keep_counter_ahead(table_, before.number);
+      table_.keep_counter_ahead(before.number);
     if (rec == before)
       table_.touch(op.work_id);
     else
@@ -136,21 +136,12 @@ private:
 
 } // namespace
 
-void keep_counter_ahead(soci_table& table, std::int64_t token) {
-  if (token >= implausible_token || table.counter(false).number >= token)
-    return;
-  if (auto found = table.counter(true); found.number < token)
-    table.put_counter({found.seal, jump_past(token, table.now())});
-}
-
 std::vector<outcome> soci_batch::run() && {
   link_.begin_call();
   for (auto& op : ops_)
     results_.push_back(check(op, options_.max_state_bytes));
-  for (auto part : backend::split_by_work_id(ops_)) {
-    std::erase_if(part, [this](auto i) { return !results_[i].ok(); });
+  for (auto& part : backend::split_by_work_id(ops_))
     run_part(part);
-  }
   return std::move(results_);
 }
 

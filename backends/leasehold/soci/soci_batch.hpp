@@ -41,8 +41,4 @@ private:
   indexes deferred_;
 };
 
-/// Call it before a record with this token is deleted, after which only the
-/// counter remembers it.
-void keep_counter_ahead(soci_table& table, std::int64_t token);
-
 } // namespace leasehold::internal

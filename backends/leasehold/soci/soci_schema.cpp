@@ -99,9 +99,7 @@ schema_report report_on(soci_link& link, const soci_options& options) {
 bool repair_counter(soci_table& x) {
   if (!x.find_counter(true))
     x.run(soci_schema(x.dialect, x.options.table).back());
-  auto found = x.counter(true);
-  if (auto highest = highest_sampled_token(x); found.number < highest)
-    x.put_counter({found.seal, jump_past(highest, x.now())});
+  x.keep_counter_ahead(highest_sampled_token(x));
   return true;
 }
 

@@ -127,9 +127,8 @@ source_parts configure_soci(const std::string& text,
               "parameter, as in \"db=leases.db table=jobs\"");
   // The client would go on in a new session, without the locks of the old one.
   if (std::erase_if(in.query, [](auto& x) { return x.first == "reconnect"; }))
-    options.url_warning
-      = "reconnect= has no effect, because the store connects "
-        "again by itself; remove it from the URL";
+    options.url_warning = "reconnect= has no effect, because the store "
+                          "connects again by itself; remove it from the URL";
   // The session of an import has more time than other calls.
   for (auto& word : split_list(
          with_timeouts(of.defaults, apply_timeout(given.timeout)), ' '))

@@ -134,7 +134,7 @@ private:
       result.first = id + '\0';
       std::set<std::string> busy;
       if (is_swept(id, rec, query, now) && x.lock({id}, busy)[id] == rec) {
-        keep_counter_ahead(x, rec.number);
+        x.keep_counter_ahead(rec.number);
         x.put(id, {}, false);
         ++result.second;
       }

@@ -79,6 +79,13 @@ void soci_table::put_counter(const sealable_counter& x) {
       + "' where lease_key = '0'");
 }
 
+void soci_table::keep_counter_ahead(std::int64_t token) {
+  if (token >= implausible_token || counter(false).number >= token)
+    return;
+  if (auto found = counter(true); found.number < token)
+    put_counter({found.seal, jump_past(token, now())});
+}
+
 std::map<std::pair<std::string, int>, soci_table::piece>
 soci_table::read_pieces(const std::string& where, std::int64_t state_limit) {
   std::map<std::pair<std::string, int>, piece> found;

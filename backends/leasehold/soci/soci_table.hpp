@@ -35,6 +35,10 @@ public:
 
   void put_counter(const sealable_counter& x);
 
+  /// Makes the counter jump if it is behind a record's token. Call it before
+  /// that record is deleted, after which only the counter remembers the token.
+  void keep_counter_ahead(std::int64_t token);
+
   records get(const std::vector<std::string>& work_ids, bool locks,
               std::int64_t state_limit = 0);
 

@@ -5,13 +5,11 @@
 #include "leasehold/sql/sqlite_file.hpp"
 
 #include <fcntl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <chrono>
 #include <cstring>
-#include <filesystem>
 #include <string_view>
 #include <system_error>
 #include <thread>
@@ -122,11 +120,9 @@ void first_lines_in_sql(sqlite_api::sqlite3_context* call, int,
 
 failure explain_fault(const std::exception& e, const sqlite_options& options,
                       bool in_commit) {
-  if (auto ours = dynamic_cast<const sqlite_refusal*>(&e))
-    return {ec::store_failed, ours->also, ours->what()};
   if (auto* ours = dynamic_cast<const session_error*>(&e);
       ours != nullptr && ours->code == ec::store_failed)
-    return {ours->code, ours->also, ours->what()};
+    return {ours->code, ours->also, std::string{"SQLite: "} + ours->what()};
   if (auto known = dynamic_cast<const soci::sqlite3_soci_error*>(&e))
     return classify(known->result(), known->get_error_message(), in_commit,
                     options);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/session/session_error.hpp"
 #include "leasehold/sql/details.hpp"
 #include "leasehold/sqlite/sqlite_api.hpp"
 #include "leasehold/sqlite/sqlite_store.hpp"
@@ -10,20 +11,9 @@
 #include <exception>
 #include <optional>
 #include <random>
-#include <stdexcept>
 #include <string>
 
 namespace leasehold::internal {
-
-/// A `store_failed` that we detect, rather than SQLite.
-struct sqlite_refusal : std::runtime_error {
-  sqlite_refusal(ec cause, const std::string& detail)
-    : std::runtime_error("SQLite: " + detail), also(cause) {
-    // nop
-  }
-
-  ec also;
-};
 
 /// Classifies an exception. The only place that interprets result codes.
 failure explain_fault(const std::exception& e, const sqlite_options& options,

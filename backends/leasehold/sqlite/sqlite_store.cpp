@@ -325,10 +325,10 @@ private:
     sql_->prepare("count_counters").run();
     if (sql_->row.count != 0)
       return false;
-    throw sqlite_refusal{ec::schema_missing,
-                         "table " + options_.table.quoted_sequence()
-                           + " is empty; run "
-                           + apply_command(options_.display)};
+    throw session_error{ec::store_failed, ec::schema_missing,
+                        "table " + options_.table.quoted_sequence()
+                          + " is empty; run "
+                          + apply_command(options_.display)};
   }
 
   /// Not an exception: operations that need no token continue.
