@@ -236,6 +236,7 @@ BOOST_AUTO_TEST_CASE(a_missing_permission_is_named_in_any_language) {
   BOOST_TEST(found.code == ec::store_failed);
   for (std::string action : {"insert", "update", "delete"})
     BOOST_TEST(has(found.detail, "this user may not " + action), found.detail);
+  BOOST_TEST(!has(reader.inspect().detail, "widen"));
   BOOST_TEST(reader.open()->list({}).detail == "");
 }
 

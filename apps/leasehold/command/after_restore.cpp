@@ -31,7 +31,8 @@ int jump_tokens(const globals& flags, const jump_options& options) {
                                "maximum; correct it if it was set by accident",
                                last));
     auto target = options.by != 0 ? last + options.by
-                                  : restored_counter(source, table, last);
+                                  : internal::jump_after_restore(
+                                    last, first.now_us, table.runs_ahead());
     if (constexpr auto exact = std::int64_t{1} << 53;
         last < exact && target >= exact)
       fail(exit_code::usage,

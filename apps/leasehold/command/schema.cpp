@@ -140,8 +140,7 @@ dialect guard_dialect(const globals& flags, const std::string& name) {
          fmt::format("store {} is no SQL database; name that of your table "
                      "with --dialect postgresql, mariadb, mysql or sqlite",
                      source.display()));
-  if (!flags.quiet
-      && source.display().find("tokens=clock") == std::string::npos)
+  if (!flags.quiet && !has_clock_tokens(source))
     complain(source, "if it is ever recreated or restored, its tokens go back "
                      "and the guard refuses them; add tokens=clock to its URL");
   return *kind;

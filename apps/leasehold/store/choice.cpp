@@ -170,6 +170,10 @@ std::string store_flags(const globals& flags) {
                                    : result + " -s " + shell_word(flags.store);
 }
 
+bool has_clock_tokens(const backend::store_source& source) {
+  return source.display().find("tokens=clock") != std::string::npos;
+}
+
 bool has_fencing_tokens(const backend::store_source& source) {
   return source.display().find("layout=locks") == std::string::npos;
 }

@@ -53,4 +53,7 @@ std::string store_flags(const globals& flags);
 /// plain locks do not.
 bool has_fencing_tokens(const backend::store_source& source);
 
+/// Whether the store was opened with tokens=clock.
+bool has_clock_tokens(const backend::store_source& source);
+
 } // namespace leasehold::app

@@ -4,6 +4,7 @@
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/random.hpp"
 #include "leasehold/session/token_jump.hpp"
+#include "leasehold/store/choice.hpp"
 #include "leasehold/text/output.hpp"
 
 #include <fmt/format.h>
@@ -67,7 +68,6 @@ void importer::prepare(const globals& flags, mode how) {
 
 void importer::fill(export_reader& from, transfer_progress progress) {
   constexpr std::size_t batch_bytes = 1 << 20;
-  auto now_us = first_record(source_).now_us;
   std::future<void> written;
   for (auto has_more = true; has_more;) {
     std::vector<internal::named_record> batch;
@@ -77,8 +77,8 @@ void importer::fill(export_reader& from, transfer_progress progress) {
       auto x = from.next();
       has_more = x.has_value();
       // The clock of the old store may have been ahead.
-      if (x && !x->is_held && x->rec.is_held(now_us))
-        x->rec.expires_us = now_us - 1000;
+      if (x && !x->is_held && x->rec.is_held(now_us_))
+        x->rec.expires_us = now_us_ - 1000;
       if (x) {
         report_.latest_us = std::max(report_.latest_us, x->rec.updated_us);
         batch.push_back(std::move(*x));
@@ -97,17 +97,17 @@ void importer::fill(export_reader& from, transfer_progress progress) {
 
 void importer::jump_tokens(std::int64_t last_token) {
   require_own_seal();
-  auto target = restored_counter(source_, to_, last_token);
+  auto target = internal::jump_after_restore(
+    last_token, first_record(source_).now_us, to_.runs_ahead());
   to_.raise_tokens(target);
   report_.jumped_by = target - last_token;
 }
 
 void importer::keep_lead(std::int64_t last_token) {
-  auto now_us = first_record(source_).now_us;
   // With tokens=clock, the clock is to catch up with them soon.
-  if (!to_.runs_ahead() && internal::is_ahead_of(last_token, now_us)
-      && last_token < now_us + internal::long_lead_us
-      && source_.display().find("tokens=clock") == std::string::npos)
+  if (!to_.runs_ahead() && internal::is_ahead_of(last_token, now_us_)
+      && last_token < now_us_ + internal::long_lead_us
+      && !has_clock_tokens(source_))
     jump_tokens(last_token);
 }
 
@@ -123,8 +123,10 @@ void importer::unseal() {
   seal_.clear();
 }
 
-bool importer::require_room(mode how, bool may_have_holders) const {
-  auto rows = first_record(source_).rows;
+bool importer::require_room(mode how, bool may_have_holders) {
+  auto first = first_record(source_);
+  auto& rows = first.rows;
+  now_us_ = first.now_us;
   if (rows.empty())
     return false;
   if (how == mode::refuse)

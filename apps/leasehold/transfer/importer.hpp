@@ -78,7 +78,7 @@ public:
 
 private:
   /// Returns whether the store has records.
-  bool require_room(mode how, bool may_have_holders) const;
+  bool require_room(mode how, bool may_have_holders);
 
   void put_seal(std::string_view kind);
 
@@ -93,6 +93,8 @@ private:
   const backend::store_source& source_;
   internal::table_transfer& to_;
   std::string seal_;
+  /// The time of the store when the import began.
+  std::int64_t now_us_ = 0;
   bool has_records_ = false;
   std::int64_t last_token_ = 0;
   import_report report_;

@@ -72,13 +72,6 @@ record_survey survey_records(const backend::store_source& source) {
   return result;
 }
 
-std::int64_t restored_counter(const backend::store_source& source,
-                              const internal::table_transfer& table,
-                              std::int64_t last) {
-  return internal::jump_after_restore(last, first_record(source).now_us,
-                                      table.runs_ahead());
-}
-
 std::string explain_seal(std::string_view seal) {
   return seal == internal::moved_seal
            ? "it is sealed by `leasehold export --move`, and grants no leases; "

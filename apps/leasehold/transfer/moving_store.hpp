@@ -36,11 +36,6 @@ struct record_survey {
 /// Reads all records.
 record_survey survey_records(const backend::store_source& source);
 
-/// The counter of tokens for a store that has forgotten those after `last`.
-std::int64_t restored_counter(const backend::store_source& source,
-                              const internal::table_transfer& table,
-                              std::int64_t last);
-
 /// Why a store with this seal grants no leases, and the next step.
 std::string explain_seal(std::string_view seal);
 

@@ -4,6 +4,7 @@
 // changed meanwhile. Those that have take another round.
 #include "leasehold/etcd/batch.hpp"
 
+#include "leasehold/session/store_call.hpp"
 #include "leasehold/session/token_jump.hpp"
 
 #include <set>
@@ -29,10 +30,6 @@ bool extends(const operation& op) noexcept {
 bool changes_runs(const operation& op) noexcept {
   return op.kind == op_kind::acquire || op.kind == op_kind::fence
          || op.is_annotation();
-}
-
-bool only_reads(const operation& op) noexcept {
-  return op.kind == op_kind::read && !op.is_annotation();
 }
 
 /// One operation on its way.
@@ -72,8 +69,8 @@ public:
     x.wants_extra
       = op.kind == op_kind::acquire
           ? is_alone
-          : changes_runs(op) || (only_reads(op) && !op.may_defer_state());
-    if (!changes_runs(op) && !only_reads(op))
+          : changes_runs(op) || (is_plain_read(op) && !op.may_defer_state());
+    if (!changes_runs(op) && !is_plain_read(op))
       if (auto known = table_.seen.find(op.work_id)) {
         x.seen = std::move(*known);
         x.rests_on = task::basis::remembered;
@@ -141,8 +138,8 @@ private:
       unread.push_back(&x);
       keys.push_back(table_.keys.lease(id));
       if (x.wants_extra)
-        keys.push_back(only_reads(*x.op) ? table_.keys.state(id)
-                                         : table_.keys.runs(id));
+        keys.push_back(is_plain_read(*x.op) ? table_.keys.state(id)
+                                            : table_.keys.runs(id));
     }
     auto may_draw = std::ranges::any_of(
       unread, [](auto* x) { return changes_runs(*x->op); });
@@ -221,7 +218,7 @@ private:
     auto defers = op.may_defer_state()
                   && std::cmp_greater(rec.external_state_bytes, inline_limit_);
     auto lacks_extra = lacks_runs
-                       || (only_reads(op) && !x.wants_extra && !defers
+                       || (is_plain_read(op) && !x.wants_extra && !defers
                            && rec.external_state_bytes != 0);
     if (is_ok ? lacks_extra : x.rests_on == task::basis::remembered) {
       x.wants_extra = lacks_extra;
@@ -230,10 +227,10 @@ private:
     }
     if (is_ok && defers)
       x.result->defer_state(rec.external_state_bytes);
-    else if (is_ok && only_reads(op) && !x.extra.empty())
+    else if (is_ok && is_plain_read(op) && !x.extra.empty())
       x.result->previous.state = std::move(x.extra);
     x.is_done
-      = !is_ok || only_reads(op) || (op.is_annotation() && !rec.exists());
+      = !is_ok || is_plain_read(op) || (op.is_annotation() && !rec.exists());
     return !x.is_done;
   }
 

@@ -116,6 +116,10 @@ inline bool ends_listing(const list_query& query, const listing& result,
   return !selected || (query.limit != 0 && result.rows.size() == query.limit);
 }
 
+inline bool is_plain_read(const backend::operation& op) noexcept {
+  return op.kind == op_kind::read && !op.is_annotation();
+}
+
 /// Why a SQL statement failed, and how to recover.
 struct statement_fault {
   failure why;
@@ -131,6 +135,11 @@ struct statement_fault {
 
   /// The wait for a row lock timed out.
   bool locked_row = false;
+
+  /// A lasting failure without a known cause is usually a missing privilege.
+  bool is_denial() const noexcept {
+    return why.code == ec::store_failed && why.also == ec::none && !bad_row;
+  }
 };
 
 /// The time limit that all requests of one call share.

@@ -14,10 +14,6 @@ bool draws_token(const operation& op) {
   return op.kind == op_kind::acquire || op.kind == op_kind::fence;
 }
 
-bool is_plain_read(const operation& op) {
-  return op.kind == op_kind::read && !op.is_annotation();
-}
-
 /// One transaction. Without `writes` it takes no lock, and only its refusals
 /// and reads count.
 class soci_transaction {

@@ -46,11 +46,10 @@ public:
     auto is_old = session_ != nullptr;
     auto fault = attempt(writes, own);
     auto& why = fault.why;
-    auto is_denied
-      = why.code == ec::store_failed && why.also == ec::none && !fault.bad_row;
     // Only a call shows that an idle connection has ended.
-    if (is_denied ? login_->renews_after_denial(denied_at_)
-                  : is_old && fault.reconnect && why.code == ec::unavailable) {
+    if (fault.is_denial()
+          ? login_->renews_after_denial(denied_at_)
+          : is_old && fault.reconnect && why.code == ec::unavailable) {
       fault = attempt(writes, own);
       opener_.end_pause();
     }

@@ -23,20 +23,17 @@ std::int64_t highest_sampled_token(soci_table& x) {
 }
 
 /// Runs a statement, and rolls it back.
-failure rehearse(soci_table& x, const std::function<void()>& statement) {
-  failure result;
+statement_fault rehearse(soci_table& x,
+                         const std::function<void()>& statement) {
+  statement_fault result;
   try {
     statement();
     x.roll_back();
   } catch (const soci::soci_error& e) {
-    result = x.diagnose(e).why;
+    result = x.diagnose(e);
   }
   x.begin(false);
   return result;
-}
-
-bool is_denial(const failure& why) {
-  return why.code == ec::store_failed && why.also == ec::none;
 }
 
 /// No query covers all sources of privileges, so these statements match no row.
@@ -46,11 +43,11 @@ std::vector<std::string> denied_actions(soci_table& x) {
        {"insert into {table} select * from {table} where 1 = 0",
         "update {table} set lease_size = 0 where 1 = 0",
         "delete from {table} where 1 = 0"}) {
-    auto why = rehearse(x, [&] { x.run(x.filled(text)); });
+    auto fault = rehearse(x, [&] { x.run(x.filled(text)); });
     // A replica or a lock hides the answer.
-    if (is_outage(why.code))
+    if (is_outage(fault.why.code))
       break;
-    if (is_denial(why))
+    if (fault.is_denial())
       result.push_back(text.substr(0, text.find(' ')));
   }
   return result;
@@ -153,8 +150,11 @@ void add_missing_promises(const soci_table& x, std::vector<std::string>& to) {
 
 failure inspect_server(soci_table& x) {
   auto is_whole = true;
-  auto why = rehearse(x, [&] { is_whole = x.keeps_full_rows(); });
-  if (!is_whole || (!why.ok() && !is_outage(why.code)))
+  auto why = rehearse(x, [&] { is_whole = x.keeps_full_rows(); }).why;
+  auto is_refused = !why.ok() && !is_outage(why.code);
+  if (is_refused && !denied_actions(x).empty())
+    return why;
+  if (!is_whole || is_refused)
     return {ec::store_failed, ec::config_invalid,
             "SOCI: table " + x.options.table.plain() + " and its driver "
               + "do not keep " + std::to_string(x.dialect.piece)

@@ -179,7 +179,7 @@ std::string soci_session::advice_on(statement_fault& fault) {
     return "; look for an open transaction, or a backup that locks the table";
   if (fault.reconnect && has_row(server.is_replica))
     return "; the server is a replica; name its primary in the URL";
-  if (why.code == ec::store_failed && why.also == ec::none && !fault.bad_row)
+  if (fault.is_denial())
     return "; check that the user may select, insert, update and delete in "
            "table "
            + options.table.plain() + ", and apply the schema as its owner";

@@ -193,8 +193,9 @@ class CommandLine(worlds.ProgramTest):
                      "sqlite:///x.db?table=sqlite_x", store=False)
 
     def test_paths_that_are_no_store(self):
-        self.refuses(78, ["is not a file but a directory"], "list", "-s",
-                     f"sqlite://{self.world.folder}", store=False)
+        self.refuses(78, ["SQLite: /", "is not a file but a directory"],
+                     "list", "-s", f"sqlite://{self.world.folder}",
+                     store=False)
         self.refuses(78, ["does not exist; create it first"], "schema",
                      "apply", "-s", f"sqlite://{self.world.folder}/no/l.db",
                      store=False)
