@@ -24,6 +24,7 @@ struct client_state {
   static constexpr auto if_gone = " is closed; open a new one";
 
   blocking::client leases;
+  blocking::store_factory open_session;
   std::string table;
   std::string store;
   std::size_t max_state_bytes;

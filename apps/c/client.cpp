@@ -9,6 +9,7 @@
 #include "log.hpp"
 #include "steps.hpp"
 
+#include <array>
 #include <cstdlib>
 #include <future>
 
@@ -53,7 +54,10 @@ client_state open_client(const char* url, const leasehold_options& given) {
     store.why.detail += ", or open it with schema=\"apply\"";
   auto open = blocking::internal::factory_of(std::move(store));
   return {blocking::client{open, blocking::internal::complete(source, options)},
-          source.table(), std::string{source.kind()}, options.max_state_bytes,
+          open,
+          source.table(),
+          std::string{source.kind()},
+          options.max_state_bytes,
           options.observer};
 }
 
@@ -168,5 +172,21 @@ int leasehold_find_holder(leasehold_client* client, const char* work_id,
     out.left = real_seconds{got.left}.count();
     got.holder_id.copy(out.id, sizeof out.id - 1);
     got.contact.copy(out.contact, sizeof out.contact - 1);
+  });
+}
+
+int leasehold_break(leasehold_client* client, const char* work_id) {
+  return guarded([&] {
+    auto owner = clients::get(client);
+    auto work = text("work_id", work_id);
+    auto holder = owner->leases.find_holder(work).value();
+    if (!holder.held())
+      return;
+    auto fence = backend::operation::fence(
+      internal::token_access::make(work, holder.holder_id, holder.number, 0));
+    auto got = owner->open_session()->execute(std::array{fence}).front();
+    // A refused token means that the lease has ended meanwhile.
+    if (got.code != ec::none && got.code != ec::fenced)
+      refuse(got.detail, got.code);
   });
 }

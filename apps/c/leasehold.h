@@ -105,6 +105,11 @@ typedef struct leasehold_holder {
 int leasehold_find_holder(leasehold_client* client, const char* work_id,
                           leasehold_holder* holder);
 
+/** Ends the lease of any holder at once, for tests of a loss. That holder finds
+ * out at its next renewal or checkpoint, and may work beside its successor
+ * until then. Does nothing if nobody holds the lease. Since 0.4.0. */
+int leasehold_break(leasehold_client* client, const char* work_id);
+
 /* -- getting a lease ------------------------------------------------------- */
 
 /** As leasehold_options. */

@@ -197,6 +197,8 @@ private:
     };
     auto spec = plan_.spec(job_);
     add_lease_variables(spec, job_, plan_.has_tokens);
+    spec.environment.emplace_back("LEASEHOLD_AFRESH",
+                                  plan_.is_afresh ? "1" : "");
     spec.state = job_.found.state;
     spec.window = job_.window;
     if (plan_.keeps_stderr)

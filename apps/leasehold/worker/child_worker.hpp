@@ -74,6 +74,8 @@ struct child_plan {
   duration late_after{0};
   /// False for tables of plain locks, whose tokens are random.
   bool has_tokens = true;
+  /// Whether a success clears the checkpoint.
+  bool is_afresh = false;
   /// See used_as_lock.
   bool is_lock = false;
   /// The least time between two checkpoints.

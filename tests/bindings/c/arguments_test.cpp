@@ -139,6 +139,7 @@ BOOST_AUTO_TEST_CASE(missing_oversized_and_malformed_work_ids_are_refused) {
     BOOST_TEST(invalid(acquire(name, with(&leasehold_terms::places, 2))));
     BOOST_TEST(invalid(leasehold_lead(client, name, &job, &grant)));
     BOOST_TEST(invalid(leasehold_find_holder(client, name, &holder)));
+    BOOST_TEST(invalid(leasehold_break(client, name)));
   };
   check(nullptr);
   check("");

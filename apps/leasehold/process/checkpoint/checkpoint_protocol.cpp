@@ -204,12 +204,14 @@ parsed_request parse_request(std::string_view line,
     return refused(exits::usage, "op is missing");
   if (*members.op == "put")
     return parse_put(members, max_state_bytes);
-  if (*members.op != "get" && *members.op != "window")
+  if (*members.op != "get" && *members.op != "window" && *members.op != "fail")
     return refused(exits::usage,
-                   "unknown op; the valid ops are put, get and window");
+                   "unknown op; the valid ops are put, get, window and fail");
   if (members.state || members.state_base64 || members.progress)
     return refused(exits::usage, "only put takes a state or progress");
-  auto op = *members.op == "get" ? checkpoint_op::get : checkpoint_op::window;
+  auto op = *members.op == "get"    ? checkpoint_op::get
+            : *members.op == "fail" ? checkpoint_op::fail
+                                    : checkpoint_op::window;
   return {child_request{op, std::nullopt}, {}};
 }
 
@@ -225,6 +227,8 @@ std::string format_request(const child_request& request) {
              + "\"}\n";
     case checkpoint_op::window:
       return "{\"op\":\"window\"}\n";
+    case checkpoint_op::fail:
+      return "{\"op\":\"fail\"}\n";
     default:
       return "{\"op\":\"get\"}\n";
   }
