@@ -15,7 +15,7 @@ async def send_reminders(leases: leasehold.Leases) -> None:
         try:
             async with leases.lead("reminders") as job:
                 while await job.sleep(1):
-                    number = (job.state or 0) + 1
+                    number = (await job.read_state() or 0) + 1
                     print(f"reminder {number}", flush=True)
                     await job.checkpoint(number)
         except leasehold.Stopped:
@@ -28,9 +28,10 @@ async def send_reminders(leases: leasehold.Leases) -> None:
 @asynccontextmanager
 async def lifespan(app: FastAPI) -> AsyncIterator[None]:
     leases = leasehold.open(schema="apply", lazy=True)
+    leases.stop_on_signal()
     task = asyncio.create_task(send_reminders(leases))
     yield
-    await asyncio.to_thread(leases.shutdown)
+    await asyncio.to_thread(leases.shutdown, timeout=None)
     await task
 
 

@@ -26,9 +26,10 @@ def send_reports(leases: leasehold.Leases) -> None:
 
 def post_worker_init(worker: Any) -> None:
     worker.leases = leasehold.open(schema="apply", lazy=True)
+    worker.leases.stop_on_signal()
     threading.Thread(target=send_reports, args=[worker.leases]).start()
 
 
 def worker_exit(server: Any, worker: Any) -> None:
     if hasattr(worker, "leases"):
-        worker.leases.shutdown()
+        worker.leases.shutdown(timeout=None)  # gunicorn sets the limit.

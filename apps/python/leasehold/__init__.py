@@ -24,6 +24,8 @@ else:
     def __dir__() -> list[str]:
         return sorted({*globals(), *__all__})
 
+__version__ = "0.4.0"
+
 open = Leases
 
 __all__ = ["AsyncJob", "Error", "Hold", "Holder", "Job", "LeaseHeld",

@@ -2,114 +2,44 @@
 """A job under asyncio. Imported late, since asyncio takes long to load."""
 
 import asyncio
-import inspect
 import os
 import queue
 import sys
 import threading
+import weakref
 from contextlib import (ExitStack, asynccontextmanager, contextmanager,
-                        nullcontext, suppress)
+                        nullcontext)
 from datetime import timedelta
-from typing import Any, AsyncIterator, Callable, Coroutine, Iterator
+from typing import TYPE_CHECKING, Any, AsyncIterator, Iterator
 
+from ._awaiting import (Call, Done, await_event, is_unstarted,
+                        mark_as_coroutine, on_own_thread, shield_from_anyio,
+                        watching)
 from ._errors import LeaseLost, error
 from ._job import ENDED, BaseJob, encode
 from ._library import in_seconds
-from ._run import (ON_ANSWER, ON_LOSS, ON_STOP, ON_TIME_LIMIT, Patience,
-                   Request, Run)
+from ._log import WARNING, log
+from ._run import (ABANDONED, ON_ANSWER, ON_LOSS, ON_STOP, ON_TIME_LIMIT,
+                   Grant, Patience, Request, Run)
+from ._state import is_on_event_loop
+
+if TYPE_CHECKING:
+    from ._drivers import Driver
 
 #: A task is cancelled this long before its window ends, since timers are late.
 LEAD_SECONDS = 0.01
 
-#: How long `state` may block the loop if a change is unlikely.
-STATE_SECONDS = 0.25
 
-
-@contextmanager
-def watching(run: Run, event: int, then: Callable[[], None]) -> Iterator[None]:
-    """Lets the loop call `then` at the event, once."""
-    loop = asyncio.get_running_loop()
-    descriptor, process = run.watch(event), os.getpid()
-
-    def on_readable() -> None:
-        loop.remove_reader(descriptor)
-        then()
-
-    try:
-        loop.add_reader(descriptor, on_readable)
-        yield
-    finally:
-        if os.getpid() == process:  # A forked child shares the selector.
-            loop.remove_reader(descriptor)
-        os.close(descriptor)
-
-
-async def await_event(run: Run, event: int,
-                      seconds: float = float("inf")) -> None:
-    has_come = asyncio.Event()
-    with watching(run, event, has_come.set), suppress(TimeoutError):
-        async with asyncio.timeout(seconds):
-            await has_come.wait()
-
-
-def shield_from_anyio() -> Any:
-    """anyio would cancel the task again in each turn of the loop."""
-    anyio = sys.modules.get("anyio")
-    return anyio.CancelScope(shield=True) if anyio else nullcontext()
-
-
-async def prepare(request: Request) -> None:
-    """On a thread of its own, since an outage would fill the loop's pool."""
-    loop, patience = asyncio.get_running_loop(), Patience()
-    is_done, problems = asyncio.Event(), []
-
-    def work() -> None:
-        try:
-            request.prepare(patience)
-        except Exception as problem:
-            problems.append(problem)
-        with suppress(RuntimeError):  # The loop is closed.
-            loop.call_soon_threadsafe(is_done.set)
-
-    threading.Thread(target=work, daemon=True).start()
-    try:
-        await is_done.wait()
-    finally:
-        patience.end()
-    if problems:
-        raise problems[0]
-
-
-class Done(Coroutine[Any, Any, None]):
-    """The result of a call that is complete, whether it is awaited or not."""
-
-    def send(self, value: Any) -> None:
-        raise StopIteration
-
-    def throw(self, problem: Any, *_: Any) -> None:
-        raise problem
-
-    def close(self) -> None:
-        pass
-
-    def __await__(self) -> Any:
-        return iter(())
-
-
-def mark_as_coroutine(function: Any) -> None:
-    """Mocks and adapters look for this mark."""
-    if mark := getattr(inspect, "markcoroutinefunction", None):
-        mark(function)
-    else:
-        function._is_coroutine = vars(asyncio.coroutines)["_is_coroutine"]
+class CancelledByLoss(asyncio.CancelledError):
+    """Stands in for the cancellation where the task cannot be suspended."""
 
 
 class AsyncJob(BaseJob):
     """The lease of an `async with` block. A loss cancels the task, and the
     block then raises LeaseLost. The calls are those of Job."""
 
-    def __init__(self, run: Run) -> None:
-        super().__init__(run)
+    def __init__(self, request: Request, run: Run, grant: Grant) -> None:
+        super().__init__(request, run, grant)
         self._loop = asyncio.get_running_loop()
         self._task = asyncio.current_task()  # Until a loss cancels it.
         self._cancels: list[tuple[str, str]] = []
@@ -118,58 +48,39 @@ class AsyncJob(BaseJob):
         # An executor would refuse the release once the main thread has ended.
         self._calls: queue.SimpleQueue[Any] = queue.SimpleQueue()
         self._unanswered: set[Patience] = set()
-        self._has_shown_state = False
+        self._last_call: Call | None = None  # Which has yet to be awaited.
+        self._has_warned_of_await = False
         threading.Thread(target=self._serve, daemon=True).start()
 
-    @property
-    def raw_state(self) -> bytes:
-        state, self._has_shown_state = super().raw_state, True
-        return state
-
-    async def checkpoint(self, state: object) -> None:
-        data = encode(state)
-        async with self._cancelling_first():
-            await self._ask(self._store_unless_cancelled, data)
+    def checkpoint(self, state: object) -> Call:
+        return self._expect_await(self._checkpoint(state))
 
     def checkpoint_in(self, connection: Any, state: object, *,
-                      table: str | None = None) -> Coroutine[Any, Any, None]:
-        """A thread without a loop, as of `to_thread`, needs no `await`."""
+                      table: str | None = None) -> Call:
+        """On a blocking connection the call is complete when it returns, so it
+        needs no `await`."""
         from ._frameworks import driver_of
-        if (asyncio._get_running_loop()
-                or (driver := driver_of(connection)).is_async):
-            return self._checkpoint_in(connection, state, table)
-        if self._unanswered and not self._loss:
+        driver, is_on_loop = driver_of(connection), is_on_event_loop()
+        if driver.is_async or (is_on_loop and self._has_cancelled_call()):
+            return self._expect_await(
+                self._checkpoint_in(driver, state, table))
+        if self._has_cancelled_call():
             asyncio.run_coroutine_threadsafe(self._await_cancelled(),
                                              self._loop).result()
-        self._store_in(driver, encode(state), table)
+        self._replace_last_call(None)
+        with self._cancelling_at_once() if is_on_loop else nullcontext():
+            self._store_in(driver, encode(state), table)
         return Done()
 
+    mark_as_coroutine(checkpoint)
     mark_as_coroutine(checkpoint_in)
-
-    async def _await_cancelled(self) -> None:
-        """A cancelled checkpoint in flight could overwrite the next one."""
-        if any(x.is_over for x in self._unanswered) and not self._loss:
-            await self._ask(lambda _: None)
-
-    async def _checkpoint_in(self, connection: Any, state: object,
-                             table: str | None) -> None:
-        from ._frameworks import driver_of
-        driver = driver_of(connection)
-        if self._grant.store == "memory" and not table:
-            return await self.checkpoint(state)
-        async with self._cancelling_first():
-            await self._await_cancelled()
-            await driver.prepare_async()
-            with self._call_in(driver, encode(state), table) as call:
-                await driver.execute_async(call)
 
     async def read_state(self) -> Any:
         """As `state`, but asks the store, and lets the loop run meanwhile."""
-        got = []
+        if self._is_pretending:
+            return self.state
         async with self._cancelling_first():
-            await self._ask(lambda patience: got.append(self._read(patience)))
-        self._has_shown_state = True
-        return self._decode(got[0])
+            return self._decode(await self._ask(self._state.read))
 
     async def sleep(self, seconds: float | timedelta = float("inf")) -> bool:
         async with self._cancelling_first():
@@ -178,10 +89,68 @@ class AsyncJob(BaseJob):
             self.check()
         return not self.stop_requested
 
-    def _patience_for_state(self) -> Patience | None:
-        if self._has_shown_state and self._newest is None:
-            return None  # A loop may depend on what its own SQL has stored.
-        return Patience(True, STATE_SECONDS)
+    async def _checkpoint(self, state: object) -> None:
+        data = encode(state)
+        async with self._cancelling_first():
+            await self._ask(self._store_unless_cancelled, data)
+
+    async def _checkpoint_in(self, driver: "Driver", state: object,
+                             table: str | None) -> None:
+        if self._takes_plain_checkpoint(table):
+            with driver.only_refusing_autocommit():
+                await driver.prepare_async(driver.refuse_autocommit)
+            return await self._checkpoint(state)
+        async with self._cancelling_first():
+            await self._await_cancelled()
+            await driver.prepare_async(driver.check)
+            with self._call_in(driver, encode(state), table) as call:
+                await driver.execute_async(call)
+
+    def _has_cancelled_call(self) -> bool:
+        """A cancelled checkpoint in flight could overwrite the next one."""
+        return not self._loss and any(
+            x.is_over for x in list(self._unanswered))
+
+    async def _await_cancelled(self) -> None:
+        if self._has_cancelled_call():
+            await self._ask(lambda _: None)
+
+    def _expect_await(self, call: Call) -> Call:
+        self._replace_last_call(call)
+        return call
+
+    def _replace_last_call(self, call: Call | None) -> None:
+        """A call that nobody else refers to can no longer be awaited."""
+        last, self._last_call = self._last_call, call
+        if last and is_unstarted(last):
+            reference, last = weakref.ref(last), None
+            if not reference():
+                self._warn_of_await()
+
+    def _warn_of_await(self) -> None:
+        if not self._has_warned_of_await:
+            log(WARNING, "a checkpoint of %r was never awaited, so it was not "
+                "stored; write `await` before the call", self.work_id)
+        self._has_warned_of_await = True
+
+    def _check_last_call(self) -> None:
+        last, self._last_call = self._last_call, None
+        if last and is_unstarted(last):
+            self._warn_of_await()
+            if self._exit != ABANDONED and not self._request.is_dry_run:
+                self._fail("its last checkpoint was never awaited")
+
+    @contextmanager
+    def _cancelling_at_once(self) -> Iterator[None]:
+        """As `_cancelling_first`, for a call that may not be awaited."""
+        try:
+            yield
+        except LeaseLost as why:
+            if asyncio.current_task() is not self._task:
+                self._cancel_if_lost()
+                raise
+            self._task = None
+            raise CancelledByLoss(str(why)) from None
 
     @asynccontextmanager
     async def _cancelling_first(self) -> AsyncIterator[None]:
@@ -233,8 +202,10 @@ class AsyncJob(BaseJob):
                     watches.enter_context(watching(
                         self._run, ON_TIME_LIMIT, self._cancel_if_overdue))
                 yield
-        except asyncio.CancelledError:
+        except asyncio.CancelledError as cancelled:
             own = len(self._cancels)
+            if isinstance(cancelled, CancelledByLoss):
+                self.check()
             if own and task.cancelling() <= cancels_before + own:
                 raise error(*self._cancels[0])  # Nobody else has cancelled it.
             raise
@@ -254,18 +225,19 @@ class AsyncJob(BaseJob):
 
     def _serve(self) -> None:
         while asked := self._calls.get():
-            problems, on_done, call, *arguments = asked
+            results, problems, on_done, call, *arguments = asked
             try:
-                call(*arguments)
+                results.append(call(*arguments))
             except Exception as problem:
                 problems.append(problem)
             self._loop.call_soon_threadsafe(on_done)
 
-    async def _ask(self, *call: Any, is_last: bool = False) -> None:
+    async def _ask(self, *call: Any, is_last: bool = False) -> Any:
         """Makes a call on the thread. A cancellation ends its patience, and
         waits only for the last one."""
         if self._loss is ENDED:
             raise error(*ENDED)
+        results: list[Any] = []
         problems: list[BaseException] = []
         is_done, patience = asyncio.Event(), Patience()
 
@@ -278,7 +250,7 @@ class AsyncJob(BaseJob):
             handles KeyboardInterrupt. Only a callback can see that."""
             patience.is_hurried |= sys.exc_info()[0] is KeyboardInterrupt
 
-        self._calls.put((problems, on_done, *call, patience))
+        self._calls.put((results, problems, on_done, *call, patience))
         if is_last:
             self._loss = ENDED
             self._calls.put(None)
@@ -297,15 +269,19 @@ class AsyncJob(BaseJob):
                 problems[:] = [cancelled]
         if problems:
             raise problems[0]
+        return results[0]
 
 
 @asynccontextmanager
 async def async_block(request: Request) -> AsyncIterator[AsyncJob]:
     if not request.is_prepared():
-        await prepare(request)
+        await on_own_thread(request.prepare)
     with request.begin(asyncio.current_task()) as run:
         await await_event(run, ON_ANSWER)
-        job, process = AsyncJob(run), os.getpid()
+        # A pool has to ask its store for the state.
+        grant = (await on_own_thread(lambda _: run.grant())
+                 if request.is_pooled else run.grant())
+        job, process = AsyncJob(request, run, grant), os.getpid()
         try:
             job.check()
             with job._cancelled_by_loss(request.has_time_limit):
@@ -313,6 +289,7 @@ async def async_block(request: Request) -> AsyncIterator[AsyncJob]:
             if os.getpid() != process:
                 return
             await job._ask(job._check_end)
+            job._check_last_call()
         except BaseException as cause:
             if os.getpid() == process:
                 await job._ask(job._end, cause, is_last=True)

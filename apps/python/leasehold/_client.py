@@ -12,7 +12,7 @@ from . import _green as green
 from . import _library as c
 from . import _sqlite as sqlite
 from ._errors import Error, error
-from ._log import follow_library
+from ._log import WARNING, follow_library, log
 
 
 def sqlite_path(url: str) -> str:
@@ -22,6 +22,21 @@ def sqlite_path(url: str) -> str:
     is_sqlite = scheme.lower() in ("sqlite", "sqlite3") and not (
         "/" in url[:at] or "soci:" in url[:at])
     return path if is_sqlite else ""
+
+
+def sqlite_url(file: "str | os.PathLike[str]") -> str:
+    from urllib.parse import quote
+    return f"sqlite://{quote(os.fsencode(os.path.abspath(file)))}"
+
+
+def warn_of_root_folder(path: str) -> None:
+    """In SQLAlchemy, three slashes begin a relative path."""
+    file = path.partition("?")[0]
+    rest = file.removeprefix("///")
+    if rest != file and ("/" not in rest or rest.startswith(("./", "../"))):
+        log(WARNING, "sqlite:%s names the file %s, because three slashes "
+            "begin an absolute path; for a file in the working directory, "
+            "write sqlite:%s", file, os.path.normpath(f"/{rest}"), rest)
 
 
 def working_directory() -> str:
@@ -40,6 +55,7 @@ class Client:
         self._library, self._byref = c.library(), byref
         self._unreserve = partial(sqlite.reserved.pop, id(self), None)
         if path := sqlite_path(url):
+            warn_of_root_folder(path)
             sqlite.reserve(id(self), path)
         green.on_real_thread(lambda: c.call(
             "leasehold_open", c.text("url", url), byref(options),
@@ -84,6 +100,10 @@ class Clients:
     def __reduce__(self) -> str:
         raise TypeError("leases cannot be pickled; call leasehold.open in "
                         "the other process")
+
+    def on_other_store(self, url: str) -> "Clients":
+        """They share the texts of the options, so keep this object too."""
+        return Clients(url, c.Options.from_buffer_copy(self._options))
 
     def own(self) -> Client | None:
         return self._by_process.get(os.getpid())

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """What `checkpoint_in` needs of the connection of each database driver."""
 
-from contextlib import closing, suppress
-from typing import Any
+import sys
+from contextlib import closing, contextmanager, suppress
+from typing import Any, Callable, Iterator
 
 from . import _sqlite as sqlite
 from ._errors import Error, error
@@ -17,7 +18,11 @@ def autocommit_refusal(remedy: str) -> Error:
 
 
 class Driver:
-    """A connection after PEP 249, or its asynchronous counterpart."""
+    """A connection after PEP 249, or its asynchronous counterpart.
+
+    The connection belongs to the user. Only `prepare` and `execute`, which run
+    inside the user's call, may send anything on it.
+    """
 
     dialect = ""
     marks = "%s", "%s", "%s"
@@ -32,23 +37,22 @@ class Driver:
         return getattr(self.db, "autocommit", None) is True
 
     def has_begun(self) -> bool:
-        """Whether a transaction is open. This may raise after a close."""
+        """Whether a transaction is open, or the driver does not tell. This may
+        raise after a close."""
         return False
 
     def is_open(self) -> bool:
         """This may raise in the same way."""
         return False
 
-    def is_in_transaction(self) -> bool:
-        """The lock of that transaction would look like an outage, but no wait
-        would end it."""
+    def may_be_in_transaction(self) -> bool:
         with suppress(Exception):
             return self.has_begun()
         return False
 
-    def is_rolled_back_by_hand(self) -> bool:
-        """Whether the program itself has ended a transaction that was not
-        committed. A close does that too, and so does the end of a session."""
+    def is_still_open(self) -> bool:
+        """Whether it is a driver's own connection, and was neither closed nor
+        returned to a pool of SQLAlchemy."""
         with suppress(Exception):
             return self.is_open() and getattr(self.loan, "is_valid", True)
         return False
@@ -57,25 +61,43 @@ class Driver:
         """Most drivers do not tell how the routine's transaction ended."""
         return False
 
-    def check(self) -> None:
+    def refuse_autocommit(self) -> None:
         if self.commits_by_itself():
             raise autocommit_refusal(self.remedy)
+
+    @contextmanager
+    def only_refusing_autocommit(self) -> Iterator[None]:
+        """With a store in memory, the connection may be a mock, or closed."""
+        try:
+            yield
+        except Error:
+            raise
+        except Exception:
+            pass
+
+    def check(self) -> None:
+        self.refuse_autocommit()
         if (self.dialect == "sqlite" and library.cache_info().currsize
                 and sqlite.has_two_copies()):
             raise sqlite.refusal("the file of the leases")
 
-    def prepare(self) -> None:
+    def prepare(self, check: Callable[[], None]) -> None:
         """Does all that precedes the call of the routine."""
         if self.is_async:
             raise TypeError("this connection needs a job of `async with`")
-        self.check()
+        check()
 
     def execute(self, call: Call) -> None:
         with closing(self.db.cursor()) as cursor:
             cursor.execute(*call.render(self.dialect, self.marks))
 
-    async def prepare_async(self) -> None:
-        self.check()
+    async def fetch_status(self) -> None:
+        """Gets what `commits_by_itself` needs from an asynchronous driver."""
+
+    async def prepare_async(self, check: Callable[[], None]) -> None:
+        if self.is_async:
+            await self.fetch_status()
+        check()
 
     async def execute_async(self, call: Call) -> None:
         if not self.is_async:
@@ -84,12 +106,35 @@ class Driver:
             await cursor.execute(*call.render(self.dialect, self.marks))
 
 
+class AutocommitProbe:
+    """A parameter for sqlite3 that reads `autocommit` when it is converted."""
+
+    def __init__(self, connection: Any) -> None:
+        self._connection, self.is_on = connection, False
+
+    def __conform__(self, protocol: object) -> int:
+        self.is_on = self._connection.autocommit is True
+        return 0
+
+
 class Sqlite(Driver):
     dialect, marks = "sqlite", ("?", "?", "?")
+    _has_autocommit = False
 
     def commits_by_itself(self) -> bool:
         return not self.has_begun() and (
-            self.db.isolation_level is None or super().commits_by_itself())
+            self.db.isolation_level is None or self._has_autocommit
+            or super().commits_by_itself())
+
+    async def fetch_status(self) -> None:
+        """aiosqlite does not show `autocommit`, which only its own thread may
+        read. That thread converts the parameters of a statement."""
+        if sys.version_info < (3, 12) or self.has_begun():
+            return
+        async with self.db.cursor() as cursor:
+            probe = AutocommitProbe(cursor.connection)
+            await cursor.execute("select ?", [probe])
+        self._has_autocommit = probe.is_on
 
     def has_begun(self) -> bool:
         return bool(self.db.in_transaction)
@@ -103,7 +148,8 @@ class Psycopg(Driver):
 
     def __init__(self, connection: Any) -> None:
         super().__init__(connection)
-        if "RawCursor" in repr(connection.cursor_factory):
+        factory = connection.cursor_factory
+        if "RawCursor" in repr(getattr(factory, "__mro__", factory)):
             self.marks = Asyncpg.marks
 
     def commits_by_itself(self) -> bool:
@@ -155,19 +201,21 @@ class PyMySql(Driver):
     def is_open(self) -> bool:
         return bool(not self.db.closed if self.is_async else self.db.open)
 
-    async def prepare_async(self) -> None:
-        if self.is_async and self.db.get_autocommit():
+    async def fetch_status(self) -> None:
+        if self.db.get_autocommit():
             await self.db.ping(reconnect=False)
-        self.check()
 
 
 class MySqlClient(Driver):
     dialect = "mysql"
 
     def commits_by_itself(self) -> bool:
-        return bool(self.db.get_autocommit() and not self.has_begun())
+        return bool(self.db.get_autocommit() and not self._ask_if_begun())
 
     def has_begun(self) -> bool:
+        return self.is_open()
+
+    def _ask_if_begun(self) -> bool:
         """The driver hides the status. Only a transaction refuses this
         statement, which otherwise asks for the default."""
         in_transaction = 1568

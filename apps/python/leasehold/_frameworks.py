@@ -3,7 +3,8 @@
 
 import sys
 from functools import partial
-from typing import Any
+from importlib import import_module
+from typing import Any, Callable
 from weakref import WeakKeyDictionary
 
 from ._drivers import DRIVERS, Asyncpg, Driver, autocommit_refusal
@@ -28,7 +29,9 @@ class Django(Driver):
 
     def __init__(self, connection: Any) -> None:
         # `django.db.connection` stands for another one in each thread.
-        super().__init__(connection.cursor.__self__)
+        if not hasattr(connection.__class__, "vendor"):
+            connection = sys.modules["django.db"].connections[connection.alias]
+        super().__init__(connection)
         self.dialect = self.db.vendor
 
     def commits_by_itself(self) -> bool:
@@ -63,10 +66,20 @@ def note_ending(ending: str, connection: Any) -> None:
 
 def connection_of(session: Any) -> Any:
     """A session may know its one engine only by the classes that it maps."""
+    if not hasattr(session, "flush"):
+        return session  # It is a connection already.
+    # Version 1.4 has no public name for them.
     binds = getattr(session, "binds", getattr(session, "_Session__binds", {}))
     if session.bind is None and len(engines := set(binds.values())) == 1:
         return session.connection(bind_arguments={"bind": engines.pop()})
     return session.connection()
+
+
+def is_legacy(connection: Any) -> bool:
+    """Version 1.4 commits each statement outside of `begin`, by default."""
+    return bool(sys.modules["sqlalchemy"].__version__.startswith("1.")
+                and not isinstance(
+                    connection, import_module("sqlalchemy.future").Connection))
 
 
 class Alchemy(Driver):
@@ -78,17 +91,20 @@ class Alchemy(Driver):
         is_scoped = hasattr(given, "session_factory")
         super().__init__(given() if is_scoped else given)
         self.connection: Any = None
+        self._blocking = self.db  # Or what stands for it inside `run_sync`.
         self._ending: list[str] = []
 
     def commits_by_itself(self) -> bool:
-        if not (self.connection.in_transaction()
-                or getattr(self.connection, "_is_future", True)):
-            return True  # As version 1.4 does by default.
+        self.connection = connection_of(self._blocking)
+        if not self.connection.in_transaction() and is_legacy(self.connection):
+            return True
         pooled = self.connection.connection
         below = find_driver(pooled.driver_connection)
         # The adapter of asyncpg begins only with the first statement.
         if below is None or isinstance(below, Asyncpg):
-            below = Driver(pooled.dbapi_connection)
+            return Driver(pooled.dbapi_connection).commits_by_itself()
+        if below.is_async:
+            pooled.dbapi_connection.run_async(lambda _: below.fetch_status())
         return below.commits_by_itself()
 
     def has_begun(self) -> bool:
@@ -100,14 +116,11 @@ class Alchemy(Driver):
         return self._ending == ["rollback"]
 
     def check(self) -> None:
-        self._check(self.db)
-
-    def _check(self, given: Any) -> None:
-        if hasattr(given, "flush"):
-            given.flush()  # The checkpoint locks the lease, so it comes last.
-            given = connection_of(given)
-        self.connection = given
-        self.dialect = given.dialect.name.replace("mariadb", "mysql")
+        # The checkpoint locks the lease, so it comes last.
+        if hasattr(self._blocking, "flush"):
+            self._blocking.flush()
+        name = connection_of(self._blocking).dialect.name
+        self.dialect = name.replace("mariadb", "mysql")
         if self.dialect not in STATEMENTS:
             raise error("invalid_argument",
                         f"{self.dialect} has no checkpoint routine; call "
@@ -128,10 +141,14 @@ class Alchemy(Driver):
                     self.connection, ending, partial(note_ending, ending))
         endings[self.connection] = self._ending
 
-    async def prepare_async(self) -> None:
+    async def prepare_async(self, check: Callable[[], None]) -> None:
+        def check_blocking(given: Any) -> None:
+            self._blocking = given
+            check()
+
         if not self.is_async:
-            return self.check()
-        await self.db.run_sync(self._check)
+            return check()
+        await self.db.run_sync(check_blocking)
 
     async def execute_async(self, call: Call) -> None:
         if not self.is_async:

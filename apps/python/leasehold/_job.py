@@ -3,28 +3,23 @@
 
 import json
 import os
-from collections import deque
 from contextlib import contextmanager, suppress
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Iterator
 
+from . import _hooks as hooks
 from ._errors import Error, LeaseLost, Unavailable, error
 from ._library import in_seconds
 from ._log import DEBUG, WARNING, log
 from ._run import (ABANDONED, FINISHED, ON_ANSWER, ON_LOSS, ON_STOP, RETIRED,
-                   Patience, Request, Run, wait_for)
+                   WITHOUT_ROUTINES, Grant, Patience, Request, Run, wait_for)
+from ._state import State
 
 if TYPE_CHECKING:
     from datetime import timedelta
 
     from ._drivers import Driver
     from ._transaction import Call
-
-#: These stores have no SQL routine that could change the state unseen.
-WITHOUT_ROUTINES = "memory", "redis", "etcd", "soci"
-
-#: This many states of checkpoint_in can be told from those of other SQL.
-REMEMBERED_STATES = 100_000
 
 ENDED = "lease_expired", "the block of this job has ended; stop working"
 
@@ -42,24 +37,20 @@ def encode(state: object) -> bytes:
 class BaseJob:
     """What Job and AsyncJob share."""
 
-    def __init__(self, run: Run) -> None:
-        grant = run.grant()
+    def __init__(self, request: Request, run: Run, grant: Grant) -> None:
         self.work_id = grant.work_id
         self.holder = grant.holder
         self.prior = grant.prior
-        self._run = run
-        self._grant = grant
-        self._known = grant.state  # The last state that was seen stored.
-        self._is_stale = False  # Only the store knows the state.
-        self._newest: bytes | None = None  # Of the last plain checkpoint.
+        self._request, self._run, self._grant = request, run, grant
+        self._state = State(run, grant, request.address)
+        self._is_pretending = False  # The state is one of a dry run.
         self._driver: Driver | None = None  # Of the last checkpoint_in.
-        self._uncommitted: bytes | None = None  # Its state, until that shows.
-        self._offered: deque[int] = deque(maxlen=REMEMBERED_STATES)  # Hashes.
         self._failure: str | None = None  # Of a block that raises nothing.
         self._loss: tuple[str, str] | None = None
         self._exit = FINISHED
         log(DEBUG, "%r was acquired with token %d; prior exit: %s",
             self.work_id, grant.token, self.prior.exit)
+        hooks.active.on_grant(self)
 
     @cached_property
     def token(self) -> int:
@@ -69,15 +60,9 @@ class BaseJob:
     @property
     def raw_state(self) -> bytes:
         """The last checkpoint as it is stored; empty if there is none."""
-        if self._is_stale:
-            return self._read(None)
-        if self._may_call_routine() and not self._loss:
-            try:
-                return self._read(self._patience_for_state())
-            except Error as why:
-                if why.code == "store_failed":
-                    raise
-        return self._known
+        if self._loss is ENDED or self._is_pretending:
+            return self._state.known
+        return self._state.current(self._may_call_routine() and not self._loss)
 
     @property
     def state(self) -> Any:
@@ -127,18 +112,6 @@ class BaseJob:
         return ("token" in vars(self)
                 and self._grant.store not in WITHOUT_ROUTINES)
 
-    def _patience_for_state(self) -> Patience | None:
-        return None
-
-    def _read(self, patience: Patience | None) -> bytes:
-        known = self._known
-        state = self._run.read(patience)
-        if state != known and self._known is known:
-            self._known, self._newest = state, None
-        if state == self._uncommitted:
-            self._uncommitted = None
-        return state
-
     def _status(self, asks_store: bool = False) -> tuple[float, str | None]:
         try:
             if asks_store:
@@ -150,19 +123,26 @@ class BaseJob:
         return 0, "lost"
 
     def _store(self, state: bytes, patience: Patience | None) -> None:
+        hooks.active.on_checkpoint(self)
         if self._loss:
             raise error(*self._loss)
-        self._newest = state
-        self._run.checkpoint(state, patience)
-        # Another thread or a signal handler may have overtaken it.
-        self._is_stale = self._newest is not state
-        self._known, self._uncommitted = state, None
+        if not self._request.is_dry_run:
+            return self._state.store(state, patience)
+        self.check()
+        self._state.pretend(state)
+        self._is_pretending = True
+
+    def _takes_plain_checkpoint(self, table: str | None) -> bool:
+        """A store in memory has no part in any transaction."""
+        return self._grant.store == "memory" and not table
 
     def _store_in(self, driver: "Driver", state: bytes,
                   table: str | None) -> None:
-        if self._grant.store == "memory" and not table:
+        if self._takes_plain_checkpoint(table):
+            with driver.only_refusing_autocommit():
+                driver.prepare(driver.refuse_autocommit)
             return self._store(state, None)
-        driver.prepare()
+        driver.prepare(driver.check)
         with self._call_in(driver, state, table) as call:
             driver.execute(call)
 
@@ -171,14 +151,14 @@ class BaseJob:
                  table: str | None) -> "Iterator[Call]":
         from ._transaction import FENCED, Call, refusal_in, routine_of
         routine = routine_of(self._grant, table)
+        hooks.active.on_checkpoint(self)
         self._status()
-        self._is_stale, self._newest, self._driver = True, None, driver
+        self._driver, self._is_pretending = driver, False
         try:
             # After a loss, a token that no lease has undoes the transaction.
-            yield Call(routine, self.work_id,
-                       -1 if self._loss else self._grant.token, state)
-            self._uncommitted = state
-            self._offered.append(hash(state))
+            with self._state.offering(state):
+                yield Call(routine, self.work_id,
+                           -1 if self._loss else self._grant.token, state)
         except Exception as problem:
             if not (refusal := refusal_in(problem)):
                 raise
@@ -191,51 +171,75 @@ class BaseJob:
                         "leases, check table=, or run `leasehold schema apply`"
                         ) from None
 
-    def _is_in_transaction(self) -> bool:
-        return bool(self._driver and self._driver.is_in_transaction())
+    def _may_be_locked(self) -> bool:
+        """Whether the user's transaction may still lock the lease's record.
+        That looks like an outage, but no wait would end it."""
+        return bool(self._driver and self._driver.may_be_in_transaction())
 
     def _check_end(self, patience: Patience) -> None:
         """A success must not be recorded for work that may be rolled back."""
         self.check()
-        if not self._is_stale:
+        state, driver = self._state, self._driver
+        if not state.is_stale:
             return
+        known = state.known
         try:
-            if self._is_in_transaction():
-                patience.end()
-            self._run.renew(patience)
-            known, stored = self._known, self._read(patience)
+            if self._may_be_locked():
+                state.read(patience)  # Waits out an outage, but for no lock.
+                if state.is_in_doubt or state.is_repeat:
+                    patience.end()
+            self._run.renew(patience)  # Waits for a commit that is on its way.
+            stored = state.read(patience)
         except Unavailable as why:
             raise error(why.code, f"{self.work_id!r} is locked, or its store "
                         "is down; commit checkpoint_in before the block ends")
-        self._is_stale = False
-        if self._driver and self._exit != ABANDONED:
-            self._check_commit(self._driver, known, stored)
+        state.is_stale = False
+        if self._request.is_dry_run:
+            if stored != self._grant.state:
+                log(WARNING, "the dry run of %r has committed a checkpoint_in;"
+                    " roll its transaction back instead", self.work_id)
+            return
+        is_own_sql = (self._may_call_routine() and stored != known
+                      and not state.was_offered(stored))
+        if driver and not is_own_sql and (
+                state.uncommitted is not None or driver.has_seen_rollback()):
+            self._report_uncommitted(driver, stored != self._grant.state)
 
-    def _check_commit(self, driver: "Driver", known: bytes,
-                      stored: bytes) -> None:
-        if self._uncommitted is None and not driver.has_seen_rollback():
-            return
-        if (self._may_call_routine() and stored != known
-                and hash(stored) not in self._offered):
-            return  # The work's own SQL may have stored a later state.
-        is_by_hand = driver.is_rolled_back_by_hand()
-        if is_by_hand and stored != self._grant.state:
-            return
+    def _report_uncommitted(self, driver: "Driver",
+                            has_progress: bool) -> None:
+        """Which cases raise is fixed by what programs for earlier versions
+        rely on (ADR 94)."""
         text = (f"the last checkpoint_in of {self.work_id!r} was never "
-                "committed, so the run has failed; commit before the session "
-                "or the block ends")
-        # A dry run expects no exception, but a pool sees only the exit code.
-        if not is_by_hand or not self._grant.store:
-            raise error("invalid_argument", text)
+                "committed; commit before the session or the block ends, or "
+                "pass dry_run=True if the rollback is meant")
         log(WARNING, "%s", text)
-        self._exit, self._failure = ABANDONED, "its checkpoint was rolled back"
+        if self._exit == ABANDONED:
+            return
+        is_afresh, is_pooled = self._request.is_afresh, self._request.is_pooled
+        raises = (is_pooled and not has_progress if driver.is_still_open()
+                  else is_pooled or is_afresh or has_progress)
+        if is_afresh or not (has_progress or raises):
+            self._fail("its checkpoint was rolled back")
+        if raises:
+            raise error("invalid_argument", text)
+
+    def _fail(self, why: str) -> None:
+        """Ends the run as a failure, though its block raises nothing."""
+        self._run.report_failure()
+        self._exit = FINISHED if self._request.is_pooled else ABANDONED
+        self._failure = why
 
     def _end(self, cause: BaseException | None, patience: Patience) -> None:
         """Releases the lease after its block."""
-        self._loss = ENDED
-        is_locked = cause is not None and self._is_in_transaction()
-        self._driver = None
+        hooks.active.on_end(self)
+        is_locked = cause is not None and self._may_be_locked()
+        if self._state.is_in_doubt and isinstance(cause, Exception):
+            with suppress(Error):  # For `state` after the block.
+                self._state.read_briefly()
+        self._loss, self._driver = ENDED, None
         log(DEBUG, "the block of %r has ended", self.work_id)
+        if self._request.is_dry_run:
+            self._end_dry_run()
         if cause is None:
             return self._run.release(self._exit, self._failure, patience)
         if not isinstance(cause, Exception) or is_locked:
@@ -252,6 +256,14 @@ class BaseJob:
                 wait_for(self._run, ON_LOSS, 0.05)
             self._run.release(ABANDONED, failure if has_failed else None,
                               patience)
+
+    def _end_dry_run(self) -> None:
+        if not self._request.is_pooled:
+            self._exit = ABANDONED
+        elif self._exit != ABANDONED:
+            self._exit = FINISHED
+            if self._request.is_afresh:  # A success would clear the state.
+                self._run.report_failure()
 
 
 class Job(BaseJob):
@@ -283,7 +295,7 @@ def block(request: Request) -> Iterator[Job]:
         request.prepare(Patience())
     with request.begin() as run:
         wait_for(run, ON_ANSWER)
-        job, process = Job(run), os.getpid()
+        job, process = Job(request, run, run.grant()), os.getpid()
         try:
             job.check()
             yield job

@@ -2,11 +2,13 @@
 """Leases that this process holds itself, through the C library."""
 
 import os
+from contextlib import suppress
 from ctypes import byref, sizeof
 from functools import partial
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from . import _green as green
+from . import _hooks as hooks
 from . import _library as c
 from ._client import Clients
 from ._hold import Hold
@@ -14,6 +16,8 @@ from ._request import OwnRequest
 
 if TYPE_CHECKING:
     from datetime import timedelta
+
+SIGTERM = 15  # The module `signal` takes long to load.
 
 
 class Holder(NamedTuple):
@@ -43,9 +47,14 @@ class Leases:
             c.positive("max_state_bytes", max_state_bytes, "bytes"))
         if c.text("url", url) is None:
             url = os.environ.get("LEASEHOLD_STORE")
-        self._clients = Clients(url or "", options)
+        self._own_clients = Clients(url or "", options)
         if not lazy:
             self._clients.open()
+
+    @property
+    def _clients(self) -> Clients:
+        clients: Clients = hooks.active.clients_for(self._own_clients)
+        return clients
 
     def hold(self, work_id: str, *, wait: bool = False,
              timeout: "float | timedelta | None" = None,
@@ -53,14 +62,15 @@ class Leases:
              at_most_every: "float | timedelta | None" = None,
              poll: "float | timedelta" = 1, afresh: bool = False,
              time_limit: "float | timedelta | None" = None,
-             grace: "float | timedelta" = 10) -> Hold:
+             grace: "float | timedelta" = 10, dry_run: bool = False) -> Hold:
         """Holds a lease for a `with` or `async with` block.
 
         Raises NotGranted unless it is free, or becomes so: `wait` waits for
         ever, and `timeout` for that long. `places` makes it a semaphore.
         With `afresh`, a success clears the checkpoint. A block that passes its
         `time_limit` is asked to stop, loses its lease after `grace`, and
-        raises TimedOut.
+        raises TimedOut. A `dry_run` rolls its transactions back on purpose: it
+        stores no plain checkpoint either, and counts as stopped.
         """
         terms = c.Terms(
             sizeof(c.Terms), bool(wait if timeout is None else timeout),
@@ -69,7 +79,7 @@ class Leases:
             c.positive("at_most_every", at_most_every), bool(afresh),
             c.positive("time_limit", time_limit),
             c.positive("grace", 1e-6 if c.in_seconds(grace) == 0 else grace))
-        return Hold(OwnRequest(self._clients, work_id, terms))
+        return Hold(OwnRequest(self._clients, work_id, terms, bool(dry_run)))
 
     def lead(self, name: str) -> Hold:
         """Waits for a term as the leader of an election."""
@@ -89,6 +99,22 @@ class Leases:
         Stopped. A signal handler may call this; a second call gives up the
         releases that are waiting for the store."""
         self._clients.stop()
+
+    def stop_on_signal(self, number: int = SIGTERM) -> None:
+        """Calls `stop` when that signal first comes, and then the handler that
+        it has now. Does nothing outside the main thread, as in a test client.
+        """
+        import signal
+        former = signal.getsignal(number)
+
+        def on_signal(number: int, frame: Any) -> None:
+            if not self._clients.is_stopped:
+                self.stop()
+            if callable(former) and former is not signal.default_int_handler:
+                former(number, frame)
+
+        with suppress(ValueError):
+            signal.signal(number, on_signal)
 
     def shutdown(self, timeout: "float | timedelta | None" = 5) -> None:
         """Stops, waits that long for the blocks and their releases, and

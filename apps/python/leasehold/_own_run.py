@@ -104,6 +104,9 @@ class OwnRun:
     def renew(self, patience: Patience) -> None:
         self._outlast(patience, "leasehold_begin_renew")
 
+    def report_failure(self) -> None:
+        """The release does that."""
+
     def release(self, mode: int, failure: str | None,
                 patience: Patience) -> None:
         self._is_released = True

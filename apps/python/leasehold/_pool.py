@@ -13,7 +13,8 @@ from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from typing import Any, Iterable, Iterator
 
-from ._errors import LeaseLost, Unavailable, error
+from . import _hooks as hooks
+from ._errors import Error, LeaseLost, Unavailable, error
 from ._green import is_readable
 from ._hold import Hold
 from ._run import (ABANDONED, ON_ANSWER, ON_LOSS, ON_STOP, RETIRED, Grant,
@@ -45,24 +46,29 @@ os.register_at_fork(before=before_fork, after_in_parent=lambda: after_fork({}),
 
 
 def current_job(*, retired_exit: int | None = None,
-                signals: Iterable[int] = (signal.SIGTERM, signal.SIGINT)
-                ) -> Hold:
+                signals: Iterable[int] = (signal.SIGTERM, signal.SIGINT),
+                dry_run: bool = False) -> Hold:
     """The job of a script that leasehold has started. Needs no C library.
 
     During the block, `signals` ask it to stop; outside the main thread, pass
-    none. After `job.retire()` the script exits with `retired_exit`.
+    none. After `job.retire()` the script exits with `retired_exit`. A
+    `dry_run` is that of `Leases.hold`.
     """
     if not variable("SOCKET"):
         raise error("config_invalid",
                     "LEASEHOLD_SOCKET is not set; start this script with "
                     "`leasehold pool` or `run`, or use leasehold.open()")
-    return Hold(PoolRequest(retired_exit, signals))
+    return Hold(PoolRequest(retired_exit, signals, bool(dry_run)))
 
 
 class PoolRequest(Request):
-    def __init__(self, retired_exit: int | None,
-                 signals: Iterable[int]) -> None:
+    is_pooled = True
+
+    def __init__(self, retired_exit: int | None, signals: Iterable[int],
+                 is_dry_run: bool) -> None:
         self._retired_exit, self._signals = retired_exit, signals
+        self.address = variable("SOCKET")
+        self.is_afresh, self.is_dry_run = bool(variable("AFRESH")), is_dry_run
 
     @contextmanager
     def begin(self, task: object = None) -> Iterator["PoolRun"]:
@@ -148,19 +154,23 @@ class PoolRun:
 
     def on_signal(self, former: Any, number: int, frame: object) -> None:
         self.signal = number
+        self.request_stop()
+        if callable(former) and former is not signal.default_int_handler:
+            former(number, frame)
+
+    def request_stop(self) -> None:
         self._announce(ON_STOP)
         try:
             self.window()
         except LeaseLost:
             self._announce(ON_LOSS)
-        if callable(former) and former is not signal.default_int_handler:
-            former(number, frame)
 
     def _ask(self, patience: Patience | None, **request: str) -> Any:
         where = f"LEASEHOLD_SOCKET {self._path!r}"
         try:
-            reply = json.loads(exchange(
-                self._path, json.dumps(request).encode() + b"\n", patience))
+            reply = hooks.active.answer_for_pool(request) or json.loads(
+                exchange(self._path, json.dumps(request).encode() + b"\n",
+                         patience))
         except (FileNotFoundError, ConnectionRefusedError) as why:
             raise error("lease_expired", f"this run is over: {where}: {why}; "
                         "stop working") from None
@@ -223,6 +233,10 @@ class PoolRun:
 
     def renew(self, patience: Patience) -> None:
         """No transaction of the script lasts until the pool's release."""
+
+    def report_failure(self) -> None:
+        with suppress(Error):  # A pool before 0.4.0 refuses it.
+            self._ask(None, op="fail")
 
     def release(self, mode: int, failure: str | None,
                 patience: Patience) -> None:

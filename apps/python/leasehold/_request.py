@@ -24,10 +24,12 @@ unended: dict[tuple[object, ...], dict[OwnRun, object]] = {}
 
 
 class OwnRequest(Request):
-    def __init__(self, clients: Clients, work_id: str, terms: c.Terms) -> None:
+    def __init__(self, clients: Clients, work_id: str, terms: c.Terms,
+                 is_dry_run: bool) -> None:
         self._clients, self._work_id, self._terms = clients, work_id, terms
         self._work = c.text("work_id", work_id)
-        self.has_time_limit = bool(terms.time_limit)
+        self.address, self.has_time_limit = clients.url, bool(terms.time_limit)
+        self.is_afresh, self.is_dry_run = bool(terms.afresh), is_dry_run
 
     def is_prepared(self) -> bool:
         return self._clients.own() is not None

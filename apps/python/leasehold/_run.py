@@ -12,6 +12,9 @@ FINISHED, ABANDONED, RETIRED = 1, 2, 3
 
 LONGEST_POLL_SECONDS = 86400
 
+#: These stores have no SQL routine that could change the state unseen.
+WITHOUT_ROUTINES = "memory", "redis", "etcd", "soci"
+
 
 class Prior(NamedTuple):
     """How the previous holder ended."""
@@ -67,6 +70,9 @@ class Run(Protocol):
     def checkpoint(self, state: bytes, patience: Patience | None) -> None: ...
     def renew(self, patience: Patience) -> None: ...
 
+    def report_failure(self) -> None:
+        """Keeps a pool from taking the script's exit code for a success."""
+
     def release(self, mode: int, failure: str | None,
                 patience: Patience) -> None: ...
 
@@ -74,7 +80,8 @@ class Run(Protocol):
 class Request:
     """The way to a Run."""
 
-    has_time_limit = False
+    address = ""  #: of the store or the pool
+    has_time_limit = is_afresh = is_dry_run = is_pooled = False
 
     def is_prepared(self) -> bool:
         return True

@@ -5,8 +5,7 @@ import re
 from typing import NamedTuple
 
 from ._errors import error
-from ._job import WITHOUT_ROUTINES
-from ._run import Grant
+from ._run import WITHOUT_ROUTINES, Grant
 
 STATEMENTS = {
     "sqlite": 'insert into "{}" values ({}, {}, {})',

@@ -133,6 +133,10 @@ async def async_session(url, level="session"):
         await engine.dispose()
 
 
+def async_run_sync(url):
+    return async_session(url)
+
+
 def async_core(url):
     return async_session(url, "core")
 
@@ -162,7 +166,10 @@ def count(way, url, hold, table, steps, meanwhile=lambda: None):
             while (n := await job.read_state() or 0) < steps:
                 async with step(f"insert into {table} values ({n})") as db:
                     meanwhile()
-                    await job.checkpoint_in(db, n + 1)
+                    if way == "async_run_sync":
+                        await db.run_sync(job.checkpoint_in, n + 1)
+                    else:
+                        await job.checkpoint_in(db, n + 1)
                     meanwhile()
                 meanwhile()
 

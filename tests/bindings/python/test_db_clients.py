@@ -1,23 +1,27 @@
 # SPDX-License-Identifier: Apache-2.0
 """job.checkpoint_in with what frameworks wrap around a connection."""
 
+import asyncio
 import contextlib
 import itertools
 import signal
 import subprocess
 import sys
 import unittest
+from unittest import mock
 
 import db_clients
 import leasehold
 import worlds
+from asgiref.sync import sync_to_async
+from django.db import transaction
 from holders import LONG, HolderTest, meanwhile
 from playhouse.db_url import connect
 from sqlalchemy import MetaData, Table
 from sqlalchemy.orm import Session
 
 WAYS = ["django", "session", "core", "pooled", "peewee", "async_session",
-        "async_core", "async_driver", "thread_django",
+        "async_core", "async_driver", "async_run_sync", "thread_django",
         *["async_pool"] * (worlds.STORE == "postgres")]
 
 
@@ -95,12 +99,47 @@ class Clients(HolderTest):
 
     def test_autocommit_is_refused(self):
         auto = self.engine.execution_options(isolation_level="AUTOCOMMIT")
-        with self.leases.hold("w") as job:
+        with (self.leases.hold("w") as job,
+              leasehold.open("memory:").hold("w") as in_memory):
             for db in (Session(auto), db_clients.django_connection(self.url),
                        connect(self.url.replace(":///", ":////"))):
                 with contextlib.closing(db):
-                    self.assertRaisesRegex(leasehold.Error, "by itself",
-                                           job.checkpoint_in, db, 1)
+                    for each in job, in_memory:
+                        self.assertRaisesRegex(leasehold.Error, "by itself",
+                                               each.checkpoint_in, db, 1)
+
+    def test_the_end_of_a_block_leaves_djangos_connection_to_others(self):
+        db = db_clients.django_connection(self.url)
+        self.addCleanup(lambda: asyncio.run(sync_to_async(
+            lambda: db.close())()))
+        pause = "sleep(0.002)" if worlds.STORE == "mysql" else "0"
+
+        @sync_to_async
+        def step(job, n):
+            # As tools for debugging do.
+            with (mock.patch.object(db, "cursor", lambda x=db.cursor: x()),
+                  transaction.atomic()):
+                job.checkpoint_in(db, n)
+
+        @sync_to_async
+        def query(n):
+            with db.cursor() as cursor:
+                cursor.execute(f"select {n}, {pause}")
+                return list(cursor.fetchall())
+
+        async def blocks():
+            for n in range(1000 if worlds.STORE == "mysql" else 20):
+                async with self.leases.hold("w") as job:
+                    await step(job, n)
+
+        async def main():
+            work = asyncio.create_task(blocks())
+            for n in itertools.takewhile(lambda _: not work.done(),
+                                         itertools.count()):
+                self.assertEqual(await query(n), [(n, 0)])
+            await work
+
+        meanwhile(asyncio.run, main()).result(2 * LONG)
 
     def test_the_state_reaches_no_log(self):
         insert = f"insert into {self.table_for('log')} values (1)"

@@ -7,7 +7,8 @@ import worlds
 from holders import HolderTest
 from test_readme import samples
 
-PLAIN, TRANSACTION, *RECIPES, POOL = samples("docs/guides/python.md", "python")
+PLAIN, TRANSACTION, *RECIPES, POOL, TESTS, DJANGO_TEST = samples(
+    "docs/guides/python.md", "python")
 
 
 class Guide(HolderTest):

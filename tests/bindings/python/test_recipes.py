@@ -27,6 +27,17 @@ COMMANDS = {
 WORK = {"report": "reports", "reminder": "reminders", "page": "export",
         "invoice": "invoices"}
 
+#: Each checkpoint comes later than `shutdown` waits by default.
+SLOW_STEP = """if True:
+    import asyncio, leasehold, time
+    blocking, awaited = leasehold.Job.checkpoint, leasehold.AsyncJob.checkpoint
+    async def later(*arguments):
+        await asyncio.sleep(7)
+        await awaited(*arguments)
+    leasehold.Job.checkpoint = lambda *x: time.sleep(7) or blocking(*x)
+    leasehold.AsyncJob.checkpoint = later
+    """
+
 
 class Instance:
     def __init__(self, test, word):
@@ -150,3 +161,30 @@ class Recipes(HolderTest):
                         "select number from shop_invoice")), 0
             self.assertEqual(set(steps), set(range(1, steps[-1] + 1)), word)
             self.assertLessEqual(len(steps), steps[-1] + repeats, word)
+
+
+class Deploys(HolderTest):
+    def test_a_long_step_ends_within_the_grace_of_its_server(self):
+        self.world.write("sitecustomize.py", SLOW_STEP)
+        self.variables = self.environment(PYTHONPATH=(
+            f"{self.world.folder}:{RECIPES}:{os.environ['PYTHONPATH']}"))
+        both = [Instance(self, word) for word in ("report", "reminder")]
+        for x in both:
+            worlds.wait_for(x.steps, 60, x.log)
+            x.process.terminate()
+        for x in both:
+            x.process.wait(LONG)
+            self.assertEqual(self.last_run(WORK[x.word])["ending"], "stopped",
+                             x.log())
+            self.assertEqual(self.successor(WORK[x.word]).state, x.steps()[-1])
+
+    def test_the_first_signal_stops_and_each_reaches_the_servers_handler(self):
+        self.assertEqual(self.output_of("""
+            signal.signal(signal.SIGTERM, lambda *_: print("server"))
+            leases = leasehold.open()
+            leases.stop_on_signal()
+            with leases.hold("w") as job:
+                signal.raise_signal(signal.SIGTERM)
+                print(job.stop_reason)
+                signal.raise_signal(signal.SIGTERM)
+            """), "server\nstop\nserver\n")

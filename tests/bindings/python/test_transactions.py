@@ -83,7 +83,7 @@ class AnyDriver:
     def test_a_close_without_a_commit_is_no_success(self):
         for commits in 0, 1:
             with self.assertRaisesRegex(leasehold.Error, "never committed"):
-                with (self.leases.hold("w") as job,
+                with (self.leases.hold("w", afresh=not commits) as job,
                       contextlib.closing(self.connect(False)) as db):
                     self.step(db, job, 1)
                     if commits:
@@ -95,6 +95,10 @@ class AnyDriver:
         with leasehold.open("memory:").hold("w") as job:
             job.checkpoint_in(self.db, 1)
             self.assertEqual(job.state, 1)
+            self.assertRaisesRegex(leasehold.Error, "autocommit off",
+                                   job.checkpoint_in, self.auto, 2)
+            job.checkpoint_in(mock.Mock(spec=self.db), 3)
+            self.assertEqual(job.state, 3)
 
     def test_a_rollback_also_undoes_changes_to_the_state_object(self):
         with self.leases.hold("w") as job:
@@ -150,6 +154,13 @@ class Sqlite(AnyDriver, HolderTest):
                                                sqlite3.connect, name, uri=True)
                     sqlite3.connect(self.world.path("third.db")).close()
                 sqlite3.connect(other).close()
+
+    def test_the_state_outlasts_its_block(self):
+        with self.assertRaises(KeyError), self.leases.hold("w") as job:
+            with self.db:
+                job.checkpoint_in(self.db, 1)
+            raise KeyError
+        self.assertEqual(job.state, 1)
 
     def test_the_state_shows_what_the_routine_has_stored(self):
         with self.leases.hold("w") as job:

@@ -2,7 +2,6 @@
 """Each invoice is written exactly once, however many machines run this."""
 
 import logging
-import signal
 import time
 
 import leasehold
@@ -26,7 +25,7 @@ def write_invoices(job: leasehold.Job) -> None:
 class Command(BaseCommand):
     def handle(self, **options: object) -> None:
         leases = leasehold.open(schema="apply", lazy=True)
-        signal.signal(signal.SIGTERM, lambda *_: leases.stop())
+        leases.stop_on_signal()
         while True:
             try:
                 with leases.lead("invoices") as job:

@@ -1,0 +1,27 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The places where `leasehold.testing` takes part."""
+
+from typing import Any
+
+
+class Hooks:
+    """Outside of tests they change nothing."""
+
+    def clients_for(self, own: Any) -> Any:
+        """The clients that a Leases object uses."""
+        return own
+
+    def answer_for_pool(self, request: dict[str, str]) -> Any:
+        """The reply to `current_job`; or None, to ask the real pool."""
+
+    def on_grant(self, job: Any) -> None:
+        """The block is about to begin."""
+
+    def on_checkpoint(self, job: Any) -> None:
+        """The job is about to send a checkpoint of either kind."""
+
+    def on_end(self, job: Any) -> None:
+        """The lease is about to be released."""
+
+
+active = Hooks()

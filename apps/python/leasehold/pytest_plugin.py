@@ -1,0 +1,38 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Gives each test a store of its own: `pytest -p leasehold.pytest_plugin`."""
+
+import atexit
+import sys
+import tempfile
+from contextlib import ExitStack
+from typing import Any, Iterator
+
+import pytest
+
+from ._client import sqlite_url
+from ._redirect import Redirect
+from .testing import Store
+
+# A module may open a store when it is imported, and a thread may outlive its
+# test. They must not reach the real store either.
+between_tests = ExitStack()
+folder = between_tests.enter_context(tempfile.TemporaryDirectory())
+between_tests.enter_context(Redirect(sqlite_url(f"{folder}/leases.db")))
+atexit.register(between_tests.close)
+
+
+@pytest.fixture(autouse=True)
+def lease_store(request: Any) -> Iterator[Store]:
+    """The `leasehold.testing.Store` that this test uses."""
+    connection = None
+    if "django_lease_store" in request.fixturenames:
+        request.getfixturevalue("transactional_db")
+        connection = sys.modules["django.db"].connection
+    with Store(django=connection) as store:
+        yield store
+
+
+@pytest.fixture
+def django_lease_store(lease_store: Store, transactional_db: None) -> Store:
+    """The same in Django's test database, as `checkpoint_in` needs it."""
+    return lease_store

@@ -1,0 +1,113 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Tests of your own jobs, on a real store that needs no server."""
+
+import os
+import tempfile
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from typing import Any, Iterator
+from urllib.parse import quote
+
+from ._client import sqlite_url
+from ._django_store import clear_table, url_of_test_database
+from ._leases import Leases
+from ._redirect import Redirect
+
+__all__ = ["Store"]
+
+
+class Store:
+    """An empty store for one test: `with Store() as store:`.
+
+    In that block, everything that `leasehold.open` returns uses this store,
+    whatever its URL, and even if it was opened earlier. It is the SQLite file
+    `path`, or the test database of Django's connection `django`. Pass `table`
+    if your code names the table of the leases.
+    """
+
+    url: str  #: also in LEASEHOLD_STORE, for child processes
+    path: Path  #: for the connections that you pass to `checkpoint_in`
+
+    def __init__(self, *, django: Any = None,
+                 table: str = "leasehold_leases") -> None:
+        self._django, self._table = django, table
+
+    def __enter__(self) -> "Store":
+        with ExitStack() as undo:
+            if self._django is None:
+                self.path = Path(undo.enter_context(
+                    tempfile.TemporaryDirectory()), "leases.db")
+                url = f"{sqlite_url(self.path)}?"
+            else:
+                url = url_of_test_database(self._django)
+            self.url = f"{url}table={quote(self._table)}"
+            self._redirect = undo.enter_context(Redirect(self.url))
+            undo.enter_context(variables(STORE=self.url))
+            if self._django is not None:
+                self._redirect.create_table()
+                clear_table(self._django, self._table)
+            self._undo = undo.pop_all()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._undo.close()
+
+    def lose(self, work_id: str, *, after: int | None = None) -> None:
+        """Takes the lease from its holder, and the successor finds "expired".
+
+        With `after`, that happens later: so many further checkpoints of the
+        work succeed, and the next one is refused.
+        """
+        self._redirect.lose(work_id, after)
+
+    def stop(self, work_id: str, *, after: int | None = None) -> None:
+        """Calls `stop()` for the holder of that work, as in a deploy: now, or
+        `after` so many further checkpoints."""
+        self._redirect.stop(work_id, after)
+
+    def restart(self) -> None:
+        """Starts the program anew, so that stopped holders can work again.
+        Blocks that still run lose their leases, as in a crash."""
+        self._redirect.restart()
+
+    @contextmanager
+    def run(self, work_id: str, *, afresh: bool = False,
+            retired_exit: int | None = None) -> Iterator[None]:
+        """Holds a lease for `current_job()`, as `leasehold run` does.
+
+        Call your script's code in the block. An exit with 0 or `retired_exit`
+        ends the block quietly, and any other is passed on as SystemExit.
+        """
+        with (Leases(self.url) as leases,
+              leases.hold(work_id, afresh=afresh) as job,
+              variables(SOCKET=os.devnull, WORK_ID=work_id,
+                        HOLDER_ID=job.holder, TOKEN=str(job._grant.token),
+                        PRIOR_EXIT=job.prior.exit,
+                        PRIOR_REASON=job.prior.reason,
+                        PRIOR_HOLDER=job.prior.holder,
+                        AFRESH="1" * afresh),
+              self._redirect.as_pool(job) as pool):
+            try:
+                yield
+            except SystemExit as ending:
+                if ending.code and ending.code != retired_exit:
+                    raise
+                if ending.code:
+                    return job.retire()
+            job.stop_requested  # A stopped script has not finished.
+            if pool.has_failed:
+                raise SystemExit(1)
+
+
+@contextmanager
+def variables(**values: str) -> Iterator[None]:
+    """Other changes to the environment outlast the block."""
+    names = {f"LEASEHOLD_{name}": x for name, x in values.items()}
+    former = {name: os.environ[name] for name in names if name in os.environ}
+    os.environ.update(names)
+    try:
+        yield
+    finally:
+        for name in names:
+            os.environ.pop(name, None)
+        os.environ.update(former)

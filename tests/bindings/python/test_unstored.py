@@ -1,0 +1,146 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A checkpoint that was asked for and never stored."""
+
+import asyncio
+import itertools
+import sqlite3
+import warnings
+from contextlib import closing, suppress
+
+import leasehold
+from holders import HolderTest
+
+#: By whether the connection is closed, `afresh`, and an earlier commit:
+#: whether `hold` raises, and how its run ends.
+VERDICTS = {
+    (False, False, False): (False, "failed"),
+    (False, False, True): (False, "succeeded"),
+    (False, True, False): (False, "failed"),
+    (False, True, True): (False, "failed"),
+    (True, False, False): (False, "failed"),
+    (True, False, True): (True, "failed"),
+    (True, True, False): (True, "failed"),
+    (True, True, True): (True, "failed")}
+
+
+class Unstored(HolderTest):
+    def connect(self):
+        return self.enterContext(closing(sqlite3.connect(
+            self.world.path("leases.db"))))
+
+    def seed(self, work):
+        with suppress(KeyError), self.leases.hold(work) as job:
+            job.checkpoint(1)
+            raise KeyError
+
+    def test_a_rollback_always_warns_and_keeps_the_state(self):
+        for (closes, afresh, commits), verdict in VERDICTS.items():
+            self.seed(work := f"{closes}-{afresh}-{commits}")
+            db, raises = self.connect(), True
+            with (self.assertLogs("leasehold") as log,
+                  suppress(leasehold.Error)):
+                with self.leases.hold(work, afresh=afresh) as job:
+                    if commits:
+                        with db:
+                            job.checkpoint_in(db, 2)
+                    job.checkpoint_in(db, 3)
+                    db.close() if closes else db.rollback()
+                raises = False
+            self.assertIn("never committed", str(log.output), work)
+            self.assertEqual((raises, self.last_run(work)["ending"]), verdict,
+                             work)
+            self.assertEqual(self.successor(work).state, 1 + commits, work)
+
+    def test_a_rollback_after_a_stop_request_warns_too(self):
+        db = self.connect()
+        with self.assertLogs("leasehold") as log, self.leases.hold("w") as job:
+            job.checkpoint_in(db, 1)
+            db.close()
+            self.leases.stop()
+            self.assertTrue(job.stop_requested)
+        self.assertIn("never committed", str(log.output))
+        self.assertEqual(self.last_run()["ending"], "stopped")
+
+    def test_a_declared_dry_run_changes_nothing(self):
+        self.seed("w")
+        db, terms = self.connect(), {"afresh": True, "at_most_every": 3600}
+        with (self.assertNoLogs("leasehold", "WARNING"),
+              self.leases.hold("w", dry_run=True, **terms) as job):
+            job.checkpoint(2)
+            self.assertEqual(job.state, 2)
+            job.checkpoint_in(db, 3)
+            db.close()
+            job.retire()
+        self.assertEqual(self.last_run()["ending"], "stopped")
+        with self.leases.hold("w", **terms) as job:
+            self.assertEqual(job.state, 1)
+
+    def test_a_dry_run_that_commits_is_told(self):
+        with self.assertLogs("leasehold") as log:
+            with self.leases.hold("w", dry_run=True) as job:
+                with self.connect() as db:
+                    job.checkpoint_in(db, 1)
+        self.assertIn("has committed", str(log.output))
+
+    def test_a_script_with_afresh_keeps_its_state_without_an_exception(self):
+        for dry_run, afresh in itertools.product((False, True), repeat=2):
+            self.seed(work := f"{dry_run}-{afresh}")
+            got = self.world.run(
+                "run", work, *["--afresh"] * afresh, "--", *self.python(f"""
+                import sqlite3
+                logging.getLogger("leasehold").filters.clear()
+                db = sqlite3.connect(os.environ["OUT"] + "/leases.db")
+                with leasehold.current_job(dry_run={dry_run}) as job:
+                    job.checkpoint(2)
+                    job.checkpoint_in(db, 3)
+                    db.rollback()
+                print("no exception")
+                """))
+            self.assertEqual(
+                (got.out, got.code, "never committed" in got.err),
+                ("no exception\n", int(afresh), not dry_run), work)
+            self.assertEqual(self.successor(work).state, 2 - dry_run, work)
+
+    def test_a_checkpoint_without_await_is_no_success(self):
+        async def main(work, call):
+            async with self.leases.hold(work, afresh=True) as job:
+                await job.checkpoint(1)
+                await call(job)
+
+        async def on_the_loop(job):
+            job.checkpoint(2)
+
+        def on_a_thread(job):
+            return asyncio.to_thread(job.checkpoint, 2)
+
+        self.enterContext(warnings.catch_warnings(action="ignore"))
+        for call in on_the_loop, on_a_thread:
+            with self.assertLogs("leasehold") as log:
+                asyncio.run(main(work := call.__name__, call))
+            self.assertIn("never awaited", str(log.output))
+            self.assertEqual(self.last_run(work)["ending"], "failed")
+            self.assertEqual(self.successor(work).state, 1)
+
+    def test_a_forgotten_await_is_named_before_the_block_ends(self):
+        async def main():
+            async with self.leases.hold("w") as job:
+                with self.assertNoLogs("leasehold", "WARNING"):
+                    await asyncio.gather(job.checkpoint(1), job.checkpoint(2))
+                    asyncio.create_task(job.checkpoint(3)).cancel()
+                with self.assertLogs("leasehold"):
+                    job.checkpoint(4)
+                    await job.checkpoint(5)
+
+        self.enterContext(warnings.catch_warnings(action="ignore"))
+        asyncio.run(main())
+        self.assertEqual(self.last_run()["ending"], "succeeded")
+
+    def test_a_loss_in_a_blocking_call_cancels_the_task(self):
+        async def main():
+            async with self.leases.hold("w") as job:
+                self.world.break_lease()
+                with suppress(Exception), self.connect() as db:
+                    job.checkpoint_in(db, 1)
+                self.fail("the work went on")
+
+        self.assertRaises(leasehold.LeaseLost, asyncio.run, main())
