@@ -77,6 +77,8 @@ BOOST_AUTO_TEST_CASE(requests_are_read) {
               == checkpoint_op::window));
   BOOST_TEST((parse_request(R"({"op":"fail"})", limit).request->op
               == checkpoint_op::fail));
+  BOOST_TEST((parse_request(R"({"op":"stop"})", limit).request->op
+              == checkpoint_op::stop));
 }
 
 BOOST_AUTO_TEST_CASE(what_the_client_writes_can_be_read) {

@@ -245,6 +245,8 @@ private:
     exit_ = how;
     ended_at_ = steady_clock::now();
     result_ = plan_.result(how);
+    if (has_stopped_itself_ && result_.code == ec::none)
+      deny_success();
     if (how.how == process::child_exit::kind::exited)
       note_.exit_code = how.code;
     if (how.how == process::child_exit::kind::signalled)
@@ -253,6 +255,17 @@ private:
     auto is_complete
       = result_.code == ec::retire || result_.exit == exit_mode::finished;
     handle(how.is_cut_off && !is_complete ? event::cut_off : event::exited);
+  }
+
+  void deny_success() {
+    // Only a failure makes a pool wait before it repeats a run that is due.
+    if (plan_.is_in_pool) {
+      result_
+        = failed("the command was a dry run, or stopped by its own choice");
+      return;
+    }
+    result_.exit = exit_mode::abandoned;
+    result_.reason = release_reason::stop;
   }
 
   // -- the final state --------------------------------------------------------
@@ -448,6 +461,10 @@ private:
   void answer(child_call asked) {
     if (asked.request.op == process::checkpoint_op::put)
       return put(std::move(asked));
+    if (asked.request.op == process::checkpoint_op::stop) {
+      has_stopped_itself_ = true;
+      return asked.answer(success());
+    }
     ask_lease(read_request{job_.tok, {}, repeats_for(asked.request)})
       .then(
         [this, reply = asked.answer](prior& found) {
@@ -537,6 +554,8 @@ private:
   /// The limit for which the SLOT has stopped it.
   ec overdue_ = ec::none;
   bool is_checking_ = false;
+  /// The command has said that its exit code 0 is no success.
+  bool has_stopped_itself_ = false;
   std::vector<child_call> delayed_;
   bool is_progress_due_ = false;
   duration stop_before_{0};

@@ -76,6 +76,8 @@ struct child_plan {
   bool has_tokens = true;
   /// Whether a success clears the checkpoint.
   bool is_afresh = false;
+  /// False for `run`, `lead` and `lock`.
+  bool is_in_pool = false;
   /// See used_as_lock.
   bool is_lock = false;
   /// The least time between two checkpoints.

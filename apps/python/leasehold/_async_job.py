@@ -12,16 +12,15 @@ from contextlib import (ExitStack, asynccontextmanager, contextmanager,
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, AsyncIterator, Iterator
 
-from ._awaiting import (Call, Done, await_event, is_unstarted,
-                        mark_as_coroutine, on_own_thread, shield_from_anyio,
-                        watching)
+from ._awaiting import (Call, Done, await_event, is_on_event_loop,
+                        is_unstarted, mark_as_coroutine, on_own_thread,
+                        shield_from_anyio, watching)
 from ._errors import LeaseLost, error
-from ._job import ENDED, BaseJob, encode
+from ._job import ENDED, BaseJob, encode, is_exit_of_script
 from ._library import in_seconds
 from ._log import WARNING, log
 from ._run import (ABANDONED, ON_ANSWER, ON_LOSS, ON_STOP, ON_TIME_LIMIT,
                    Grant, Patience, Request, Run)
-from ._state import is_on_event_loop
 
 if TYPE_CHECKING:
     from ._drivers import Driver
@@ -60,15 +59,17 @@ class AsyncJob(BaseJob):
         """On a blocking connection the call is complete when it returns, so it
         needs no `await`."""
         from ._frameworks import driver_of
-        driver, is_on_loop = driver_of(connection), is_on_event_loop()
-        if driver.is_async or (is_on_loop and self._has_cancelled_call()):
+        driver = driver_of(connection)
+        if driver.is_async:
             return self._expect_await(
                 self._checkpoint_in(driver, state, table))
         if self._has_cancelled_call():
-            asyncio.run_coroutine_threadsafe(self._await_cancelled(),
-                                             self._loop).result()
+            is_over = threading.Event()
+            self._calls.put(([], [], lambda: None, is_over.set))
+            while not (is_over.wait(1) or self._loss):
+                pass  # The thread ends with the block.
         self._replace_last_call(None)
-        with self._cancelling_at_once() if is_on_loop else nullcontext():
+        with self._cancelling_at_once():
             self._store_in(driver, encode(state), table)
         return Done()
 
@@ -101,7 +102,8 @@ class AsyncJob(BaseJob):
                 await driver.prepare_async(driver.refuse_autocommit)
             return await self._checkpoint(state)
         async with self._cancelling_first():
-            await self._await_cancelled()
+            if self._has_cancelled_call():
+                await self._ask(lambda _: None)
             await driver.prepare_async(driver.check)
             with self._call_in(driver, encode(state), table) as call:
                 await driver.execute_async(call)
@@ -111,9 +113,8 @@ class AsyncJob(BaseJob):
         return not self._loss and any(
             x.is_over for x in list(self._unanswered))
 
-    async def _await_cancelled(self) -> None:
-        if self._has_cancelled_call():
-            await self._ask(lambda _: None)
+    def _is_on_loop(self) -> bool:
+        return is_on_event_loop()
 
     def _expect_await(self, call: Call) -> Call:
         self._replace_last_call(call)
@@ -133,6 +134,11 @@ class AsyncJob(BaseJob):
                 "stored; write `await` before the call", self.work_id)
         self._has_warned_of_await = True
 
+    async def _let_calls_start(self) -> None:
+        """Checkpoints in tasks of their own then precede the release."""
+        if self._last_call and is_unstarted(self._last_call):
+            await asyncio.sleep(0)
+
     def _check_last_call(self) -> None:
         last, self._last_call = self._last_call, None
         if last and is_unstarted(last):
@@ -146,6 +152,8 @@ class AsyncJob(BaseJob):
         try:
             yield
         except LeaseLost as why:
+            if not is_on_event_loop():
+                raise
             if asyncio.current_task() is not self._task:
                 self._cancel_if_lost()
                 raise
@@ -286,12 +294,18 @@ async def async_block(request: Request) -> AsyncIterator[AsyncJob]:
             job.check()
             with job._cancelled_by_loss(request.has_time_limit):
                 yield job
+                await job._let_calls_start()
             if os.getpid() != process:
                 return
+            job._let_connection_go()
             await job._ask(job._check_end)
             job._check_last_call()
         except BaseException as cause:
             if os.getpid() == process:
+                job._let_connection_go()
+                if is_exit_of_script(request, cause):
+                    await job._ask(job._check_exit)
+                    job._check_last_call()
                 await job._ask(job._end, cause, is_last=True)
             raise
         await job._ask(job._end, None, is_last=True)

@@ -70,6 +70,12 @@ async def on_own_thread(function: Callable[[Patience], Any]) -> Any:
     return results[0]
 
 
+def is_on_event_loop() -> bool:
+    with suppress(RuntimeError):
+        return asyncio.get_running_loop() is not None
+    return False
+
+
 def is_unstarted(call: Call) -> bool:
     """A call that was cancelled or closed has started."""
     return inspect.getcoroutinestate(call) == inspect.CORO_CREATED

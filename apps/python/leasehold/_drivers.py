@@ -210,7 +210,7 @@ class MySqlClient(Driver):
     dialect = "mysql"
 
     def commits_by_itself(self) -> bool:
-        return bool(self.db.get_autocommit() and not self._ask_if_begun())
+        return self.db.get_autocommit() is True and not self._ask_if_begun()
 
     def has_begun(self) -> bool:
         return self.is_open()

@@ -7,7 +7,7 @@ from importlib import import_module
 from typing import Any, Callable
 from weakref import WeakKeyDictionary
 
-from ._drivers import DRIVERS, Asyncpg, Driver, autocommit_refusal
+from ._drivers import DRIVERS, Asyncpg, Driver, Sqlite, autocommit_refusal
 from ._errors import error
 from ._transaction import STATEMENTS, Call
 
@@ -156,10 +156,23 @@ class Alchemy(Driver):
         await self.db.run_sync(lambda _: self.execute(call))
 
 
+class SqliteOfPeewee(Sqlite):
+    def execute(self, call: Call) -> None:
+        """A refusal ends the transaction. The rollback of peewee would then
+        fail, and its error would hide the loss."""
+        try:
+            super().execute(call)
+        except Exception:
+            if not self.has_begun():
+                self.db.execute("begin")
+            raise
+
+
 def below_peewee(database: Any) -> Driver | None:
     if not database.in_transaction():
         raise autocommit_refusal("call this inside `with database.atomic()`")
-    return find_driver(database.connection())
+    below = find_driver(database.connection())
+    return SqliteOfPeewee(below.db) if isinstance(below, Sqlite) else below
 
 
 def find_driver(given: Any) -> Driver | None:

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The places where `leasehold.testing` takes part."""
 
-from typing import Any
+import atexit
+from typing import Any, Callable
 
 
 class Hooks:
@@ -19,6 +20,14 @@ class Hooks:
 
     def on_checkpoint(self, job: Any) -> None:
         """The job is about to send a checkpoint of either kind."""
+
+    def advice_on_database(self) -> str:
+        """For a connection in whose database the lease is not."""
+        return ("connect to the SQL database of the leases, check table=, or "
+                "run `leasehold schema apply`")
+
+    def at_end_of_script(self, function: Callable[[], None]) -> None:
+        atexit.register(function)
 
     def on_end(self, job: Any) -> None:
         """The lease is about to be released."""

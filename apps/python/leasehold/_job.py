@@ -4,8 +4,8 @@
 import json
 import os
 from contextlib import contextmanager, suppress
-from functools import cached_property
-from typing import TYPE_CHECKING, Any, Iterator
+from functools import cached_property, partial
+from typing import TYPE_CHECKING, Any, Iterator, NamedTuple
 
 from . import _hooks as hooks
 from ._errors import Error, LeaseLost, Unavailable, error
@@ -34,6 +34,14 @@ def encode(state: object) -> bytes:
     return b"" if state is None else to_json(state).encode()
 
 
+class LastConnection(NamedTuple):
+    """That of the last checkpoint_in, as the end of the block finds it."""
+
+    may_be_in_transaction: bool
+    is_still_open: bool
+    has_seen_rollback: bool
+
+
 class BaseJob:
     """What Job and AsyncJob share."""
 
@@ -45,9 +53,12 @@ class BaseJob:
         self._state = State(run, grant, request.address)
         self._is_pretending = False  # The state is one of a dry run.
         self._driver: Driver | None = None  # Of the last checkpoint_in.
+        self._connection: LastConnection | None = None
         self._failure: str | None = None  # Of a block that raises nothing.
         self._loss: tuple[str, str] | None = None
         self._exit = FINISHED
+        if request.is_dry_run and request.is_afresh and self.prior.completed:
+            self._pretend(b"")
         log(DEBUG, "%r was acquired with token %d; prior exit: %s",
             self.work_id, grant.token, self.prior.exit)
         hooks.active.on_grant(self)
@@ -62,7 +73,8 @@ class BaseJob:
         """The last checkpoint as it is stored; empty if there is none."""
         if self._loss is ENDED or self._is_pretending:
             return self._state.known
-        return self._state.current(self._may_call_routine() and not self._loss)
+        return self._state.current(self._may_call_routine() and not self._loss,
+                                   self._is_on_loop())
 
     @property
     def state(self) -> Any:
@@ -112,6 +124,9 @@ class BaseJob:
         return ("token" in vars(self)
                 and self._grant.store not in WITHOUT_ROUTINES)
 
+    def _is_on_loop(self) -> bool:
+        return False
+
     def _status(self, asks_store: bool = False) -> tuple[float, str | None]:
         try:
             if asks_store:
@@ -129,6 +144,9 @@ class BaseJob:
         if not self._request.is_dry_run:
             return self._state.store(state, patience)
         self.check()
+        self._pretend(state)
+
+    def _pretend(self, state: bytes) -> None:
         self._state.pretend(state)
         self._is_pretending = True
 
@@ -153,6 +171,9 @@ class BaseJob:
         routine = routine_of(self._grant, table)
         hooks.active.on_checkpoint(self)
         self._status()
+        if self._may_call_routine() and not self._loss:
+            with suppress(Error):  # So that a later change shows as later.
+                self._state.read_briefly()
         self._driver, self._is_pretending = driver, False
         try:
             # After a loss, a token that no lease has undoes the transaction.
@@ -167,45 +188,74 @@ class BaseJob:
                 self.check()
             raise error("store_failed",
                         f"{self.work_id!r} is held, but the connection says: "
-                        f"{refusal}; connect to the SQL database of the "
-                        "leases, check table=, or run `leasehold schema apply`"
+                        f"{refusal}; {hooks.active.advice_on_database()}"
                         ) from None
 
-    def _may_be_locked(self) -> bool:
-        """Whether the user's transaction may still lock the lease's record.
-        That looks like an outage, but no wait would end it."""
-        return bool(self._driver and self._driver.may_be_in_transaction())
+    def _let_connection_go(self) -> None:
+        """A connection that only the job refers to ends its transaction now.
+        Call this on the thread of the block."""
+        driver, self._driver = self._driver, None
+        if driver:
+            self._connection = LastConnection(driver.may_be_in_transaction(),
+                                              driver.is_still_open(),
+                                              driver.has_seen_rollback())
 
     def _check_end(self, patience: Patience) -> None:
         """A success must not be recorded for work that may be rolled back."""
         self.check()
-        state, driver = self._state, self._driver
-        if not state.is_stale:
+        state, connection = self._state, self._connection
+        is_dry_run, known = self._request.is_dry_run, state.known
+        if not (state.is_stale or is_dry_run and connection):
             return
-        known = state.known
+        stored = self._read_final_state(patience)
+        has_progress = stored != self._grant.state
+        if is_dry_run and has_progress:
+            log(WARNING, "the dry run of %r has committed a checkpoint_in; "
+                "roll its transaction back instead", self.work_id)
+        if is_dry_run or not connection or (
+                state.uncommitted is None
+                and not connection.has_seen_rollback):
+            return
+        if (self._may_call_routine() and stored != known
+                and not state.was_offered(stored)):
+            return  # The work's own SQL has stored a later state.
+        if (self._request.is_pooled and has_progress
+                and connection.is_still_open
+                and connection.may_be_in_transaction):
+            # The pool releases the lease only after the script has ended.
+            return hooks.active.at_end_of_script(partial(
+                self._check_end_of_script, os.getpid(), connection))
+        self._report_uncommitted(connection, has_progress)
+
+    def _read_final_state(self, patience: Patience) -> bytes:
+        """An open transaction locks the lease's record. That looks like an
+        outage, but no wait would end it."""
+        state = self._state
         try:
-            if self._may_be_locked():
+            if self._connection and self._connection.may_be_in_transaction:
                 state.read(patience)  # Waits out an outage, but for no lock.
                 if state.is_in_doubt or state.is_repeat:
                     patience.end()
             self._run.renew(patience)  # Waits for a commit that is on its way.
             stored = state.read(patience)
         except Unavailable as why:
-            raise error(why.code, f"{self.work_id!r} is locked, or its store "
-                        "is down; commit checkpoint_in before the block ends")
+            text = (f"{self.work_id!r} is locked, or its store is down; "
+                    "commit checkpoint_in, or roll it back, before the block "
+                    "ends")
+            log(WARNING, "%s", text)
+            raise error(why.code, text)
         state.is_stale = False
-        if self._request.is_dry_run:
-            if stored != self._grant.state:
-                log(WARNING, "the dry run of %r has committed a checkpoint_in;"
-                    " roll its transaction back instead", self.work_id)
-            return
-        is_own_sql = (self._may_call_routine() and stored != known
-                      and not state.was_offered(stored))
-        if driver and not is_own_sql and (
-                state.uncommitted is not None or driver.has_seen_rollback()):
-            self._report_uncommitted(driver, stored != self._grant.state)
+        return stored
 
-    def _report_uncommitted(self, driver: "Driver",
+    def _check_end_of_script(self, process: int,
+                             connection: LastConnection) -> None:
+        if os.getpid() == process:
+            with suppress(Error):
+                self._state.read(None)
+            if self._state.uncommitted is not None:
+                self._report_uncommitted(connection, True)
+
+    def _report_uncommitted(self, connection: LastConnection,
                             has_progress: bool) -> None:
         """Which cases raise is fixed by what programs for earlier versions
         rely on (ADR 94)."""
@@ -216,33 +266,44 @@ class BaseJob:
         if self._exit == ABANDONED:
             return
         is_afresh, is_pooled = self._request.is_afresh, self._request.is_pooled
-        raises = (is_pooled and not has_progress if driver.is_still_open()
-                  else is_pooled or is_afresh or has_progress)
-        if is_afresh or not (has_progress or raises):
+        is_open = connection.is_still_open
+        raises = not self._state.has_seen_own_sql and (
+            is_pooled and not has_progress if is_open
+            else is_pooled or is_afresh or has_progress)
+        if is_afresh or not (raises or is_open and has_progress):
             self._fail("its checkpoint was rolled back")
         if raises:
             raise error("invalid_argument", text)
 
+    def _check_exit(self, patience: Patience) -> None:
+        """The script exits inside its block, so a pool sees only its code."""
+        self.stop_reason  # After a stop request, a rollback is no failure.
+        try:
+            self._check_end(patience)
+        except Error as why:
+            if why.code == "invalid_argument":
+                self._run.deny_success("fail")
+
     def _fail(self, why: str) -> None:
         """Ends the run as a failure, though its block raises nothing."""
-        self._run.report_failure()
+        self._run.deny_success("fail")
         self._exit = FINISHED if self._request.is_pooled else ABANDONED
         self._failure = why
 
     def _end(self, cause: BaseException | None, patience: Patience) -> None:
         """Releases the lease after its block."""
         hooks.active.on_end(self)
-        is_locked = cause is not None and self._may_be_locked()
         if self._state.is_in_doubt and isinstance(cause, Exception):
             with suppress(Error):  # For `state` after the block.
                 self._state.read_briefly()
-        self._loss, self._driver = ENDED, None
+        self._loss = ENDED
         log(DEBUG, "the block of %r has ended", self.work_id)
         if self._request.is_dry_run:
             self._end_dry_run()
         if cause is None:
             return self._run.release(self._exit, self._failure, patience)
-        if not isinstance(cause, Exception) or is_locked:
+        if not isinstance(cause, Exception) or (
+                self._connection and self._connection.may_be_in_transaction):
             patience.end()
         patience.is_hurried |= all(isinstance(x, KeyboardInterrupt)
                                    for x in (cause, cause.__context__))
@@ -258,12 +319,11 @@ class BaseJob:
                               patience)
 
     def _end_dry_run(self) -> None:
+        self._run.deny_success("stop")
         if not self._request.is_pooled:
-            self._exit = ABANDONED
-        elif self._exit != ABANDONED:
+            self._exit = RETIRED if self.prior.exit == "retired" else ABANDONED
+        elif self._exit == RETIRED:
             self._exit = FINISHED
-            if self._request.is_afresh:  # A success would clear the state.
-                self._run.report_failure()
 
 
 class Job(BaseJob):
@@ -289,6 +349,11 @@ class Job(BaseJob):
         return not self.stop_requested
 
 
+def is_exit_of_script(request: Request, cause: BaseException) -> bool:
+    return (request.is_pooled and isinstance(cause, SystemExit)
+            and not cause.code)
+
+
 @contextmanager
 def block(request: Request) -> Iterator[Job]:
     if not request.is_prepared():
@@ -300,8 +365,12 @@ def block(request: Request) -> Iterator[Job]:
             job.check()
             yield job
             if os.getpid() == process:
+                job._let_connection_go()
                 job._check_end(Patience())
                 job._end(None, Patience())
         except BaseException as cause:
+            job._let_connection_go()
+            if os.getpid() == process and is_exit_of_script(request, cause):
+                job._check_exit(Patience())
             job._end(cause, Patience())
             raise

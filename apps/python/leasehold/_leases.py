@@ -3,7 +3,7 @@
 
 import os
 from contextlib import suppress
-from ctypes import byref, sizeof
+from ctypes import CDLL, byref, create_string_buffer, sizeof
 from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from datetime import timedelta
 
 SIGTERM = 15  # The module `signal` takes long to load.
+SIGACTION_BYTES = 512  # More than the struct has on any system.
 
 
 class Holder(NamedTuple):
@@ -113,8 +114,14 @@ class Leases:
             if callable(former) and former is not signal.default_int_handler:
                 former(number, frame)
 
+        # Servers ask that the signal interrupt no system call, and
+        # `signal.signal` would undo that.
+        libc, action = CDLL(None), create_string_buffer(SIGACTION_BYTES)
+        libc.sigaction(int(number), None, action)
         with suppress(ValueError):
             signal.signal(number, on_signal)
+            if callable(former):
+                libc.sigaction(int(number), action, None)
 
     def shutdown(self, timeout: "float | timedelta | None" = 5) -> None:
         """Stops, waits that long for the blocks and their releases, and

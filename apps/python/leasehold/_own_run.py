@@ -104,7 +104,7 @@ class OwnRun:
     def renew(self, patience: Patience) -> None:
         self._outlast(patience, "leasehold_begin_renew")
 
-    def report_failure(self) -> None:
+    def deny_success(self, ending: str) -> None:
         """The release does that."""
 
     def release(self, mode: int, failure: str | None,

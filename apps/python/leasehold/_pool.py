@@ -57,7 +57,8 @@ def current_job(*, retired_exit: int | None = None,
     if not variable("SOCKET"):
         raise error("config_invalid",
                     "LEASEHOLD_SOCKET is not set; start this script with "
-                    "`leasehold pool` or `run`, or use leasehold.open()")
+                    "`leasehold pool` or `run`, or use leasehold.open(); in a "
+                    "test, use lease_store.run()")
     return Hold(PoolRequest(retired_exit, signals, bool(dry_run)))
 
 
@@ -67,7 +68,7 @@ class PoolRequest(Request):
     def __init__(self, retired_exit: int | None, signals: Iterable[int],
                  is_dry_run: bool) -> None:
         self._retired_exit, self._signals = retired_exit, signals
-        self.address = variable("SOCKET")
+        self.address, self.name = variable("SOCKET"), variable("WORK_ID")
         self.is_afresh, self.is_dry_run = bool(variable("AFRESH")), is_dry_run
 
     @contextmanager
@@ -234,9 +235,9 @@ class PoolRun:
     def renew(self, patience: Patience) -> None:
         """No transaction of the script lasts until the pool's release."""
 
-    def report_failure(self) -> None:
+    def deny_success(self, ending: str) -> None:
         with suppress(Error):  # A pool before 0.4.0 refuses it.
-            self._ask(None, op="fail")
+            self._ask(None, op=ending)
 
     def release(self, mode: int, failure: str | None,
                 patience: Patience) -> None:

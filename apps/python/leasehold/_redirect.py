@@ -6,15 +6,17 @@ import os
 import threading
 from contextlib import contextmanager, suppress
 from ctypes import sizeof
-from typing import Any, Iterator
+from dataclasses import dataclass
+from typing import Any, Callable, Iterator
 
 from . import _hooks as hooks
 from . import _library as c
 from ._client import Clients
-from ._errors import Error, LeaseLost, error
+from ._errors import Error, LeaseLost, Unavailable, error
 from ._job import BaseJob, Job
 from ._pool import PoolRun
 from ._request import OwnRequest
+from ._run import Patience
 
 #: How long the blocks of other threads may take to end after a test.
 SHUTDOWN_SECONDS = 5
@@ -23,11 +25,17 @@ SHUTDOWN_SECONDS = 5
 KINDS = {"redis": "redis", "valkey": "redis", "etcd": "etcd", "soci:": "soci"}
 
 
+def refusing_kind(url: str) -> str:
+    return next((x for start, x in KINDS.items() if url.startswith(start)), "")
+
+
 class Pool:
     """Answers as the checkpoint socket does, with a job of this process."""
 
     def __init__(self, job: Job) -> None:
-        self.job, self.has_failed = job, False
+        self.job = job
+        self.endings: set[str] = set()  # What an exit code of 0 counts as.
+        self.exit_handlers: list[Callable[[], None]] = []
 
     def answer(self, request: dict[str, str]) -> dict[str, Any]:
         run, reply = self.job._run, dict[str, Any](ok=True)
@@ -35,8 +43,8 @@ class Pool:
             run.checkpoint(binascii.a2b_base64(request["state_base64"]), None)
         elif request["op"] == "get":
             reply["state_base64"] = binascii.b2a_base64(run.read(None))
-        elif request["op"] == "fail":
-            self.has_failed = True
+        elif request["op"] in ("fail", "stop"):
+            self.endings.add(request["op"])
         else:
             left, reason = self.job._status()
             reply.update(window_left_seconds=left, stop_reason=reason,
@@ -44,10 +52,22 @@ class Pool:
         return reply
 
 
+@dataclass
+class Event:
+    kind: str  #: "lose" or "stop"
+    name: str  #: a work ID, or the name of a semaphore
+    left: int  #: how many checkpoints are still to be stored before it
+
+
+def is_named(job: BaseJob, name: str) -> bool:
+    return name in (job.work_id, job._request.name)
+
+
 class Redirect(hooks.Hooks):
     def __init__(self, url: str) -> None:
         self._url, self._lock = url, threading.RLock()
-        self._real_url = os.environ.get("LEASEHOLD_STORE", "")
+        self._real_url: str = getattr(hooks.active, "_real_url",
+                                      os.environ.get("LEASEHOLD_STORE", ""))
         self._operator = Clients(url, c.Options(
             sizeof(c.Options), schema=b"apply"))
         self._stand_ins: dict[Clients, Clients] = {}
@@ -55,9 +75,7 @@ class Redirect(hooks.Hooks):
         self._jobs: list[BaseJob] = []
         self._doomed: list[BaseJob] = []  # Their leases end with their blocks.
         self._pool: Pool | None = None
-        # For each work ID, how many checkpoints are left until the event.
-        self._losses: dict[str, int] = {}
-        self._stops: dict[str, int] = {}
+        self.events: list[Event] = []  # Those that have yet to happen.
 
     def __enter__(self) -> "Redirect":
         self._former, hooks.active = hooks.active, self
@@ -75,21 +93,18 @@ class Redirect(hooks.Hooks):
     def create_table(self) -> None:
         self._operator.open()
 
-    def lose(self, work_id: str, after: int | None) -> None:
-        if after is not None:
-            self._losses[work_id] = after
-            return
-        jobs = self._jobs_of(work_id)
-        self._break(work_id)
+    def lose(self, name: str) -> None:
+        jobs = self._jobs_of(name)
+        for work_id in {x.work_id for x in jobs}:
+            self._break(work_id)
         for job in jobs:
+            with suppress(Error):  # The refusal tells the job of its loss.
+                job._run.renew(Patience(is_over=True))
             job._status(asks_store=True)
         self._signal(jobs)
 
-    def stop(self, work_id: str, after: int | None) -> None:
-        if after is not None:
-            self._stops[work_id] = after
-            return
-        jobs = self._jobs_of(work_id)
+    def stop(self, name: str) -> None:
+        jobs = self._jobs_of(name)
         for request in (x._request for x in jobs):
             if isinstance(request, OwnRequest):
                 request._clients.stop()
@@ -99,7 +114,7 @@ class Redirect(hooks.Hooks):
         with self._lock:
             old, self._stand_ins = self._stand_ins, {}
         for work_id in {x.work_id for x in self._jobs}:
-            self.lose(work_id, None)
+            self.lose(work_id)
         for clients in old.values():
             clients.stop()
             clients.close()
@@ -117,59 +132,74 @@ class Redirect(hooks.Hooks):
             if own not in self._stand_ins:
                 self.create_table()
                 clients = self._stand_ins[own] = own.on_other_store(self._url)
-                url = self._real_url if own.url == self._url else own.url
-                for start, kind in KINDS.items():
-                    if url.startswith(start):
-                        self._kinds[clients] = kind
+                self._kinds[clients] = refusing_kind(
+                    self._real_url if own.url == self._url else own.url)
             return self._stand_ins[own]
 
     def answer_for_pool(self, request: dict[str, str]) -> Any:
         return self._pool and self._pool.answer(request)
 
+    def advice_on_database(self) -> str:
+        return ("in a test, connect to lease_store.path, or use the fixture "
+                "django_lease_store for Django's connection")
+
+    def at_end_of_script(self, function: Callable[[], None]) -> None:
+        if self._pool:
+            self._pool.exit_handlers.append(function)
+
     def on_grant(self, job: BaseJob) -> None:
         self._jobs.append(job)
-        if isinstance(job._request, OwnRequest) and (
-                kind := self._kinds.get(job._request._clients)):
-            job._grant = job._grant._replace(store=kind)
-        self._stop_if_due(job.work_id)
+        kind = (self._kinds.get(job._request._clients)
+                if isinstance(job._request, OwnRequest)
+                else refusing_kind(self._real_url))
+        job._grant = job._grant._replace(store=kind or job._grant.store)
+        if self._take_due("stop", job):
+            self.stop(job.work_id)
 
     def on_checkpoint(self, job: BaseJob) -> None:
-        if not job._loss and self._losses.get(job.work_id, 1) <= 0:
-            del self._losses[job.work_id]
+        if not job._loss and self._take_due("lose", job):
             # The user's transaction may lock the store until the block ends.
             self._doomed.append(job)
             job._loss = "fenced", (f"{job.work_id!r} was taken away by the "
                                    "test; stop working")
         if job._loss:
             return
-        for left in self._losses, self._stops:
-            if job.work_id in left:
-                left[job.work_id] -= 1
-        self._stop_if_due(job.work_id)
+        with self._lock:
+            for event in self.events:
+                event.left -= is_named(job, event.name)
+        if self._take_due("stop", job):
+            self.stop(job.work_id)
 
     def on_end(self, job: BaseJob) -> None:
         if job in self._doomed:
             self._doomed.remove(job)
             with suppress(Error):
-                self.lose(job.work_id, None)
+                self.lose(job.work_id)
         with suppress(ValueError):
             self._jobs.remove(job)
 
-    def _stop_if_due(self, work_id: str) -> None:
-        if self._stops.get(work_id, 1) <= 0:
-            del self._stops[work_id]
-            self.stop(work_id, None)
+    def _take_due(self, kind: str, job: BaseJob) -> bool:
+        with self._lock:
+            for x in self.events:
+                if x.kind == kind and x.left <= 0 and is_named(job, x.name):
+                    self.events.remove(x)
+                    return True
+        return False
 
-    def _jobs_of(self, work_id: str) -> list[BaseJob]:
-        if jobs := [x for x in self._jobs if x.work_id == work_id]:
+    def _jobs_of(self, name: str) -> list[BaseJob]:
+        if jobs := [x for x in self._jobs if is_named(x, name)]:
             return jobs
         raise error("invalid_argument",
-                    f"no block of this process holds {work_id!r}; check the "
+                    f"no block of this process holds {name!r}; check the "
                     "name, or pass after= to act on a later block")
 
     def _break(self, work_id: str) -> None:
-        c.call("leasehold_break", self._operator.open().handle,
-               c.text("work_id", work_id))
+        try:
+            c.call("leasehold_break", self._operator.open().handle,
+                   c.text("work_id", work_id))
+        except Unavailable as why:
+            raise error(why.code, f"{work_id!r} could not be taken away: "
+                        f"{why}; inside a transaction, pass after=0") from None
 
     def _signal(self, jobs: list[BaseJob]) -> None:
         """A pool would send a signal to its script."""

@@ -26,10 +26,12 @@ unended: dict[tuple[object, ...], dict[OwnRun, object]] = {}
 class OwnRequest(Request):
     def __init__(self, clients: Clients, work_id: str, terms: c.Terms,
                  is_dry_run: bool) -> None:
-        self._clients, self._work_id, self._terms = clients, work_id, terms
+        self._clients, self.name, self._terms = clients, work_id, terms
         self._work = c.text("work_id", work_id)
         self.address, self.has_time_limit = clients.url, bool(terms.time_limit)
         self.is_afresh, self.is_dry_run = bool(terms.afresh), is_dry_run
+        if is_dry_run:  # Even the start of such a run may clear the state.
+            terms.afresh = False
 
     def is_prepared(self) -> bool:
         return self._clients.own() is not None
@@ -55,7 +57,7 @@ class OwnRequest(Request):
                 if now >= next_warning:
                     next_warning = now + WARNING_SECONDS
                     log(WARNING, "%r could not be acquired: %s; the wait goes "
-                        "on", self._work_id, why)
+                        "on", self.name, why)
         if terms.timeout:
             # The first attempt needs some time too.
             terms.timeout = max(end - time.monotonic(), min(terms.timeout, 1))
@@ -66,7 +68,7 @@ class OwnRequest(Request):
         if clients.is_stopped and clients.is_closed:
             raise error(*STOPPED)
         client = clients.open()
-        key = (os.getpid(), _thread.get_ident(), self._work_id,
+        key = (os.getpid(), _thread.get_ident(), self.name,
                id(clients) if clients.is_in_memory else clients.url)
         others = unended.setdefault(key, {})
         try:
@@ -94,4 +96,4 @@ class OwnRequest(Request):
         if own >= max(self._terms.places, 1):
             log(WARNING, "this %s waits for %r, which it holds itself; leases "
                 "are not reentrant, so pass the job on instead",
-                "task" if task else "thread", self._work_id)
+                "task" if task else "thread", self.name)

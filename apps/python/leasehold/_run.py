@@ -70,8 +70,8 @@ class Run(Protocol):
     def checkpoint(self, state: bytes, patience: Patience | None) -> None: ...
     def renew(self, patience: Patience) -> None: ...
 
-    def report_failure(self) -> None:
-        """Keeps a pool from taking the script's exit code for a success."""
+    def deny_success(self, ending: Literal["fail", "stop"]) -> None:
+        """Tells a pool how to record the run if the script exits with 0."""
 
     def release(self, mode: int, failure: str | None,
                 patience: Patience) -> None: ...
@@ -81,6 +81,7 @@ class Request:
     """The way to a Run."""
 
     address = ""  #: of the store or the pool
+    name = ""  #: the work ID, or the name of its semaphore
     has_time_limit = is_afresh = is_dry_run = is_pooled = False
 
     def is_prepared(self) -> bool:

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a job knows of its checkpoint, and when it has to ask the store."""
 
-import sys
 import time
 from collections import deque
 from contextlib import contextmanager, suppress
@@ -14,7 +13,7 @@ from ._run import Grant, Patience, Run
 REMEMBERED_STATES = 100_000
 
 #: How long an attribute may block an event loop.
-BRIEF_SECONDS = 0.2
+BRIEF_SECONDS = 0.25
 
 #: A store that took longer is not asked briefly again for this long. The waits
 #: of all jobs on a loop would otherwise add up.
@@ -22,13 +21,6 @@ PAUSE_SECONDS = 1
 
 #: For each such store, the end of its pause.
 paused_until: dict[str, float] = {}
-
-
-def is_on_event_loop() -> bool:
-    if asyncio := sys.modules.get("asyncio"):
-        with suppress(RuntimeError):
-            return asyncio.get_running_loop() is not None
-    return False
 
 
 class State:
@@ -41,20 +33,19 @@ class State:
         self.is_in_doubt = False  # That write has not been seen in the store.
         self.is_repeat = False  # It has the same state as the one before.
         self.uncommitted: bytes | None = None  # Its state, until that shows.
+        self.has_seen_own_sql = False  # The user's SQL has stored a state.
         self._run, self._work_id, self._address = run, grant.work_id, address
         self._newest: bytes | None = None  # Of the last plain checkpoint.
         self._offered: deque[int] = deque(maxlen=REMEMBERED_STATES)  # Hashes.
-        self._has_seen_own_sql = False
 
-    def current(self, may_have_own_sql: bool) -> bytes:
+    def current(self, may_have_own_sql: bool, is_on_loop: bool) -> bytes:
         """The value of the attribute."""
         if not (self.is_stale or may_have_own_sql):
             return self.known
         try:
-            return (self.read_briefly() if is_on_event_loop()
-                    else self.read(None))
+            return self.read_briefly() if is_on_loop else self.read(None)
         except Unavailable:
-            if self.is_in_doubt or self._has_seen_own_sql:
+            if self.is_in_doubt or self.has_seen_own_sql:
                 raise
         except Error as why:
             if self.is_stale or why.code == "store_failed":
@@ -66,8 +57,9 @@ class State:
         state = self._run.read(patience)
         paused_until.pop(self._address, None)
         if state != known and self.known is known:
-            self._has_seen_own_sql |= not (
-                self.is_stale or state == self._newest)
+            self.has_seen_own_sql |= not (
+                state in (self._newest, self.uncommitted)
+                or hash(state) in self._offered)
             self.known, self._newest = state, None
         if state == self.uncommitted:
             self.uncommitted, self.is_in_doubt = None, False

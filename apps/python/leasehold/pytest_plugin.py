@@ -11,14 +11,22 @@ import pytest
 
 from ._client import sqlite_url
 from ._redirect import Redirect
-from .testing import Store
+from .testing import Store, variables
 
 # A module may open a store when it is imported, and a thread may outlive its
 # test. They must not reach the real store either.
 between_tests = ExitStack()
 folder = between_tests.enter_context(tempfile.TemporaryDirectory())
-between_tests.enter_context(Redirect(sqlite_url(f"{folder}/leases.db")))
+url = f"{sqlite_url(folder)}/leases.db?tokens=clock"
+between_tests.enter_context(Redirect(url))
 atexit.register(between_tests.close)
+
+
+@pytest.fixture(autouse=True, scope="session")
+def _leasehold_environment() -> Iterator[None]:
+    """For child processes. Django's settings have read the real URL by now."""
+    with variables(STORE=url, SOCKET=None):
+        yield
 
 
 @pytest.fixture(autouse=True)

@@ -2,6 +2,7 @@
 """Tests of your own jobs, on a real store that needs no server."""
 
 import os
+import signal
 import tempfile
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
@@ -10,10 +11,15 @@ from urllib.parse import quote
 
 from ._client import sqlite_url
 from ._django_store import clear_table, url_of_test_database
+from ._errors import error
 from ._leases import Leases
-from ._redirect import Redirect
+from ._redirect import Event, Redirect
+from ._run import ABANDONED
 
 __all__ = ["Store"]
+
+#: A child process that tries this socket shows its name in the error.
+NO_SOCKET = "/nowhere/start-a-child-process-with-leasehold-run"
 
 
 class Store:
@@ -37,20 +43,27 @@ class Store:
             if self._django is None:
                 self.path = Path(undo.enter_context(
                     tempfile.TemporaryDirectory()), "leases.db")
-                url = f"{sqlite_url(self.path)}?"
+                # So that no lease of a real store has the same token.
+                url = f"{sqlite_url(self.path)}?tokens=clock&"
             else:
                 url = url_of_test_database(self._django)
             self.url = f"{url}table={quote(self._table)}"
             self._redirect = undo.enter_context(Redirect(self.url))
-            undo.enter_context(variables(STORE=self.url))
+            undo.enter_context(variables(STORE=self.url, SOCKET=None))
+            undo.callback(restore_handler, signal.getsignal(signal.SIGTERM))
             if self._django is not None:
                 self._redirect.create_table()
                 clear_table(self._django, self._table)
             self._undo = undo.pop_all()
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, failure: object, *_: object) -> None:
         self._undo.close()
+        for x in [] if failure else self._redirect.events:
+            raise error("invalid_argument",
+                        f"{x.kind}({x.name!r}, after=...) has never happened; "
+                        "check the name, and that the work stores enough "
+                        "checkpoints")
 
     def lose(self, work_id: str, *, after: int | None = None) -> None:
         """Takes the lease from its holder, and the successor finds "expired".
@@ -58,12 +71,16 @@ class Store:
         With `after`, that happens later: so many further checkpoints of the
         work succeed, and the next one is refused.
         """
-        self._redirect.lose(work_id, after)
+        if after is None:
+            return self._redirect.lose(work_id)
+        self._redirect.events.append(Event("lose", work_id, after))
 
     def stop(self, work_id: str, *, after: int | None = None) -> None:
         """Calls `stop()` for the holder of that work, as in a deploy: now, or
         `after` so many further checkpoints."""
-        self._redirect.stop(work_id, after)
+        if after is None:
+            return self._redirect.stop(work_id)
+        self._redirect.events.append(Event("stop", work_id, after))
 
     def restart(self) -> None:
         """Starts the program anew, so that stopped holders can work again.
@@ -80,7 +97,7 @@ class Store:
         """
         with (Leases(self.url) as leases,
               leases.hold(work_id, afresh=afresh) as job,
-              variables(SOCKET=os.devnull, WORK_ID=work_id,
+              variables(SOCKET=NO_SOCKET, WORK_ID=work_id,
                         HOLDER_ID=job.holder, TOKEN=str(job._grant.token),
                         PRIOR_EXIT=job.prior.exit,
                         PRIOR_REASON=job.prior.reason,
@@ -94,17 +111,28 @@ class Store:
                     raise
                 if ending.code:
                     return job.retire()
-            job.stop_requested  # A stopped script has not finished.
-            if pool.has_failed:
+            for handler in pool.exit_handlers:
+                handler()
+            if "fail" in pool.endings:
                 raise SystemExit(1)
+            if job.stop_requested or "stop" in pool.endings:
+                job._exit = ABANDONED
+
+
+def restore_handler(handler: Any) -> None:
+    """After `stop_on_signal`, SIGTERM would no longer end the tests."""
+    if handler is not None and signal.getsignal(signal.SIGTERM) != handler:
+        signal.signal(signal.SIGTERM, handler)
 
 
 @contextmanager
-def variables(**values: str) -> Iterator[None]:
-    """Other changes to the environment outlast the block."""
+def variables(**values: str | None) -> Iterator[None]:
+    """None removes one. Other changes to the environment outlast the block."""
     names = {f"LEASEHOLD_{name}": x for name, x in values.items()}
     former = {name: os.environ[name] for name in names if name in os.environ}
-    os.environ.update(names)
+    for name, value in names.items():
+        os.environ.pop(name, None)
+        os.environ.update({} if value is None else {name: value})
     try:
         yield
     finally:

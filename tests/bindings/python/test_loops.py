@@ -29,7 +29,6 @@ class Loops(HolderTest):
             *readers, confirmed, doubtful, own_sql = [
                 await stack.enter_async_context(self.leases.hold(str(n)))
                 for n in range(JOBS)]
-            readers.append(stack.enter_context(self.leases.hold("blocking")))
             for job in *readers, own_sql:
                 self.assertGreater(job.token, 0)
             with self.db.transaction():

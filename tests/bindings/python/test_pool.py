@@ -93,6 +93,15 @@ class Scripts(HolderTest):
         self.world.write("up", "")
         pool.await_line("p/w | state 1")
 
+    def test_a_dry_run_is_no_success(self):
+        pool = self.pool("""
+            with leasehold.current_job(dry_run=True):
+                pass
+            """, backoff="1h")
+        pool.await_event("released")
+        self.assertIn("dry run", self.last_run()["detail"])
+        self.assertEqual(self.last_run()["ending"], "failed")
+
     def test_the_job_has_the_calls_of_any_other(self):
         self.command("run", "w", "--", "sh", "-c",
                      "echo 40 | leasehold checkpoint put")

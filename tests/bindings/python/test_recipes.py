@@ -188,3 +188,15 @@ class Deploys(HolderTest):
                 print(job.stop_reason)
                 signal.raise_signal(signal.SIGTERM)
             """), "server\nstop\nserver\n")
+
+    def test_the_signal_still_interrupts_no_system_call(self):
+        self.assertEqual(self.output_of("""
+            import ctypes, subprocess
+            signal.signal(signal.SIGTERM, lambda *_: None)
+            signal.siginterrupt(signal.SIGTERM, False)
+            leasehold.open().stop_on_signal()
+            child = subprocess.Popen("sleep 0.3; kill $PPID; sleep 0.3; echo",
+                                     shell=True, stdout=subprocess.PIPE)
+            print(ctypes.CDLL(None).read(child.stdout.fileno(),
+                                         ctypes.create_string_buffer(1), 1))
+            """), "1\n")

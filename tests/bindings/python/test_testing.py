@@ -3,6 +3,7 @@
 
 import asyncio
 import os
+import signal
 import sqlite3
 import subprocess
 import sys
@@ -16,6 +17,16 @@ import worlds
 from holders import LONG, HolderTest, meanwhile
 from leasehold.testing import Store
 from test_guide import DJANGO_TEST, TESTS
+
+OUTSIDE_OF_TESTS = """
+import subprocess, sys
+leasehold.open()
+
+@pytest.fixture(autouse=True, scope="session")
+def child():
+    subprocess.check_call(
+        [sys.executable, "-c", "import leasehold; leasehold.open()"])
+"""
 
 
 class Stores(unittest.TestCase):
@@ -62,9 +73,10 @@ class Stores(unittest.TestCase):
     def test_a_loss_cancels_a_task(self):
         async def main(after):
             async with self.leases.hold("w") as job:
+                await asyncio.sleep(0.01)
                 self.store.lose("w", after=after)
                 with self.assertRaises(asyncio.CancelledError):
-                    await (asyncio.sleep(LONG) if after is None
+                    await (asyncio.sleep(10) if after is None
                            else job.checkpoint(1))
 
         for after in None, 0:
@@ -85,20 +97,45 @@ class Stores(unittest.TestCase):
             with leasehold.current_job(retired_exit=10) as job:
                 job.retire()
         self.assertEqual(self.found(), (1, "retired"))
+        with self.store.run("w"), leasehold.current_job(dry_run=True):
+            pass
+        self.assertEqual(self.found(), (1, "abandoned"))
         with self.assertRaises(SystemExit), self.store.run("w", afresh=True):
-            with leasehold.current_job(dry_run=True):
-                pass
+            with leasehold.current_job() as job:
+                job.checkpoint(2)
+                job.checkpoint_in(self.db, 3)
+                self.db.rollback()
         self.assertRaises(leasehold.Error, leasehold.current_job)
 
     def test_what_a_real_store_refuses_is_refused(self):
         for url, file, level, words in (
                 (None, self.store.path, None, "autocommit"),
-                (None, ":memory:", "", "database of the leases"),
+                (None, ":memory:", "", "lease_store.path"),
                 ("redis:///?socket=/nowhere", self.store.path, "", "a redis")):
             with (leasehold.open(url).hold("w") as job, closing(
                     sqlite3.connect(file, isolation_level=level)) as db):
                 self.assertRaisesRegex(leasehold.Error, words,
                                        job.checkpoint_in, db, 1)
+
+    def test_each_event_happens_or_fails_the_test(self):
+        for after in 0, 1:
+            self.store.lose("w", after=after)
+        for _ in range(2):
+            self.assertRaises(leasehold.LeaseLost, self.count,
+                              self.leases.hold("w", places=1))
+        with self.assertRaisesRegex(leasehold.Error, "never happened"):
+            with Store() as store:
+                store.stop("typo", after=1)
+
+    def test_no_token_is_one_that_a_real_store_would_accept(self):
+        with self.leases.hold("w") as job:
+            self.assertGreater(job.token, 10 ** 15)
+
+    def test_a_handler_for_term_ends_with_its_test(self):
+        before = signal.getsignal(signal.SIGTERM)
+        with Store():
+            self.leases.stop_on_signal()
+        self.assertEqual(signal.getsignal(signal.SIGTERM), before)
 
     def test_each_store_begins_empty_and_gives_way_to_the_one_before(self):
         self.count(self.leases.hold("w"))
@@ -126,7 +163,7 @@ class PytestTest(HolderTest):
 
 class Pytest(PytestTest):
     def test_the_guides_tests_pass_and_an_import_opens_no_real_store(self):
-        self.assertIn("4 passed", self.pytest(TESTS + "leasehold.open()\n"))
+        self.assertIn("4 passed", self.pytest(TESTS + OUTSIDE_OF_TESTS))
 
 
 class Django(PytestTest):

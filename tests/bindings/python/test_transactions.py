@@ -179,6 +179,11 @@ class Psycopg(AnyDriver, HolderTest):
     def connect(self, autocommit):
         return psycopg.connect(self.url, autocommit=autocommit)
 
+    def test_a_dry_run_may_just_drop_its_connection(self):
+        with self.assertLogs("leasehold"), self.leases.hold("w") as job:
+            job.checkpoint_in(self.connect(False), 1)
+        self.assertIsNone(self.successor().state)
+
     def test_an_asynchronous_connection_is_awaited(self):
         async def work():
             db = await psycopg.AsyncConnection.connect(self.url)

@@ -98,8 +98,80 @@ class Unstored(HolderTest):
                 """))
             self.assertEqual(
                 (got.out, got.code, "never committed" in got.err),
-                ("no exception\n", int(afresh), not dry_run), work)
+                ("no exception\n", afresh and not dry_run, not dry_run), work)
+            self.assertEqual(
+                self.last_run(work)["ending"],
+                "stopped" if dry_run else "failed" if afresh else "succeeded")
             self.assertEqual(self.successor(work).state, 2 - dry_run, work)
+
+    def test_a_script_is_judged_by_what_it_has_committed_at_its_exit(self):
+        for work, inside, after, code, state in (
+                ("exits", "db.rollback(); sys.exit(0)", "", 1, 2),
+                ("forgets", "", "", 1, 2),
+                ("commits", "", "db.commit()", 0, None)):
+            got = self.world.run(
+                "run", work, "--afresh", "--", *self.python(f"""
+                import sqlite3
+                db = sqlite3.connect(os.environ["OUT"] + "/leases.db")
+                with leasehold.current_job() as job:
+                    job.checkpoint(2)
+                    job.checkpoint_in(db, 3)
+                    {inside}
+                {after}
+                """))
+            self.assertEqual((got.code, self.successor(work).state),
+                             (code, state), work)
+
+    def test_a_rollback_shows_beside_the_users_own_sql(self):
+        db = self.connect()
+
+        def own_sql(job):
+            with db:
+                db.execute("insert into leasehold_leases_checkpoint values "
+                           "('w', ?, 5)", [job.token])
+
+        with self.assertLogs("leasehold"):
+            with self.leases.hold("w", afresh=True) as job:
+                own_sql(job)
+                with closing(self.connect()) as other:
+                    job.checkpoint_in(other, 6)
+        with self.assertNoLogs("leasehold", "WARNING"):
+            with self.leases.hold("w") as job:
+                self.assertEqual(job.state, 5)
+                job.checkpoint(0)
+                with db:
+                    job.checkpoint_in(db, 4)
+                own_sql(job)
+
+    def test_a_dry_run_keeps_a_cursor_and_a_retirement(self):
+        with self.leases.hold("w") as job:
+            job.checkpoint(9)
+            job.retire()
+        with self.leases.hold("w", afresh=True, dry_run=True) as job:
+            self.assertIsNone(job.state)
+        after = self.successor()
+        self.assertEqual((after.state, after.prior.exit), (9, "retired"))
+
+    def test_checkpoints_in_tasks_of_their_own_precede_the_release(self):
+        async def main():
+            async with self.leases.hold("w") as job:
+                tasks = [asyncio.create_task(job.checkpoint(n))
+                         for n in (1, 2, 3)]
+            await asyncio.gather(*tasks)
+
+        asyncio.run(main())
+        self.assertEqual(self.successor().state, 3)
+
+    def test_a_blocking_call_follows_a_cancelled_checkpoint(self):
+        async def main():
+            async with self.leases.hold("w") as job:
+                with self.outage(), suppress(TimeoutError):
+                    await asyncio.wait_for(job.checkpoint(1), 0.1)
+                with self.connect() as db:
+                    job.checkpoint_in(db, 2)
+
+        asyncio.run(main())
+        self.assertEqual(self.successor().state, 2)
 
     def test_a_checkpoint_without_await_is_no_success(self):
         async def main(work, call):

@@ -9,11 +9,17 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
+#include <array>
 #include <cmath>
 
 namespace leasehold::process {
 
 namespace {
+
+/// In the order of checkpoint_op.
+constexpr std::array<std::string_view, 5> op_names{"put", "get", "window",
+                                                   "fail", "stop"};
 
 using json = nlohmann::ordered_json;
 
@@ -204,34 +210,28 @@ parsed_request parse_request(std::string_view line,
     return refused(exits::usage, "op is missing");
   if (*members.op == "put")
     return parse_put(members, max_state_bytes);
-  if (*members.op != "get" && *members.op != "window" && *members.op != "fail")
-    return refused(exits::usage,
-                   "unknown op; the valid ops are put, get, window and fail");
+  const auto* name = std::ranges::find(op_names, *members.op);
+  if (name == op_names.end())
+    return refused(
+      exits::usage,
+      "unknown op; the valid ops are put, get, window, fail and stop");
   if (members.state || members.state_base64 || members.progress)
     return refused(exits::usage, "only put takes a state or progress");
-  auto op = *members.op == "get"    ? checkpoint_op::get
-            : *members.op == "fail" ? checkpoint_op::fail
-                                    : checkpoint_op::window;
+  auto op = static_cast<checkpoint_op>(name - op_names.begin());
   return {child_request{op, std::nullopt}, {}};
 }
 
 std::string format_request(const child_request& request) {
-  switch (request.op) {
-    case checkpoint_op::put:
-      return R"({"op":"put","state_base64":")"
-             + encode_base64(request.state.value_or(""))
-             + (request.progress
-                  ? fmt::format(R"(","progress":"{}/{})",
-                                request.progress->done, request.progress->total)
-                  : "")
-             + "\"}\n";
-    case checkpoint_op::window:
-      return "{\"op\":\"window\"}\n";
-    case checkpoint_op::fail:
-      return "{\"op\":\"fail\"}\n";
-    default:
-      return "{\"op\":\"get\"}\n";
-  }
+  if (request.op != checkpoint_op::put)
+    return fmt::format("{{\"op\":\"{}\"}}\n",
+                       op_names.at(static_cast<std::size_t>(request.op)));
+  return R"({"op":"put","state_base64":")"
+         + encode_base64(request.state.value_or(""))
+         + (request.progress
+              ? fmt::format(R"(","progress":"{}/{})", request.progress->done,
+                            request.progress->total)
+              : "")
+         + "\"}\n";
 }
 
 std::string format_reply(checkpoint_op op, const child_reply& reply) {
