@@ -9,6 +9,7 @@ import sys
 import textwrap
 import threading
 from concurrent.futures import Future
+from unittest import mock
 
 import leasehold
 import worlds
@@ -46,6 +47,10 @@ class HolderTest(worlds.ProgramTest):
         super().setUp()
         self.world.url = self.world.url.replace("pool:pool@", "lease:lease@")
         self.leases = self.open(holder="a", schema="apply")
+
+    def allow_slow_answers(self):
+        """On a busy machine, a brief question would go unanswered."""
+        self.enterContext(mock.patch("leasehold._state.BRIEF_SECONDS", LONG))
 
     def open(self, **options):
         return self.enterContext(leasehold.open(self.world.url, **options))

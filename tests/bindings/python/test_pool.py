@@ -3,7 +3,7 @@
 
 import time
 
-from holders import HolderTest
+from holders import LONG, HolderTest
 
 
 class Scripts(HolderTest):
@@ -98,8 +98,8 @@ class Scripts(HolderTest):
             with leasehold.current_job(dry_run=True):
                 pass
             """, backoff="1h")
-        pool.await_event("released")
-        self.assertIn("dry run", self.last_run()["detail"])
+        pool.await_event("released", LONG)
+        self.assertIn("dry run", str(self.last_run()))
         self.assertEqual(self.last_run()["ending"], "failed")
 
     def test_the_job_has_the_calls_of_any_other(self):

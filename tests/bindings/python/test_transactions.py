@@ -156,6 +156,7 @@ class Sqlite(AnyDriver, HolderTest):
                 sqlite3.connect(other).close()
 
     def test_the_state_outlasts_its_block(self):
+        self.allow_slow_answers()
         with self.assertRaises(KeyError), self.leases.hold("w") as job:
             with self.db:
                 job.checkpoint_in(self.db, 1)

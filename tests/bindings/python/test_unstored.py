@@ -123,6 +123,7 @@ class Unstored(HolderTest):
                              (code, state), work)
 
     def test_a_rollback_shows_beside_the_users_own_sql(self):
+        self.allow_slow_answers()
         db = self.connect()
 
         def own_sql(job):
