@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Sends all holders of the process to the store of a test, and upsets them."""
+"""Sends all holders to the store of a test, and causes losses and stops."""
 
 import binascii
 import os
@@ -97,6 +97,7 @@ class Redirect(hooks.Hooks):
         jobs = self._jobs_of(name)
         for work_id in {x.work_id for x in jobs}:
             self._break(work_id)
+        self._doomed = [x for x in self._doomed if x not in jobs]
         for job in jobs:
             with suppress(Error):  # The refusal tells the job of its loss.
                 job._run.renew(Patience(is_over=True))
@@ -172,7 +173,6 @@ class Redirect(hooks.Hooks):
 
     def on_end(self, job: BaseJob) -> None:
         if job in self._doomed:
-            self._doomed.remove(job)
             with suppress(Error):
                 self.lose(job.work_id)
         with suppress(ValueError):
