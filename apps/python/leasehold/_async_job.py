@@ -144,6 +144,7 @@ class AsyncJob(BaseJob):
         if last and is_unstarted(last):
             self._warn_of_await()
             if self._exit != ABANDONED and not self._request.is_dry_run:
+                self._run.deny_success("fail")
                 self._fail("its last checkpoint was never awaited")
 
     @contextmanager
@@ -297,12 +298,12 @@ async def async_block(request: Request) -> AsyncIterator[AsyncJob]:
                 await job._let_calls_start()
             if os.getpid() != process:
                 return
-            job._let_connection_go()
+            job._last_commit.let_connection_go()
             await job._ask(job._check_end)
             job._check_last_call()
         except BaseException as cause:
             if os.getpid() == process:
-                job._let_connection_go()
+                job._last_commit.let_connection_go()
                 if is_exit_of_script(request, cause):
                     await job._ask(job._check_exit)
                     job._check_last_call()

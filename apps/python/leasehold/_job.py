@@ -4,13 +4,14 @@
 import json
 import os
 from contextlib import contextmanager, suppress
-from functools import cached_property, partial
-from typing import TYPE_CHECKING, Any, Iterator, NamedTuple
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, Iterator
 
 from . import _hooks as hooks
-from ._errors import Error, LeaseLost, Unavailable, error
+from ._errors import Error, LeaseLost, error
+from ._last_commit import LastCommit
 from ._library import in_seconds
-from ._log import DEBUG, WARNING, log
+from ._log import DEBUG, log
 from ._run import (ABANDONED, FINISHED, ON_ANSWER, ON_LOSS, ON_STOP, RETIRED,
                    WITHOUT_ROUTINES, Grant, Patience, Request, Run, wait_for)
 from ._state import State
@@ -34,14 +35,6 @@ def encode(state: object) -> bytes:
     return b"" if state is None else to_json(state).encode()
 
 
-class LastConnection(NamedTuple):
-    """That of the last checkpoint_in, as the end of the block finds it."""
-
-    may_be_in_transaction: bool
-    is_still_open: bool
-    has_seen_rollback: bool
-
-
 class BaseJob:
     """What Job and AsyncJob share."""
 
@@ -52,8 +45,7 @@ class BaseJob:
         self._request, self._run, self._grant = request, run, grant
         self._state = State(run, grant, request.address)
         self._is_pretending = False  # The state is one of a dry run.
-        self._driver: Driver | None = None  # Of the last checkpoint_in.
-        self._connection: LastConnection | None = None
+        self._last_commit = LastCommit(request, run, grant, self._state)
         self._failure: str | None = None  # Of a block that raises nothing.
         self._loss: tuple[str, str] | None = None
         self._exit = FINISHED
@@ -174,7 +166,7 @@ class BaseJob:
         if self._may_call_routine() and not self._loss:
             with suppress(Error):  # So that a later change shows as later.
                 self._state.read_briefly()
-        self._driver, self._is_pretending = driver, False
+        self._last_commit.driver, self._is_pretending = driver, False
         try:
             # After a loss, a token that no lease has undoes the transaction.
             with self._state.offering(state):
@@ -191,93 +183,16 @@ class BaseJob:
                         f"{refusal}; {hooks.active.advice_on_database()}"
                         ) from None
 
-    def _let_connection_go(self) -> None:
-        """A connection that only the job refers to ends its transaction now.
-        Call this on the thread of the block."""
-        driver, self._driver = self._driver, None
-        if driver:
-            self._connection = LastConnection(driver.may_be_in_transaction(),
-                                              driver.is_still_open(),
-                                              driver.has_seen_rollback())
-
     def _check_end(self, patience: Patience) -> None:
-        """A success must not be recorded for work that may be rolled back."""
         self.check()
-        state, connection = self._state, self._connection
-        is_dry_run, known = self._request.is_dry_run, state.known
-        if not (state.is_stale or is_dry_run and connection):
-            return
-        stored = self._read_final_state(patience)
-        has_progress = stored != self._grant.state
-        if is_dry_run and has_progress:
-            log(WARNING, "the dry run of %r has committed a checkpoint_in; "
-                "roll its transaction back instead", self.work_id)
-        if is_dry_run or not connection or (
-                state.uncommitted is None
-                and not connection.has_seen_rollback):
-            return
-        if (self._may_call_routine() and stored != known
-                and not state.was_offered(stored)):
-            return  # The work's own SQL has stored a later state.
-        if (self._request.is_pooled and has_progress
-                and connection.is_still_open
-                and connection.may_be_in_transaction):
-            # The pool releases the lease only after the script has ended.
-            return hooks.active.at_end_of_script(partial(
-                self._check_end_of_script, os.getpid(), connection))
-        self._report_uncommitted(connection, has_progress)
-
-    def _read_final_state(self, patience: Patience) -> bytes:
-        """An open transaction locks the lease's record. That looks like an
-        outage, but no wait would end it."""
-        state = self._state
-        try:
-            if self._connection and self._connection.may_be_in_transaction:
-                state.read(patience)  # Waits out an outage, but for no lock.
-                if state.is_in_doubt or state.is_repeat:
-                    patience.end()
-            self._run.renew(patience)  # Waits for a commit that is on its way.
-            stored = state.read(patience)
-        except Unavailable as why:
-            text = (f"{self.work_id!r} is locked, or its store is down; "
-                    "commit checkpoint_in, or roll it back, before the block "
-                    "ends")
-            log(WARNING, "%s", text)
-            raise error(why.code, text)
-        state.is_stale = False
-        return stored
-
-    def _check_end_of_script(self, process: int,
-                             connection: LastConnection) -> None:
-        if os.getpid() == process:
-            with suppress(Error):
-                self._state.read(None)
-            if self._state.uncommitted is not None:
-                self._report_uncommitted(connection, True)
-
-    def _report_uncommitted(self, connection: LastConnection,
-                            has_progress: bool) -> None:
-        """Which cases raise is fixed by what programs for earlier versions
-        rely on (ADR 94)."""
-        text = (f"the last checkpoint_in of {self.work_id!r} was never "
-                "committed; commit before the session or the block ends, or "
-                "pass dry_run=True if the rollback is meant")
-        log(WARNING, "%s", text)
-        if self._exit == ABANDONED:
-            return
-        is_afresh, is_pooled = self._request.is_afresh, self._request.is_pooled
-        is_open = connection.is_still_open
-        raises = not self._state.has_seen_own_sql and (
-            is_pooled and not has_progress if is_open
-            else is_pooled or is_afresh or has_progress)
-        if is_afresh or not (raises or is_open and has_progress):
+        if self._last_commit.check(patience, self._may_call_routine(),
+                                   self._exit == ABANDONED):
             self._fail("its checkpoint was rolled back")
-        if raises:
-            raise error("invalid_argument", text)
 
     def _check_exit(self, patience: Patience) -> None:
         """The script exits inside its block, so a pool sees only its code."""
-        self.stop_reason  # After a stop request, a rollback is no failure.
+        if self.stop_requested:  # Then a rollback is no failure.
+            patience.end()
         try:
             self._check_end(patience)
         except Error as why:
@@ -286,7 +201,6 @@ class BaseJob:
 
     def _fail(self, why: str) -> None:
         """Ends the run as a failure, though its block raises nothing."""
-        self._run.deny_success("fail")
         self._exit = FINISHED if self._request.is_pooled else ABANDONED
         self._failure = why
 
@@ -303,7 +217,7 @@ class BaseJob:
         if cause is None:
             return self._run.release(self._exit, self._failure, patience)
         if not isinstance(cause, Exception) or (
-                self._connection and self._connection.may_be_in_transaction):
+                self._last_commit.may_be_in_transaction):
             patience.end()
         patience.is_hurried |= all(isinstance(x, KeyboardInterrupt)
                                    for x in (cause, cause.__context__))
@@ -365,11 +279,11 @@ def block(request: Request) -> Iterator[Job]:
             job.check()
             yield job
             if os.getpid() == process:
-                job._let_connection_go()
+                job._last_commit.let_connection_go()
                 job._check_end(Patience())
                 job._end(None, Patience())
         except BaseException as cause:
-            job._let_connection_go()
+            job._last_commit.let_connection_go()
             if os.getpid() == process and is_exit_of_script(request, cause):
                 job._check_exit(Patience())
             job._end(cause, Patience())

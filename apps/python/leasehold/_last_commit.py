@@ -1,0 +1,111 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Finds out, at the end of a block, whether its checkpoint_in was committed.
+
+A success must not be recorded for work that may be rolled back.
+"""
+
+import os
+from contextlib import suppress
+from functools import partial
+from typing import TYPE_CHECKING
+
+from . import _hooks as hooks
+from ._errors import Error, Unavailable, error
+from ._log import WARNING, log
+from ._run import Grant, Patience, Request, Run
+from ._state import State
+
+if TYPE_CHECKING:
+    from ._drivers import Driver
+
+
+class LastCommit:
+    def __init__(self, request: Request, run: Run, grant: Grant,
+                 state: State) -> None:
+        self._request, self._run = request, run
+        self._grant, self._state = grant, state
+        self.driver: Driver | None = None  # Of the last checkpoint_in.
+        # What the end of the block has found on that connection.
+        self.may_be_in_transaction = False
+        self._had_connection = self._is_open = self._has_seen_rollback = False
+
+    def let_connection_go(self) -> None:
+        """A connection that only the job refers to ends its transaction now.
+        Call this on the thread of the block, and before `check`."""
+        driver, self.driver = self.driver, None
+        if driver:
+            self._had_connection, self._is_open = True, driver.is_still_open()
+            self.may_be_in_transaction = driver.may_be_in_transaction()
+            self._has_seen_rollback = driver.has_seen_rollback()
+
+    def check(self, patience: Patience, may_have_own_sql: bool,
+              is_stopped: bool) -> bool:
+        """Returns whether the run has failed, if that raises no Error."""
+        state, is_dry_run = self._state, self._request.is_dry_run
+        if not (state.is_stale or is_dry_run and self._had_connection):
+            return False
+        known, stored = state.known, self._read_final_state(patience)
+        has_progress = stored != self._grant.state
+        if is_dry_run and has_progress:
+            log(WARNING, "the dry run of %r has committed a checkpoint_in; "
+                "roll its transaction back instead", self._grant.work_id)
+        if is_dry_run or not self._had_connection or (
+                state.uncommitted is None and not self._has_seen_rollback):
+            return False
+        if (may_have_own_sql and stored != known
+                and not state.was_offered(stored)):
+            return False  # The work's own SQL has stored a later state.
+        if (self._request.is_pooled and has_progress and self._is_open
+                and self.may_be_in_transaction):
+            # The pool releases the lease only after the script has ended.
+            hooks.active.at_end_of_script(
+                partial(self._check_again, os.getpid(), is_stopped))
+            return False
+        return self._report(has_progress, is_stopped)
+
+    def _read_final_state(self, patience: Patience) -> bytes:
+        """An open transaction locks the lease's record. That looks like an
+        outage, but no wait would end it."""
+        state = self._state
+        try:
+            if self.may_be_in_transaction:
+                state.read(patience)  # Waits out an outage, but for no lock.
+                if state.is_in_doubt or state.is_repeat:
+                    patience.end()
+            self._run.renew(patience)  # Waits for a commit that is on its way.
+            stored = state.read(patience)
+        except Unavailable as why:
+            text = (f"{self._grant.work_id!r} is locked, or its store is "
+                    "down; commit checkpoint_in, or roll it back, before the "
+                    "block ends")
+            log(WARNING, "%s", text)
+            raise error(why.code, text)
+        state.is_stale = False
+        return stored
+
+    def _check_again(self, process: int, is_stopped: bool) -> None:
+        if os.getpid() == process:
+            with suppress(Error):
+                self._state.read(None)
+            if self._state.uncommitted is not None:
+                self._report(True, is_stopped)
+
+    def _report(self, has_progress: bool, is_stopped: bool) -> bool:
+        """Which cases raise is fixed by what programs for earlier versions
+        rely on (ADR 94)."""
+        text = (f"the last checkpoint_in of {self._grant.work_id!r} was never "
+                "committed; commit before the session or the block ends, or "
+                "pass dry_run=True if the rollback is meant")
+        log(WARNING, "%s", text)
+        if is_stopped:
+            return False
+        is_afresh, is_pooled = self._request.is_afresh, self._request.is_pooled
+        raises = not self._state.has_seen_own_sql and (
+            is_pooled and not has_progress if self._is_open
+            else is_pooled or is_afresh or has_progress)
+        fails = is_afresh or not (raises or self._is_open and has_progress)
+        if fails:
+            self._run.deny_success("fail")
+        if raises:
+            raise error("invalid_argument", text)
+        return fails
