@@ -12,7 +12,7 @@ from contextlib import (ExitStack, asynccontextmanager, contextmanager,
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, AsyncIterator, Iterator
 
-from ._awaiting import (Call, Done, await_event, is_on_event_loop,
+from ._awaiting import (Done, Pending, await_event, is_on_event_loop,
                         is_unstarted, mark_as_coroutine, on_own_thread,
                         shield_from_anyio, watching)
 from ._errors import LeaseLost, error
@@ -47,15 +47,15 @@ class AsyncJob(BaseJob):
         # An executor would refuse the release once the main thread has ended.
         self._calls: queue.SimpleQueue[Any] = queue.SimpleQueue()
         self._unanswered: set[Patience] = set()
-        self._last_call: Call | None = None  # Which has yet to be awaited.
+        self._last_call: Pending | None = None  # Which has yet to be awaited.
         self._has_warned_of_await = False
         threading.Thread(target=self._serve, daemon=True).start()
 
-    def checkpoint(self, state: object) -> Call:
+    def checkpoint(self, state: object) -> Pending:
         return self._expect_await(self._checkpoint(state))
 
     def checkpoint_in(self, connection: Any, state: object, *,
-                      table: str | None = None) -> Call:
+                      table: str | None = None) -> Pending:
         """On a blocking connection the call is complete when it returns, so it
         needs no `await`."""
         from ._frameworks import driver_of
@@ -78,7 +78,7 @@ class AsyncJob(BaseJob):
 
     async def read_state(self) -> Any:
         """As `state`, but asks the store, and lets the loop run meanwhile."""
-        if self._is_pretending:
+        if self._state.is_pretended:
             return self.state
         async with self._cancelling_first():
             return self._decode(await self._ask(self._state.read))
@@ -116,11 +116,11 @@ class AsyncJob(BaseJob):
     def _is_on_loop(self) -> bool:
         return is_on_event_loop()
 
-    def _expect_await(self, call: Call) -> Call:
+    def _expect_await(self, call: Pending) -> Pending:
         self._replace_last_call(call)
         return call
 
-    def _replace_last_call(self, call: Call | None) -> None:
+    def _replace_last_call(self, call: Pending | None) -> None:
         """A call that nobody else refers to can no longer be awaited."""
         last, self._last_call = self._last_call, call
         if last and is_unstarted(last):

@@ -11,7 +11,7 @@ from typing import Any, Callable, Coroutine, Iterator
 
 from ._run import Patience, Run
 
-Call = Coroutine[Any, Any, None]
+Pending = Coroutine[Any, Any, None]
 
 
 @contextmanager
@@ -76,12 +76,12 @@ def is_on_event_loop() -> bool:
     return False
 
 
-def is_unstarted(call: Call) -> bool:
+def is_unstarted(call: Pending) -> bool:
     """A call that was cancelled or closed has started."""
     return inspect.getcoroutinestate(call) == inspect.CORO_CREATED
 
 
-class Done(Call):
+class Done(Pending):
     """The result of a call that is complete, whether it is awaited or not."""
 
     def send(self, value: Any) -> None:

@@ -44,13 +44,12 @@ class BaseJob:
         self.prior = grant.prior
         self._request, self._run, self._grant = request, run, grant
         self._state = State(run, grant, request.address)
-        self._is_pretending = False  # The state is one of a dry run.
         self._last_commit = LastCommit(request, run, grant, self._state)
         self._failure: str | None = None  # Of a block that raises nothing.
         self._loss: tuple[str, str] | None = None
         self._exit = FINISHED
         if request.is_dry_run and request.is_afresh and self.prior.completed:
-            self._pretend(b"")
+            self._state.pretend(b"")
         log(DEBUG, "%r was acquired with token %d; prior exit: %s",
             self.work_id, grant.token, self.prior.exit)
         hooks.active.on_grant(self)
@@ -63,7 +62,7 @@ class BaseJob:
     @property
     def raw_state(self) -> bytes:
         """The last checkpoint as it is stored; empty if there is none."""
-        if self._loss is ENDED or self._is_pretending:
+        if self._loss is ENDED:
             return self._state.known
         return self._state.current(self._may_call_routine() and not self._loss,
                                    self._is_on_loop())
@@ -136,11 +135,7 @@ class BaseJob:
         if not self._request.is_dry_run:
             return self._state.store(state, patience)
         self.check()
-        self._pretend(state)
-
-    def _pretend(self, state: bytes) -> None:
         self._state.pretend(state)
-        self._is_pretending = True
 
     def _takes_plain_checkpoint(self, table: str | None) -> bool:
         """A store in memory has no part in any transaction."""
@@ -166,7 +161,7 @@ class BaseJob:
         if self._may_call_routine() and not self._loss:
             with suppress(Error):  # So that a later change shows as later.
                 self._state.read_briefly()
-        self._last_commit.driver, self._is_pretending = driver, False
+        self._last_commit.driver = driver
         try:
             # After a loss, a token that no lease has undoes the transaction.
             with self._state.offering(state):

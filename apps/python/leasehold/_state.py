@@ -34,13 +34,14 @@ class State:
         self.is_repeat = False  # It has the same state as the one before.
         self.uncommitted: bytes | None = None  # Its state, until that shows.
         self.has_seen_own_sql = False  # The user's SQL has stored a state.
+        self.is_pretended = False  # The known state is one of a dry run.
         self._run, self._work_id, self._address = run, grant.work_id, address
         self._newest: bytes | None = None  # Of the last plain checkpoint.
         self._offered: deque[int] = deque(maxlen=REMEMBERED_STATES)  # Hashes.
 
     def current(self, may_have_own_sql: bool, is_on_loop: bool) -> bytes:
         """The value of the attribute."""
-        if not (self.is_stale or may_have_own_sql):
+        if self.is_pretended or not (self.is_stale or may_have_own_sql):
             return self.known
         try:
             return self.read_briefly() if is_on_loop else self.read(None)
@@ -59,7 +60,7 @@ class State:
         if state != known and self.known is known:
             self.has_seen_own_sql |= not (
                 state in (self._newest, self.uncommitted)
-                or hash(state) in self._offered)
+                or self.was_offered(state))
             self.known, self._newest = state, None
         if state == self.uncommitted:
             self.uncommitted, self.is_in_doubt = None, False
@@ -89,12 +90,13 @@ class State:
         """The plain checkpoint of a dry run, which the store never gets."""
         self.known, self.uncommitted = state, None
         self.is_stale = self.is_in_doubt = False
+        self.is_pretended = True
 
     @contextmanager
     def offering(self, state: bytes) -> Iterator[None]:
         """Surrounds the statement that puts a state into a transaction."""
         self.is_stale = self.is_in_doubt = True
-        self._newest = None
+        self.is_pretended, self._newest = False, None
         yield
         paused_until.pop(self._address, None)
         self.is_repeat = state == self.known or bool(
