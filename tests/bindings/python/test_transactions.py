@@ -181,8 +181,9 @@ class Psycopg(AnyDriver, HolderTest):
         return psycopg.connect(self.url, autocommit=autocommit)
 
     def test_a_dry_run_may_just_drop_its_connection(self):
-        with self.assertLogs("leasehold"), self.leases.hold("w") as job:
+        with self.assertLogs("leasehold") as log, self.leases.hold("w") as job:
             job.checkpoint_in(self.connect(False), 1)
+        self.assertIn("never committed", str(log.output))
         self.assertIsNone(self.successor().state)
 
     def test_an_asynchronous_connection_is_awaited(self):

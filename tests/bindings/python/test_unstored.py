@@ -131,11 +131,12 @@ class Unstored(HolderTest):
                 db.execute("insert into leasehold_leases_checkpoint values "
                            "('w', ?, 5)", [job.token])
 
-        with self.assertLogs("leasehold"):
+        with self.assertLogs("leasehold") as log:
             with self.leases.hold("w", afresh=True) as job:
                 own_sql(job)
                 with closing(self.connect()) as other:
                     job.checkpoint_in(other, 6)
+        self.assertIn("never committed", str(log.output))
         with self.assertNoLogs("leasehold", "WARNING"):
             with self.leases.hold("w") as job:
                 self.assertEqual(job.state, 5)
@@ -200,9 +201,10 @@ class Unstored(HolderTest):
                 with self.assertNoLogs("leasehold", "WARNING"):
                     await asyncio.gather(job.checkpoint(1), job.checkpoint(2))
                     asyncio.create_task(job.checkpoint(3)).cancel()
-                with self.assertLogs("leasehold"):
+                with self.assertLogs("leasehold") as log:
                     job.checkpoint(4)
                     await job.checkpoint(5)
+                self.assertIn("never awaited", str(log.output))
 
         self.enterContext(warnings.catch_warnings(action="ignore"))
         asyncio.run(main())
