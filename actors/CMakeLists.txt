@@ -19,16 +19,16 @@ leasehold_add_component(actors
     leasehold/blocking.hpp
     leasehold/blocking/result.hpp
     leasehold/caf.hpp
+    leasehold/caf_extensions/function_actor.hpp
+    leasehold/caf_extensions/gate.hpp
+    leasehold/caf_extensions/parcel.hpp
+    leasehold/caf_extensions/passive_actor.hpp
+    leasehold/caf_extensions/threads.hpp
     leasehold/codec/binary.hpp
     leasehold/codec/work.hpp
     leasehold/compat/config.hpp
-    leasehold/compat/function_actor.hpp
-    leasehold/compat/gate.hpp
     leasehold/compat/inspection.hpp
     leasehold/compat/messaging.hpp
-    leasehold/compat/parcel.hpp
-    leasehold/compat/passive_actor.hpp
-    leasehold/compat/threads.hpp
     leasehold/compat/version.hpp
     leasehold/entities.hpp
     leasehold/errors.hpp
@@ -85,6 +85,11 @@ leasehold_add_component(actors
     leasehold/renewal/renewal.hpp
   OLD_PATHS
     alarms=protocol/alarms
+    compat/function_actor=caf_extensions/function_actor
+    compat/gate=caf_extensions/gate
+    compat/parcel=caf_extensions/parcel
+    compat/passive_actor=caf_extensions/passive_actor
+    compat/threads=caf_extensions/threads
     hold=renewal/hold
     renewal=renewal/renewal
     router=backend/router
@@ -128,5 +133,6 @@ if(TARGET CAF::test)
 endif()
 leasehold_add_component(testing
   ABOUT "Tests of workers and entities in virtual time"
-  HEADERS leasehold/compat/virtual_time.hpp leasehold/test_kit.hpp
+  HEADERS leasehold/caf_extensions/virtual_time.hpp leasehold/test_kit.hpp
+  OLD_PATHS compat/virtual_time=caf_extensions/virtual_time
   PUBLIC leasehold::actors ${caf_test})

@@ -12,7 +12,7 @@
 
 #include "leasehold/backend/failed_with.hpp"
 #include "leasehold/backend/memory.hpp"
-#include "leasehold/compat/virtual_time.hpp"
+#include "leasehold/caf_extensions/virtual_time.hpp"
 #include "leasehold/leasehold.hpp"
 
 #include <deque>

@@ -15,8 +15,8 @@
 // says what a worker owes to its slot.
 #pragma once
 
-#include "leasehold/compat/function_actor.hpp"
-#include "leasehold/compat/gate.hpp"
+#include "leasehold/caf_extensions/function_actor.hpp"
+#include "leasehold/caf_extensions/gate.hpp"
 #include "leasehold/work.hpp"
 
 #include <chrono>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/compat/placement.hpp"
+#include "leasehold/caf_extensions/placement.hpp"
 
 #include "support/lease_world.hpp"
 

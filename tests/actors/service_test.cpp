@@ -2,7 +2,7 @@
 //
 // A pool as a service: its list changes, retired work stays retired, and only
 // work that was done counts as done.
-#include "leasehold/compat/inbox.hpp"
+#include "leasehold/caf_extensions/inbox.hpp"
 #include "leasehold/test_kit.hpp"
 
 #include "support/printing.hpp"

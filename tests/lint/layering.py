@@ -41,21 +41,21 @@ PRIVATE = r"/internal/|^backends/leasehold/(?!backend/|codec/)\w+/"
 # Defines functions of third-party libraries, and calls none.
 STAND_INS = "apps/libraries/"
 
-# The one folder that knows CAF's version and its internals.
-COMPAT = "actors/leasehold/compat/"
+# The only folders that know CAF's version and its internals.
+CAF_FOLDERS = ("actors/leasehold/compat/", "actors/leasehold/caf_extensions/")
 CAF_INTERNALS = (r"CAF_(MAJOR|MINOR|PATCH)?_?VERSION|LEASEHOLD_CAF_017"
                  r"|caf(::|/)(detail|intrusive\b)|abstract_actor|ctrl\(\)"
                  r"|actor_control_block|mailbox_element|strong_refs"
                  r"|attachables_|_critical_section|execution_unit")
 
-# Actors talk by typed messages; compat/callbacks.hpp serves other code.
+# Actors talk by typed messages; caf_extensions/callbacks.hpp serves other code.
 UNTYPED = (r"\bobject_of<|actor_cast<[^>]*\*>|\bmake_message(_id)?\("
            r"|\binbox::make\b|\banswer_once\(|\banonymous_mail\("
            r"|->enqueue\(|(?<![\w.>])(?<!void )deliver\(")
 # These take users' messages of any type, or answer for another actor.
-MAY_BE_UNTYPED = (COMPAT, "actors/leasehold/entities.hpp",
+MAY_BE_UNTYPED = (*CAF_FOLDERS, "actors/leasehold/entities.hpp",
                   *(f"actors/leasehold/entities/{name}.cpp"
-                    for name in ("courier", "directory", "store_then")))
+                    for name in ("entity_router", "directory", "store_then")))
 # The test kit does this while no actor runs.
 TEST_KIT_HOOK = "object_of<lease>(whom)->mark_fenced(tok);"
 
@@ -146,8 +146,9 @@ def main():
                             problems.append(
                                 f"{where}: {header} stands in a public header")
                 m = re.search(CAF_INTERNALS, code)
-                if m and not path.startswith(COMPAT):
-                    problems.append(f"{where}: only {COMPAT} may use {m[0]}")
+                if m and not path.startswith(CAF_FOLDERS):
+                    problems.append(f"{where}: only {' and '.join(CAF_FOLDERS)} "
+                                    f"may use {m[0]}")
                 m = re.search(UNTYPED, code.replace(TEST_KIT_HOOK, ""))
                 if m and not path.startswith(MAY_BE_UNTYPED):
                     problems.append(

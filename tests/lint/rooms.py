@@ -17,7 +17,7 @@ MAX_LINES = 700
 DATABASES = {"mysql", "postgres", "redis", "sqlite"}
 
 # Public headers whose released path does not say where they belong.
-HOMES = {"caf.hpp": "compat",
+HOMES = {"caf.hpp": "caf_extensions",
          "fleet/control.hpp": "fleet_actor",
          "blocking/result.hpp": "blocking/result.hpp"}
 
@@ -27,7 +27,7 @@ def room(top, name):
     source file, or else stands alone."""
     if name in HOMES:
         return HOMES[name]
-    if name.startswith("compat/network/"):
+    if name.startswith("caf_extensions/network/"):
         return "network"
     if "/" in name:
         return name.split("/")[0]

@@ -6,7 +6,7 @@
 #include "leasehold/backend/memory.hpp"
 #include "leasehold/backend/open.hpp"
 #include "leasehold/backend_actor.hpp"
-#include "leasehold/compat/inbox.hpp"
+#include "leasehold/caf_extensions/inbox.hpp"
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/roster.hpp"

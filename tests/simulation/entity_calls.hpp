@@ -4,7 +4,7 @@
 // hide a second answer.
 #pragma once
 
-#include "leasehold/compat/inbox.hpp"
+#include "leasehold/caf_extensions/inbox.hpp"
 #include "leasehold/messages.hpp"
 
 #include "simulation/entity_checker.hpp"

@@ -2,8 +2,8 @@
 #include "simulation/node.hpp"
 
 #include "leasehold/backend/backend_serializer.hpp"
-#include "leasehold/compat/placement.hpp"
-#include "leasehold/compat/virtual_time.hpp"
+#include "leasehold/caf_extensions/placement.hpp"
+#include "leasehold/caf_extensions/virtual_time.hpp"
 #include "leasehold/leader.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/lock_actor.hpp"

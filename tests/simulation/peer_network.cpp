@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "simulation/peer_network.hpp"
 
-#include "leasehold/compat/inbox.hpp"
+#include "leasehold/caf_extensions/inbox.hpp"
 #include "leasehold/messages.hpp"
 
 #include <deque>

@@ -131,15 +131,15 @@ BUGS = {
         "problem_.reset();"
         " if (BUG && job.found.exit == exit_mode::expired) job.found = {};"),
     "new_route_overtakes": (
-        "actors/leasehold/entities/courier.cpp",
+        "actors/leasehold/entities/entity_router.cpp",
         "if (x.in_flight > 0 && x.epoch",
         "if (!BUG && x.in_flight > 0 && x.epoch"),
     "doubt_reads_as_not_delivered": (
-        "actors/leasehold/entities/courier.cpp",
+        "actors/leasehold/entities/entity_router.cpp",
         "(via != nullptr ? perhaps",
         "(via != nullptr && !BUG ? perhaps"),
     "lost_connection_repeats": (
-        "actors/leasehold/entities/courier.cpp",
+        "actors/leasehold/entities/entity_router.cpp",
         "drop_routes(pos->second, problem);",
         "drop_routes(pos->second, problem); for (auto& [n, x] : calls_)"
         " { if (BUG && x->via == &pos->second) land(*x); }"),
@@ -152,11 +152,11 @@ BUGS = {
         "if (!to->port)",
         "if (!to->port || (BUG && what.is_returned))"),
     "deadline_is_forgotten": (
-        "actors/leasehold/entities/courier.cpp",
+        "actors/leasehold/entities/entity_router.cpp",
         "x.deadline = now + x.timeout",
         "x.deadline = now + (BUG ? 100 : 1) * x.timeout"),
     "request_is_answered_twice": (
-        "actors/leasehold/entities/courier.cpp",
+        "actors/leasehold/entities/entity_router.cpp",
         "answer_once(x.what,",
         "auto copy = x.what; answer_once(BUG ? copy : x.what,"),
     "state_overtakes_its_alarm": (

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "leasehold/caf.hpp"
-#include "leasehold/compat/virtual_time.hpp"
+#include "leasehold/caf_extensions/virtual_time.hpp"
 
 #include <boost/test/unit_test.hpp>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/backend/lookout.hpp"
+#include "leasehold/backend/snapshot_reader.hpp"
 #include "leasehold/backend/store_requests.hpp"
 #include "leasehold/fleet/port.hpp"
 #include "leasehold/peers.hpp"
@@ -121,10 +121,10 @@ private:
       after_answer();
   }
 
-  const lookout& looks() {
-    if (!lookout_)
-      lookout_ = lookout_for(self_->system(), store(), limit_);
-    return *lookout_;
+  const snapshot_reader& looks() {
+    if (!snapshot_reader_)
+      snapshot_reader_ = snapshot_reader_for(self_->system(), store(), limit_);
+    return *snapshot_reader_;
   }
 
   void set_alarm(std::uint64_t id, moment when) {
@@ -149,7 +149,7 @@ private:
   duration limit_;
   internal::store_requests requests_;
   std::unordered_map<std::uint64_t, on_listing> lists_;
-  std::shared_ptr<const lookout> lookout_;
+  std::shared_ptr<const snapshot_reader> snapshot_reader_;
   std::uint64_t last_id_ = tick;
   moment tick_at_ = not_planned;
   internal::alarms<std::uint64_t> alarms_;

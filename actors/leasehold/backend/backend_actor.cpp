@@ -7,7 +7,7 @@
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/backend/router.hpp"
 #include "leasehold/backend/store_requests.hpp"
-#include "leasehold/compat/placement.hpp"
+#include "leasehold/caf_extensions/placement.hpp"
 #include "leasehold/protocol/run_end.hpp"
 
 #include <algorithm>

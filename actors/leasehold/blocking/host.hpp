@@ -6,7 +6,7 @@
 #include "leasehold/blocking.hpp"
 #include "leasehold/blocking/answer_slot.hpp"
 #include "leasehold/blocking/exit_wait.hpp"
-#include "leasehold/compat/callbacks.hpp"
+#include "leasehold/caf_extensions/callbacks.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/messages.hpp"
 

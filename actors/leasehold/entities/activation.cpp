@@ -244,7 +244,7 @@ void activation::acquire() {
   what.ticket = shared_.first_ticket + serial;
   what.repeats = acquire_repeats::in_doubt;
   due_ = host_time::max();
-  // COURIERs of earlier versions pass on any ID.
+  // ENTITY_ROUTERs of earlier versions pass on any ID.
   if (identifier_problem(what.work_id).empty())
     rostered_ = shared_.roster.add(id);
   shared_.requests.ask<grant>(host.options.lease, next_key(), std::move(what),

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/compat/relay.hpp"
+#include "leasehold/caf_extensions/relay.hpp"
 #include "leasehold/messages.hpp"
 
 #include <memory>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/entities/directory.hpp"
 
-#include "leasehold/compat/inbox.hpp"
+#include "leasehold/caf_extensions/inbox.hpp"
 #include "leasehold/peers.hpp"
 
 #include <map>

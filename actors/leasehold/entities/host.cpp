@@ -27,8 +27,8 @@ constexpr duration shard_poll = 200ms;
 // them, two that call each other could never move.
 constexpr duration drain_limit = 250ms;
 
-// An ending HOST waits this long until its COURIERs have read its last replies,
-// and for each answer of the store.
+// An ending HOST waits this long until its ENTITY_ROUTERs have read its last
+// replies, and for each answer of the store.
 constexpr duration farewell_limit = 1s;
 
 // Alarms of one list that are handled at the same time. A backlog then leaves
@@ -284,7 +284,8 @@ void entity_host::handle(slot_yields& x) {
     post_anon(caf::actor_cast<caf::actor>(now->job.slot), x);
 }
 
-// -- COURIERs -----------------------------------------------------------------
+// -- ENTITY_ROUTERs
+// -----------------------------------------------------------------
 
 void entity_host::handle(find_host& question) {
   // CAF can lose the senders on a connection that the application has made.

@@ -10,7 +10,7 @@
 
 namespace leasehold::internal {
 
-/// A COURIER that has a route to a HOST.
+/// An ENTITY_ROUTER that has a route to a HOST.
 struct host_client {
   /// Null once it is gone.
   typed_actor<caf::result<void>(entity_replies)> port;
@@ -19,7 +19,7 @@ struct host_client {
 
 using host_client_ptr = std::shared_ptr<host_client>;
 
-/// The COURIERs that send to a HOST, and the batches of replies to them.
+/// The ENTITY_ROUTERs that send to a HOST, and the batches of replies to them.
 class host_clients {
 public:
   host_clients(host_context& host, watches& monitors);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/compat/relay.hpp"
+#include "leasehold/caf_extensions/relay.hpp"
 #include "leasehold/entities.hpp"
 #include "leasehold/fleet/port.hpp"
 
@@ -10,7 +10,7 @@
 namespace leasehold::internal {
 
 using host_impl = slot_actor::extend_with<typed_actor<
-  // From COURIERs.
+  // From ENTITY_ROUTERs.
   caf::result<void>(find_host), caf::result<void>(entity_requests),
   // About shards.
   caf::result<void>(shard_granted), caf::result<void>(shard_stopped),

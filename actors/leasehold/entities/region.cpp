@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/entities/region.hpp"
 
-#include "leasehold/entities/courier.hpp"
+#include "leasehold/entities/entity_router.hpp"
 #include "leasehold/entities/host.hpp"
 
 #include <algorithm>
@@ -13,7 +13,7 @@ region::region(caf::actor_config& cfg, entity_options options,
                bool learns_shards)
   : region_actor::base(cfg),
     shares<const region_facts>{{caf::actor_cast<caf::strong_actor_ptr>(
-      system().spawn<courier>(options, learns_shards))}},
+      system().spawn<entity_router>(options, learns_shards))}},
     options_(std::move(options)), watches_(this) {
   // nop
 }
@@ -26,9 +26,9 @@ caf::actor region::make_handle(caf::actor_system& sys,
                                const caf::strong_actor_ptr& owner,
                                std::string id, duration timeout) {
   auto carrier
-    = owner ? shared_by<const region_facts>(owner)->courier : nullptr;
-  return courier::make_handle(sys, std::move(carrier), owner, std::move(id),
-                              timeout);
+    = owner ? shared_by<const region_facts>(owner)->entity_router : nullptr;
+  return entity_router::make_handle(sys, std::move(carrier), owner,
+                                    std::move(id), timeout);
 }
 
 region::behavior_type region::make_behavior() {
@@ -60,7 +60,7 @@ void region::on_exit() {
     post_anon(host_, slot_stop{});
   host_ = nullptr;
   auto is_killed = fail_state() == caf::exit_reason::kill;
-  post_anon(caf::actor_cast<courier_impl>(shared.courier),
+  post_anon(caf::actor_cast<entity_router_impl>(shared.entity_router),
             stop_entities{is_killed ? stop_mode::now : urgency_});
   options_ = {};
   for (auto& promise : std::exchange(stop_calls_, {}))

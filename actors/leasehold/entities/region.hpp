@@ -10,11 +10,11 @@ namespace leasehold::internal {
 
 /// What handles need of a REGION.
 struct region_facts {
-  caf::strong_actor_ptr courier;
+  caf::strong_actor_ptr entity_router;
 };
 
 /// See region_actor. Owns the HOST of this process, if there is one, and ends
-/// after it. Its COURIER does the routing, and may go on.
+/// after it. Its ENTITY_ROUTER does the routing, and may go on.
 class region : public region_actor::base, public shares<const region_facts> {
 public:
   /// With 0 shards, `type` is the work ID of a singleton. With

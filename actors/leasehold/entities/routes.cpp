@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/entities/routes.hpp"
 
-#include "leasehold/compat/relay.hpp"
+#include "leasehold/caf_extensions/relay.hpp"
 #include "leasehold/entities/directory.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/shards.hpp"

@@ -36,8 +36,8 @@ struct route {
   fleet::moment asked_until = fleet::long_ago;
 };
 
-/// The part of a COURIER that finds the HOST of each shard: it lists the shards
-/// in the store, connects to their holders, and asks those.
+/// The part of an ENTITY_ROUTER that finds the HOST of each shard: it lists the
+/// shards in the store, connects to their holders, and asks those.
 class routes {
 public:
   /// `name` is a type with `shards`, or the work ID of a singleton with none.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/compat/gate.hpp"
-#include "leasehold/compat/inbox.hpp"
+#include "leasehold/caf_extensions/gate.hpp"
+#include "leasehold/caf_extensions/inbox.hpp"
 #include "leasehold/entities.hpp"
 #include "leasehold/entities/delivery.hpp"
 #include "leasehold/protocol/run_end.hpp"

@@ -12,8 +12,8 @@ struct look;
 
 namespace leasehold::internal {
 
-/// To a LOOKOUT. Any look that begins after this request arrives will do; the
-/// last two fields say which earlier one will.
+/// To a SNAPSHOT_READER. Any look that begins after this request arrives will
+/// do; the last two fields say which earlier one will.
 struct look_request {
   bool needs_members = false;
   std::uint64_t after_serial = 0;

@@ -3,7 +3,7 @@
 
 #include "leasehold/backend/actor_port.hpp"
 #include "leasehold/backend/failed_with.hpp"
-#include "leasehold/compat/placement.hpp"
+#include "leasehold/caf_extensions/placement.hpp"
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet_actor/lockstep.hpp"
 

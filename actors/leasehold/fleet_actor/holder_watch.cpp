@@ -2,7 +2,7 @@
 //
 // A FLEET sends to its subscribers for as long as they live. So a watch is a
 // subscriber that passes messages on, and is cancelled by ending that.
-#include "leasehold/compat/callbacks.hpp"
+#include "leasehold/caf_extensions/callbacks.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet_actor.hpp"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/lease_actor.hpp"
 
-#include "leasehold/compat/placement.hpp"
+#include "leasehold/caf_extensions/placement.hpp"
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/lease/lease.hpp"
 #include "leasehold/protocol/run_end.hpp"

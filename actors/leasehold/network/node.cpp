@@ -3,7 +3,7 @@
 // The thread of a node: accepts connections and bounds their resources.
 #include "leasehold/network/node.hpp"
 
-#include "leasehold/compat/inbox.hpp"
+#include "leasehold/caf_extensions/inbox.hpp"
 #include "leasehold/network/connection.hpp"
 #include "leasehold/network/handshake_queue.hpp"
 #include "leasehold/network/node_report.hpp"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/compat/network/basp.hpp"
+#include "leasehold/caf_extensions/network/basp.hpp"
 #include "leasehold/network/options.hpp"
 #include "leasehold/network/socket.hpp"
 

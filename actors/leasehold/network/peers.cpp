@@ -3,7 +3,7 @@
 // The thread that accepts and makes the connections between peers.
 #include "leasehold/network/peers.hpp"
 
-#include "leasehold/compat/network/middleman.hpp"
+#include "leasehold/caf_extensions/network/middleman.hpp"
 #include "leasehold/network/dialer.hpp"
 #include "leasehold/network/tunnel.hpp"
 #include "leasehold/settings/overrides.hpp"

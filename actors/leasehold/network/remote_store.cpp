@@ -3,7 +3,7 @@
 // The store contract on top of requests to a node.
 #include "leasehold/network/remote_store.hpp"
 
-#include "leasehold/compat/inbox.hpp"
+#include "leasehold/caf_extensions/inbox.hpp"
 #include "leasehold/messages.hpp"
 #include "leasehold/network/change_messages.hpp"
 #include "leasehold/network/rules.hpp"

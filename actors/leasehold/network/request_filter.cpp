@@ -2,7 +2,7 @@
 #include "leasehold/network/request_filter.hpp"
 
 #include "leasehold/backend/catalogue.hpp"
-#include "leasehold/compat/callbacks.hpp"
+#include "leasehold/caf_extensions/callbacks.hpp"
 #include "leasehold/network/change_messages.hpp"
 #include "leasehold/session/store_call.hpp"
 

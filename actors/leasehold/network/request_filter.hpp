@@ -2,7 +2,7 @@
 #pragma once
 
 #include "leasehold/backend/fleet_mirror.hpp"
-#include "leasehold/compat/network/basp.hpp"
+#include "leasehold/caf_extensions/network/basp.hpp"
 #include "leasehold/messages.hpp"
 #include "leasehold/network/fleet_screen.hpp"
 #include "leasehold/network/rules.hpp"

@@ -3,7 +3,7 @@
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/pool/fixed_pool.hpp"
 #include "leasehold/pool/pool_class.hpp"
-#include "leasehold/slot/place.hpp"
+#include "leasehold/slot/semaphore_place.hpp"
 
 #include <utility>
 
@@ -242,12 +242,12 @@ void pool::follow(std::uint32_t index, unit_events::follow report,
     agent_->on_tally(permits_.units[index], tally);
     agent_->review(permits_.units[index]);
   }
-  auto& seat = slots_[index].seat;
-  if (seat && report.phase == unit_phase::running)
-    seat->is_used = true;
+  auto& place = slots_[index].place;
+  if (place && report.phase == unit_phase::running)
+    place->is_used = true;
   auto is_over = report.phase == unit_phase::resting
                  || permits_.units[index].state.has_ended();
-  hand_out_permits(is_over ? std::move(seat) : nullptr);
+  hand_out_permits(is_over ? std::move(place) : nullptr);
 }
 
 void pool::on_sleep(const slot_sleeps& x) {
@@ -274,37 +274,37 @@ void pool::request_permit(fleet::unit& x) {
   hand_out_permits();
 }
 
-void pool::hand_out_permits(std::shared_ptr<place> seat) {
+void pool::hand_out_permits(std::shared_ptr<semaphore_place> place) {
   obey_agent();
   // After a run, other waiters have their turn.
-  if (seat
-      && (seat->is_used || !seat->held.window->held() || stopping_
+  if (place
+      && (place->is_used || !place->held.window->held() || stopping_
           || !permits_.has_next()))
-    vacate(*std::exchange(seat, nullptr));
+    vacate(*std::exchange(place, nullptr));
   while (!stopping_ && permits_.has_next()) {
-    if (shared_->needs_place && !seat)
+    if (shared_->needs_place && !place)
       return request_place();
     auto* x = permits_.next();
     auto& entry = slots_[x->index];
-    entry.seat = std::exchange(seat, nullptr);
+    entry.place = std::exchange(place, nullptr);
     post(this, slot_go{x->state.waits,
                        agent_ ? agent_->rule_for(*x) : backend::due_rule{},
-                       entry.seat})
+                       entry.place})
       .send(entry.actor);
   }
   if (place_request_.ticket != 0 && !is_place_delayed_)
     post(this, cancel_acquire{place_request_.ticket}).send(shared_->lease);
 }
 
-void pool::vacate(place& seat) {
-  if (seat.lapses)
+void pool::vacate(semaphore_place& place) {
+  if (place.lapses)
     return;
   ++vacating_;
   auto go_on = [this] {
     --vacating_;
     finish_if_all_ended();
   };
-  auto release = seat.take_release();
+  auto release = place.take_release();
   release.repeats = place_repeats_;
   post(this, std::move(release))
     .request(shared_->lease, shared_->timing.cleanup)
@@ -320,7 +320,8 @@ void pool::request_place() {
     .request(shared_->lease, caf::infinite)
     .then(
       [this](grant& won) {
-        on_place(std::make_shared<place>(shared_->lease, std::move(won)));
+        on_place(
+          std::make_shared<semaphore_place>(shared_->lease, std::move(won)));
       },
       [this](const caf::error& err) {
         if (stopping_ || (err == ec::cancelled && !lease_is_gone_))
@@ -334,10 +335,10 @@ void pool::request_place() {
       });
 }
 
-void pool::on_place(std::shared_ptr<place> seat) {
+void pool::on_place(std::shared_ptr<semaphore_place> place) {
   place_request_.ticket = 0;
   is_place_delayed_ = false;
-  hand_out_permits(std::move(seat));
+  hand_out_permits(std::move(place));
   finish_if_all_ended();
 }
 

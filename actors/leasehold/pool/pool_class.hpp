@@ -57,7 +57,7 @@ private:
     /// The scan has found it retired.
     bool was_retired = false;
     /// The place of its attempt and its run.
-    std::shared_ptr<place> seat;
+    std::shared_ptr<semaphore_place> place;
   };
 
   /// In `alarms_`: the pause after a failed request for a place.
@@ -84,14 +84,14 @@ private:
   void on_sleep(const slot_sleeps& x);
   void request_permit(fleet::unit& x);
 
-  /// With a semaphore, each permit takes a place: `seat`, or a new one.
-  void hand_out_permits(std::shared_ptr<place> seat = nullptr);
+  /// With a semaphore, each permit takes a place: `place`, or a new one.
+  void hand_out_permits(std::shared_ptr<semaphore_place> place = nullptr);
 
   /// The POOL outlasts the release, since its process may end with it.
-  void vacate(place& seat);
+  void vacate(semaphore_place& place);
 
   void request_place();
-  void on_place(std::shared_ptr<place> seat);
+  void on_place(std::shared_ptr<semaphore_place> place);
 
   void obey_agent();
   void obey(const fleet::orders::revive& order);

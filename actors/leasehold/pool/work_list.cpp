@@ -5,7 +5,7 @@
 #include "leasehold/pool/fixed_pool.hpp"
 #include "leasehold/pool/pool_class.hpp"
 #include "leasehold/protocol/invariant.hpp"
-#include "leasehold/slot/place.hpp"
+#include "leasehold/slot/semaphore_place.hpp"
 
 #include <algorithm>
 #include <unordered_set>
@@ -223,8 +223,8 @@ void pool::on_slot_down(std::uint32_t index) {
   alarms_.clear(index);
   auto& unit = permits_.units[index];
   unit.has_slot = false;
-  if (auto seat = std::exchange(x.seat, nullptr))
-    vacate(*seat);
+  if (auto place = std::exchange(x.place, nullptr))
+    vacate(*place);
   if (agent_)
     agent_->forget(unit);
   auto has_crashed = !unit.state.has_ended();

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The messages of a COURIER and a HOST.
+// The messages of an ENTITY_ROUTER and a HOST.
 #pragma once
 
-#include "leasehold/compat/parcel.hpp"
+#include "leasehold/caf_extensions/parcel.hpp"
 #include "leasehold/duration.hpp"
 #include "leasehold/protocol/private_messages.hpp"
 
@@ -51,7 +51,7 @@ struct entity_request {
 struct entity_requests {
   std::vector<entity_request> items;
 
-  /// The COURIER has all its replies, and will send no more.
+  /// The ENTITY_ROUTER has all its replies, and will send no more.
   bool is_last = false;
 };
 
@@ -79,7 +79,7 @@ struct batch_ready {
   std::shared_ptr<void> items;
 };
 
-/// To a COURIER: the holder of this grant of a shard cannot be reached.
+/// To an ENTITY_ROUTER: the holder of this grant of a shard cannot be reached.
 struct route_failed {
   std::uint32_t shard = 0;
   std::int64_t number = 0;

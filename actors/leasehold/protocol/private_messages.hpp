@@ -25,8 +25,8 @@ struct flush {};
 /// An alarm went off; the state says what for.
 struct wake {};
 
-/// See slot/place.hpp.
-class place;
+/// See slot/semaphore_place.hpp.
+class semaphore_place;
 
 /// POOL to SLOT: the permit to acquire.
 struct slot_go {
@@ -36,7 +36,7 @@ struct slot_go {
   bool wait = false;
   backend::due_rule due{};
   /// Null unless the pool has a semaphore.
-  std::shared_ptr<place> seat{};
+  std::shared_ptr<semaphore_place> place{};
 };
 
 /// POOL or RUNNER to SLOT: cancel the acquire.

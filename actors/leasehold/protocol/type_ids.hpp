@@ -19,7 +19,7 @@ LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::look_reply)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::slot_go)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::slot_asks)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::slot_start)
-// These come from the process of their HOST or COURIER.
+// These come from the process of their HOST or ENTITY_ROUTER.
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::batch_ready)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::route_failed)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::shard_granted)

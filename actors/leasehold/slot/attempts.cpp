@@ -96,9 +96,9 @@ bool slot::has_singleton_ended() const {
 void slot::end_attempt() {
   auto& x = *run_;
   auto& facts = x.facts;
-  if (auto seat = std::exchange(place_, nullptr)) {
-    watches_.remove(this, seat->held.hold.address());
-    seat->lapses = facts.work == ec::work_threw && !has_singleton_ended();
+  if (auto place = std::exchange(place_, nullptr)) {
+    watches_.remove(this, place->held.hold.address());
+    place->lapses = facts.work == ec::work_threw && !has_singleton_ended();
   }
   // The HOLD's down message may still be on its way; the window knows.
   watches_.remove(this, x.held.hold.address());

@@ -79,7 +79,7 @@ slot::behavior_type slot::make_behavior() {
         step(unit_events::yield{});
     },
     [this](slot_go& go) {
-      place_ = std::move(go.seat);
+      place_ = std::move(go.place);
       due_ = go.due;
       step(unit_events::permit{go.wait});
     },

@@ -7,7 +7,7 @@
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/slot.hpp"
 #include "leasehold/slot/foreign_work.hpp"
-#include "leasehold/slot/place.hpp"
+#include "leasehold/slot/semaphore_place.hpp"
 #include "leasehold/slot/unit_state.hpp"
 
 #include <cstdint>
@@ -338,7 +338,7 @@ private:
   std::uint64_t ticket_ = 0;
   time_point cancel_at_ = time_point::max();
   /// From the permit to the end of the work, in a pool with a semaphore.
-  std::shared_ptr<place> place_;
+  std::shared_ptr<semaphore_place> place_;
   /// After its last run, if that has failed.
   std::unique_ptr<unit_standing> failed_;
   /// See wake_at.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/worker/closer.hpp"
 
-#include "leasehold/compat/callbacks.hpp"
+#include "leasehold/caf_extensions/callbacks.hpp"
 
 #include <utility>
 

@@ -4,8 +4,8 @@
 // round puts a marker behind the messages of every child, and is over when all
 // markers have passed. A message that children pass on needs a round for each
 // hop.
-#include "leasehold/compat/callbacks.hpp"
-#include "leasehold/compat/mailbox.hpp"
+#include "leasehold/caf_extensions/callbacks.hpp"
+#include "leasehold/caf_extensions/mailbox.hpp"
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/worker/family.hpp"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/worker/entity_link.hpp"
 
-#include "leasehold/compat/relay.hpp"
+#include "leasehold/caf_extensions/relay.hpp"
 #include "leasehold/worker.hpp"
 
 #include <utility>

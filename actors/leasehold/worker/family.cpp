@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/worker/family.hpp"
 
-#include "leasehold/compat/inbox.hpp"
-#include "leasehold/compat/mailbox.hpp"
+#include "leasehold/caf_extensions/inbox.hpp"
+#include "leasehold/caf_extensions/mailbox.hpp"
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/worker/start.hpp"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/worker/start.hpp"
 
-#include "leasehold/compat/mailbox.hpp"
+#include "leasehold/caf_extensions/mailbox.hpp"
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/worker/family.hpp"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/worker.hpp"
 
-#include "leasehold/compat/callbacks.hpp"
+#include "leasehold/caf_extensions/callbacks.hpp"
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/renewal/hold.hpp"
 #include "leasehold/worker/child.hpp"

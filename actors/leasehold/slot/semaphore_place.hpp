@@ -7,17 +7,17 @@ namespace leasehold::internal {
 
 /// A place in the semaphore of a pool. The POOL releases it. If the POOL ends
 /// first, it is released when its SLOT no longer needs it.
-class place {
+class semaphore_place {
 public:
-  place(lease_actor lease, grant won)
+  semaphore_place(lease_actor lease, grant won)
     : held(std::move(won)), lease_(std::move(lease)) {
     // nop
   }
 
-  place(const place&) = delete;
-  place& operator=(const place&) = delete;
+  semaphore_place(const semaphore_place&) = delete;
+  semaphore_place& operator=(const semaphore_place&) = delete;
 
-  ~place() {
+  ~semaphore_place() {
     if (lapses)
       post_anon(lease_, stop_request{held.tok});
     else if (!is_released_)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/compat/gate.hpp"
+#include "leasehold/caf_extensions/gate.hpp"
 
 #include "leasehold/caf.hpp"
-#include "leasehold/compat/mailbox.hpp"
+#include "leasehold/caf_extensions/mailbox.hpp"
 
 namespace leasehold::detail {
 

@@ -4,7 +4,7 @@
 // A callback runs on the thread that sends the message, so it must not block.
 #pragma once
 
-#include "leasehold/compat/inbox.hpp"
+#include "leasehold/caf_extensions/inbox.hpp"
 #include "leasehold/compat/messaging.hpp"
 
 #include <utility>

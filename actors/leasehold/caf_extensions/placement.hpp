@@ -4,7 +4,7 @@
 // threads are busy. In virtual time they are scheduled like all others.
 #pragma once
 
-#include "leasehold/compat/threads.hpp"
+#include "leasehold/caf_extensions/threads.hpp"
 
 #include <memory>
 #include <utility>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/compat/parcel.hpp"
+#include "leasehold/caf_extensions/parcel.hpp"
 
 namespace leasehold::internal {
 

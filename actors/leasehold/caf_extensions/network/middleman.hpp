@@ -4,7 +4,7 @@
 // listens nor connects by itself, which would block it on a dead host.
 #pragma once
 
-#include "leasehold/compat/inbox.hpp"
+#include "leasehold/caf_extensions/inbox.hpp"
 #include "leasehold/support/descriptor.hpp"
 
 #include <cstdint>

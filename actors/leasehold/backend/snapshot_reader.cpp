@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/backend/lookout.hpp"
+#include "leasehold/backend/snapshot_reader.hpp"
 
 #include "leasehold/backend/failed_with.hpp"
 #include "leasehold/backend/store_requests.hpp"
-#include "leasehold/compat/callbacks.hpp"
+#include "leasehold/caf_extensions/callbacks.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/support/no_fork.hpp"
 
@@ -18,7 +18,7 @@ namespace {
 using internal::look_reply;
 using internal::look_request;
 
-using lookout_impl = lookout_actor::extend_with<typed_actor<
+using snapshot_reader_impl = snapshot_reader_actor::extend_with<typed_actor<
   // To itself: begin a look; the store has answered; an alarm is due.
   caf::result<void>(internal::flush), caf::result<void>(look_reply),
   caf::result<void>(internal::wake)>>;
@@ -39,15 +39,15 @@ look_reply completed_look(look x, caf::expected<backend::listing> got,
   return {std::make_shared<look>(std::move(x))};
 }
 
-class fleet_reader : public lookout_impl::base {
+class fleet_reader : public snapshot_reader_impl::base {
 public:
   fleet_reader(caf::actor_config& cfg, backend_actor store, duration limit)
-    : lookout_impl::base(cfg), store_(std::move(store)), limit_(limit) {
+    : snapshot_reader_impl::base(cfg), store_(std::move(store)), limit_(limit) {
     // nop
   }
 
   const char* name() const override {
-    return "leasehold.lookout";
+    return "leasehold.snapshot_reader";
   }
 
 protected:
@@ -60,7 +60,7 @@ protected:
         auto promise = make_response_promise<look_reply>();
         // The requests that are in the mailbox share the look.
         if (!open_ && for_next_.empty())
-          post(this, internal::flush{}).send(lookout_impl{this});
+          post(this, internal::flush{}).send(snapshot_reader_impl{this});
         (meets(open_.get(), terms) ? for_open_ : for_next_)
           .push_back({promise, terms.needs_members});
         return promise;
@@ -99,13 +99,13 @@ private:
       query.prefix = wish_prefix;
     // A fallback: the store normally reports its own timeout first.
     alarm_.set(0, clock().now() + limit_ + std::chrono::seconds{1});
-    alarm_.arm(this, lookout_impl{this});
+    alarm_.arm(this, snapshot_reader_impl{this});
     // Readers reckon the store's clock from the time of the answer, so that
     // time must be taken without a wait for the scheduler.
     internal::ask_then<backend::listing>(
       store_,
       list_request{std::move(query), internal::limit_for(this, store_, limit_)},
-      [self = lookout_impl{this}, x = *open_](auto got) {
+      [self = snapshot_reader_impl{this}, x = *open_](auto got) {
         post_anon(self, completed_look(x, std::move(got),
                                        time_in(self->home_system())));
       });
@@ -120,7 +120,7 @@ private:
                                             + format_duration(limit_)),
                        time_in(system()))
           .got);
-    alarm_.arm(this, lookout_impl{this});
+    alarm_.arm(this, snapshot_reader_impl{this});
   }
 
   void conclude(const std::shared_ptr<const look>& x) {
@@ -158,21 +158,22 @@ private:
   std::vector<reader> for_next_;
 };
 
-void end_lookout(const lookout* x) {
+void end_snapshot_reader(const snapshot_reader* x) {
   caf::anon_send_exit(x->actor, caf::exit_reason::user_shutdown);
   delete x;
 }
 
 } // namespace
 
-std::shared_ptr<const lookout> lookout_for(caf::actor_system& sys,
-                                           const backend_actor& store,
-                                           duration limit) {
+std::shared_ptr<const snapshot_reader>
+snapshot_reader_for(caf::actor_system& sys, const backend_actor& store,
+                    duration limit) {
   using key = std::tuple<const void*, const void*, duration>;
   internal::no_fork scope;
   static std::mutex mtx;
   // Never destroyed: other threads may still work while the process exits.
-  static auto* const all = new std::map<key, std::weak_ptr<const lookout>>;
+  static auto* const all
+    = new std::map<key, std::weak_ptr<const snapshot_reader>>;
   std::lock_guard guard{mtx};
   std::erase_if(*all, [](auto& x) { return x.second.expired(); });
   auto& known = (*all)[{
@@ -180,8 +181,8 @@ std::shared_ptr<const lookout> lookout_for(caf::actor_system& sys,
   auto result = known.lock();
   if (!result) {
     result.reset(
-      new lookout{sys.spawn<fleet_reader>(store, limit), time_in(sys)},
-      end_lookout);
+      new snapshot_reader{sys.spawn<fleet_reader>(store, limit), time_in(sys)},
+      end_snapshot_reader);
     known = result;
   }
   return result;

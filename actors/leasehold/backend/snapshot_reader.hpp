@@ -8,21 +8,22 @@ namespace leasehold::fleet {
 
 /// Reads the fleet with at most one list in flight, and hands the same
 /// immutable look to all who ask. A failure of the store is inside the look.
-using lookout_actor
+using snapshot_reader_actor
   = typed_actor<caf::result<internal::look_reply>(internal::look_request)>;
 
-struct lookout {
-  lookout_actor actor;
+struct snapshot_reader {
+  snapshot_reader_actor actor;
   /// Readers count their intervals from here, and so ask at the same moments.
   moment first_poll;
 };
 
-/// Finds or spawns the LOOKOUT of all who use `store` with this time limit. It
-/// ends with the last of them.
-std::shared_ptr<const lookout>
-lookout_for(caf::actor_system& sys, const backend_actor& store, duration limit);
+/// Finds or spawns the SNAPSHOT_READER of all who use `store` with this time
+/// limit. It ends with the last of them.
+std::shared_ptr<const snapshot_reader>
+snapshot_reader_for(caf::actor_system& sys, const backend_actor& store,
+                    duration limit);
 
-/// Stands for the reply of a LOOKOUT that has failed.
+/// Stands for the reply of a SNAPSHOT_READER that has failed.
 internal::look_reply failed_look(const caf::error& why, moment now);
 
 } // namespace leasehold::fleet

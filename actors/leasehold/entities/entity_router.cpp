@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/entities/courier.hpp"
+#include "leasehold/entities/entity_router.hpp"
 
 #include "leasehold/entities/delivery.hpp"
 #include "leasehold/fleet/shards.hpp"
@@ -27,7 +27,8 @@ constexpr const char* region_is_ending = "the sender's entities were stopped";
 // The most of its own time that an entity keeps for an answer to its caller.
 constexpr duration fallback_time = 1s;
 
-// A holder that has served a COURIER no route for this long is in trouble.
+// A holder that has served an ENTITY_ROUTER no route for this long is in
+// trouble.
 constexpr duration complaint_delay = 2s;
 
 /// Shortens the timeout of a request that an entity makes for its caller.
@@ -48,27 +49,28 @@ duration within_caller(duration timeout, const envelope& what,
 
 } // namespace
 
-courier::call::call(caf::strong_actor_ptr to, const std::string& id,
-                    envelope message)
+entity_router::call::call(caf::strong_actor_ptr to, const std::string& id,
+                          envelope message)
   : handle(std::move(to)), entity(id), what(std::move(message)) {
   // nop
 }
 
-courier::call::~call() {
+entity_router::call::~call() {
   if (what.sender && what.id.is_request())
     answer_once(what, handle, failure(entity, region_is_ending, ec::cancelled),
                 nullptr);
 }
 
-caf::message courier::call::failure(std::string_view name,
-                                    const std::string& why, ec also) const {
+caf::message entity_router::call::failure(std::string_view name,
+                                          const std::string& why,
+                                          ec also) const {
   return caf::make_message(via != nullptr ? perhaps_handled(name, why)
                                           : undelivered(name, why, also));
 }
 
-courier::courier(caf::actor_config& cfg, entity_options options,
-                 bool learns_shards)
-  : courier_impl::base(cfg), lease_(options.lease.address()),
+entity_router::entity_router(caf::actor_config& cfg, entity_options options,
+                             bool learns_shards)
+  : entity_router_impl::base(cfg), lease_(options.lease.address()),
     timeout_(options.timeout), prefix_bytes_(work_id_of(options, "").size()),
     learns_shards_(learns_shards), options_(std::move(options)), watches_(this),
     // A restarted container may have the IDs of its predecessor, whose replies
@@ -91,24 +93,25 @@ courier::courier(caf::actor_config& cfg, entity_options options,
   options_.make = nullptr;
 }
 
-const char* courier::name() const {
-  return "leasehold.courier";
+const char* entity_router::name() const {
+  return "leasehold.entity_router";
 }
 
-caf::actor courier::make_handle(caf::actor_system& sys,
-                                caf::strong_actor_ptr owner,
-                                caf::strong_actor_ptr region, std::string id,
-                                duration timeout) {
-  auto* self = owner ? object_of<courier>(owner) : nullptr;
+caf::actor entity_router::make_handle(caf::actor_system& sys,
+                                      caf::strong_actor_ptr owner,
+                                      caf::strong_actor_ptr region,
+                                      std::string id, duration timeout) {
+  auto* self = owner ? object_of<entity_router>(owner) : nullptr;
   if (self != nullptr)
     timeout = timeout > 0s ? std::min(timeout, max_duration) : self->timeout_;
   auto kept
     = std::pair{std::move(region), caf::actor_cast<caf::strong_actor_ptr>(
                                      self ? self->lease_ : caf::actor_addr{})};
   return caf::actor_cast<caf::actor>(inbox::make(
-    sys, [self, timeout, to = caf::actor_cast<courier_impl>(std::move(owner)),
-          id = std::move(id), kept = std::move(kept)](
-           inbox& handle, envelope& what, executor* from) {
+    sys,
+    [self, timeout, to = caf::actor_cast<entity_router_impl>(std::move(owner)),
+     id = std::move(id),
+     kept = std::move(kept)](inbox& handle, envelope& what, executor* from) {
       // A handle outlives its entity, so nothing ends with it.
       if (what.id.is_response() || what.content.match_elements<caf::exit_msg>())
         return;
@@ -120,7 +123,7 @@ caf::actor courier::make_handle(caf::actor_system& sys,
     }));
 }
 
-courier::behavior_type courier::make_behavior() {
+entity_router::behavior_type entity_router::make_behavior() {
   return {
     [this](const stop_entities& x) {
       auto lease = caf::actor_cast<caf::actor>(lease_);
@@ -128,7 +131,8 @@ courier::behavior_type courier::make_behavior() {
         return close(x.how);
       has_region_ = false;
       lease->attach_functor([self = address()] {
-        post_as(nullptr, caf::actor_cast<courier_impl>(self), slot_stop{});
+        post_as(nullptr, caf::actor_cast<entity_router_impl>(self),
+                slot_stop{});
       });
     },
     [this](const slot_stop& x) { close(x.how); },
@@ -152,7 +156,7 @@ courier::behavior_type courier::make_behavior() {
   };
 }
 
-void courier::on_exit() {
+void entity_router::on_exit() {
   deadlines_.clear();
   calls_.clear();
   shards_.clear();
@@ -166,7 +170,7 @@ void courier::on_exit() {
 
 // -- requests -----------------------------------------------------------------
 
-void courier::accept(std::unique_ptr<call> fresh) {
+void entity_router::accept(std::unique_ptr<call> fresh) {
   auto& x = *fresh;
   if (is_closing_)
     return answer(x, failure(x, region_is_ending, ec::cancelled));
@@ -193,7 +197,7 @@ void courier::accept(std::unique_ptr<call> fresh) {
   advance(x.shard, *x.home, now);
 }
 
-void courier::line_up(call& x) {
+void entity_router::line_up(call& x) {
   x.shard = fleet::shard_of(x.entity, routes_->size());
   auto& shard = shards_[x.shard];
   x.home = &shard.lanes[x.entity];
@@ -201,13 +205,13 @@ void courier::line_up(call& x) {
   ++shard.pending;
 }
 
-void courier::set_deadline(call& x, fleet::moment when) {
+void entity_router::set_deadline(call& x, fleet::moment when) {
   if (deadlines_.erase({x.deadline, x.entry->first}) > 0)
     deadlines_.emplace(when, x.entry->first);
   x.deadline = when;
 }
 
-void courier::advance(std::uint32_t shard, lane& x, fleet::moment now) {
+void entity_router::advance(std::uint32_t shard, lane& x, fleet::moment now) {
   auto& way = (*routes_)[shard];
   if (!way.host)
     return seek_route(shard);
@@ -242,11 +246,11 @@ void courier::advance(std::uint32_t shard, lane& x, fleet::moment now) {
   }
 }
 
-void courier::send_outbox(link& to) {
+void entity_router::send_outbox(link& to) {
   post_as(port_, to.host, entity_requests{take_items(to.outbox)}, context());
 }
 
-void courier::land(call& x) {
+void entity_router::land(call& x) {
   auto* via = std::exchange(x.via, nullptr);
   if (via == nullptr)
     return;
@@ -255,7 +259,7 @@ void courier::land(call& x) {
     unblocked_.emplace_back(x.shard, x.entity);
 }
 
-void courier::settle(call& x, caf::message content) {
+void entity_router::settle(call& x, caf::message content) {
   if (x.entry->first <= last_ticked_)
     deadlines_.erase({x.deadline, x.entry->first});
   auto own = std::move(calls_.extract(x.entry).mapped());
@@ -267,7 +271,7 @@ void courier::settle(call& x, caf::message content) {
     shards_[x.shard].lanes.erase(x.entity);
 }
 
-void courier::answer(call& x, caf::message content) {
+void entity_router::answer(call& x, caf::message content) {
   if (!x.what.id.is_request() && content.match_elements<caf::error>()) {
     auto& why = content.get_as<caf::error>(0);
     options_.observer->on_entity_failed(work_id_of(options_, x.entity),
@@ -276,19 +280,19 @@ void courier::answer(call& x, caf::message content) {
   answer_once(x.what, x.handle, std::move(content), context());
 }
 
-caf::message courier::failure(const call& x, const std::string& why,
-                              ec also) const {
+caf::message entity_router::failure(const call& x, const std::string& why,
+                                    ec also) const {
   return x.failure(entity_name(work_id_of(options_, x.entity)), why, also);
 }
 
 template <class Predicate>
-void courier::give_up(const std::string& why, Predicate is_hit, ec also) {
+void entity_router::give_up(const std::string& why, Predicate is_hit, ec also) {
   for (auto pos = calls_.begin(); pos != calls_.end();)
     if (auto& x = *(pos++)->second; is_hit(x))
       settle(x, failure(x, why, also));
 }
 
-void courier::proceed() {
+void entity_router::proceed() {
   for (auto& [shard, id] : std::exchange(unblocked_, {}))
     if (auto pos = shards_[shard].lanes.find(id);
         pos != shards_[shard].lanes.end())
@@ -299,12 +303,12 @@ void courier::proceed() {
 
 // -- HOSTs --------------------------------------------------------------------
 
-void courier::seek_route(std::uint32_t shard) {
+void entity_router::seek_route(std::uint32_t shard) {
   if (!std::exchange(shards_[shard].is_searching, true))
     routes_->search(true);
 }
 
-void courier::on_found(const host_found& what) {
+void entity_router::on_found(const host_found& what) {
   auto host = caf::actor_cast<caf::actor>(current_sender());
   if (!host && what.session != 0)
     return;
@@ -325,7 +329,7 @@ void courier::on_found(const host_found& what) {
     advance(*shard, x, io_->now());
 }
 
-void courier::change_shards(std::uint32_t count) {
+void entity_router::change_shards(std::uint32_t count) {
   routes_->resize(count);
   shards_.assign(count, {});
   for (auto& [serial, x] : calls_) {
@@ -334,7 +338,7 @@ void courier::change_shards(std::uint32_t count) {
   }
 }
 
-void courier::on_replies(entity_replies& batch) {
+void entity_router::on_replies(entity_replies& batch) {
   auto host = current_sender();
   auto pos = links_.find(caf::actor_cast<caf::actor_addr>(host));
   if (pos != links_.end()) {
@@ -357,7 +361,7 @@ void courier::on_replies(entity_replies& batch) {
   proceed();
 }
 
-void courier::on_reply(call& x, entity_reply& reply) {
+void entity_router::on_reply(call& x, entity_reply& reply) {
   if (reply.body.is_damaged)
     return settle(x, failure(x, "its reply cannot cross the network; register "
                                 "the same message types in all processes"));
@@ -373,7 +377,7 @@ void courier::on_reply(call& x, entity_reply& reply) {
     set_deadline(x, io_->now() + x.timeout);
 }
 
-void courier::drop_routes(const link& to, const std::string& problem) {
+void entity_router::drop_routes(const link& to, const std::string& problem) {
   for (std::uint32_t i = 0; i < routes_->size(); ++i) {
     if ((*routes_)[i].host != to.host)
       continue;
@@ -383,7 +387,7 @@ void courier::drop_routes(const link& to, const std::string& problem) {
   }
 }
 
-void courier::watch_host(const caf::actor& host) {
+void entity_router::watch_host(const caf::actor& host) {
   watches_.add(this, host, [this, id = host.address()](const caf::error&) {
     if (auto pos = links_.find(id); pos != links_.end()) {
       constexpr const char* problem = "the connection to its holder was lost";
@@ -397,7 +401,7 @@ void courier::watch_host(const caf::actor& host) {
 
 // -- time ---------------------------------------------------------------------
 
-void courier::tick() {
+void entity_router::tick() {
   auto now = io_->now();
   for (auto pos = calls_.upper_bound(std::exchange(last_ticked_, last_serial_));
        pos != calls_.end(); ++pos)
@@ -423,7 +427,7 @@ void courier::tick() {
   proceed();
 }
 
-void courier::expire(call& x, fleet::moment now) {
+void entity_router::expire(call& x, fleet::moment now) {
   auto shard = x.shard;
   auto& way = (*routes_)[shard];
   // Nobody waits for a message that is no request, and nobody would repeat it.
@@ -446,7 +450,7 @@ void courier::expire(call& x, fleet::moment now) {
                        {way.holder.work_id, way.holder.number, way.problem});
 }
 
-void courier::probe(link& to) {
+void entity_router::probe(link& to) {
   send_outbox(to);
   if (io_->now() - to.heard_at < silence_limit)
     return;
@@ -457,7 +461,7 @@ void courier::probe(link& to) {
   });
 }
 
-void courier::close(stop_mode how) {
+void entity_router::close(stop_mode how) {
   is_closing_ = true;
   give_up(
     region_is_ending,

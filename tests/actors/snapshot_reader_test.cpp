@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/backend/lookout.hpp"
-#include "leasehold/compat/inbox.hpp"
+#include "leasehold/backend/snapshot_reader.hpp"
+#include "leasehold/caf_extensions/inbox.hpp"
 
 #include "support/fleet_world.hpp"
 
 #include <boost/test/unit_test.hpp>
 
-namespace lookout_test {
+namespace snapshot_reader_test {
 
 using namespace leasehold;
 using namespace std::chrono_literals;
@@ -64,7 +64,7 @@ struct fixture : test::fleet_world {
   backend::listing held_reply;
 };
 
-BOOST_FIXTURE_TEST_SUITE(lookout_suite, fixture)
+BOOST_FIXTURE_TEST_SUITE(snapshot_reader_suite, fixture)
 
 BOOST_AUTO_TEST_CASE(pools_that_start_apart_share_one_look_a_second) {
   for (int i = 0; i < 20; ++i) {
@@ -112,7 +112,7 @@ BOOST_AUTO_TEST_CASE(a_lost_look_of_a_pool_that_has_ended_stops_no_other) {
 }
 
 BOOST_AUTO_TEST_CASE(a_busy_scheduler_does_not_move_the_end_of_a_look) {
-  auto reader = fleet::lookout_for(sys, store, 5s);
+  auto reader = fleet::snapshot_reader_for(sys, store, 5s);
   holds_next = true;
   auto took = duration::max();
   spawn_fn([&](caf::event_based_actor* me) {
@@ -165,4 +165,4 @@ BOOST_AUTO_TEST_CASE(pools_share_one_copy_of_the_view) {
 
 BOOST_AUTO_TEST_SUITE_END()
 
-} // namespace lookout_test
+} // namespace snapshot_reader_test

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/compat/network/middleman.hpp"
+#include "leasehold/caf_extensions/network/middleman.hpp"
 
 #include "leasehold/errors.hpp"
 #include "leasehold/network/peers.hpp"

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/compat/network/basp.hpp"
+#include "leasehold/caf_extensions/network/basp.hpp"
 
-#include "leasehold/compat/inbox.hpp"
-#include "leasehold/compat/network/middleman.hpp"
+#include "leasehold/caf_extensions/inbox.hpp"
+#include "leasehold/caf_extensions/network/middleman.hpp"
 #include "leasehold/messages.hpp"
 #include "leasehold/network/peers.hpp"
 #include "leasehold/support/no_fork.hpp"

@@ -3,8 +3,8 @@
 // Direct access to the mailbox of an actor.
 #pragma once
 
-#include "leasehold/compat/gate.hpp"
-#include "leasehold/compat/passive_actor.hpp"
+#include "leasehold/caf_extensions/gate.hpp"
+#include "leasehold/caf_extensions/passive_actor.hpp"
 
 #include <utility>
 

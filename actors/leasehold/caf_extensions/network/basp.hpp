@@ -3,7 +3,7 @@
 // CAF's network protocol, BASP, for one connection and without any I/O.
 #pragma once
 
-#include "leasehold/compat/inbox.hpp"
+#include "leasehold/caf_extensions/inbox.hpp"
 #include "leasehold/messages.hpp"
 
 #include <cstddef>

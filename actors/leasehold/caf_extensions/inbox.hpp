@@ -3,7 +3,7 @@
 // Messages of any type, sent and received without handlers.
 #pragma once
 
-#include "leasehold/compat/passive_actor.hpp"
+#include "leasehold/caf_extensions/passive_actor.hpp"
 
 #include <cstdint>
 #include <functional>

@@ -3,8 +3,8 @@
 // Passes users' messages of any type on, for actors whose own are typed.
 #pragma once
 
-#include "leasehold/compat/callbacks.hpp"
-#include "leasehold/compat/gate.hpp"
+#include "leasehold/caf_extensions/callbacks.hpp"
+#include "leasehold/caf_extensions/gate.hpp"
 
 #include <cstdint>
 #include <utility>

@@ -19,7 +19,7 @@
 
 namespace leasehold::internal {
 
-using courier_impl = typed_actor<
+using entity_router_impl = typed_actor<
   // From its REGION, when that ends; and when its LEASE ends after that.
   caf::result<void>(stop_entities), caf::result<void>(slot_stop),
   // From HOSTs.
@@ -34,15 +34,16 @@ using courier_impl = typed_actor<
 ///
 /// The order rests on one rule: the unanswered requests that were sent to one
 /// entity all went by the same route.
-class courier : public courier_impl::base {
+class entity_router : public entity_router_impl::base {
 public:
   /// The arguments are those of its `region`.
-  courier(caf::actor_config& cfg, entity_options options, bool learns_shards);
+  entity_router(caf::actor_config& cfg, entity_options options,
+                bool learns_shards);
 
   const char* name() const override;
 
-  /// `owner` is the handle of a `courier`. If it is null, all requests fail.
-  /// The result keeps `region` and the LEASE alive.
+  /// `owner` is the handle of a `entity_router`. If it is null, all requests
+  /// fail. The result keeps `region` and the LEASE alive.
   static caf::actor make_handle(caf::actor_system& sys,
                                 caf::strong_actor_ptr owner,
                                 caf::strong_actor_ptr region, std::string id,
@@ -85,7 +86,7 @@ private:
   };
 
   /// A message from a handle. It is answered at the latest when it is
-  /// destroyed, which may be in the mailbox of a COURIER that has ended.
+  /// destroyed, which may be in the mailbox of an ENTITY_ROUTER that has ended.
   struct call {
     call(caf::strong_actor_ptr to, const std::string& id, envelope message);
     call(const call&) = delete;
@@ -181,7 +182,7 @@ private:
   entity_options options_;
   /// Stands for this actor towards HOSTs, which must not keep it alive.
   caf::strong_actor_ptr port_;
-  std::optional<fleet::actor_port<courier_impl>> io_;
+  std::optional<fleet::actor_port<entity_router_impl>> io_;
   std::optional<routes> routes_;
   std::optional<shard_complaints> complaints_;
   watches watches_;
@@ -197,7 +198,7 @@ private:
   /// Lanes that have nothing in flight any more, by shard and entity.
   std::vector<std::pair<std::uint32_t, std::string>> unblocked_;
   fleet::moment probe_at_ = fleet::long_ago;
-  flush_timer<courier_impl> flushes_;
+  flush_timer<entity_router_impl> flushes_;
   /// Only the requests in flight are still awaited.
   bool is_closing_ = false;
   bool has_region_ = true;
